@@ -113,6 +113,7 @@ impl Service {
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn(presence::run(Arc::downgrade(&service)));
             runtime.spawn(push::sender::run(Arc::downgrade(&service.push)));
+            runtime.spawn(push::outbox::run(Arc::downgrade(&service.push)));
             runtime.spawn(audit::run(Arc::downgrade(&service.audit)));
         }
         service

@@ -18,6 +18,7 @@ use std::path::PathBuf;
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
 use quorate_client::secret;
+use quorate_service::push::web_push::contact_warning;
 use raft_node::config::InvalidConfig;
 use raft_node::lifecycle::self_replacement;
 
@@ -76,6 +77,7 @@ impl Serve {
         advice.extend(token_file.as_deref().and_then(root_token::warning));
         advice.extend(issuers::warnings(&config.accounts.issuers));
         advice.extend(token_file.as_ref().and_then(|_| root_token::ignored_variable_warning()));
+        advice.extend(config.accounts.push_contact.as_deref().and_then(contact_warning));
         let filter_warning = filter.as_deref().and_then(logging::filter_warning);
         if self.check {
             advice.extend(filter_warning);

@@ -11,7 +11,7 @@ use crate::terminal::exit::Failure;
 use crate::terminal::output::{Output, escape_text};
 
 const EXAMPLES: &str = "Examples:
-  quorate notify add pager --url https://hooks.example.org/8f3a --as alice
+  quorate notify add pager --url https://hooks.example.org/8f3a --at-least-once --as alice
   quorate notify add laptop --web-push \"$(cat subscription.json)\" --as alice
   quorate notify settings --level all --quiet 22:00-07:00 --time-zone Europe/Berlin --as alice
   quorate notify remove pager --as alice
@@ -34,6 +34,12 @@ pub enum Notify {
         /// A browser's Web Push subscription: the result of PushSubscription.toJSON()
         #[arg(long, group = "target", value_name = "JSON", value_parser = parse_subscription)]
         web_push: Option<WebPush>,
+        /// Remove this device when another user adds the same URL, as for a phone; a browser always is
+        #[arg(long)]
+        exclusive: bool,
+        /// Send a notification again, with the same id, if it may not have arrived; by default none is sent twice
+        #[arg(long)]
+        at_least_once: bool,
     },
     /// List your devices
     List,
@@ -64,9 +70,16 @@ pub enum Notify {
 impl Notify {
     pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         match self {
-            Notify::Add { device, url, web_push } => {
+            Notify::Add {
+                device,
+                url,
+                web_push,
+                exclusive,
+                at_least_once,
+            } => {
                 let target = web_push.map(PushTarget::web_push).or(url.map(PushTarget::web_hook));
-                let target = target.expect("clap requires --url or --web-push");
+                let mut target = target.expect("clap requires --url or --web-push");
+                (target.exclusive, target.at_least_once) = (exclusive, at_least_once);
                 client.put_device(&device, &target).await?;
                 output.value(&json!({ "device": device, "added": true }), || {
                     format!("notifications go to {}", escape_text(&device))
@@ -74,7 +87,7 @@ impl Notify {
             }
             Notify::List => {
                 let list = client.devices().await?;
-                output.table(&list, &["device", "kind", "added at", "url"], || {
+                output.table(&list, &["device", "kind", "added at", "url", "options"], || {
                     list.devices.iter().cloned().map(row).collect()
                 })
             }
@@ -113,7 +126,19 @@ fn row(device: PushDevice) -> Vec<String> {
         DeviceKind::WebHook => "web hook",
         DeviceKind::WebPush => "web push",
     };
-    vec![device.device, kind.to_owned(), device.created_at, device.url]
+    let options = match (device.exclusive, device.at_least_once) {
+        (true, true) => "exclusive, at least once",
+        (true, false) => "exclusive",
+        (false, true) => "at least once",
+        (false, false) => "",
+    };
+    vec![
+        device.device,
+        kind.to_owned(),
+        device.created_at,
+        device.url,
+        options.to_owned(),
+    ]
 }
 
 fn describe_settings(settings: &NotificationSettings) -> String {

@@ -14,7 +14,14 @@ export type { FeedEvents } from "./events.js";
 export type { ExportOptions } from "./client/export.js";
 export type { FileInfo, Files, LinkOptions, PictureSize, TransferOptions, UploadOptions } from "./client/files.js";
 export type { Draft, PendingMessage, RoomMessage, StoredMessage } from "./chat/message.js";
-export type { Device, NotificationRules, Notifications, PushMessage, WebPush } from "./client/notifications.js";
+export type {
+  Device,
+  DeviceOptions,
+  NotificationRules,
+  Notifications,
+  PushMessage,
+  WebPush,
+} from "./client/notifications.js";
 export { Quorate, type QuorateOptions, type TokenStorage } from "./client/quorate.js";
 export type { Posting, Room, RoomReport } from "./chat/room.js";
 export type { Unread } from "./chat/rooms.js";

@@ -43,3 +43,13 @@ test("a web hook and a browser are notified, and can be removed", { timeout: 60_
     ["laptop"],
   );
 });
+
+test("a device has its options, and loses an exclusive address to the next user", async (t) => {
+  const [first, next] = [await newUser(t, cluster.urls), await newUser(t, cluster.urls)];
+  const { url } = await startEndpoint(t);
+  await first.notifications.setDevice("phone", { url }, { exclusive: true, atLeastOnce: true });
+  const [{ exclusive, at_least_once }] = await first.notifications.devices();
+  assert.deepEqual([exclusive, at_least_once], [true, true]);
+  await next.notifications.setDevice("phone", { url }, { exclusive: true });
+  assert.deepEqual(await first.notifications.devices(), []);
+});

@@ -2,10 +2,13 @@
 //!
 //! Start at `sender`, which runs on the leader and reads the store's journal of changes. It claims each notification
 //! that is due with a replicated write, so that no other node sends it. `delivery` sends one notification to one
-//! device, within the limits of `queues`.
+//! device, within the limits of `queues`. For devices that want it, `outbox` keeps a notification until it is sent.
 
+mod answer;
 mod delivery;
+mod failures;
 pub mod feeds;
+pub(crate) mod outbox;
 mod queues;
 pub mod quiet;
 pub(crate) mod sender;
@@ -22,20 +25,26 @@ use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use self::failures::FailureLog;
 use self::feeds::Feeds;
+use self::outbox::Leases;
 use self::queues::DeliveryQueues;
 use self::web_push::Vapid;
 use crate::outgoing::Outgoing;
-use crate::replica::{Level, ReadOptions, ReplicaError, SharedReplica, WriteOptions};
+use crate::replica::{Level, RaftState, ReadOptions, ReplicaError, SharedReplica, WriteOptions};
 
 /// The log target that docs/operations/notifications.md documents.
 const LOG_TARGET: &str = "quorate_api::push";
 
+/// The polling interval of the background tasks. They poll so that writes do not have to wake them.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The time-out for reads and writes that the node makes on its own behalf.
 const STORE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a node that is shutting down keeps sending the push notifications that it has already reserved. No other
-/// node will send them.
+/// node will send them, unless they are in the outbox.
 const FINISH_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long it then tries to remove the sent ones from the outbox. After that, the next leader repeats them.
+const LAST_SETTLE_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub struct Push {
     replica: SharedReplica,
@@ -45,6 +54,8 @@ pub struct Push {
     closing: CancellationToken,
     pub feeds: Feeds,
     lanes: DeliveryQueues,
+    leases: Leases,
+    failures: FailureLog,
     vapid: OnceCell<Vapid>,
     /// The running tasks that reserve (claim) push notifications for this node or deliver them.
     tasks: TaskTracker,
@@ -78,6 +89,8 @@ impl Push {
             closing,
             feeds: Feeds::default(),
             lanes: DeliveryQueues::default(),
+            leases: Leases::default(),
+            failures: FailureLog::default(),
             vapid: OnceCell::new(),
             tasks: TaskTracker::new(),
             outcomes,
@@ -85,13 +98,17 @@ impl Push {
         }
     }
 
-    /// At shutdown, waits briefly until the notifications that this node has claimed are sent. No other node will send
-    /// them.
+    /// At shutdown, waits briefly until the notifications that this node has claimed are sent.
     pub(crate) async fn finish(&self) {
         self.tasks.close();
         if tokio::time::timeout(FINISH_TIMEOUT, self.tasks.wait()).await.is_err() {
             tracing::warn!(target: LOG_TARGET, pending = self.pending.get(), "dropping unsent notifications");
         }
+        let _ = tokio::time::timeout(LAST_SETTLE_TIMEOUT, outbox::settle(self)).await;
+    }
+
+    fn is_leader(&self) -> bool {
+        self.replica.status().state == RaftState::Leader && !self.closing.is_cancelled()
     }
 
     fn count(&self, outcome: &str) {

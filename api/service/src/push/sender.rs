@@ -10,22 +10,25 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures::future::join_all;
-use quorate_state_machine::Revision;
-use quorate_state_machine::chat::push::{ClaimDue, Due, DueRange, FindDue, GetNotices, Notification, PushCursor};
+use quorate_state_machine::chat::push::{
+    ClaimDue, ClaimIntoOutbox, DEVICES_MAX, Due, DueRange, FindDue, GetNotices, OUTBOX_BATCH_MAX, OutboxEntry,
+    PushCursor,
+};
+use quorate_state_machine::{Command, Revision};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{LOG_TARGET, Push, PushError, delivery, feeds, propose, query};
-use crate::replica::{Level, RaftState, ReplicaError};
+use super::delivery::Delivery;
+use super::{LOG_TARGET, POLL_INTERVAL, Push, PushError, feeds, propose, query};
+use crate::replica::{Level, ReplicaError};
 
-/// The polling interval. The task polls so that writes do not have to wake it.
-const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The delay before a message causes notifications. It leaves time for read receipts, which the leader batches for a
 /// second, and for feeds to reconnect after a failover.
 const GRACE: Duration = Duration::from_secs(2);
 /// The maximum number of notifications that the node claims for sending in one write. They are lost if the node dies
-/// right after that write.
+/// right after that write, unless they are in the outbox.
 const CLAIMED_MAX: usize = 64;
+const _: () = assert!(CLAIMED_MAX * DEVICES_MAX <= OUTBOX_BATCH_MAX);
 /// How long the sender waits for the previous batch of notifications to be delivered before it claims the next batch.
 const CLAIM_DELAY_MAX: Duration = Duration::from_millis(100);
 /// How long the sender delays claiming more notifications for a push service that has a backlog, for example after a
@@ -35,7 +38,7 @@ const BUSY_WAIT: Duration = Duration::from_secs(1);
 /// resumes from that cursor.
 const MARK_INTERVAL: Duration = Duration::from_secs(10);
 /// How long the write that claims notifications is retried while it gets no response. If the sender gives up although
-/// the write was committed, those notifications are lost.
+/// the write was committed, those notifications are lost, unless they are in the outbox.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Sends notifications whenever this node is the leader, until the node shuts down.
@@ -46,7 +49,7 @@ pub(crate) async fn run(push: Weak<Push>) {
         let Some(push) = push.upgrade().filter(|push| !push.closing.is_cancelled()) else {
             return;
         };
-        if !is_leader(&push) || !push.replica.has_devices() {
+        if !push.is_leader() || !push.replica.has_devices() {
             sender = None;
         } else if let Err(error) = sender.get_or_insert_with(Sender::new).catch_up(&push).await {
             tracing::debug!(target: LOG_TARGET, %error, "notifications are delayed by an error");
@@ -54,18 +57,10 @@ pub(crate) async fn run(push: Weak<Push>) {
     }
 }
 
-fn is_leader(push: &Push) -> bool {
-    push.replica.status().state == RaftState::Leader && !push.closing.is_cancelled()
-}
-
-async fn wait_for_capacity(push: &Push, notices: &[Notification]) {
-    let origins: BTreeSet<String> = notices
-        .iter()
-        .flat_map(|notice| &notice.targets)
-        .map(delivery::origin_of)
-        .collect();
+async fn wait_for_capacity(push: &Push, deliveries: &[Delivery]) {
+    let origins: BTreeSet<&str> = deliveries.iter().map(|delivery| delivery.origin.as_str()).collect();
     for origin in origins {
-        while push.lanes.is_busy(&origin, Instant::now().into_std()) {
+        while push.lanes.is_busy(origin, Instant::now().into_std()) {
             sleep(CLAIM_DELAY_MAX).await;
         }
     }
@@ -77,6 +72,8 @@ struct Sender {
     seen: VecDeque<(Instant, Revision)>,
     /// The cursor up to which all notifications have been handled.
     done: PushCursor,
+    /// The stored cursor as this node last saw or wrote it.
+    claimed: Option<PushCursor>,
     claimed_at: Instant,
     /// The tasks that deliver the most recently claimed batch of notifications.
     deliveries: Vec<JoinHandle<()>>,
@@ -87,6 +84,7 @@ impl Sender {
         Self {
             seen: VecDeque::new(),
             done: PushCursor::after(Revision(0)),
+            claimed: None,
             claimed_at: Instant::now(),
             deliveries: Vec::new(),
         }
@@ -100,12 +98,16 @@ impl Sender {
         let Some((_, through)) = self.seen.drain(..ripe).next_back() else {
             return Ok(());
         };
-        while self.done < PushCursor::after(through) && is_leader(push) {
+        while self.done < PushCursor::after(through) && push.is_leader() {
             let after = self.done;
             let found = query(push, FindDue { after, through }, Level::Local).await?;
             let Some(DueRange { mut claimed, due, end }) = found.filter(|stretch| stretch.end > after) else {
                 break;
             };
+            // Another leader has claimed notifications, so it may have left some in the outbox.
+            if self.claimed.replace(claimed) != Some(claimed) {
+                push.leases.request_scan();
+            }
             for asked in due.chunks(feeds::USERS_PER_QUERY_MAX) {
                 for part in feeds::undelivered(push, asked).await.chunks(CLAIMED_MAX) {
                     claimed = self.send(push, claimed, part).await?;
@@ -115,7 +117,7 @@ impl Sender {
             // their message. Otherwise the next leader could send those notifications.
             let passed_over = due.last().is_some_and(|last| last.mark > claimed);
             if claimed < end && (passed_over || self.claimed_at.elapsed() >= MARK_INTERVAL) {
-                self.claim(push, claimed, end).await?;
+                self.claim(push, claimed, end, Vec::new()).await?;
             }
             self.done = end;
         }
@@ -131,29 +133,41 @@ impl Sender {
         push.outgoing.prepare().await;
         let notices = query(push, GetNotices { due }, Level::Local).await?;
         let read_at = Instant::now();
-        let _ = timeout(BUSY_WAIT, wait_for_capacity(push, &notices)).await;
+        let prepare = |notice| Delivery::to_all_devices(push, notice, read_at);
+        let deliveries: Vec<Delivery> = notices.iter().flat_map(prepare).collect();
+        let _ = timeout(BUSY_WAIT, wait_for_capacity(push, &deliveries)).await;
         let _under_way = push.tasks.token();
-        self.claim(push, from, to).await?;
-        for notice in notices {
-            self.deliveries.extend(delivery::begin(push, notice, read_at));
-        }
+        let entries = deliveries.iter().filter_map(Delivery::outbox_entry).collect();
+        self.claim(push, from, to, entries).await?;
+        self.deliveries = deliveries.into_iter().filter_map(Delivery::begin).collect();
         Ok(to)
     }
 
-    async fn claim(&mut self, push: &Push, from: PushCursor, to: PushCursor) -> Result<(), PushError> {
-        if !is_leader(push) {
+    /// Advances the stored cursor, and adds `entries` to the outbox in the same write.
+    async fn claim(
+        &mut self,
+        push: &Push,
+        from: PushCursor,
+        to: PushCursor,
+        entries: Vec<OutboxEntry>,
+    ) -> Result<(), PushError> {
+        if !push.is_leader() {
             return Err(ReplicaError::NoLeader.into());
         }
         let nonce = rand::random();
+        let command: Command = match (ClaimDue { from, to, nonce }, entries.is_empty()) {
+            (claim, true) => claim.into(),
+            (claim, false) => ClaimIntoOutbox::new(claim, entries).into(),
+        };
         self.claimed_at = Instant::now();
         loop {
-            match propose(&push.replica, ClaimDue { from, to, nonce }.into()).await {
+            match propose(&push.replica, command.clone()).await {
                 Err(PushError::Replica(_))
                     if self.claimed_at.elapsed() < CLAIM_TIMEOUT && !push.closing.is_cancelled() =>
                 {
                     sleep(POLL_INTERVAL).await;
                 }
-                outcome => return outcome,
+                outcome => return outcome.inspect(|()| self.claimed = Some(to)),
             }
         }
     }

@@ -10,16 +10,32 @@ use http::{HeaderMap, HeaderValue, header};
 use jiff::Timestamp;
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use quick_cache::sync::Cache;
-use quorate_state_machine::chat::push::{GetPushKey, KeepPushKey, PushKey, WebPushKeys};
+use quorate_state_machine::chat::push::{GetPushKey, KeepPushKey, PushKey, Reason, WebPushKeys};
+use reqwest::Url;
 use serde_json::json;
 use web_push_native::p256::PublicKey;
 
-use super::{Push, PushError, propose, query};
+use super::{LOG_TARGET, Push, PushError, propose, query};
 use crate::error::Error;
 use crate::replica::Level;
 
-/// A placeholder contact. Some push services refuse a token that has none.
-const NO_CONTACT: &str = "mailto:nobody@quorate.invalid";
+/// A placeholder contact. Apple's service refuses a token without a contact, or with one outside the public DNS. This
+/// domain is in the public DNS, and is reserved for examples (RFC 2606), so it names no stranger.
+const NO_CONTACT: &str = "mailto:nobody@example.com";
+/// Top-level domains that are not in the public DNS.
+const PRIVATE_DOMAINS: [&str; 11] = [
+    "arpa",
+    "corp",
+    "example",
+    "home",
+    "internal",
+    "invalid",
+    "lan",
+    "local",
+    "localdomain",
+    "localhost",
+    "test",
+];
 /// How long the push service keeps a notification for a device that is offline.
 const TTL_S: u32 = 24 * 60 * 60;
 /// A token is used for one period and is valid for two, which is well within the 24 hours that RFC 8292 allows.
@@ -55,6 +71,13 @@ async fn load(push: &Push) -> Result<Vapid, PushError> {
     }
     let PushKey(key) = kept.ok_or(PushError::Key)?;
     let pair = EcdsaKeyPair::from_pkcs8(&ES256, &key).map_err(|_| PushError::Key)?;
+    if push.contact.is_none() {
+        tracing::warn!(
+            target: LOG_TARGET,
+            "web push is in use without a contact, so a push service cannot reach you before it blocks this cluster: \
+             set --push-contact, such as mailto:ops@example.org"
+        );
+    }
     Ok(Vapid {
         public_key: URL_SAFE_NO_PAD.encode(pair.public_key()),
         key: EncodingKey::from_ec_der(&key),
@@ -65,10 +88,14 @@ async fn load(push: &Push) -> Result<Vapid, PushError> {
 
 impl Vapid {
     /// Returns the headers and the encrypted body of a push request.
+    ///
+    /// There is no `Topic`, by which a push service could replace a repeated notification. Google keeps only four
+    /// topics for a device that is offline, so it would drop other notifications.
     pub(super) fn request(
         &self,
         origin: &str,
         keys: &WebPushKeys,
+        reason: Reason,
         payload: Vec<u8>,
     ) -> Result<(HeaderMap, Vec<u8>), PushError> {
         let browser = PublicKey::from_sec1_bytes(&keys.p256dh).map_err(|_| PushError::Key)?;
@@ -83,6 +110,12 @@ impl Vapid {
             HeaderValue::from_static("application/octet-stream"),
         );
         headers.insert("ttl", TTL_S.into());
+        // A sleeping phone defers everything but `high` (RFC 8030, section 5.3).
+        let urgency = match reason {
+            Reason::Mention | Reason::Direct => "high",
+            Reason::Message => "normal",
+        };
+        headers.insert("urgency", HeaderValue::from_static(urgency));
         Ok((headers, body))
     }
 
@@ -99,6 +132,26 @@ impl Vapid {
     }
 }
 
+/// Returns a warning if Apple's push service is likely to refuse this `mailto:` or `https:` contact.
+pub fn contact_warning(contact: &str) -> Option<String> {
+    let url = match contact.strip_prefix("mailto:").and_then(|mail| mail.split_once('@')) {
+        Some((_, domain)) => Url::parse(&format!("https://{domain}")),
+        None => Url::parse(contact),
+    };
+    let is_public = url.is_ok_and(|url| {
+        let labels = url
+            .domain()
+            .and_then(|name| name.trim_end_matches('.').rsplit_once('.'));
+        labels.is_some_and(|(_, top)| !PRIVATE_DOMAINS.contains(&top))
+    });
+    (!is_public).then(|| {
+        format!(
+            "push-contact: {contact} has no public domain, so Apple may refuse all notifications to Safari and \
+             iPhones: give a contact that can be reached from the internet"
+        )
+    })
+}
+
 pub fn parse_keys(p256dh: &str, auth: &str) -> Result<WebPushKeys, Error> {
     let p256dh = bytes::<65>(p256dh).filter(|point| PublicKey::from_sec1_bytes(point).is_ok());
     let bad = |what: &str| Error::bad_request(format!("web_push: {what} in base64url"));
@@ -110,4 +163,25 @@ pub fn parse_keys(p256dh: &str, auth: &str) -> Result<WebPushKeys, Error> {
 
 fn bytes<const N: usize>(text: &str) -> Option<[u8; N]> {
     URL_SAFE_NO_PAD.decode(text.trim_end_matches('=')).ok()?.try_into().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_contact_needs_a_public_domain() {
+        for contact in [
+            NO_CONTACT,
+            "mailto:a@b.org?subject=c",
+            "https://chat.example.org.:8443/x.local",
+        ] {
+            assert_eq!(contact_warning(contact), None);
+        }
+        let private = "mailto:a@localhost mailto:a@b.invalid mailto:a@B.LOCAL mailto:a@ https://chat:8443 \
+                       https://10.0.0.1 https://[::1] https://chat.internal/x.org";
+        for contact in private.split_whitespace() {
+            assert!(contact_warning(contact).is_some(), "{contact}");
+        }
+    }
 }

@@ -117,6 +117,10 @@ pub(crate) struct PushTarget {
     pub(crate) url: Option<String>,
     #[serde(default, deserialize_with = "non_null")]
     pub(crate) web_push: Option<LastWins<WebPush>>,
+    #[serde(default)]
+    pub(crate) exclusive: bool,
+    #[serde(default)]
+    pub(crate) at_least_once: bool,
 }
 
 /// A browser's push subscription. Unknown fields are ignored.

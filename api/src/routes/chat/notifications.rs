@@ -6,8 +6,8 @@ use quorate_client::wire::{self, DeviceKind, NotificationLevel};
 use quorate_service::push::{PushError, quiet, web_push};
 use quorate_service::replica::ReplicaError;
 use quorate_state_machine::chat::push::{
-    Device, GetNotifications, ListDevices, NotifyLevel, PushSettings, PutDevice, PutNotifications, QuietHours, Target,
-    URL_BYTES_MAX,
+    Device, GetNotifications, ListDevices, NotifyLevel, PushSettings, PutDevice, PutNotifications, QuietHours,
+    RegisterDevice, Target, URL_BYTES_MAX,
 };
 use quorate_state_machine::{Code, GetPosition};
 
@@ -46,7 +46,7 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::put(PUSH, "putDevice", "Register a device for notifications")
                 .description(
                     "Give `url` or `web_push`. A user may have up to 20 devices. A device is removed when the session \
-                     that registered it ends.",
+                     that registered it ends. `exclusive` and `at_least_once` need cluster version 5.",
                 )
                 .segment::<wire::schema::Name>("device", DEVICE)
                 .json::<wire::PushTarget>()
@@ -61,7 +61,7 @@ pub(super) fn routes(table: Table) -> Table {
                 .errors(&[Code::Conflict])
                 .no_content()
                 .also_in_transactions(),
-            |call| set(call, None),
+            delete,
         )
         .add(
             Operation::read(SETTINGS, "getNotifications", "Read the caller's notification settings")
@@ -127,12 +127,23 @@ async fn put(call: Call) -> Result<Response, Problem> {
         )));
     }
     call.app.outgoing.check(&url).map_err(bad)?;
-    set(call, Some(Target { url, keys })).await
+    let intent = call.write_intent()?;
+    let (device, target) = (call.name("device")?, Target { url, keys });
+    // Without options, use the command that clusters below version 5 also accept.
+    let committed = if body.at_least_once || (body.exclusive && target.keys.is_none()) {
+        let mut register = RegisterDevice::new(device, target);
+        (register.exclusive, register.at_least_once) = (body.exclusive, body.at_least_once);
+        call.write(intent, register).await?
+    } else {
+        let target = Some(target);
+        call.write(intent, PutDevice { device, target }).await?
+    };
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 
-async fn set(call: Call, target: Option<Target>) -> Result<Response, Problem> {
+async fn delete(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
-    let device = call.name("device")?;
+    let (device, target) = (call.name("device")?, None);
     let committed = call.write(intent, PutDevice { device, target }).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
@@ -176,6 +187,8 @@ pub(crate) fn render_device(device: Device) -> wire::PushDevice {
         session: device.session.map(|session| session.0),
         created_at: time::format_ms(device.created_at_ms),
         rev: device.rev.0,
+        exclusive: device.exclusive.0,
+        at_least_once: device.at_least_once.0,
     }
 }
 

@@ -8,8 +8,10 @@ use axum::Router;
 use http::{StatusCode, Uri};
 use jiff::{SignedDuration, Timestamp};
 use quorate_api::ApiConfig;
-use quorate_service::replica::{RaftState, ReplicaError};
+use quorate_service::push::query_at_least;
+use quorate_service::replica::{Level, RaftState, ReplicaError, SharedReplica};
 use quorate_state_machine::Command;
+use quorate_state_machine::chat::push::ListOutbox;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
@@ -19,8 +21,8 @@ use crate::streams::room_stream::Stream;
 const ANN: (&str, &str) = ("x-quorate-user", "ann");
 const BOB: (&str, &str) = ("x-quorate-user", "bob");
 
-/// A web hook receiver. The first request to a path like `/503` gets that status, `/hang` never gets a response, and
-/// all other requests get 200.
+/// A web hook receiver. The first request to a path like `/503` gets that status, `/hang` never gets a response, the
+/// text `poison` always gets 500, and all other requests get 200.
 struct Hook {
     port: u16,
     got: Arc<Mutex<Vec<(String, Value)>>>,
@@ -41,7 +43,10 @@ impl Hook {
                 if path == "hang" {
                     std::future::pending::<()>().await;
                 }
-                let status = path.parse().ok().filter(|_| is_first).unwrap_or(StatusCode::OK);
+                let status = match body.contains("poison") {
+                    true => StatusCode::INTERNAL_SERVER_ERROR,
+                    false => path.parse().ok().filter(|_| is_first).unwrap_or(StatusCode::OK),
+                };
                 (status, [("location", "/redirected"), ("retry-after", "2")])
             }
         };
@@ -57,6 +62,12 @@ impl Hook {
 
     async fn add(&self, node: &Node, who: (&str, &str), name: &str) {
         self.register(node, who, "127.0.0.1", name).await.expect(204);
+    }
+
+    async fn add_at_least_once(&self, node: &Node, device: &str, name: &str) {
+        let body = json!({"url": format!("http://127.0.0.1:{}/{name}", self.port), "at_least_once": true});
+        let path = format!("/v1/me/devices/{device}/push");
+        node.send("PUT", &path, &[ANN], body.to_string()).await.expect(204);
     }
 
     fn texts(&self, name: &str) -> Vec<Value> {
@@ -247,4 +258,110 @@ async fn without_devices_or_changes_the_store_is_left_alone() {
     node.send_messages("tea", &["calls", "nobody"]).await;
     assert_eq!(after_a_minute().await.0, 1, "one claim advances the mark");
     assert_eq!(after_a_minute().await, (1, 0));
+}
+
+#[tokio::test]
+async fn a_phone_that_changed_hands_gets_only_its_new_users_file() {
+    let (node, hook) = start().await;
+    let phone = json!({"url": format!("http://127.0.0.1:{}/phone", hook.port), "exclusive": true}).to_string();
+    for who in [ANN, BOB] {
+        node.send("PUT", "/v1/me/devices/d/push", &[who], phone.clone())
+            .await
+            .expect(204);
+    }
+    let devices = async |who| node.send_empty("GET", "/v1/me/devices", &[who]).await.json()["devices"].take();
+    assert_eq!(devices(ANN).await, json!([]));
+    assert_eq!(devices(BOB).await[0]["exclusive"], true);
+    let file = node
+        .send("POST", "/v1/files?name=menu.txt", &[], "tea")
+        .await
+        .expect(201)
+        .json();
+    let message = json!({"text": "", "files": [file["id"]], "mentions": ["ann", "bob"]});
+    node.post("/v1/rooms/tea/messages", message).await.expect(201);
+    hook.expect("phone", &[""]).await;
+    let got = hook.got.lock().unwrap();
+    assert_eq!([&got[0].1["user"], &got[0].1["file"]], ["bob", "menu.txt"]);
+}
+
+async fn until_the_outbox_is_empty(node: &Node) {
+    let replica: SharedReplica = node.replica.clone();
+    let list = async || query_at_least(&replica, ListOutbox::default(), Level::Local, None).await;
+    until(async || list().await.unwrap().is_empty()).await;
+}
+
+#[tokio::test]
+async fn at_least_once_repeats_an_unknown_outcome_with_the_same_id_but_no_refusal() {
+    let (node, hook) = start().await;
+    for name in ["500", "307"] {
+        hook.add_at_least_once(&node, name, name).await;
+    }
+    mention_both(&node, "one").await;
+    mention_both(&node, "two").await;
+    hook.expect("500", &["one", "one", "two"]).await;
+    until_the_outbox_is_empty(&node).await;
+    hook.expect("307", &["one", "two"]).await;
+    let got = hook.got.lock().unwrap();
+    let ids: Vec<&Value> = got.iter().filter(|it| it.0 == "500").map(|it| &it.1["id"]).collect();
+    assert!(ids[0] == ids[1] && ids[1] != ids[2], "{ids:?}");
+}
+
+#[tokio::test]
+async fn a_notification_that_always_fails_lets_later_ones_pass() {
+    let (node, hook) = start().await;
+    hook.add_at_least_once(&node, "d", "d").await;
+    mention_both(&node, "poison").await;
+    mention_both(&node, "tea").await;
+    hook.expect("d", &["poison", "poison", "poison", "tea"]).await;
+}
+
+#[tokio::test]
+async fn at_least_once_follows_a_device_to_its_new_endpoint() {
+    let (node, hook) = start().await;
+    hook.add_at_least_once(&node, "d", "d").await;
+    mention_both(&node, "poison").await;
+    until(async || !hook.texts("d").is_empty()).await;
+    hook.add_at_least_once(&node, "d", "new").await;
+    until(async || !hook.texts("new").is_empty()).await;
+}
+
+#[tokio::test]
+async fn the_next_leader_sends_what_is_unsent_and_unread_in_the_outbox() {
+    let (node, hook) = start().await;
+    hook.add_at_least_once(&node, "d", "hang").await;
+    hook.add(&node, BOB, "hang").await;
+    let messages = ["read", "two", "three"].map(|text| json!({"text": text, "mentions": ["ann", "bob"]}));
+    node.post("/v1/rooms/tea/messages/batch", json!({"messages": messages}))
+        .await
+        .expect(201);
+    hook.expect("hang", &["read", "read"]).await;
+
+    let next = Node::with_replica(node.replica.fork(), allowing_loopback());
+    hook.add_at_least_once(&next, "d", "ann").await;
+    let bob = json!({"url": format!("http://127.0.0.1:{}/bob", hook.port)}).to_string();
+    next.send("PUT", "/v1/me/devices/hang/push", &[BOB], bob)
+        .await
+        .expect(204);
+    let read = next
+        .send("PUT", "/v1/rooms/tea/receipts", &[ANN], r#"{"read":1}"#)
+        .await;
+    assert!(read.status.is_success());
+    next.replica.notifies.store(true, Ordering::Relaxed);
+    hook.expect("ann", &["two", "three"]).await;
+    until_the_outbox_is_empty(&next).await;
+    mention_both(&next, "four").await;
+    hook.expect("bob", &["four"]).await;
+}
+
+#[tokio::test]
+async fn at_least_once_keeps_more_than_a_devices_queue_holds() {
+    let (node, hook) = start().await;
+    hook.add_at_least_once(&node, "d", "503").await;
+    let messages = vec![json!({"text": "a", "mentions": ["ann"]}); 300];
+    node.post("/v1/rooms/tea/messages/batch", json!({"messages": messages}))
+        .await
+        .expect(201);
+    until_counted(&node, "sent", 300).await;
+    until_the_outbox_is_empty(&node).await;
+    assert_eq!(hook.texts("503").len(), 301);
 }

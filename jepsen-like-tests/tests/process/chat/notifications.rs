@@ -1,14 +1,25 @@
 //! A web push notification reaches a browser once, whichever node leads. None is sent while the user has a feed open on
 //! another node.
 
+mod at_least_once;
 mod browser;
+mod services;
 
+use std::sync::Arc;
+
+use http_body_util::BodyExt;
+use hyper::body::{Bytes, Incoming};
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper::{Request, Response};
+use hyper_util::rt::TokioIo;
 use quorate_torture::cli;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::stream::Stream;
 use quorate_torture::wait::eventually;
 use serde_json::json;
+use tokio::net::TcpListener;
 
 use self::browser::{Browser, CONTACT};
 use crate::{CLUSTER_VERSION, WAIT_LIMIT};
@@ -53,6 +64,29 @@ async fn run(cluster: &Cluster, args: &[&str]) -> String {
     let output = cli::run(cluster.cli(args), WAIT_LIMIT).await.unwrap();
     assert_eq!(output.code, Some(0), "{args:?}: {}", output.stderr);
     output.stdout
+}
+
+/// Starts a server on loopback, and returns its origin. A request for which `answer` returns `None` hangs.
+async fn listen(answer: impl Fn(Request<Bytes>) -> Option<Response<String>> + Send + Sync + 'static) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let (origin, answer) = (format!("http://{}", listener.local_addr().unwrap()), Arc::new(answer));
+    let service = service_fn(move |request: Request<Incoming>| {
+        let answer = Arc::clone(&answer);
+        async move {
+            let (head, body) = request.into_parts();
+            let body = body.collect().await?.to_bytes();
+            match answer(Request::from_parts(head, body)) {
+                Some(response) => hyper::Result::Ok(response),
+                None => std::future::pending().await,
+            }
+        }
+    });
+    tokio::spawn(async move {
+        while let Ok((socket, _)) = listener.accept().await {
+            tokio::spawn(http1::Builder::new().serve_connection(TokioIo::new(socket), service.clone()));
+        }
+    });
+    origin
 }
 
 async fn expect(browser: &Browser, texts: &[&str]) {

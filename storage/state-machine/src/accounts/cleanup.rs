@@ -8,7 +8,7 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::{deletion, erasure, grants};
 use crate::bus::eviction;
-use crate::chat::files;
+use crate::chat::{files, push};
 use crate::engine::apply::{Applied, CommandProperties, Context, Rules, Swept};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
@@ -58,6 +58,7 @@ impl Rules for ContinueCleanup {
         eviction::continue_next(context)?;
         files::continue_removal(context)?;
         look_alikes::continue_backfill(context)?;
+        push::continue_backfill(context)?;
         context.next_revision();
         if let Some((user, task)) = next_task(context.state, context.space)? {
             let is_deleting = context.read().user(user)?.is_deleting.0;
@@ -76,6 +77,7 @@ pub fn is_due<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal>
         KeyGroup::all::<at::Eviction>(),
         KeyGroup::all::<at::RemovedFile>(),
         KeyGroup::all::<at::LookAlikeBackfill>(),
+        KeyGroup::all::<at::AddressBackfill>(),
     ];
     for group in tasks {
         if (Reader { view, space }).first(&group)?.is_some() {

@@ -110,6 +110,7 @@ pub fn is_allowed(command: &Command) -> bool {
         | Command::LinkIdentity(_)
         | Command::UnlinkIdentity(_)
         | Command::PutDevice(_)
+        | Command::RegisterDevice(_)
         | Command::PutNotifications(_)
         | Command::RenewLock(_)
         | Command::ReleaseLock(_)

@@ -253,6 +253,12 @@ pub(crate) fn are_same<V: View>(read: &Reader<'_, V>, packed: &[u8], again: &[Fi
     Ok(first.len() == again.len())
 }
 
+/// Returns the name of the first file in a message's list that is not deleted. It is empty if that file has no name.
+pub(crate) fn first_name(packed: &[u8]) -> Result<Option<String>, Fatal> {
+    let first = unpack(packed)?.into_iter().find(|file| !file.is_removed());
+    Ok(first.map(|file| file.name.unwrap_or_default()))
+}
+
 /// Validates the file list of a new message without reading the state.
 pub fn check_list(files: &[FileId]) -> Result<(), Rejection> {
     if files.len() > MESSAGE_FILES_MAX || (1..files.len()).any(|n| files[..n].contains(&files[n])) {

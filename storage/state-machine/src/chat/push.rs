@@ -2,22 +2,30 @@
 //!
 //! Sending a message writes no notification rows. The leader follows the journal with [`FindDue`]. Before it sends
 //! notifications, it reserves (claims) them with [`ClaimDue`]. If several nodes claim the same range, only one succeeds
-//! (docs/adr/0021-notifications.md).
+//! (docs/adr/0021-notifications.md). [`ClaimIntoOutbox`] also stores those that must survive the leader.
 
+mod addresses;
 mod claims;
 mod devices;
 mod due;
 mod key;
+mod outbox;
 mod settings;
 
+pub use self::addresses::{AddressBackfillRow, AddressRow};
+pub(crate) use self::addresses::{begin_backfill, continue_backfill};
 pub use self::claims::{ClaimDue, NotifierRow, PushCursor, has_devices};
 pub use self::devices::{
-    DEVICES_MAX, Device, DevicesRow, ForgetDevice, ListDevices, PutDevice, Target, URL_BYTES_MAX, WebPushKeys,
+    DEVICES_MAX, Device, DevicesRow, ForgetDevice, ListDevices, PutDevice, RegisterDevice, Target, URL_BYTES_MAX,
+    WebPushKeys,
 };
 pub(crate) use self::devices::{remove_of_session, remove_of_user};
 pub(crate) use self::due::mark_imported_reply;
 pub use self::due::{Due, DueRange, FindDue, GetNotices, ImportedReplyRow, Notification, Reason};
 pub use self::key::{GetPushKey, KeepPushKey, PushKey, PushKeyRow};
+pub use self::outbox::{
+    ClaimIntoOutbox, ListOutbox, OUTBOX_BATCH_MAX, OUTBOX_TTL_MS, OutboxEntry, OutboxRow, OutboxSizeRow, SettleOutbox,
+};
 pub use self::settings::{
     GetNotifications, NotifyAllRow, NotifyLevel, PushSettings, PushSettingsRow, PutNotifications, QuietHours,
 };

@@ -30,7 +30,9 @@ use crate::chat::members::{MuteRoom, PutMember, RemoveMember};
 use crate::chat::messages::SendMessages;
 use crate::chat::pins::PinMessage;
 use crate::chat::posting::UpdatePosting;
-use crate::chat::push::{ClaimDue, ForgetDevice, KeepPushKey, PutDevice, PutNotifications};
+use crate::chat::push::{
+    ClaimDue, ClaimIntoOutbox, ForgetDevice, KeepPushKey, PutDevice, PutNotifications, RegisterDevice, SettleOutbox,
+};
 use crate::chat::reactions::{React, RemoveReaction};
 use crate::chat::receipts::PutReceipts;
 use crate::chat::removed_reactions::EraseReactionKeys;
@@ -399,4 +401,7 @@ commands! {
     EraseDisks -> Changed, keyed;
     PrepareDiskErasure -> Swept, once;
     EraseReactionKeys -> Changed, once;
+    RegisterDevice -> Changed, keyed;
+    ClaimIntoOutbox -> Changed, once;
+    SettleOutbox -> Changed, once;
 }

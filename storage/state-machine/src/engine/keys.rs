@@ -30,7 +30,10 @@ use crate::chat::invitations::{InvitationRow, UserInvitationRow};
 use crate::chat::mentions::{MentionRow, ThreadMentionRow};
 use crate::chat::pins::PinRow;
 use crate::chat::posting::LastSentRow;
-use crate::chat::push::{DevicesRow, ImportedReplyRow, NotifierRow, NotifyAllRow, PushKeyRow, PushSettingsRow};
+use crate::chat::push::{
+    AddressBackfillRow, AddressRow, DevicesRow, ImportedReplyRow, NotifierRow, NotifyAllRow, OutboxRow, OutboxSizeRow,
+    PushKeyRow, PushSettingsRow,
+};
 use crate::chat::reactions::{ReactionsRow, UserReactionsRow};
 use crate::chat::threads::{LastReplyRow, ReplyRow, ThreadReadRow, ThreadRow};
 use crate::disk_erasure::DiskErasure as DiskErasureRow;
@@ -269,6 +272,14 @@ keys! {
     Eager { user: UserId } = 0x84, NotifyAllRow = 164, Nothing;
     /// Marks an imported thread reply, which triggers no notifications.
     ImportedAnswer { room: RoomId, seq: Seq } = 0x85, ImportedReplyRow = 165, Message;
+    /// The user who has an exclusive device with an address, keyed by the hash of the URL.
+    Address { hash: TokenHash } = 0x86, AddressRow = 166, Nothing;
+    /// The first user whose devices from before cluster version 5 have no `Address` rows yet.
+    AddressBackfill {} = 0x87, AddressBackfillRow = 167, Nothing;
+    /// A claimed notification that a device wants at least once, until its delivery has ended.
+    Outbox<'a> { user: UserId, rev: Revision, seq: Seq, device: &'a str } = 0x88, OutboxRow = 168, Nothing;
+    /// The number of the user's `Outbox` rows.
+    OutboxSize { user: UserId } = 0x89, OutboxSizeRow = 169, Nothing;
 
     /// The fields of a room that rarely change: name, kind, title, attributes.
     Room { room: RoomId } = 0x20, RoomRow = 19, Nothing;

@@ -11,7 +11,7 @@
 //! | 2 | a member of the Raft cluster may replace another in one change (`replaces`), and membership entries say so |
 //! | 3 | locks, sessions, edited and redacted messages |
 //! | 4 | the journal; idempotency records store the kind of a refusal, not its text; a message's thread; muted memberships; `If-Match` with `*` or a list; pins and reactions; ending one of several sessions; private user data; admins, who can sign other users in and issue password reset tokens; renaming users; avatars; private events in feeds; receipts, mentions and threads; bans, invitations, blocked users, direct rooms of a pair, retention; files; identities; the audit; notifications; the bus; `https://` in client URLs |
-//! | 5 | an index of the journal by kind of change; an index of mentions by thread; outsiders learn nothing from refusals; hiding direct rooms, and fewer rights in them; copies in reports; removing reactions; deleting users in steps; bans and blocks that outlive accounts; grants that end with an admin's role; the policy and guests; look-alike names; suspensions; read-only rooms and slow mode; reports for moderators; checks; erasing users, files and disks |
+//! | 5 | an index of the journal by kind of change; an index of mentions by thread; outsiders learn nothing from refusals; hiding direct rooms, and fewer rights in them; copies in reports; removing reactions; deleting users in steps; bans and blocks that outlive accounts; grants that end with an admin's role; the policy and guests; look-alike names; suspensions; read-only rooms and slow mode; reports for moderators; checks; erasing users, files and disks; exclusive devices, and the outbox of notifications |
 //!
 //! To change what is stored, raise [`VERSION_MAX`], add a line above and a constant below, and require that version:
 //! - for a command, in its [`CommandProperties`];
@@ -22,6 +22,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::chat::push;
 use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules, VersionRaised};
 use crate::engine::codec;
 use crate::engine::command::{Caller, Command, Envelope};
@@ -71,6 +72,9 @@ pub(crate) const USER_DATA: u32 = 4;
 
 /// From this version on, users can register devices for push notifications.
 pub(crate) const NOTIFICATIONS: u32 = 4;
+
+/// From this version on, an address can belong to one user, and a device can ask for notifications at least once.
+pub(crate) const DEVICE_OPTIONS: u32 = 5;
 
 /// From this version on users have roles, avatars and former names.
 pub(crate) const ROLES_AND_RENAMES: u32 = 4;
@@ -220,6 +224,9 @@ impl Rules for RaiseVersion {
         }
         if version < POLICY && to >= POLICY {
             look_alikes::index_existing(context, "")?;
+        }
+        if version < DEVICE_OPTIONS && to >= DEVICE_OPTIONS {
+            push::begin_backfill(context)?;
         }
         context.put_invisible(at::Version {}, &VersionRow { version: to });
         Ok(Applied::new(VersionRaised { version: to }))

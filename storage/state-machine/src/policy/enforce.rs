@@ -112,6 +112,7 @@ pub(crate) fn check_command(who: &AuthenticatedCaller, command: &Command) -> Res
         | Command::BlockUser(_)
         | Command::PutData(_)
         | Command::PutDevice(_)
+        | Command::RegisterDevice(_)
         | Command::PutNotifications(_)
         | Command::EndSession(_)
         | Command::EndOneSession(_) => Ok(()),

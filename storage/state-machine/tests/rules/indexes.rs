@@ -38,6 +38,11 @@ pub(crate) fn check(world: &World) {
             | Key::Eager(at::Eager { user: id })
             | Key::Own(at::Own { user: id, .. })
             | Key::UserSession(at::UserSession { user: id, .. }) => has(user(id)),
+            Key::Address(_) => any!(Key::Devices(_)),
+            Key::Outbox(it) => has(Key::OutboxSize(at::OutboxSize { user: it.user })),
+            Key::OutboxSize(at::OutboxSize { user }) => {
+                has(Key::Devices(at::Devices { user })) && any!(Key::Outbox(it) if it.user == user)
+            }
             Key::Usage(it) => it.user == UserId::ROOT || has(user(it.user)),
             Key::SuspensionEnd(it) => has(Key::Suspension(at::Suspension { user: it.user })),
             Key::PendingErasure(it) => has(Key::Erasure(at::Erasure { user: it.user })),

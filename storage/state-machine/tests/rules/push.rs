@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use quorate_state_machine::accounts::cleanup::{self, ContinueCleanup};
 use quorate_state_machine::chat::push::{
-    ClaimDue, DueRange, FindDue, GetNotifications, GetPushKey, ListDevices, NotifyLevel, PushCursor, has_devices,
+    ClaimDue, ClaimIntoOutbox, DueRange, FindDue, GetNotices, GetNotifications, GetPushKey, ListDevices, ListOutbox,
+    Notification, NotifyLevel, OutboxEntry, PushCursor, SettleOutbox, has_devices,
 };
 use quorate_state_machine::{Caller, Command, EntryMeta, Revision, SpaceId};
 
@@ -11,8 +13,17 @@ use crate::new_epoch::begin_new_epoch;
 use crate::scripts::commands;
 use crate::world::{World, root};
 
-pub(crate) fn claim(from: PushCursor, to: PushCursor) -> Command {
-    Command::ClaimDue(ClaimDue { from, to, nonce: 1 })
+/// Returns the command with which a leader claims these notifications.
+pub(crate) fn claim_all(from: PushCursor, to: PushCursor, notices: &[Notification]) -> Command {
+    let mut entries = Vec::new();
+    for notice in notices {
+        let devices = notice.at_least_once.iter();
+        entries.extend(devices.map(|(device, _)| OutboxEntry::new(notice.due, device.clone())));
+    }
+    match (ClaimDue { from, to, nonce: 1 }, entries.is_empty()) {
+        (claim, true) => claim.into(),
+        (claim, false) => ClaimIntoOutbox::new(claim, entries).into(),
+    }
 }
 
 pub(crate) fn find(world: &World) -> Option<DueRange> {
@@ -43,7 +54,7 @@ fn claims_that_end_inside_a_message_leave_out_nothing_and_repeat_nothing() {
         // After the first round, reserve only 47 notifications at a time, as if each leader were killed early.
         let few = stretch.due.get(..47).filter(|_| !sent.is_empty());
         let (due, to) = few.map_or((&stretch.due[..], stretch.end), |few| (few, few[46].mark));
-        let claimed = world.apply(EntryMeta::default(), &root(claim(stretch.claimed, to)));
+        let claimed = world.apply(EntryMeta::default(), &root(claim_all(stretch.claimed, to, &[])));
         claimed.response.unwrap();
         assert!(due.iter().all(|due| sent.insert(due.mark)));
     }
@@ -68,4 +79,74 @@ fn a_restored_store_has_the_key_and_the_settings_but_no_devices() {
         NotifyLevel::All
     );
     assert!(world.query(Caller::Root, GetPushKey).answer.unwrap().is_some());
+}
+
+/// Returns the whole outbox.
+fn outbox(world: &World) -> Vec<OutboxEntry> {
+    let mut all: Vec<OutboxEntry> = Vec::new();
+    loop {
+        let page = world
+            .query(Caller::Root, ListOutbox::new(all.last().cloned()))
+            .answer
+            .unwrap();
+        if page.is_empty() {
+            return all;
+        }
+        all.extend(page.into_iter().map(|(entry, _)| entry));
+    }
+}
+
+#[test]
+fn a_users_outbox_is_bounded_and_a_restored_store_has_none() {
+    let batches = format!("batch tea {}\n", ["a"; 500].join(" | ")).repeat(5);
+    let devices = "@u0 push-register d url=d at_least_once=1\n@u0 push-register e url=e at_least_once=1";
+    let further = format!("raise-version 5\n{devices}\n{batches}");
+    let mut world = listening(1, &further);
+    let apply = |world: &mut World, command| world.apply(EntryMeta::default(), &root(command)).response;
+    let DueRange { mut claimed, due, .. } = find(&world).unwrap();
+    let notices = world.query(Caller::Root, GetNotices { due: &due }).answer.unwrap();
+    assert!(apply(&mut world, claim_all(claimed, due[2499].mark, &notices)).is_err());
+    for part in notices.chunks(500) {
+        let claim = claim_all(claimed, part[499].due.mark, part);
+        claimed = part[499].due.mark;
+        // The second command is a retry, which adds nothing.
+        apply(&mut world, claim.clone()).unwrap();
+        apply(&mut world, claim).unwrap();
+    }
+    let entries = outbox(&world);
+    assert!(
+        entries
+            .iter()
+            .map(|entry| entry.due().mark.seq.0)
+            .eq((1..=2048).flat_map(|seq| [seq; 2]))
+    );
+    assert!(outbox(&begin_new_epoch(&world, 1 << 50)).is_empty());
+    for part in entries.chunks(1000) {
+        apply(&mut world, SettleOutbox::new(part.to_vec()).into()).unwrap();
+    }
+    assert!(outbox(&world).is_empty());
+    crate::indexes::check(&world);
+}
+
+#[test]
+fn an_upgrade_leaves_each_browser_to_its_newest_user_in_several_steps() {
+    // Each browser has three users. The one in the middle has registered last.
+    let register = |n| format!("@u{n} push-device d url=browser{} keys=1\n", n % 150);
+    let registrations: String = (0..150).chain(300..450).chain(150..300).map(register).collect();
+    let mut world = listening(450, &format!("{registrations}raise-version 5"));
+    let mut steps = 0;
+    while cleanup::is_due(&world.memory, SpaceId::MAIN).unwrap() {
+        let step = root(ContinueCleanup::default().into());
+        world.apply(EntryMeta::default(), &step).response.unwrap();
+        steps += 1;
+    }
+    assert_eq!(steps, 3);
+    let has_device = |n: &usize| {
+        !world
+            .query(Caller::User(format!("u{n}")), ListDevices)
+            .answer
+            .unwrap()
+            .is_empty()
+    };
+    assert!((0..450).filter(has_device).eq(150..300));
 }

@@ -50,6 +50,7 @@ scripts! {
     conditions
     consumers
     deletion
+    devices
     direct_rooms
     disk_erasure removed_reactions
     edits

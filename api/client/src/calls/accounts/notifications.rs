@@ -29,6 +29,14 @@ pub struct PushTarget {
     #[serde(default, deserialize_with = "object", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "WebPush")]
     pub web_push: Option<WebPush>,
+    /// Whether `url` belongs to one user at a time, as a phone's does. The device is then removed when another user
+    /// registers the same URL. That always holds for `web_push`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub exclusive: bool,
+    /// Whether a notification is sent again if it may not have arrived. A repetition has the same `id`. By default, a
+    /// notification is never sent twice, but can be lost.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub at_least_once: bool,
 }
 
 impl PushTarget {
@@ -36,6 +44,8 @@ impl PushTarget {
         Self {
             url: Some(url.into()),
             web_push: None,
+            exclusive: false,
+            at_least_once: false,
         }
     }
 
@@ -43,6 +53,8 @@ impl PushTarget {
         Self {
             url: None,
             web_push: Some(subscription),
+            exclusive: false,
+            at_least_once: false,
         }
     }
 }
@@ -84,6 +96,12 @@ pub struct PushDevice {
     pub created_at: String,
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
+    /// Whether this web hook is removed when another user registers its URL.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub exclusive: bool,
+    /// Whether a notification is sent again if it may not have arrived.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub at_least_once: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -130,7 +148,7 @@ pub struct NotificationSettings {
 /// The payload that a device receives.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notification {
-    /// The notification's id, which is the same on all of the user's devices.
+    /// The notification's id, which is the same on all of the user's devices, and in a repetition.
     pub id: String,
     /// The user who is notified.
     pub user: String,
@@ -144,6 +162,9 @@ pub struct Notification {
     pub sender: String,
     /// The first 200 characters of the message, followed by `…` if it is longer.
     pub text: String,
+    /// The name of the message's first file, if it has files. It is empty if that file has no name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub file: Option<String>,
     pub reason: NotificationReason,
 }
 

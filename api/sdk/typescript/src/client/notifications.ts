@@ -6,6 +6,7 @@ export type Device = ResponseOf<"get", "/v1/me/devices">["devices"][number];
 
 /** The notification that a service worker or a webhook receives. */
 export interface PushMessage {
+  /** The same on all devices, and in a repetition. */
   readonly id: string;
   /** The recipient. */
   readonly user: string;
@@ -16,6 +17,8 @@ export interface PushMessage {
   readonly sender: string;
   /** The beginning of the text. */
   readonly text: string;
+  /** The name of the first file, if the message has files. It is empty if that file has no name. */
+  readonly file?: string;
   readonly reason: "mention" | "direct" | "message";
 }
 
@@ -23,6 +26,13 @@ export interface PushMessage {
 export interface WebPush {
   endpoint?: string;
   keys?: Record<string, string>;
+}
+
+export interface DeviceOptions {
+  /** Removes the device when another user registers the same URL, as for a phone. That always holds for a browser. */
+  exclusive?: boolean;
+  /** Sends a notification again, with the same `id`, if it may not have arrived. By default none is sent twice. */
+  atLeastOnce?: boolean;
 }
 
 /** The user's push rules and devices. Nodes send notifications only while the user has no open feed. */
@@ -55,8 +65,13 @@ export class Notifications {
   /**
    * Registers a webhook or a browser for notifications. `device` is any name; an existing device with it is replaced.
    */
-  async setDevice(device: string, target: { url: string } | WebPush): Promise<void> {
-    const body = "url" in target ? { url: target.url } : { web_push: subscriptionOf(target) };
+  async setDevice(device: string, target: { url: string } | WebPush, options: DeviceOptions = {}): Promise<void> {
+    // Options that are off are left out, because older nodes refuse these fields.
+    const body = {
+      ...("url" in target ? { url: target.url } : { web_push: subscriptionOf(target) }),
+      ...(options.exclusive ? { exclusive: true } : {}),
+      ...(options.atLeastOnce ? { at_least_once: true } : {}),
+    };
     await this.#quorate.put("/v1/me/devices/{device}/push", { path: { device }, body });
   }
 

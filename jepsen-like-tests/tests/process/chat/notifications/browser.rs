@@ -6,14 +6,11 @@ use std::sync::{Arc, Mutex};
 use aws_lc_rs::{aead, agreement, hmac, signature};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD as BASE64;
-use http_body_util::BodyExt;
-use hyper::body::{Bytes, Incoming};
-use hyper::server::conn::http1;
-use hyper::service::service_fn;
+use hyper::body::Bytes;
 use hyper::{Request, Response};
-use hyper_util::rt::TokioIo;
 use serde_json::{Value, json};
-use tokio::net::TcpListener;
+
+use super::listen;
 
 pub(super) const CONTACT: &str = "mailto:ops@example.org";
 
@@ -29,32 +26,22 @@ pub(super) struct Browser {
 
 impl Browser {
     pub(super) async fn subscribe(server_key: &str) -> Self {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let requests = Arc::new(Mutex::new(Vec::new()));
+        let received = Arc::clone(&requests);
+        let origin = listen(move |request| {
+            received.lock().unwrap().push(request);
+            Response::builder().status(201).body(String::new()).ok()
+        })
+        .await;
         let private = agreement::PrivateKey::generate(&agreement::ECDH_P256).unwrap();
-        let browser = Self {
-            origin: format!("http://{}", listener.local_addr().unwrap()),
+        Self {
+            origin,
             public: private.compute_public_key().unwrap().as_ref().to_vec(),
             private,
             auth: rand::random(),
             server_key: server_key.to_owned(),
-            requests: Arc::default(),
-        };
-        let requests = browser.requests.clone();
-        let accept = service_fn(move |request: Request<Incoming>| {
-            let requests = requests.clone();
-            async move {
-                let (head, body) = request.into_parts();
-                let body = body.collect().await?.to_bytes();
-                requests.lock().unwrap().push(Request::from_parts(head, body));
-                hyper::Result::Ok(Response::builder().status(201).body(String::new()).unwrap())
-            }
-        });
-        tokio::spawn(async move {
-            while let Ok((socket, _)) = listener.accept().await {
-                tokio::spawn(http1::Builder::new().serve_connection(TokioIo::new(socket), accept.clone()));
-            }
-        });
-        browser
+            requests,
+        }
     }
 
     pub(super) fn subscription(&self) -> Value {
@@ -73,6 +60,7 @@ impl Browser {
             assert_eq!(request.uri(), "/push/secret-path");
             assert_eq!(header("content-encoding"), "aes128gcm");
             assert!(header("ttl").parse::<u32>().unwrap() > 0);
+            assert_eq!(header("urgency"), "normal");
             self.check_sender(header("authorization"));
             self.decrypt(request.body())["text"].as_str().unwrap().to_owned()
         };

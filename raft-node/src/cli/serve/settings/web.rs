@@ -36,8 +36,8 @@ pub(crate) struct WebSettings {
     /// domain includes its subdomains. May be repeated [example: corp.example.org]
     #[arg(long, env = "QUORATE_OUTGOING_NO_PROXY", value_name = "HOST", value_delimiter = ',')]
     pub(crate) outgoing_no_proxy: Option<Vec<String>>,
-    /// A `mailto:` or `https:` URL at which the push services of browsers can contact you. Some services require a real
-    /// one. By default, the node sends `mailto:nobody@quorate.invalid` [example: `mailto:ops@example.org`]
+    /// A `mailto:` or `https:` URL at which the push services of browsers can contact you. Apple requires a public
+    /// domain. By default, the node sends `mailto:nobody@example.com` [example: `mailto:ops@example.org`]
     #[allow(
         rustdoc::broken_intra_doc_links,
         reason = "the brackets hold the example, not a link"

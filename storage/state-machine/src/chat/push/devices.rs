@@ -5,14 +5,15 @@ use std::fmt;
 
 use bincode::{Decode, Encode};
 
-use super::{check_root, claims, settings};
+use super::{addresses, check_root, claims, outbox, settings};
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Deleted, Rules};
+use crate::engine::codec::Since;
 use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::version::NOTIFICATIONS;
+use crate::engine::version::{DEVICE_OPTIONS, NOTIFICATIONS};
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::feeds::overview::check_has_feed;
@@ -56,6 +57,16 @@ pub struct Device {
     /// The revision that created the device. Earlier messages do not notify it.
     pub created_rev: Revision,
     pub rev: Revision,
+    /// Whether a web hook is removed when another user registers its URL. A browser always is, without this flag.
+    pub exclusive: Since<5, bool>,
+    /// Whether a notification is sent again if it may not have arrived. Otherwise it is never sent twice.
+    pub at_least_once: Since<5, bool>,
+}
+
+impl Device {
+    pub(super) fn is_exclusive(&self) -> bool {
+        self.exclusive.0 || self.target.keys.is_some()
+    }
 }
 
 /// A user's devices, sorted by name. Never empty.
@@ -80,54 +91,102 @@ impl Rules for PutDevice {
     };
 
     fn check(&mut self) -> Result<(), Rejection> {
-        if let Some(target) = &self.target
-            && !(1..=URL_BYTES_MAX).contains(&target.url.len())
-        {
-            let detail = format!("the URL must have 1 to {URL_BYTES_MAX} bytes");
-            return Err(Rejection::new(Code::BadRequest, detail));
-        }
-        names::check("device", &self.device)
+        check(&self.device, self.target.as_ref())
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let Self { device, target } = self;
-        let (user, session) = (context.caller.id, context.caller.session.map(|(_, began)| began));
-        let mut devices = of_user(&context.read(), user)?;
-        let index = devices.binary_search_by(|known| known.device.cmp(&device));
-        if index.is_err() && target.is_none() {
+        if let Some(target) = target {
+            return RegisterDevice::new(device, target).apply(context);
+        }
+        let user = context.caller.id;
+        let devices = of_user(&context.read(), user)?;
+        let Some(known) = devices.iter().find(|known| known.device == device) else {
             return Err(Refusal::NoDevice { device }.into());
-        }
+        };
         check_has_feed(&context.read(), &context.caller)?;
-        context.check_conditions(index.ok().map(|index| devices[index].rev))?;
-        match (index, target) {
-            (_, None) => devices.retain(|known| known.device != device),
-            (Ok(index), Some(target)) => {
-                let known = &mut devices[index];
-                if known.target == target && known.session == session {
-                    return Ok(Applied::new(Changed));
-                }
-                (known.target, known.session, known.rev) = (target, session, context.rev);
-            }
-            (Err(_), Some(_)) if devices.len() >= DEVICES_MAX => {
-                let devices_max = DEVICES_MAX as u64;
-                return Err(Refusal::TooManyDevices { devices_max }.into());
-            }
-            (Err(index), Some(target)) => {
-                let new = Device {
-                    device,
-                    target,
-                    session,
-                    created_at_ms: context.wall_ms,
-                    created_rev: context.rev,
-                    rev: context.rev,
-                };
-                devices.insert(index, new);
-            }
-        }
-        save(context, user, devices)?;
+        context.check_conditions(Some(known.rev))?;
+        remove_where(context, user, |known| known.device == device)?;
         context.touch(Touched::Data { user });
         Ok(Applied::new(Changed))
     }
+}
+
+/// Registers a device of the caller, with options.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct RegisterDevice {
+    pub device: String,
+    pub target: Target,
+    /// See [`Device::exclusive`].
+    pub exclusive: bool,
+    /// See [`Device::at_least_once`].
+    pub at_least_once: bool,
+}
+
+impl RegisterDevice {
+    pub fn new(device: String, target: Target) -> Self {
+        Self {
+            device,
+            target,
+            exclusive: false,
+            at_least_once: false,
+        }
+    }
+}
+
+impl Rules for RegisterDevice {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: DEVICE_OPTIONS,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        check(&self.device, Some(&self.target))
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let user = context.caller.id;
+        let mut devices = of_user(&context.read(), user)?;
+        let index = devices.binary_search_by(|known| known.device.cmp(&self.device));
+        let known = index.ok().map(|index| &devices[index]);
+        check_has_feed(&context.read(), &context.caller)?;
+        context.check_conditions(known.map(|known| known.rev))?;
+        if known.is_none() && devices.len() >= DEVICES_MAX {
+            let devices_max = DEVICES_MAX as u64;
+            return Err(Refusal::TooManyDevices { devices_max }.into());
+        }
+        let mut new = Device {
+            exclusive: Since(self.exclusive && self.target.keys.is_none()),
+            at_least_once: Since(self.at_least_once),
+            device: self.device,
+            target: self.target,
+            session: context.caller.session.map(|(_, began)| began),
+            created_at_ms: known.map_or(context.wall_ms, |known| known.created_at_ms),
+            created_rev: known.map_or(context.rev, |known| known.created_rev),
+            rev: known.map_or(context.rev, |known| known.rev),
+        };
+        if known != Some(&new) {
+            new.rev = context.rev;
+            match index {
+                Ok(index) => devices[index] = new.clone(),
+                Err(index) => devices.insert(index, new.clone()),
+            }
+            save(context, user, devices)?;
+            context.touch(Touched::Data { user });
+        }
+        addresses::take(context, user, &new)?;
+        Ok(Applied::new(Changed))
+    }
+}
+
+fn check(device: &str, target: Option<&Target>) -> Result<(), Rejection> {
+    if target.is_some_and(|target| !(1..=URL_BYTES_MAX).contains(&target.url.len())) {
+        let detail = format!("the URL must have 1 to {URL_BYTES_MAX} bytes");
+        return Err(Rejection::new(Code::BadRequest, detail));
+    }
+    names::check("device", device)
 }
 
 /// Removes the user's devices that point to a dead endpoint. A device whose endpoint has changed in the meantime is
@@ -193,12 +252,38 @@ pub(crate) fn remove_of_session<V: View>(
     remove_where(context, user, |device| device.session == Some(session)).map(drop)
 }
 
+/// The endpoints to notify, as in [`super::Notification`].
+#[derive(Default)]
+pub(super) struct Endpoints {
+    pub(super) targets: Vec<Target>,
+    pub(super) at_least_once: Vec<(String, Target)>,
+}
+
+impl Endpoints {
+    /// Returns the endpoints of the user's devices that existed before revision `rev`.
+    pub(super) fn of<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, rev: Revision) -> Result<Self, Fatal> {
+        let mut devices = of_user(read, user)?;
+        // Of several devices with one endpoint, one that wants notifications at least once decides.
+        devices.sort_by_key(|device| !device.at_least_once.0);
+        let mut found = Self::default();
+        for device in devices {
+            if device.created_rev < rev && !found.targets.contains(&device.target) {
+                if device.at_least_once.0 {
+                    found.at_least_once.push((device.device, device.target.clone()));
+                }
+                found.targets.push(device.target);
+            }
+        }
+        Ok(found)
+    }
+}
+
 pub(super) fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<Device>, Fatal> {
     Ok(read.row(at::Devices { user })?.map_or(Vec::new(), |row| row.devices))
 }
 
 /// Removes the user's devices that match `should_remove`. Returns whether there were any.
-fn remove_where<V: View>(
+pub(super) fn remove_where<V: View>(
     context: &mut Context<'_, V>,
     user: UserId,
     should_remove: impl Fn(&Device) -> bool,
@@ -213,8 +298,9 @@ fn remove_where<V: View>(
 }
 
 fn save<V: View>(context: &mut Context<'_, V>, user: UserId, devices: Vec<Device>) -> Result<(), Fatal> {
-    let had_some = context.read().row(at::Devices { user })?.is_some();
-    let has_some = !devices.is_empty();
+    let before = of_user(&context.read(), user)?;
+    addresses::release(context, user, &before, &devices)?;
+    let (had_some, has_some) = (!before.is_empty(), !devices.is_empty());
     match has_some {
         true => context.put(at::Devices { user }, &DevicesRow { devices }),
         false => context.delete(at::Devices { user }),
@@ -222,6 +308,7 @@ fn save<V: View>(context: &mut Context<'_, V>, user: UserId, devices: Vec<Device
     if had_some != has_some {
         claims::count_user(context, has_some)?;
         settings::update_notify_all(context, user)?;
+        outbox::clear(context, user)?;
     }
     Ok(())
 }

@@ -6,8 +6,10 @@ use std::collections::btree_map::Entry;
 
 use bincode::{Decode, Encode};
 
-use super::{NotifyLevel, PushCursor, QuietHours, Target, check_root, devices, has_devices};
+use super::devices::Endpoints;
+use super::{NotifyLevel, PushCursor, QuietHours, Target, check_root, has_devices};
 use crate::accounts::blocks;
+use crate::chat::files;
 use crate::chat::mentions;
 use crate::chat::messages::KIND_SYSTEM;
 use crate::chat::receipts::ReadState;
@@ -31,7 +33,7 @@ const CHECKS_MAX: usize = 8192;
 /// Otherwise the batch would delay all other notifications.
 const BATCH_NOTIFICATIONS_MAX: u64 = 10_000;
 /// Messages older than this cause no notifications, so that a node that has fallen behind catches up.
-const AGE_MS_MAX: u64 = 60 * 60 * 1000;
+pub(super) const AGE_MS_MAX: u64 = 60 * 60 * 1000;
 /// The maximum length of a notification's text and title. Even with every character escaped, a notification fits the 4
 /// KiB limit of web push.
 const PREVIEW_CHARS_MAX: usize = 200;
@@ -126,10 +128,14 @@ pub struct Notification {
     pub sender: String,
     /// The beginning of the message's text.
     pub text: String,
+    /// The name of the message's first file that is not deleted. It is empty if that file has no name.
+    pub file: Option<String>,
     pub reason: Reason,
     pub quiet_hours: Option<QuietHours>,
     /// The endpoints of the user's devices, without duplicates.
     pub targets: Vec<Target>,
+    /// Those of `targets` that want the notification at least once, each with the name of its device.
+    pub at_least_once: Vec<(String, Target)>,
 }
 
 /// Builds the content and the targets of those given notifications that are still due. Root only: the sending node runs
@@ -344,12 +350,7 @@ impl LiveMessage {
 /// Builds the notification for one user and one message. `None` if the user should not be notified.
 fn notice(read: &Read<'_>, room: &Room, said: &LiveMessage, due: Due) -> Result<Option<Notification>, Fatal> {
     let PushCursor { rev, user, .. } = due.mark;
-    let mut targets: Vec<Target> = Vec::new();
-    for device in devices::of_user(read, user)? {
-        if device.created_rev < rev && !targets.contains(&device.target) {
-            targets.push(device.target);
-        }
-    }
+    let Endpoints { targets, at_least_once } = Endpoints::of(read, user, rev)?;
     if targets.is_empty() || user == said.row.sender {
         return Ok(None);
     }
@@ -383,9 +384,11 @@ fn notice(read: &Read<'_>, room: &Room, said: &LiveMessage, due: Due) -> Result<
             thread: said.row.thread.0,
             sender: said.row.sender_name.clone(),
             text: truncate(said.row.text.as_deref().unwrap_or_default()),
+            file: files::first_name(&said.row.files.0)?,
             reason,
             quiet_hours: settings.settings.quiet_hours,
             targets,
+            at_least_once,
         })),
         _ => Ok(None),
     }

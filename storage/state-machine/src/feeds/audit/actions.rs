@@ -319,6 +319,7 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
         | Command::PutReceipts(_)
         | Command::ReadThread(_)
         | Command::PutDevice(_)
+        | Command::RegisterDevice(_)
         | Command::PutNotifications(_)
         | Command::BlockUser(_)
         | Command::MuteRoom(_) => return None,
@@ -330,6 +331,8 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
         | Command::ForgetDevice(_)
         | Command::KeepPushKey(_)
         | Command::ClaimDue(_)
+        | Command::ClaimIntoOutbox(_)
+        | Command::SettleOutbox(_)
         | Command::Tick(_)
         | Command::TrimJournal(_)
         | Command::KeepPlace(_)

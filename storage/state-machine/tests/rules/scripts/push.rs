@@ -1,14 +1,15 @@
 //! Script verbs for push notifications.
 
 use quorate_state_machine::chat::push::{
-    ClaimDue, DueRange, ForgetDevice, GetNotices, GetNotifications, GetPushKey, KeepPushKey, ListDevices, Notification,
-    NotifyLevel, PushCursor, PushKey, PushSettings, PutDevice, PutNotifications, QuietHours, Target, WebPushKeys,
+    ClaimDue, Due, DueRange, ForgetDevice, GetNotices, GetNotifications, GetPushKey, KeepPushKey, ListDevices,
+    ListOutbox, Notification, NotifyLevel, OutboxEntry, PushCursor, PushKey, PushSettings, PutDevice, PutNotifications,
+    QuietHours, RegisterDevice, SettleOutbox, Target, WebPushKeys,
 };
-use quorate_state_machine::{Caller, Command, Revision, UserId};
+use quorate_state_machine::{Caller, Command, Revision, RoomId, Seq, UserId};
 
 use super::word;
 use crate::line::Part;
-use crate::push::{claim, find};
+use crate::push::{claim_all, find};
 use crate::show;
 use crate::world::World;
 
@@ -18,6 +19,18 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
             device: word(part),
             target: target(part),
         }),
+        "push-register" => {
+            let mut register = RegisterDevice::new(word(part), target(part).unwrap());
+            register.exclusive = part.take("exclusive").is_some();
+            register.at_least_once = part.take("at_least_once").is_some();
+            register.into()
+        }
+        "push-settle" => {
+            let [rev, seq, user] = [(); 3].map(|()| word(part).parse().unwrap());
+            let (rev, seq, user) = (Revision(rev), Seq(seq), UserId(user));
+            let (room, mark) = (RoomId(1), PushCursor { rev, seq, user });
+            SettleOutbox::new(vec![OutboxEntry::new(Due { room, mark }, word(part))]).into()
+        }
         "push-gone" => Command::ForgetDevice(ForgetDevice {
             user: UserId(word(part).parse().unwrap()),
             target: target(part).unwrap(),
@@ -55,6 +68,13 @@ pub(super) fn query(world: &World, caller: Caller, verb: &str, _: &mut Part) -> 
             let devices: Vec<_> = devices.iter().map(|it| (&it.device, &it.target.url)).collect();
             one(format!("{devices:?}"))
         }),
+        "push-outbox" => show::answer(&world.query(caller, ListOutbox::default()), |entries| {
+            let line = |(entry, left_ms): &(OutboxEntry, u64)| {
+                let PushCursor { rev, seq, user } = entry.due().mark;
+                format!("rev={rev} seq={seq} user={user} {} left_ms={left_ms}", entry.device)
+            };
+            entries.iter().map(line).chain(["end".to_owned()]).collect()
+        }),
         "push-wishes" => show::answer(&world.query(caller, GetNotifications), |it| one(format!("{it:?}"))),
         "push-key" => show::answer(&world.query(caller, GetPushKey), |key| {
             one(format!("{key:?} {:?}", key.as_ref().map(|key| key.0.len())))
@@ -72,10 +92,17 @@ pub(super) fn due_notifications(world: &World) -> (Vec<String>, Option<Command>)
     assert_eq!(notices.len(), due.len());
     let line = |it: &Notification| {
         let urls: Vec<&String> = it.targets.iter().map(|target| &target.url).collect();
-        format!("to {} {urls:?}: {:?} in {} {:?}", it.user, it.reason, it.room, it.text)
+        let file = it.file.as_ref().map_or(String::new(), |name| format!(" file={name:?}"));
+        format!(
+            "to {} {urls:?}: {:?} in {} {:?}{file}",
+            it.user, it.reason, it.room, it.text
+        )
     };
     let lines = notices.iter().map(line).chain(["end".to_owned()]);
-    (lines.collect(), (claimed < end).then(|| claim(claimed, end)))
+    (
+        lines.collect(),
+        (claimed < end).then(|| claim_all(claimed, end, &notices)),
+    )
 }
 
 fn target(part: &mut Part) -> Option<Target> {

@@ -218,6 +218,8 @@ impl Runner {
                 Command::RaiseVersion(RaiseVersion { .. })
                     | Command::Tick(Tick)
                     | Command::ClaimDue(_)
+                    | Command::ClaimIntoOutbox(_)
+                    | Command::SettleOutbox(_)
                     | Command::KeepPushKey(_)
                     | Command::TrimJournal(TrimJournal { .. })
                     | Command::KeepPlace(KeepPlace { .. })
