@@ -46,6 +46,7 @@ async function subscribe(page, chat) {
   await page.getByLabel("When it is closed").press("Space");
   await page.getByRole("checkbox", { name: "While this page is open", checked: true }).waitFor();
   assert.equal((await chat.notifications.devices()).length, 1);
+  assert.equal((await chat.notifications.devices())[0].at_least_once, true);
 }
 
 test(
@@ -108,6 +109,26 @@ test(
     await until(async () => (await ann.notifications.devices()).length === 0, "the node has forgotten the device");
   },
 );
+
+test("a push names its file, and a repeated one neither rings nor hides a newer one", async (t) => {
+  const ida = await fixture.newUser(t, "ida");
+  const origin = fixture.cluster.urls[0];
+  const page = await open(t, ida, (await startEndpoint(t)).subscription, { origin });
+  await subscribe(page, ida);
+  const [worker] = page.context().serviceWorkers();
+  const push = (id, content) =>
+    worker.evaluate(
+      async (message) => {
+        const event = new globalThis.PushEvent("push", { data: JSON.stringify(message) });
+        await new Promise((waitUntil) => globalThis.dispatchEvent(Object.assign(event, { waitUntil })));
+        return (await globalThis.registration.getNotifications()).map(({ body, renotify }) => [body, renotify]);
+      },
+      { id, user: "ida", room: "den", seq: 1, sender: "jo", reason: "direct", ...content },
+    );
+  assert.deepEqual(await push("a", { text: "", file: "plan\u202e.pdf" }), [["📎 plan.pdf", true]]);
+  assert.deepEqual(await push("b", { text: "Newer" }), [["Newer", true]]);
+  assert.deepEqual(await push("a", { text: "", file: "plan.pdf" }), [["Newer", false]]);
+});
 
 test("a frozen page closes its feed, so that nodes notify, and catches up afterwards", async (t) => {
   const gus = await fixture.newUser(t, "gus");

@@ -1,5 +1,6 @@
 // Manages this browser's web push subscription. The push service is contacted only after the user turns push on.
 
+import { QuorateError } from "@quorate/client";
 import { chat } from "../chat.js";
 import { Observable } from "../ui/observable.js";
 import { navigate, parseRoute } from "../routing/route.js";
@@ -31,7 +32,7 @@ export async function subscribe(): Promise<void> {
   try {
     const subscription = await withTimeout(SUBSCRIBE_MAX_MS, subscriptionFor(await chat.notifications.publicKey()));
     if (deviceName() === device) {
-      await chat.notifications.setDevice(device, subscription.toJSON());
+      await register(device, subscription.toJSON());
       isPushEnabled.value = deviceName() === device;
     } else {
       await subscription.unsubscribe();
@@ -41,6 +42,19 @@ export async function subscribe(): Promise<void> {
       await unsubscribe();
     }
     throw error;
+  }
+}
+
+/** Asks for notifications at least once, because the worker recognizes repetitions. */
+async function register(device: string, subscription: PushSubscriptionJSON): Promise<void> {
+  try {
+    await chat.notifications.setDevice(device, subscription, { atLeastOnce: true });
+  } catch (error) {
+    // During an upgrade, a node or the cluster may not support the option yet.
+    if (!(error instanceof QuorateError) || (error.status !== 400 && error.status !== 409)) {
+      throw error;
+    }
+    await chat.notifications.setDevice(device, subscription);
   }
 }
 

@@ -24,6 +24,14 @@ declare const self: {
   addEventListener<Name extends keyof Events>(name: Name, listener: (event: Events[Name]) => void): void;
 };
 
+interface NotificationData {
+  href: string;
+  /** The ids of this push and of those that it has replaced, by which the worker recognizes a repetition. */
+  ids: string[];
+}
+/** The number of ids that a notification keeps. A repetition of an older push is shown like a new one. */
+const IDS_MAX = 100;
+
 self.addEventListener("install", (event) => {
   event.waitUntil(self.skipWaiting());
 });
@@ -36,19 +44,28 @@ self.addEventListener("push", (event) => {
 
 self.addEventListener("notificationclick", (event) => {
   event.notification.close();
-  event.waitUntil(open(String(event.notification.data)));
+  // The page's own notifications hold only the link.
+  const data = event.notification.data as NotificationData | string;
+  event.waitUntil(open(typeof data === "string" ? data : data.href));
 });
 
-function show({ room, title = room, seq, thread, sender, text, reason }: PushMessage): Promise<void> {
-  const options = {
-    // A message without text consists of attached files, so show a paper clip.
-    body: text || "📎",
-    icon: "icon.svg",
-    // With the room as its tag, a notification replaces the previous one from that room.
-    tag: room,
-    renotify: true,
-    data: hrefOf({ page: "room", room, side: thread, at: seq }),
+async function show({ id, room, title = room, seq, thread, sender, text, file, reason }: PushMessage): Promise<void> {
+  // With the room as its tag, a notification replaces the previous one from that room.
+  const common = { icon: "icon.svg", tag: room };
+  const [before] = await self.registration.getNotifications({ tag: room }).catch(() => []);
+  const { ids = [] } = (before?.data ?? {}) as Partial<NotificationData>;
+  if (before && ids.includes(id)) {
+    // Browsers require a notification for every push. So a repetition shows the present one again, without a sound.
+    const again = { ...common, body: before.body, data: before.data as unknown, silent: true };
+    return self.registration.showNotification(before.title, again);
+  }
+  // Bidirectional control characters in a file's name can disguise a program as a picture.
+  const attachment = file === undefined ? "" : `📎 ${file.replace(/\p{Bidi_Control}/gu, "")}`;
+  const data: NotificationData = {
+    href: hrefOf({ page: "room", room, side: thread, at: seq }),
+    ids: [...ids, id].slice(-IDS_MAX),
   };
+  const options = { ...common, body: `${text}\n${attachment}`.trim() || "📎", renotify: true, data };
   return self.registration.showNotification(reason === "direct" ? sender : `${sender} (${title})`, options);
 }
 
