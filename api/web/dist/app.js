@@ -1185,8 +1185,12 @@ var Notifications = class {
   /**
    * Registers a webhook or a browser for notifications. `device` is any name; an existing device with it is replaced.
    */
-  async setDevice(device, target) {
-    const body = "url" in target ? { url: target.url } : { web_push: subscriptionOf(target) };
+  async setDevice(device, target, options = {}) {
+    const body = {
+      ..."url" in target ? { url: target.url } : { web_push: subscriptionOf(target) },
+      ...options.exclusive ? { exclusive: true } : {},
+      ...options.atLeastOnce ? { at_least_once: true } : {}
+    };
     await this.#quorate.put("/v1/me/devices/{device}/push", { path: { device }, body });
   }
   async removeDevice(device, options = {}) {
@@ -7005,7 +7009,7 @@ async function subscribe() {
   try {
     const subscription = await withTimeout(SUBSCRIBE_MAX_MS, subscriptionFor(await chat.notifications.publicKey()));
     if (deviceName() === device) {
-      await chat.notifications.setDevice(device, subscription.toJSON());
+      await register(device, subscription.toJSON());
       isPushEnabled.value = deviceName() === device;
     } else {
       await subscription.unsubscribe();
@@ -7015,6 +7019,16 @@ async function subscribe() {
       await unsubscribe();
     }
     throw error;
+  }
+}
+async function register(device, subscription) {
+  try {
+    await chat.notifications.setDevice(device, subscription, { atLeastOnce: true });
+  } catch (error) {
+    if (!(error instanceof QuorateError) || error.status !== 400 && error.status !== 409) {
+      throw error;
+    }
+    await chat.notifications.setDevice(device, subscription);
   }
 }
 async function unsubscribe() {

@@ -747,8 +747,12 @@ var Notifications = class {
   /**
    * Registers a webhook or a browser for notifications. `device` is any name; an existing device with it is replaced.
    */
-  async setDevice(device, target) {
-    const body = "url" in target ? { url: target.url } : { web_push: subscriptionOf(target) };
+  async setDevice(device, target, options = {}) {
+    const body = {
+      ..."url" in target ? { url: target.url } : { web_push: subscriptionOf(target) },
+      ...options.exclusive ? { exclusive: true } : {},
+      ...options.atLeastOnce ? { at_least_once: true } : {}
+    };
     await this.#quorate.put("/v1/me/devices/{device}/push", { path: { device }, body });
   }
   async removeDevice(device, options = {}) {

@@ -21,6 +21,7 @@ function queryOf(values) {
 }
 
 // src/push/worker.ts
+var IDS_MAX = 100;
 self.addEventListener("install", (event) => {
   event.waitUntil(self.skipWaiting());
 });
@@ -31,18 +32,24 @@ self.addEventListener("push", (event) => {
 });
 self.addEventListener("notificationclick", (event) => {
   event.notification.close();
-  event.waitUntil(open(String(event.notification.data)));
+  const data = event.notification.data;
+  event.waitUntil(open(typeof data === "string" ? data : data.href));
 });
-function show({ room, title = room, seq, thread, sender, text, reason }) {
-  const options = {
-    // A message without text consists of attached files, so show a paper clip.
-    body: text || "📎",
-    icon: "icon.svg",
-    // With the room as its tag, a notification replaces the previous one from that room.
-    tag: room,
-    renotify: true,
-    data: hrefOf({ page: "room", room, side: thread, at: seq })
+async function show({ id, room, title = room, seq, thread, sender, text, file, reason }) {
+  const common = { icon: "icon.svg", tag: room };
+  const [before] = await self.registration.getNotifications({ tag: room }).catch(() => []);
+  const { ids = [] } = before?.data ?? {};
+  if (before && ids.includes(id)) {
+    const again = { ...common, body: before.body, data: before.data, silent: true };
+    return self.registration.showNotification(before.title, again);
+  }
+  const attachment = file === void 0 ? "" : `📎 ${file.replace(/\p{Bidi_Control}/gu, "")}`;
+  const data = {
+    href: hrefOf({ page: "room", room, side: thread, at: seq }),
+    ids: [...ids, id].slice(-IDS_MAX)
   };
+  const options = { ...common, body: `${text}
+${attachment}`.trim() || "📎", renotify: true, data };
   return self.registration.showNotification(reason === "direct" ? sender : `${sender} (${title})`, options);
 }
 async function open(hash) {

@@ -808,7 +808,7 @@ export interface paths {
         get?: never;
         /**
          * Register a device for notifications
-         * @description Give `url` or `web_push`. A user may have up to 20 devices. A device is removed when the session that registered it ends.
+         * @description Give `url` or `web_push`. A user may have up to 20 devices. A device is removed when the session that registered it ends. `exclusive` and `at_least_once` need cluster version 5.
          */
         put: operations["putDevice"];
         post?: never;
@@ -3291,8 +3291,12 @@ export interface components {
             type: string;
         };
         PushDevice: {
+            /** @description Whether a notification is sent again if it may not have arrived. */
+            at_least_once?: boolean;
             created_at: components["schemas"]["Time"];
             device: components["schemas"]["Name"];
+            /** @description Whether this web hook is removed when another user registers its URL. */
+            exclusive?: boolean;
             kind: components["schemas"]["DeviceKind"];
             rev: components["schemas"]["Rev"];
             /** @description The device is removed when this session ends. */
@@ -3306,6 +3310,16 @@ export interface components {
         };
         /** @description The destination of a device's notifications. Set either `url` or `web_push`. */
         PushTarget: {
+            /**
+             * @description Whether a notification is sent again if it may not have arrived. A repetition has the same `id`. By default, a
+             *     notification is never sent twice, but can be lost.
+             */
+            at_least_once?: boolean;
+            /**
+             * @description Whether `url` belongs to one user at a time, as a phone's does. The device is then removed when another user
+             *     registers the same URL. That always holds for `web_push`.
+             */
+            exclusive?: boolean;
             /** @description The URL of a web hook, to which each notification is posted as JSON. */
             url?: string;
             web_push?: components["schemas"]["WebPush"];
