@@ -15,6 +15,9 @@ use super::delivery::Delivery;
 use super::{LOG_TARGET, POLL_INTERVAL, Push, PushError, propose, query};
 use crate::replica::Level;
 
+/// The delay after a scan that met a full queue. An earlier scan would probably read the same entries in vain.
+const FULL_QUEUE_DELAY: Duration = Duration::from_secs(10);
+
 /// Tracks the entries of the outbox that this node is working on. The outbox and the queues bound their number.
 #[derive(Clone, Default)]
 pub(super) struct Leases {
@@ -30,6 +33,8 @@ struct State {
     finished: Vec<OutboxEntry>,
     /// Whether the outbox may have entries that are not held.
     needs_scan: bool,
+    /// The earliest time for the next scan, if the last one met a full queue.
+    next_scan_at: Option<Instant>,
 }
 
 /// This node's right to deliver an entry. If it is dropped without [`Lease::finish`], the entry is delivered again.
@@ -50,9 +55,18 @@ impl Leases {
         })
     }
 
-    /// Notes that another node may have added entries.
+    /// Notes that another node may have added entries. The next scan begins without delay.
     pub(super) fn request_scan(&self) {
-        self.lock().needs_scan = true;
+        let mut state = self.lock();
+        state.needs_scan = true;
+        state.next_scan_at = None;
+    }
+
+    /// Returns whether a scan should begin now, and if so, clears the request for it.
+    fn take_scan_request(&self) -> bool {
+        let mut state = self.lock();
+        let is_delayed = state.next_scan_at.is_some_and(|at| Instant::now() < at);
+        !is_delayed && std::mem::take(&mut state.needs_scan)
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -89,7 +103,7 @@ pub(crate) async fn run(push: Weak<Push>) {
             return;
         };
         settle(&push).await;
-        if !push.is_leader() || (after.is_none() && !std::mem::take(&mut push.leases.lock().needs_scan)) {
+        if !push.is_leader() || (after.is_none() && !push.leases.take_scan_request()) {
             continue;
         }
         after = resume(&push, after).await.unwrap_or_else(|error| {
@@ -114,6 +128,10 @@ pub(super) async fn settle(push: &Push) {
         let mut state = push.leases.lock();
         for entry in batch {
             state.held.remove(entry);
+        }
+        // The last delivery from the outbox has ended, so its queue has room again.
+        if state.held.is_empty() {
+            state.next_scan_at = None;
         }
         left = rest;
     }
@@ -148,9 +166,10 @@ async fn resume(push: &Arc<Push>, after: Option<OutboxEntry>) -> Result<Option<O
         match wanted {
             // If the queues are full, the lease is dropped, and a later scan finds the entry again.
             Some((notice, target)) if !left.is_zero() => {
-                Delivery::new(push, notice, target, read_at)
-                    .resumed(lease, left)
-                    .begin();
+                let delivery = Delivery::new(push, notice, target, read_at).resumed(lease, left);
+                if delivery.begin().is_none() {
+                    push.leases.lock().next_scan_at = Some(Instant::now() + FULL_QUEUE_DELAY);
+                }
             }
             _ => {
                 push.count(if wanted.is_some() { "expired" } else { "silent" });
