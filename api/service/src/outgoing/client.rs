@@ -48,7 +48,7 @@ pub(super) enum Client {
 
 impl Client {
     /// Creates a client for the origin of `url`. If the host is an IP address, the caller has checked it.
-    pub(super) async fn new(
+    pub(super) fn new(
         url: &Url,
         proxy: Option<&Proxy>,
         resolver: &Resolver,
@@ -59,20 +59,9 @@ impl Client {
             let builder = builder(tls).dns_resolver(resolver.clone());
             return builder.build().map(Self::Direct).map_err(not_sent);
         };
-        match url.domain() {
-            Some(_) if !proxy.resolves_names => {
-                let tunnels = Tunnels::new(&intercept, resolver.clone(), tls.clone());
-                return Ok(Self::tunnelled(tunnels, Arc::new(tls)));
-            }
-            // The proxy may choose any address of the name, so all of them must be allowed.
-            Some(name) => {
-                if let Ok(Ok(found)) = timeout(LOOKUP_TIMEOUT, resolver.all_addresses(name.to_owned())).await
-                    && found.iter().any(|to| !resolver.is_allowed(to.ip()))
-                {
-                    return Err(SendError::Forbidden);
-                }
-            }
-            None => {}
+        if url.domain().is_some() && !proxy.resolves_names {
+            let tunnels = Tunnels::new(&intercept, resolver.clone(), tls.clone());
+            return Ok(Self::tunnelled(tunnels, Arc::new(tls)));
         }
         let proxy = reqwest::Proxy::all(proxy.url.clone()).map_err(not_sent)?;
         builder(tls).proxy(proxy).build().map(Self::Proxied).map_err(not_sent)
@@ -88,7 +77,21 @@ impl Client {
         Self::Tunnelled(Box::new(client))
     }
 
-    pub(super) async fn post(&self, url: Url, mut headers: HeaderMap, body: Vec<u8>) -> Result<Response, SendError> {
+    pub(super) async fn post(
+        &self,
+        url: Url,
+        mut headers: HeaderMap,
+        body: Vec<u8>,
+        resolver: &Resolver,
+    ) -> Result<Response, SendError> {
+        // The proxy may choose any address of the name for each request, so all of them must be allowed.
+        if matches!(self, Self::Proxied(_))
+            && let Some(name) = url.domain()
+            && let Ok(Ok(found)) = timeout(LOOKUP_TIMEOUT, resolver.all_addresses(name.to_owned())).await
+            && found.iter().any(|to| !resolver.is_allowed(to.ip()))
+        {
+            return Err(SendError::Forbidden);
+        }
         headers.insert(header::USER_AGENT, HeaderValue::from_static(USER_AGENT));
         let response = match self {
             Self::Direct(client) | Self::Proxied(client) => {

@@ -158,20 +158,12 @@ impl Outgoing {
         read: Read,
     ) -> Result<(ResponseHead, Vec<u8>), SendError> {
         let trust = self.trust().await;
-        // The two futures are boxed, so that those of the many requests that wait for a permit stay small.
         let client = match permit.idle_client() {
             Some(client) => client,
-            None => {
-                Box::pin(Client::new(
-                    &url,
-                    self.proxy.as_ref(),
-                    &self.resolver,
-                    tls_config(trust),
-                ))
-                .await?
-            }
+            None => Client::new(&url, self.proxy.as_ref(), &self.resolver, tls_config(trust))?,
         };
-        let mut answer = Box::pin(client.post(url, headers, body)).await?;
+        // The future is boxed, so that those of the many requests that wait for a permit stay small.
+        let mut answer = Box::pin(client.post(url, headers, body, &self.resolver)).await?;
         let mut body = Vec::new();
         match read {
             Read::All { bytes_max } => read_body(&mut answer, &mut body, bytes_max).await?,

@@ -40,7 +40,7 @@ pub(super) fn verdict(target: &Target, head: &ResponseHead) -> Verdict {
     }
 }
 
-/// Returns the status and the endpoint's own explanation, for the log.
+/// Returns the status and, for a push service, its own explanation, for the log.
 pub(super) fn reason(target: &Target, head: &ResponseHead, body: &[u8]) -> String {
     let status = head.status.as_u16();
     let Some(mut words) = explanation(target, head, body) else {
@@ -56,19 +56,17 @@ pub(super) fn reason(target: &Target, head: &ResponseHead, body: &[u8]) -> Strin
 }
 
 /// Apple explains a refusal in the field `reason`, Mozilla in `message`, Google in plain text, and Microsoft in a
-/// header. A web hook can read the notification and may quote it, so only its `reason` or `error` is used.
+/// header. A web hook can read the notification and may quote it, so nothing of its answer is used.
 fn explanation(target: &Target, head: &ResponseHead, body: &[u8]) -> Option<String> {
+    // Only a push service has keys.
+    target.keys.as_ref()?;
     if let Some(words) = header(head, "x-wns-error-description").or_else(|| windows_status(head)) {
         return Some(words);
     }
-    let is_push_service = target.keys.is_some();
-    let fields: &[&str] = match is_push_service {
-        true => &["reason", "message", "error"],
-        false => &["reason", "error"],
-    };
+    let fields = ["reason", "message", "error"];
     match serde_json::from_slice::<Value>(body) {
         Ok(json) => fields.iter().find_map(|field| json[*field].as_str()).map(str::to_owned),
-        Err(_) => is_push_service.then(|| String::from_utf8_lossy(body).into_owned()),
+        Err(_) => Some(String::from_utf8_lossy(body).into_owned()),
     }
 }
 
@@ -142,7 +140,8 @@ mod tests {
         assert_eq!(of(true, "", "no s3cr3t-p4th?token=s3cr3t-t0k3n"), "403 no …?token=…");
         assert_eq!(of(true, "", &"é".repeat(900)).chars().count(), 204);
         assert_eq!(of(true, "", ""), "403");
-        assert_eq!(of(false, "", r#"{"error":"quota"}"#), "403 quota");
+        assert_eq!(of(false, "", r#"{"error":"quota"}"#), "403");
+        assert_eq!(of(false, "X-WNS-Error-Description: tea?", ""), "403");
         assert_eq!(of(false, "", r#"{"message":"bad text: tea?"}"#), "403");
         assert_eq!(of(false, "", "bad text: tea?"), "403");
     }
