@@ -79,6 +79,8 @@ pub(crate) fn summary(summary: Summary) -> Object {
         .field("read", &summary.unread.read.0)
         .field("unread", &summary.unread.unread)
         .field("mentions", &summary.unread.mentions)
+        .field("thread_unread", &summary.unread.thread_unread)
+        .field("thread_mentions", &summary.unread.thread_mentions)
         .optional("muted", summary.unread.muted.then_some(true))
 }
 

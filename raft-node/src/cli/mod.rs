@@ -128,6 +128,10 @@ enum Command {
     Threads(threads::Threads),
     /// Show a message and the replies in its thread
     Thread(threads::Thread),
+    /// Follow a thread, to be notified of its replies
+    Follow(threads::Follow),
+    /// Stop following a thread
+    Unfollow(threads::Follow),
     /// Mark a room's messages as read
     Read(receipts::Read),
     /// Show how far the members of a room have read
@@ -300,6 +304,8 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
         Command::Pins(pins) => block_on(pins.run(global.client(DEFAULT_TIMEOUT)?, output)),
         Command::Threads(threads) => block_on(threads.run(global.client(DEFAULT_TIMEOUT)?, output)),
         Command::Thread(thread) => block_on(thread.run(global.client(DEFAULT_TIMEOUT)?, output)),
+        Command::Follow(follow) => block_on(follow.run(global.client(DEFAULT_TIMEOUT)?, true, output)),
+        Command::Unfollow(follow) => block_on(follow.run(global.client(DEFAULT_TIMEOUT)?, false, output)),
         Command::Read(read) => block_on(read.run(global.client(DEFAULT_TIMEOUT)?, output)),
         Command::Receipts(receipts) => block_on(receipts.run(global.client(DEFAULT_TIMEOUT)?, output)),
         Command::History(history) => block_on(history.run(global.client(DEFAULT_TIMEOUT)?, output)),

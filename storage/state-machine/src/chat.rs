@@ -23,3 +23,4 @@ pub mod removed_reactions;
 pub mod rooms;
 pub mod search;
 pub mod threads;
+pub(crate) mod uncounted;

@@ -11,7 +11,9 @@ use crate::terminal::output::{Output, escape_text};
 const EXAMPLES: &str = "Examples:
   quorate inbox --as alice
   quorate inbox --limit 5 --output json
-  quorate tail                     follow new messages in all of these rooms";
+  quorate tail                     follow new messages in all of these rooms
+
+The column IN THREADS has the unread replies in the threads that you follow, and after @ your unread mentions in threads.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -41,7 +43,17 @@ impl Inbox {
         };
         output.table(
             &overview,
-            &["room", "title", "unread", "mentions", "messages", "last", "by", "text"],
+            &[
+                "room",
+                "title",
+                "unread",
+                "mentions",
+                "in threads",
+                "messages",
+                "last",
+                "by",
+                "text",
+            ],
             || {
                 let invited = overview.invitations.iter().map(invited);
                 invited.chain(overview.rooms.iter().map(row)).collect()
@@ -63,6 +75,7 @@ fn invited(invitation: &Invitation) -> Vec<String> {
         empty(),
         empty(),
         empty(),
+        empty(),
         time(at),
         by.clone(),
         text,
@@ -75,6 +88,8 @@ fn row(summary: &Summary) -> Vec<String> {
         last_message,
         unread,
         mentions,
+        thread_unread,
+        thread_mentions,
         ..
     } = summary;
     // Leave zero counts blank, so that rooms with unread messages stand out.
@@ -84,6 +99,10 @@ fn row(summary: &Summary) -> Vec<String> {
         room.title.clone().unwrap_or_default(),
         count(unread),
         count(mentions),
+        match thread_mentions {
+            0 => count(thread_unread),
+            _ => format!("{thread_unread} (@{thread_mentions})"),
+        },
         room.last_seq.to_string(),
     ];
     row.extend(match last_message {

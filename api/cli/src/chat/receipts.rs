@@ -12,6 +12,7 @@ const EXAMPLES: &str = "Examples:
   quorate inbox --as alice          show alice's unread counts
   quorate read lobby --as alice     mark all messages as read
   quorate read lobby 17 --as alice  mark messages up to 17 as read
+  quorate read lobby --thread 17    mark the replies in the thread of message 17 as read
   quorate receipts lobby            show how far each member has read
 
 Messages cannot be marked as unread again. Sending a message also marks the room as read up to that message.";
@@ -23,11 +24,24 @@ pub struct Read {
     /// Sequence number of the last message to mark as read [default: the newest message]
     #[arg(value_parser = clap::value_parser!(u64).range(1..))]
     seq: Option<u64>,
+    /// Mark the replies in the thread of this message as read, instead of the room
+    #[arg(long, value_name = "SEQ")]
+    thread: Option<u64>,
 }
 
 impl Read {
     pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
-        let Self { room, seq } = self;
+        let Self { room, seq, thread } = self;
+        if let Some(thread) = thread {
+            let read = match seq {
+                Some(seq) => seq,
+                None => client.thread(&room, thread, 1, None).await?.thread.last_seq,
+            };
+            client.read_thread(&room, thread, read).await?;
+            return output.value(&json!({ "room": room, "thread": thread, "read": read }), || {
+                format!("the thread of message {thread} in {room} is read up to message {read}")
+            });
+        }
         let read = match seq {
             Some(seq) => seq,
             None => client.room(&room).await?.last_seq,

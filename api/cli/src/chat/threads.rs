@@ -1,9 +1,10 @@
-//! `quorate threads` and `thread`: lists a room's threads, and shows the replies in one thread.
+//! `quorate threads`, `thread`, `follow` and `unfollow`: lists a room's threads, shows the replies in one, and follows it.
 
 use std::sync::OnceLock;
 
 use quorate_client::Client;
 use quorate_client::wire::{ThreadList, ThreadPage};
+use serde_json::json;
 
 use super::history::line;
 use crate::pagination;
@@ -13,7 +14,11 @@ use crate::terminal::output::{Output, escape_text};
 const EXAMPLES: &str = "Examples:
   quorate send lobby 'It is.' --thread 17 --as bob   reply in the thread of message 17
   quorate threads lobby                              list all threads, most recent reply first
-  quorate thread lobby 17                            show message 17 and its replies";
+  quorate thread lobby 17                            show message 17 and its replies
+  quorate follow lobby 17 --as alice                 notify alice of its replies, and count them in the inbox
+  quorate read lobby --thread 17 --as alice          mark its replies as read
+
+You also follow a thread by writing its first message, by replying in it, and by being mentioned in it.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -34,13 +39,14 @@ impl Threads {
             threads: pagination::all(self.limit, page).await?,
             next_cursor: None,
         };
-        output.table(&list, &["seq", "replies", "unread", "by", "text"], || {
+        output.table(&list, &["seq", "replies", "unread", "following", "by", "text"], || {
             let rows = list.threads.iter().map(|thread| {
                 let text = thread.message.text.as_deref();
                 vec![
                     thread.message.seq.to_string(),
                     thread.replies.to_string(),
                     thread.unread.to_string(),
+                    if thread.following { "yes" } else { "" }.to_owned(),
                     thread.message.sender.clone(),
                     text.map_or_else(|| "(redacted)".to_owned(), escape_text),
                 ]
@@ -76,6 +82,28 @@ impl Thread {
         output.value(&page, || {
             let lines = std::iter::once(&page.thread.message).chain(&page.messages).map(line);
             lines.collect::<Vec<_>>().join("\n")
+        })
+    }
+}
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub struct Follow {
+    room: String,
+    /// Sequence number of the message that starts the thread
+    seq: u64,
+}
+
+impl Follow {
+    pub async fn run(self, client: Client, following: bool, output: &Output) -> Result<(), Failure> {
+        let Self { room, seq } = self;
+        match following {
+            true => client.follow_thread(&room, seq).await?,
+            false => client.unfollow_thread(&room, seq).await?,
+        }
+        output.value(&json!({ "room": room, "seq": seq, "following": following }), || {
+            let verb = if following { "follow" } else { "do not follow" };
+            format!("you {verb} the thread of message {seq} in {room}")
         })
     }
 }

@@ -160,6 +160,8 @@ pub struct ReadEvent {
     pub read: u64,
     pub unread: u64,
     pub mentions: u64,
+    pub thread_unread: u64,
+    pub thread_mentions: u64,
     /// The seq up to which `unread` and `mentions` are counted.
     #[schemars(with = "schema::Seq")]
     pub last_seq: u64,

@@ -153,11 +153,15 @@ pub(super) async fn unread(call: Call) -> Result<Response, Problem> {
         rooms,
         unread,
         mentions,
+        thread_unread,
+        thread_mentions,
     } = read.answer;
     let all = wire::AllUnread {
         rooms,
         unread,
         mentions,
+        thread_unread,
+        thread_mentions,
     };
     Ok(reply::json(StatusCode::OK, &all)?.with_position(read.position))
 }

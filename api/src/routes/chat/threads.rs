@@ -1,10 +1,12 @@
-//! Routes to list threads, read them, and mark them as read.
+//! Routes to list threads, read them, mark them as read, and follow them.
 
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_state_machine::chat::threads::{ThreadPage, on_page};
-use quorate_state_machine::{Code, Fatal, GetThread, ListPage, ListThreads, ReadThread, Seq, StoredPage, Thread};
+use quorate_state_machine::{
+    Code, Fatal, FollowThread, GetThread, ListPage, ListThreads, ReadThread, Seq, StoredPage, Thread,
+};
 
 use crate::http::cursor::{self, List};
 use crate::http::json::Object;
@@ -19,6 +21,7 @@ const LIST: List = List('t');
 const REPLIES: List = List('n');
 
 pub(super) fn routes(table: Table) -> Table {
+    const FOLLOW: &str = "/v1/rooms/{room}/threads/{seq}/follow";
     table
         .section("Threads")
         .add(
@@ -44,6 +47,22 @@ pub(super) fn routes(table: Table) -> Table {
             .errors(&[Code::Invalid])
             .no_content(),
             read,
+        )
+        .add(
+            Operation::put(FOLLOW, "followThread", "Follow a thread")
+                .description(
+                    "Its replies then notify the caller and count in `thread_unread`. The message needs no reply yet.",
+                )
+                .errors(&[Code::Conflict])
+                .no_content(),
+            follow,
+        )
+        .add(
+            Operation::delete(FOLLOW, "unfollowThread", "Stop following a thread")
+                .description("The caller follows it again by replying or by being mentioned.")
+                .errors(&[Code::Conflict])
+                .no_content(),
+            unfollow,
         )
 }
 
@@ -94,6 +113,21 @@ pub(super) async fn read(call: Call) -> Result<Response, Problem> {
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 
+pub(super) async fn follow(call: Call) -> Result<Response, Problem> {
+    set_following(call, true).await
+}
+
+pub(super) async fn unfollow(call: Call) -> Result<Response, Problem> {
+    set_following(call, false).await
+}
+
+async fn set_following(call: Call, following: bool) -> Result<Response, Problem> {
+    let intent = call.write_intent()?;
+    let command = FollowThread::new(call.name("room")?, call.seq("seq")?, following);
+    let committed = call.write(intent, command).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
 /// Renders a thread as the JSON of a [`wire::Thread`].
 fn render(thread: Thread) -> Object {
     Object::default()
@@ -102,6 +136,7 @@ fn render(thread: Thread) -> Object {
         .field("last_seq", &thread.last_seq.0)
         .field("read", &thread.read.0)
         .field("unread", &thread.unread)
+        .field("following", &thread.following)
 }
 
 /// Appends the `replies` and `last_reply` fields to a message's JSON, for pages requested `with=replies`.

@@ -85,10 +85,12 @@ pub(crate) fn encode(feed_event: FeedEvent) -> Option<EncodedEvent> {
                 mentions,
                 last_seq,
                 muted,
+                thread_unread,
+                thread_mentions,
             } = unread;
             let counted = serde_json::json!({
                 "room": room, "rev": rev, "read": read.0, "unread": unread, "mentions": mentions, "last_seq": last_seq.0,
-                "muted": muted
+                "muted": muted, "thread_unread": thread_unread, "thread_mentions": thread_mentions
             });
             ("read", sse::json(&counted))
         }

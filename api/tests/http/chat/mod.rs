@@ -7,3 +7,4 @@ mod messages;
 mod names;
 mod notifications;
 pub(crate) mod search;
+mod threads;

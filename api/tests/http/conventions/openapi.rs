@@ -516,6 +516,8 @@ async fn every_route_responds_as_documented() {
             "/v1/rooms/{room}/reports/{report}",
             "/v1/rooms/{room}/settings",
             "/v1/rooms/{room}/stream",
+            "/v1/rooms/{room}/threads/{seq}/follow",
+            "/v1/rooms/{room}/threads/{seq}/follow",
             "/v1/rooms/{room}/threads/{seq}/read",
             "/v1/rooms/{room}/typing",
             "/v1/sessions",

@@ -131,6 +131,7 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
             Some("only below cluster version 4")
         }
         ("PUT" | "DELETE", "/v1/locks/{lock}", "conflict") => Some("only below cluster version 4"),
+        (_, "/v1/rooms/{room}/threads/{seq}/follow", "conflict") => Some("only below cluster version 5"),
         ("GET", "/v1/locks/{lock}/stream", "not_found") => Some("a missing lock is shown as free"),
         (_, pattern, "conflict") if needs_no_creation(pattern) => Some("only below cluster version 4"),
         (_, pattern, "not_a_member" | "banned") if pattern.contains("/incoming") => {

@@ -183,7 +183,9 @@ impl Facts<'_> {
                 found.push(format!("{name} was read up to {least:?}, but the overview says {read}"));
             }
             let behind = || messages.iter().filter(|message| message.seq > Some(read));
-            let unread = behind().filter(|message| message.thread.is_none()).count() as u64;
+            // A redacted message has no text.
+            let is_unread = |message: &&FeedItem| message.thread.is_none() && message.text.is_some();
+            let unread = behind().filter(is_unread).count() as u64;
             let mentions = behind().filter(|message| message.mentions_user(user)).count() as u64;
             let mentions = mentions.min(MENTIONS_COUNTED_MAX);
             if (summary.unread, summary.mentions()) != (Some(unread), mentions) {

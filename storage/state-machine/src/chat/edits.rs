@@ -9,7 +9,7 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::blocks;
 use crate::chat::mentions::{Mentions, MessageLocation};
-use crate::chat::{files, mentions, posting};
+use crate::chat::{files, mentions, posting, receipts, threads};
 use crate::engine::apply::{
     Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, RoomAccess, Rules,
 };
@@ -19,7 +19,7 @@ use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_l
 use crate::engine::refusal::{EntityKind, Refusal};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MessageRevisionRow, MessageRow, Row, StoredResult};
-use crate::engine::version::{LOCKS_SESSIONS_EDITS, MODERATION_TOOLS, RECEIPTS};
+use crate::engine::version::{LOCKS_SESSIONS_EDITS, MODERATION_TOOLS, RECEIPTS, UNCOUNTED_REDACTIONS};
 use crate::engine::view::View;
 use crate::entity::{Message, MessageRevision};
 use crate::event::EventBody;
@@ -213,6 +213,7 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: EditMessage) -> Result<A
         let site = MessageLocation { room, thread, seq };
         mentions::remove_all(context, site, row.mentions.0.as_deref())?;
         mentions::add_to_existing(context, site, row.sender, &called);
+        threads::follow_on_edit(context, (room, seq), &row, &called.users)?;
         row.mentions = Since(called.text);
     }
     row.rev = context.rev;
@@ -255,6 +256,12 @@ pub(crate) fn store_redacted<V: View>(
         MessageLocation { room, thread, seq },
         row.mentions.0.take().as_deref(),
     )?;
+    if context.version >= UNCOUNTED_REDACTIONS {
+        match thread {
+            Some(thread) => threads::uncount_reply(context, room, thread, seq)?,
+            None => receipts::uncount(context, room, seq, &row)?,
+        }
+    }
     files::remove_references(context, room, &std::mem::take(&mut row.files.0))?;
     row.rev = context.rev;
     row.text = None;

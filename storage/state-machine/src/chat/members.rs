@@ -460,7 +460,8 @@ pub(crate) fn end_membership<V: View>(
     tail.rev = context.rev;
     context.put(at::RoomTail { room }, &tail);
     context.delete(at::Member { room, user });
-    // Also delete the member's read receipts for threads, and the member's mentions.
+    // Also delete the member's read receipts for threads, followed threads and mentions.
+    context.delete_if_any(&KeyGroup::of::<at::Follow>((room, member.user)))?;
     context.delete_if_any(&KeyGroup::of::<at::ThreadRead>((room, member.user)))?;
     context.delete_if_any(&KeyGroup::of::<at::Mention>((room, member.user)))?;
     context.delete_if_any(&KeyGroup::of::<at::ThreadMention>((room, member.user)))?;

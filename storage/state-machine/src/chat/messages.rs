@@ -398,7 +398,14 @@ fn send_one<V: View>(
     }
     let name = present_name.as_ref().unwrap_or(&sender.name);
     if let Some(thread) = message.thread.0 {
-        if threads::add_reply(context, (room, tail), thread, seq, (sender.id, name))? {
+        let reply = threads::Reply {
+            thread,
+            seq,
+            sender: (sender.id, name),
+            mentioned: &called.users,
+            counts: !is_import && kind != KIND_SYSTEM,
+        };
+        if threads::add_reply(context, found, tail, reply)? {
             recounted.insert(sender.id);
         }
     } else if counts {

@@ -1,12 +1,13 @@
 //! Read receipts and unread counts.
 //!
 //! Each message stores a running count of the room's messages that count as unread. So a user's unread count is the
-//! difference of two numbers, however many messages there are. The read receipt is part of the membership row and is
-//! deleted with it.
+//! difference of two numbers, however many messages there are, less the redacted messages between them. The read
+//! receipt is part of the membership row and is deleted with it.
 
 use bincode::{Decode, Encode};
 
-use crate::chat::mentions;
+use crate::chat::uncounted::Uncounted;
+use crate::chat::{mentions, threads};
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
 use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, RowKey, at};
@@ -14,7 +15,7 @@ use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_l
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::{MemberRow, RecentSender, RoomTailRow, Row, UserRoomRow};
+use crate::engine::rows::{MemberRow, MessageRow, RecentSender, RoomTailRow, Row, UserRoomRow};
 use crate::engine::version::RECEIPTS;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
@@ -32,7 +33,7 @@ pub const RECEIPT_BROADCAST_MEMBERS_MAX: u64 = 100;
 pub struct ReadState {
     pub delivered: Seq,
     pub read: Seq,
-    /// The number of messages after `read` that count as unread.
+    /// The number of messages after `read` that counted as unread when they were sent. It includes redacted ones.
     pub unread: u64,
 }
 
@@ -83,6 +84,10 @@ pub struct Unread {
     pub last_seq: Seq,
     /// Whether the member has muted the room.
     pub muted: bool,
+    /// The number of unread replies in the threads that the member follows.
+    pub thread_unread: u64,
+    /// The number of replies that mention the member and are unread in their thread, with the limit of `mentions`.
+    pub thread_mentions: u64,
 }
 
 pub(crate) fn unread<V: View + ?Sized>(
@@ -96,13 +101,55 @@ pub(crate) fn unread<V: View + ?Sized>(
         true => mentions::count(read, room, member.user, reading.read)?,
         false => 0,
     };
+    let read_count = tail.count.0 - reading.unread;
+    let redacted = Uncounted::in_room(room).count_after(read, read_count, tail.last_uncounted.0)?;
+    let (thread_unread, thread_mentions) = match tail.has_threads.0 {
+        true => (
+            threads::unread_replies(read, room, member)?,
+            threads::unread_mentions(read, room, member)?,
+        ),
+        false => (0, 0),
+    };
     Ok(Unread {
         read: reading.read,
-        unread: reading.unread,
+        unread: reading.unread.saturating_sub(redacted),
         mentions,
         last_seq: tail.last_seq,
         muted: member.muted.0,
+        thread_unread,
+        thread_mentions,
     })
+}
+
+/// Returns whether a message has raised the room's running count.
+pub(crate) fn is_counted<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    (room, tail): (RoomId, &RoomTailRow),
+    seq: Seq,
+    message: &MessageRow,
+) -> Result<bool, Fatal> {
+    if message.count.0 == tail.removed_count.0 {
+        return Ok(false);
+    }
+    let seq = Seq(seq.0 - 1);
+    let before = read.row(at::Message { room, seq })?;
+    Ok(before.is_none_or(|before| before.count.0 < message.count.0))
+}
+
+/// Takes a redacted message of the room's conversation out of the unread counts.
+pub(crate) fn uncount<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    seq: Seq,
+    message: &MessageRow,
+) -> Result<(), Fatal> {
+    let (mut tail, count) = (context.read().tail(room)?, message.count.0);
+    if is_counted(&context.read(), (room, &tail), seq, message)? && Uncounted::in_room(room).insert(context, count)? {
+        tail.last_uncounted.0 = tail.last_uncounted.0.max(count);
+        context.put(at::RoomTail { room }, &tail);
+        context.touch(Touched::Unread { room, seq });
+    }
+    Ok(())
 }
 
 /// Marks the room as read for a user who has just sent a message that counts as unread for others. The room's counters
@@ -374,6 +421,10 @@ pub struct UnreadTotals {
     pub unread: u64,
     /// The number of unread mentions in all rooms, including muted ones.
     pub mentions: u64,
+    /// The number of unread replies in followed threads of unmuted rooms.
+    pub thread_unread: u64,
+    /// The number of unread mentions in threads of all rooms, including muted ones.
+    pub thread_mentions: u64,
 }
 
 impl TypedQuery for GetUnread {
@@ -402,6 +453,10 @@ impl TypedQuery for GetUnread {
                 continue;
             };
             all.mentions += unread.mentions;
+            all.thread_mentions += unread.thread_mentions;
+            if !member.muted.0 {
+                all.thread_unread += unread.thread_unread;
+            }
             if unread.unread > 0 && !member.muted.0 {
                 all.rooms += 1;
                 all.unread += unread.unread;

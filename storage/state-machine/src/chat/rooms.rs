@@ -382,6 +382,8 @@ pub(crate) fn insert<V: View>(
         uncounted_through: context.since(Some(Seq(0))),
         removed_count: Since(0),
         recent_senders: Since::default(),
+        last_uncounted: Since(0),
+        has_threads: Since(false),
     };
     context.put(
         at::RoomName { name: &row.name },

@@ -1,44 +1,54 @@
 //! Threads: replies to a message that are shown apart from the room's conversation. Replies are ordinary messages of
-//! the room with their own seqs, but do not count as unread in the room.
+//! the room with their own seqs, but do not count as unread in the room. Each thread has its own read receipts
+//! (`reading`), followers (`following`) and unread counts (`unread`).
 
-use std::ops::Range;
+mod following;
+mod reading;
+mod trimming;
+mod unread;
 
 use bincode::{Decode, Encode};
 
+pub use self::following::FollowThread;
+pub(crate) use self::following::{
+    FollowRow, FollowerRow, follow_on_edit, followed_at, followers_among, possible_followers,
+};
+pub use self::reading::{ReadThread, ThreadReadRow};
+use self::trimming::RemovedRoot;
+pub(crate) use self::trimming::trim;
+use self::unread::Progress;
+pub(crate) use self::unread::{unread_mentions, unread_replies};
 use crate::chat::history::StoredPage;
-use crate::chat::mentions::{self, MessageLocation};
-use crate::chat::receipts::ReadState;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::chat::uncounted::Uncounted;
+use crate::engine::apply::Context;
 use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long};
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MemberRow, RoomNameRow, RoomTailRow, Row};
-use crate::engine::version::RECEIPTS;
+use crate::engine::rows::{RoomNameRow, RoomTailRow, Row};
+use crate::engine::version::FOLLOWED_THREADS;
 use crate::engine::view::View;
 use crate::entity::Message;
 use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq, UserId};
-use crate::moderation::bans;
 use crate::names;
 
-/// Each time a member reads a thread, up to this many of the member's read receipts for removed threads are deleted.
-const STALE_RECEIPTS_REMOVED_MAX: usize = 10;
-/// The maximum number of the reader's mentions, newest first, that are checked when a thread is marked as read.
-const MENTIONS_READ_MAX: usize = 1000;
-/// The number of mentions read per scan, for replies that are too old to be in the index of mentions by thread.
-const MENTIONS_PER_SCAN: usize = 20;
-
 /// The summary of a thread, keyed by its root message.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub struct ThreadRow {
+    /// The number of the last reply, which includes the removed ones.
     replies: u64,
     last_seq: Seq,
     /// The seq of the last reply from before cluster version 5. `None` if no reply has been sent since that version.
     /// See [`Self::unindexed_through`].
     unindexed_through: Since<5, Option<Seq>>,
+    /// The highest number of a reply that is [`Uncounted`], or 0.
+    last_uncounted: Since<5, u64>,
+    /// How many replies retention has removed.
+    removed: Since<5, u64>,
+    removed_root: Since<5, Option<RemovedRoot>>,
 }
 
 impl ThreadRow {
@@ -47,8 +57,14 @@ impl ThreadRow {
         self.unindexed_through.0.unwrap_or(self.last_seq)
     }
 
-    pub(crate) fn last_seq(&self) -> Seq {
-        self.last_seq
+    /// Returns whether those who follow because of the root message have their rows.
+    fn has_first_followers(&self) -> bool {
+        self.unindexed_through.0.is_some()
+    }
+
+    fn last_reply(&self) -> ThreadReadRow {
+        let (seq, number) = (self.last_seq, self.replies);
+        ThreadReadRow { seq, number }
     }
 }
 
@@ -65,21 +81,17 @@ pub struct LastReplyRow {
     thread: Seq,
 }
 
-/// How far a member has read a thread.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub struct ThreadReadRow {
-    pub(crate) seq: Seq,
-    /// The ordinal number of the reply `seq` within its thread, starting at 1.
-    number: u64,
-}
-
-/// Checks that the message `thread` can be the root of a thread: it must exist and must not be in a thread itself.
+/// Checks that the message `thread` can be the root of a thread: it must not be in a thread itself, and it must exist
+/// unless its thread has outlived it.
 pub(crate) fn check<V: View>(
     context: &Context<'_, V>,
     room: RoomId,
     tail: &RoomTailRow,
     thread: Seq,
 ) -> Result<(), Stop> {
+    if thread < tail.first_seq && context.read().row(at::Thread { room, seq: thread })?.is_some() {
+        return Ok(());
+    }
     let known = (tail.first_seq..=tail.last_seq).contains(&thread);
     let message = match known {
         true => context.read_uncached(at::Message { room, seq: thread })?,
@@ -94,209 +106,88 @@ pub(crate) fn check<V: View>(
     }
 }
 
-/// Adds the message `seq` to the thread, and marks the thread as read for its sender. Returns whether that cleared any
-/// unread mention of the sender.
+/// A new message in a thread.
+pub(crate) struct Reply<'a> {
+    pub(crate) thread: Seq,
+    pub(crate) seq: Seq,
+    /// The sender's id and current name.
+    pub(crate) sender: (UserId, &'a str),
+    pub(crate) mentioned: &'a [UserId],
+    /// False for an import or a system message, which is not unread for anybody.
+    pub(crate) counts: bool,
+}
+
+/// Adds a reply to its thread, and marks the thread as read for its sender. Returns whether that cleared any unread
+/// mention of the sender. The calling code must store `tail`.
 pub(crate) fn add_reply<V: View>(
     context: &mut Context<'_, V>,
-    (room, tail): (RoomId, &RoomTailRow),
-    thread: Seq,
-    seq: Seq,
-    (sender, name): (UserId, &str),
+    found: &RoomNameRow,
+    tail: &mut RoomTailRow,
+    reply: Reply<'_>,
 ) -> Result<bool, Fatal> {
-    let before = context.read().row(at::Thread { room, seq: thread })?;
-    if let Some(before) = before {
+    let (room, thread, seq, (sender, name)) = (found.room, reply.thread, reply.seq, reply.sender);
+    let before = context
+        .read()
+        .row(at::Thread { room, seq: thread })?
+        .unwrap_or_default();
+    if before.replies > 0 {
         let last = before.last_seq;
         context.delete(at::LastAnswer { room, seq: last });
     }
-    let number = before.map_or(0, |before| before.replies) + 1;
-    let row = ThreadRow {
+    let number = before.replies + 1;
+    let mut row = ThreadRow {
         replies: number,
         last_seq: seq,
-        unindexed_through: context.since(Some(before.map_or(Seq(0), |before| before.unindexed_through()))),
+        unindexed_through: context.since(Some(before.unindexed_through())),
+        ..before
     };
+    if context.version >= FOLLOWED_THREADS {
+        if !before.has_first_followers() {
+            following::add_first_followers(context, found, thread, seq)?;
+        }
+        let users = reply.mentioned.iter().copied().chain([sender]);
+        following::add(context, (room, thread), users, seq)?;
+        if !reply.counts {
+            Uncounted::in_thread(room, thread).insert(context, number)?;
+            row.last_uncounted = Since(number);
+        }
+        mark_room(context, tail);
+        context.touch(Touched::Thread { room, thread });
+    }
     context.put(at::Thread { room, seq: thread }, &row);
     context.put(at::LastAnswer { room, seq }, &LastReplyRow { thread });
     context.put(at::Answer { room, thread, seq }, &ReplyRow { number });
-    match context.read().member(room, sender, name)? {
-        Some(member) => {
-            let read = put_read(
-                context,
-                tail,
-                &member,
-                (room, thread, &row),
-                ThreadReadRow { seq, number },
-            )?;
-            Ok(read.cleared_mentions)
-        }
-        None => Ok(false),
-    }
+    let Some(member) = context.read().member(room, sender, name)? else {
+        return Ok(false);
+    };
+    let read = reading::put_read(context, tail, &member, (room, thread, &row), row.last_reply())?;
+    Ok(read.cleared_mentions)
 }
 
-/// The effects of marking a thread as read.
-struct ReadEffects {
-    further: bool,
-    /// Whether any unread mention of the member was cleared.
-    cleared_mentions: bool,
+/// Records in `tail` that this change affects the unread counts of threads.
+fn mark_room<V: View>(context: &Context<'_, V>, tail: &mut RoomTailRow) {
+    (tail.feed_rev, tail.has_threads) = (Since(context.rev), Since(true));
 }
 
-/// Marks the thread as read up to `row.seq`, and clears the member's mentions up to that reply.
-fn put_read<V: View>(
+/// Takes a redacted reply out of the unread counts.
+pub(crate) fn uncount_reply<V: View>(
     context: &mut Context<'_, V>,
-    tail: &RoomTailRow,
-    member: &MemberRow,
-    (room, thread, all): (RoomId, Seq, &ThreadRow),
-    row: ThreadReadRow,
-) -> Result<ReadEffects, Fatal> {
-    let user = member.user;
-    let key_of = |thread| at::ThreadRead { room, user, thread }.encode(context.space);
-    let before = context.read().row(at::ThreadRead { room, user, thread })?;
-    let further = before.is_none_or(|before| before.seq < row.seq);
-    if further {
-        // Also delete a few of the member's receipts for threads that retention has removed.
-        let (from, to) = (key_of(Seq(0)), key_of(tail.first_seq));
-        for (key, _) in context.state.scan(&from, &to, false, STALE_RECEIPTS_REMOVED_MAX)? {
-            context.delete(at::ThreadRead::decode(&key)?);
-        }
-        context.put(at::ThreadRead { room, user, thread }, &row);
-    }
-    let behind = ReadState::of(tail, member).read.max(thread);
-    let unindexed = Seq(behind.0 + 1)..Seq(row.seq.min(all.unindexed_through()).0 + 1);
-    let mut calls = unindexed_mentions(context, (room, thread), user, unindexed)?;
-    calls.extend(indexed_mentions(context, (room, thread), user, row.seq)?);
-    let is_called = calls.iter().any(|seq| *seq > behind);
-    // Delete the mentions only if the thread's receipt has advanced, or if one of them is still unread. Mentions that
-    // the member has already read in the room are not counted, so deleting only those is not worth a new revision.
-    if further || is_called {
-        for seq in calls {
-            let thread = Some(thread);
-            mentions::delete(context, MessageLocation { room, thread, seq }, user);
-        }
-    }
-    Ok(ReadEffects {
-        further,
-        cleared_mentions: is_called,
-    })
-}
-
-/// Returns the newest [`MENTIONS_READ_MAX`] replies up to `last` that mention the user, from the index by thread.
-fn indexed_mentions<V: View>(
-    context: &Context<'_, V>,
-    (room, thread): (RoomId, Seq),
-    user: UserId,
-    last: Seq,
-) -> Result<Vec<Seq>, Fatal> {
-    let [from, to] = [Seq(0), Seq(last.0 + 1)].map(|seq| {
-        at::ThreadMention {
-            room,
-            user,
-            thread,
-            seq,
-        }
-        .encode(context.space)
-    });
-    let rows = context.state.scan(&from, &to, true, MENTIONS_READ_MAX)?;
-    rows.iter()
-        .map(|(key, _)| Ok(at::ThreadMention::decode(key)?.seq))
-        .collect()
-}
-
-/// Returns the thread's replies that mention the user, without the index by thread. Only the user's newest
-/// [`MENTIONS_READ_MAX`] mentions within `seqs` are considered.
-fn unindexed_mentions<V: View>(
-    context: &Context<'_, V>,
-    (room, thread): (RoomId, Seq),
-    user: UserId,
-    seqs: Range<Seq>,
-) -> Result<Vec<Seq>, Fatal> {
-    let newest_calls = |from, to, limit| -> Result<Vec<Seq>, Fatal> {
-        let key_of = |seq| at::Mention { room, user, seq }.encode(context.space);
-        let rows = context.state.scan(&key_of(from), &key_of(to), true, limit)?;
-        rows.iter().map(|(key, _)| Ok(at::Mention::decode(key)?.seq)).collect()
+    room: RoomId,
+    thread: Seq,
+    seq: Seq,
+) -> Result<(), Fatal> {
+    // Below cluster version 5, retention removed a thread with its root message, but kept the later replies.
+    let Some(ReplyRow { number }) = context.read().row(at::Answer { room, thread, seq })? else {
+        return Ok(());
     };
-    let answer = |seq| at::Answer { room, thread, seq }.encode(context.space);
-    let (mut found, mut end) = (Vec::new(), seqs.end);
-    for _ in 0..MENTIONS_READ_MAX.div_ceil(MENTIONS_PER_SCAN) {
-        let calls = newest_calls(seqs.start, end, MENTIONS_PER_SCAN)?;
-        for &seq in &calls {
-            if context.state.get_once(&answer(seq))?.is_some() {
-                found.push(seq);
-            }
-        }
-        // Continue at the thread's previous reply. The mentions in between are outside this thread, so skip them all.
-        let Some(&oldest) = calls.get(MENTIONS_PER_SCAN - 1) else {
-            break;
-        };
-        match context.state.scan(&answer(seqs.start), &answer(oldest), true, 1)?.pop() {
-            Some((key, _)) => end = Seq(at::Answer::decode(&key)?.seq.0 + 1),
-            None => break,
-        }
+    if Uncounted::in_thread(room, thread).insert(context, number)? {
+        let key = at::Thread { room, seq: thread };
+        let mut row = context.read().require(key)?;
+        row.last_uncounted.0 = row.last_uncounted.0.max(number);
+        context.put(key, &row);
+        context.touch(Touched::Thread { room, thread });
     }
-    // Apply `MENTIONS_READ_MAX` to all of the user's mentions in the range, including those outside this thread that
-    // the loop skipped.
-    if let Some(&oldest) = found.last() {
-        let counted = newest_calls(oldest, seqs.end, MENTIONS_READ_MAX)?;
-        found.retain(|seq| Some(seq) >= counted.last());
-    }
-    Ok(found)
-}
-
-/// Advances the caller's read receipt in a thread. It never moves backwards.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct ReadThread {
-    pub room: String,
-    pub thread: Seq,
-    pub seq: Seq,
-}
-
-impl Rules for ReadThread {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: RECEIPTS,
-        long: false,
-        frees_space: false,
-    };
-
-    fn check(&mut self) -> Result<(), Rejection> {
-        names::check("room", &self.room)
-    }
-
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
-        let (read, user) = (context.read(), context.caller.id);
-        let found = read.require_room(&context.caller, &self.room)?;
-        let (room, thread) = (found.room, self.thread);
-        let all = require_thread(&read, &context.caller, &found, &self.room, thread)?;
-        bans::check(&read, &context.caller, &self.room, &found)?;
-        let Some(member) = read.member(room, user, &context.caller.name)? else {
-            return Err(Refusal::NotAMember { room: self.room }.into());
-        };
-        context.check_conditions(Some(member.rev))?;
-        if self.seq > all.last_seq {
-            let (seq, last) = (self.seq, all.last_seq);
-            return Err(Refusal::NoMessageYet { seq, last }.into());
-        }
-        // Find the last reply at or before `self.seq`.
-        let key_of = |seq| at::Answer { room, thread, seq }.encode(read.space);
-        let (from, to) = (key_of(Seq(0)), key_of(Seq(self.seq.0.saturating_add(1))));
-        let last = read.view.scan(&from, &to, true, 1)?.pop();
-        let Some((key, value)) = last else {
-            return Ok(Applied::new(Changed));
-        };
-        let seq = at::Answer::decode(&key)?.seq;
-        let number = ReplyRow::from_bytes(&value).map_err(Fatal::from)?.number;
-        let mut tail = read.tail(room)?;
-        let read = put_read(
-            context,
-            &tail,
-            &member,
-            (room, thread, &all),
-            ThreadReadRow { seq, number },
-        )?;
-        if read.further || read.cleared_mentions {
-            tail.feed_rev.0 = context.rev;
-            context.put(at::RoomTail { room }, &tail);
-            context.touch(Touched::Receipt { room, user });
-        }
-        Ok(Applied::new(Changed))
-    }
+    Ok(())
 }
 
 fn require_thread<V: View + ?Sized>(
@@ -315,13 +206,14 @@ fn require_thread<V: View + ?Sized>(
 /// A thread as seen by one reader.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Thread {
-    /// The root message of the thread.
+    /// The root message of the thread, or a redacted stand-in if retention has removed it.
     pub message: Message,
     pub replies: u64,
     pub last_seq: Seq,
-    /// The seq of the last reply that the reader has read, or 0 if none.
+    /// The seq of the last reply that the reader has read or that was sent before the reader joined, or 0 if none.
     pub read: Seq,
     pub unread: u64,
+    pub following: bool,
 }
 
 fn render<V: View + ?Sized>(
@@ -330,17 +222,21 @@ fn render<V: View + ?Sized>(
     name: &str,
     thread: Seq,
     row: ThreadRow,
-    user: UserId,
+    who: &AuthenticatedCaller,
 ) -> Result<Thread, Fatal> {
-    let seen = read.row(at::ThreadRead { room, user, thread })?;
+    let (name, user) = (name.to_owned(), who.id);
+    let joined_seq = read.member(room, user, &who.name)?.map(|member| member.joined_seq);
+    let progress = Progress::of(read, (room, thread, &row), user, joined_seq.unwrap_or_default())?;
     Ok(Thread {
-        message: read
-            .require(at::Message { room, seq: thread })?
-            .entity(name.to_owned(), thread),
-        replies: row.replies,
+        message: match row.removed_root.0 {
+            Some(root) => root.stand_in(name, thread),
+            None => read.require(at::Message { room, seq: thread })?.entity(name, thread),
+        },
+        replies: row.replies - row.removed.0,
         last_seq: row.last_seq,
-        read: seen.map_or(Seq(0), |seen| seen.seq),
-        unread: row.replies - seen.map_or(0, |seen| seen.number),
+        read: progress.read,
+        unread: progress.unread,
+        following: read.row(at::Follow { room, user, thread })?.is_some(),
     })
 }
 
@@ -357,7 +253,7 @@ impl TypedQuery for ListThreads {
     type Answer = ListPage<Thread, Seq>;
 
     fn may_take_long(&self) -> bool {
-        is_long(self.limit.saturating_mul(4))
+        is_long(self.limit.saturating_mul(6))
     }
 
     fn check(&self) -> Result<(), Rejection> {
@@ -378,7 +274,7 @@ impl TypedQuery for ListThreads {
         let threads = rows.iter().take(limit).map(|(_, value)| {
             let LastReplyRow { thread } = LastReplyRow::from_bytes(value)?;
             let row = read.require(at::Thread { room, seq: thread })?;
-            render(read, room, &self.room, thread, row, who.id)
+            render(read, room, &self.room, thread, row, who)
         });
         let items: Vec<Thread> = threads.collect::<Result<_, Fatal>>()?;
         let next = items.last().filter(|_| rows.len() > limit).map(|last| last.last_seq);
@@ -429,7 +325,7 @@ impl TypedQuery for GetThread {
         let items: Vec<Message> = answers.collect::<Result<_, Fatal>>()?;
         let next = items.last().filter(|_| rows.len() > limit).map(|last| last.seq);
         Ok(ThreadPage {
-            thread: render(read, room, &self.room, thread, row, who.id)?,
+            thread: render(read, room, &self.room, thread, row, who)?,
             answers: ListPage { items, next },
         })
     }

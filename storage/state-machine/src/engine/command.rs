@@ -37,7 +37,7 @@ use crate::chat::reactions::{React, RemoveReaction};
 use crate::chat::receipts::PutReceipts;
 use crate::chat::removed_reactions::EraseReactionKeys;
 use crate::chat::rooms::{CreateRoom, DeleteRoom, UpdateRoom};
-use crate::chat::threads::ReadThread;
+use crate::chat::threads::{FollowThread, ReadThread};
 use crate::disk_erasure::{EraseDisks, PrepareDiskErasure};
 use crate::engine::apply::timers::Tick;
 use crate::engine::apply::{
@@ -404,4 +404,5 @@ commands! {
     RegisterDevice -> Changed, keyed;
     ClaimIntoOutbox -> Changed, once;
     SettleOutbox -> Changed, once;
+    FollowThread -> Changed, keyed;
 }

@@ -35,7 +35,8 @@ use crate::chat::push::{
     PushKeyRow, PushSettingsRow,
 };
 use crate::chat::reactions::{ReactionsRow, UserReactionsRow};
-use crate::chat::threads::{LastReplyRow, ReplyRow, ThreadReadRow, ThreadRow};
+use crate::chat::threads::{FollowRow, FollowerRow, LastReplyRow, ReplyRow, ThreadReadRow, ThreadRow};
+use crate::chat::uncounted::UncountedRow;
 use crate::disk_erasure::DiskErasure as DiskErasureRow;
 use crate::engine::codec::Kind;
 use crate::engine::rejection::Fatal;
@@ -337,6 +338,12 @@ keys! {
     ThreadRead { room: RoomId, user: UserId, thread: Seq } = 0x3b, ThreadReadRow = 56, Room;
     /// A thread reply that mentions the member. It is kept until the member has read the thread that far.
     ThreadMention { room: RoomId, user: UserId, thread: Seq, seq: Seq } = 0x3d, ThreadMentionRow = 207, Room;
+    /// A thread that the member follows.
+    Follow { room: RoomId, user: UserId, thread: Seq } = 0x3e, FollowRow = 230, Room;
+    /// The reverse index of `Follow`. It outlives the membership until the thread is removed.
+    Follower { room: RoomId, thread: Seq, user: UserId } = 0x3f, FollowerRow = 231, Room;
+    /// A block of messages of a thread that are not unread for anybody. Thread 0 stands for the room's conversation.
+    Uncounted { room: RoomId, thread: Seq, block: u64 } = 0x2f, UncountedRow = 232, Room;
 
     /// A user who has reported the message.
     Reported { room: RoomId, seq: Seq, user: UserId } = 0x3c, ReportedRow = 131, Message;
@@ -536,24 +543,31 @@ pub(crate) fn of_message(room: RoomId, seq: Seq) -> impl Iterator<Item = KeyGrou
     theirs.map(move |(tag, _)| KeyGroup::with_tag(*tag, (room, seq)))
 }
 
-/// Returns the key ranges of the messages `from..to` and of the rows that belong to them.
+/// Returns the key ranges of the messages `from..to` and of the rows that belong to them, without their threads.
 pub(crate) fn of_messages(space: SpaceId, room: RoomId, from: Seq, to: Seq) -> impl Iterator<Item = Range<Vec<u8>>> {
-    let own = [
-        <at::Message as RowKey>::TAG,
-        <at::Thread as RowKey>::TAG,
-        <at::Answer as RowKey>::TAG,
-    ];
     let theirs = DELETED_WITH
         .iter()
         .filter(|(_, deleted_with)| *deleted_with == DeletedWith::Message);
-    theirs.map(|(tag, _)| *tag).chain(own).map(move |tag| {
-        let key_of = |seq: Seq| {
-            let mut writer = Writer::new(space, tag);
-            (room, seq).write_first(&mut writer);
-            writer.0
-        };
-        key_of(from)..key_of(to)
-    })
+    let tags = theirs.map(|(tag, _)| *tag).chain([<at::Message as RowKey>::TAG]);
+    tags.map(move |tag| seq_range(space, tag, room, from..to))
+}
+
+/// Returns the key ranges of the threads whose root messages are `from..to`. Rows that are keyed by member or by reply
+/// are not included.
+pub(crate) fn of_threads(space: SpaceId, room: RoomId, from: Seq, to: Seq) -> [Range<Vec<u8>>; 4] {
+    let tags = [
+        <at::Thread as RowKey>::TAG,
+        <at::Answer as RowKey>::TAG,
+        <at::Follower as RowKey>::TAG,
+        <at::Uncounted as RowKey>::TAG,
+    ];
+    tags.map(|tag| seq_range(space, tag, room, from..to))
+}
+
+/// Returns the range of the keys that begin with the room and one of the seqs.
+fn seq_range(space: SpaceId, tag: u8, room: RoomId, seqs: Range<Seq>) -> Range<Vec<u8>> {
+    let key_of = |seq: Seq| KeyGroup::with_tag(tag, (room, seq)).range(space).start;
+    key_of(seqs.start)..key_of(seqs.end)
 }
 
 /// A field of a key.

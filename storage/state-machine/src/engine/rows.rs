@@ -235,6 +235,10 @@ pub(crate) struct RoomTailRow {
     /// message. That read position is written to the member's row only when the sender drops out of this list, so a
     /// conversation among a few users writes no member rows.
     pub(crate) recent_senders: Since<4, [Option<RecentSender>; RECENT_SENDERS_MAX]>,
+    /// The highest `count` of a message that is [`crate::chat::uncounted`], or 0.
+    pub(crate) last_uncounted: Since<5, u64>,
+    /// False while no member can follow a thread of the room or have a mention in one. Those lookups are then skipped.
+    pub(crate) has_threads: Since<5, bool>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]

@@ -11,7 +11,7 @@
 //! | 2 | a member of the Raft cluster may replace another in one change (`replaces`), and membership entries say so |
 //! | 3 | locks, sessions, edited and redacted messages |
 //! | 4 | the journal; idempotency records store the kind of a refusal, not its text; a message's thread; muted memberships; `If-Match` with `*` or a list; pins and reactions; ending one of several sessions; private user data; admins, who can sign other users in and issue password reset tokens; renaming users; avatars; private events in feeds; receipts, mentions and threads; bans, invitations, blocked users, direct rooms of a pair, retention; files; identities; the audit; notifications; the bus; `https://` in client URLs |
-//! | 5 | an index of the journal by kind of change; an index of mentions by thread; outsiders learn nothing from refusals; hiding direct rooms, and fewer rights in them; copies in reports; removing reactions; deleting users in steps; bans and blocks that outlive accounts; grants that end with an admin's role; the policy and guests; look-alike names; suspensions; read-only rooms and slow mode; reports for moderators; checks; erasing users, files and disks; exclusive devices, and the outbox of notifications |
+//! | 5 | an index of the journal by kind of change; an index of mentions by thread; followed threads; threads that outlive their root message; redacted messages are not unread; outsiders learn nothing from refusals; hiding direct rooms, and fewer rights in them; copies in reports; removing reactions; deleting users in steps; bans and blocks that outlive accounts; grants that end with an admin's role; the policy and guests; look-alike names; suspensions; read-only rooms and slow mode; reports for moderators; checks; erasing users, files and disks; exclusive devices, and the outbox of notifications |
 //!
 //! To change what is stored, raise [`VERSION_MAX`], add a line above and a constant below, and require that version:
 //! - for a command, in its [`CommandProperties`];
@@ -112,6 +112,12 @@ pub(crate) const KIND_INDEX: u32 = 5;
 
 /// From this version on, mentions in thread replies have an index by thread.
 pub(crate) const THREAD_MENTIONS: u32 = 5;
+
+/// From this version on, members follow threads, and a thread outlives a root message that retention removes.
+pub(crate) const FOLLOWED_THREADS: u32 = 5;
+
+/// From this version on, a redaction takes the message out of the unread counts.
+pub(crate) const UNCOUNTED_REDACTIONS: u32 = 5;
 
 /// From this version on, a refusal tells a non-member nothing about the inside of a room.
 pub(crate) const OPAQUE_REFUSALS: u32 = 5;

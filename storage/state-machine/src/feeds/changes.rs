@@ -366,6 +366,7 @@ fn kind_from_journal(part: Touched) -> Option<ChangeKind> {
         | Touched::Joined { .. }
         | Touched::Left { .. }
         | Touched::Unread { .. }
+        | Touched::Thread { .. }
         | Touched::Audit
         | Touched::DiskErasure
         | Touched::Queues

@@ -84,7 +84,7 @@ pub enum Touched {
         room: RoomId,
         user: UserId,
     },
-    /// The counts of unread mentions changed for all members who have not yet read the message `seq`.
+    /// The unread counts changed for all members who have not yet read the message `seq`.
     Unread {
         room: RoomId,
         seq: Seq,
@@ -111,6 +111,11 @@ pub enum Touched {
     Policy,
     /// An erasure of the disks was requested or prepared.
     DiskErasure,
+    /// The unread counts changed for the followers of a thread.
+    Thread {
+        room: RoomId,
+        thread: Seq,
+    },
 }
 
 /// Writes the journal row for a log entry. Call it once per entry, after the entry's last command.

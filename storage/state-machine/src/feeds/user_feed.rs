@@ -6,12 +6,14 @@
 //! only those of its rooms that have changed ([`GetFeedByRooms`]). Both lead to the same result.
 
 mod by_rooms;
+mod recounts;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub use self::by_rooms::GetFeedByRooms;
 use crate::chat::receipts::{MemberReceipts, RECEIPT_BROADCAST_MEMBERS_MAX, ReadState, Unread, unread};
+use crate::chat::threads;
 use crate::engine::keys::{KeyGroup, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
@@ -311,6 +313,7 @@ fn steps<V: View + ?Sized>(
         bytes: 0,
         stopped: None,
     };
+    let superseded = recounts::superseded(&changes, through);
     let (mut steps, mut next) = (Vec::new(), after);
     for change in changes {
         let rev = change.rev;
@@ -328,7 +331,7 @@ fn steps<V: View + ?Sized>(
         let seen = if rev == after.revision { seen } else { 0 };
         let all: u32 = change.touched.iter().map(index_count).sum();
         let mut first = 0;
-        for touched in change.touched {
+        for (item, touched) in change.touched.into_iter().enumerate() {
             let end = first + index_count(&touched);
             if end > seen {
                 let position_of = |index: u32| Position {
@@ -336,9 +339,12 @@ fn steps<V: View + ?Sized>(
                     index: if index == all { Position::WHOLE } else { index },
                     ..now
                 };
-                let events = teller.build(rev, touched, seen.saturating_sub(first), audience, |unit| {
-                    position_of(first + unit)
-                })?;
+                let events = match superseded.contains(&(rev, item)) {
+                    true => Vec::new(),
+                    false => teller.build(rev, touched, seen.saturating_sub(first), audience, |unit| {
+                        position_of(first + unit)
+                    })?,
+                };
                 steps.push(JournalStep {
                     rev,
                     touched,
@@ -640,10 +646,20 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
                     }
                 }
             }
-            Touched::Unread { room, seq } => {
-                for user in audience.in_room(room) {
+            Touched::Unread { room, .. } | Touched::Thread { room, .. } => {
+                let mut users = audience.in_room(room);
+                if let Touched::Thread { thread, .. } = touched
+                    && !users.is_empty()
+                {
+                    users = threads::followers_among(self.read, (room, thread), users)?;
+                }
+                let is_affected = |member: &Membership| match touched {
+                    Touched::Unread { seq, .. } => ReadState::of(&member.tail, &member.row).read < seq,
+                    _ => true,
+                };
+                for user in users {
                     if let Some(member) = Membership::of(self.read, room, user)?
-                        && ReadState::of(&member.tail, &member.row).read < seq
+                        && is_affected(&member)
                         && member.row.joined_rev.0 <= rev
                     {
                         let unread = member.unread(self.read, position_of(1), room)?;

@@ -4,15 +4,14 @@
 //! remove. A message's age is measured on the replicated clock, from the change that created it. One row per hour maps
 //! times to revisions.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use bincode::{Decode, Encode};
 
 use crate::accounts::users::patch;
-use crate::chat::files;
 use crate::chat::history::search;
-use crate::chat::mentions;
-use crate::chat::threads::ThreadRow;
+use crate::chat::uncounted::Uncounted;
+use crate::chat::{files, mentions, threads};
 use crate::engine::apply::{Applied, CommandProperties, Context, Rules, Swept};
 use crate::engine::command::Patch;
 use crate::engine::keys::{self, KeyGroup, RowKey, at};
@@ -219,33 +218,45 @@ impl Rules for TrimRoom {
         }
         // `to` is always after `first`, because no batch of messages is longer than `TRIMMED_MAX`.
         let to = batch_start(&read, room, &tail, end.min(Seq(first.0 + TRIMMED_MAX)))?;
-        let last = remove_messages(context, room, first, to)?;
+        let (last, has_replies) = remove_messages(context, room, first, to)?;
+        Uncounted::in_room(room).trim(context, last.count.0)?;
         tail.first_seq = to;
         tail.removed_count = last.count;
         tail.rev = context.rev;
+        // A removed reply may have been unread for any member, however far the member has read the room.
+        let affects_all = has_replies && tail.has_threads.0;
+        if affects_all {
+            tail.feed_rev.0 = context.rev;
+        }
         context.put(at::RoomTail { room }, &tail);
         let more = first_kept(&context.read(), room, &tail, retention, context.now_ms())? > to;
         if !more {
             context.emit_and_record(room, EventBody::Room)?;
         }
-        // Send new unread counts to the members only when the room is fully trimmed. Until then use seq 0, which
-        // affects no member.
-        let seq = if more { Seq(0) } else { to };
+        // Otherwise send new unread counts to the members only when the room is fully trimmed. Until then use seq 0,
+        // which affects no member.
+        let seq = match (affects_all, more) {
+            (true, _) => Seq(u64::MAX),
+            (false, true) => Seq(0),
+            (false, false) => to,
+        };
         context.touch(Touched::Unread { room, seq });
         Ok(Applied::new(Swept { more }))
     }
 }
 
-/// Removes the messages from `first` up to but excluding `to`, with all their related rows. Returns the last of them.
+/// Removes the messages from `first` up to but excluding `to`, with all their related rows. Returns the last of them,
+/// and whether any of them was a reply in a thread.
 fn remove_messages<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
     first: Seq,
     to: Seq,
-) -> Result<MessageRow, Fatal> {
+) -> Result<(MessageRow, bool), Fatal> {
     let key_of = |seq| at::Message { room, seq }.encode(context.space);
     let rows = context.state.scan(&key_of(first), &key_of(to), false, usize::MAX)?;
     let (mut last, mut first_rev) = (None, None);
+    let mut replies: BTreeMap<Seq, Vec<Seq>> = BTreeMap::new();
     for (key, value) in rows {
         let seq = at::Message::decode(&key)?.seq;
         let row = MessageRow::from_bytes(&value)?;
@@ -258,6 +269,9 @@ fn remove_messages<V: View>(
             });
         }
         let thread = row.thread.0;
+        if let Some(thread) = thread {
+            replies.entry(thread).or_default().push(seq);
+        }
         for user in mentions::mentioned_users(&context.read(), row.mentions.0.as_deref())? {
             mentions::delete(context, mentions::MessageLocation { room, thread, seq }, user);
         }
@@ -265,17 +279,7 @@ fn remove_messages<V: View>(
         first_rev.get_or_insert(row.head.created_rev);
         last = Some(row);
     }
-    // Delete the removed threads' `LastAnswer` rows one by one. They are keyed by the last reply, which may lie outside
-    // the removed range.
-    let key_of = |seq| at::Thread { room, seq }.encode(context.space);
-    let threads = context.state.scan(&key_of(first), &key_of(to), false, usize::MAX)?;
-    let last_answers: BTreeSet<Seq> = threads
-        .iter()
-        .map(|(_, value)| Ok(ThreadRow::from_bytes(value)?.last_seq()))
-        .collect::<Result<_, Fatal>>()?;
-    for seq in last_answers {
-        context.delete(at::LastAnswer { room, seq });
-    }
+    threads::trim(context, room, first..to, &replies)?;
     for range in keys::of_messages(context.space, room, first, to) {
         if !context.state.scan(&range.start, &range.end, false, 1)?.is_empty() {
             context.delete_keys(range);
@@ -286,7 +290,7 @@ fn remove_messages<V: View>(
     let next = context.read().row(at::Message { room, seq: to })?;
     let next_rev = next.map_or(context.rev, |next| next.head.created_rev);
     remove_events(context, room, first_rev, next_rev)?;
-    Ok(last)
+    Ok((last, !replies.is_empty()))
 }
 
 /// Removes the room's stored events about messages, within the revisions `from..to`. These events are older than the

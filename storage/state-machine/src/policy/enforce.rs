@@ -108,6 +108,7 @@ pub(crate) fn check_command(who: &AuthenticatedCaller, command: &Command) -> Res
         | Command::DeleteFile(_)
         | Command::PutReceipts(_)
         | Command::ReadThread(_)
+        | Command::FollowThread(_)
         | Command::ReportMessage(_)
         | Command::BlockUser(_)
         | Command::PutData(_)

@@ -1,5 +1,7 @@
 //! Tests that the number of rows that an operation reads and writes does not grow with the size of the room.
 
+mod unread;
+
 use std::cell::Cell;
 
 use quorate_state_machine::accounts::erasure;

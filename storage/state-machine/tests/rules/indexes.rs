@@ -62,6 +62,20 @@ pub(crate) fn check(world: &World) {
             Key::ThreadMention(at::ThreadMention { room, user, seq, .. }) => {
                 has(Key::Mention(at::Mention { room, user, seq }))
             }
+            Key::Follow(at::Follow { room, user, thread }) => {
+                let is_removed = !has(message(room, thread)) && !has(Key::Thread(at::Thread { room, seq: thread }));
+                is_removed || has(Key::Follower(at::Follower { room, thread, user }))
+            }
+            Key::Follower(at::Follower { room, thread, .. }) => {
+                has(message(room, thread)) || has(Key::Thread(at::Thread { room, seq: thread }))
+            }
+            Key::Uncounted(at::Uncounted { room: id, thread, .. }) => {
+                has(room(id)) && (thread.0 == 0 || has(Key::Thread(at::Thread { room: id, seq: thread })))
+            }
+            Key::Answer(at::Answer { room, thread, seq }) => {
+                has(message(room, seq)) && has(Key::Thread(at::Thread { room, seq: thread }))
+            }
+            Key::LastAnswer(it) => has(message(it.room, it.seq)),
             Key::RoomReport(it) => has(room(it.room)) && has(Key::Report(at::Report { rev: it.rev })),
             Key::FileRoom(at::FileRoom { file, room }) => {
                 has(Key::RoomFile(at::RoomFile { room, file }))

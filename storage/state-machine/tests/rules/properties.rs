@@ -1,6 +1,8 @@
 //! Tests properties that hold for every history. A failing history is shrunk and printed, and its seed is saved in
 //! `tests/proptest-regressions`, so that later runs repeat it.
 
+mod unread;
+
 use std::collections::BTreeMap;
 
 use proptest::prelude::*;

@@ -62,6 +62,7 @@ scripts! {
     feed_of_changes
     file_removal
     files
+    following
     former_accounts
     grants
     guests

@@ -187,9 +187,15 @@ fn unread(unread: &Unread) -> String {
         mentions,
         last_seq,
         muted,
+        thread_unread,
+        thread_mentions,
     } = unread;
     let muted = if *muted { " muted" } else { "" };
-    format!("read={read} unread={unread} mentions={mentions} of {last_seq}{muted}")
+    let threads = match thread_unread + thread_mentions {
+        0 => String::new(),
+        _ => format!(" thread_unread={thread_unread} thread_mentions={thread_mentions}"),
+    };
+    format!("read={read} unread={unread} mentions={mentions} of {last_seq}{muted}{threads}")
 }
 
 pub(crate) fn file(file: &File) -> String {
@@ -209,9 +215,11 @@ pub(crate) fn thread(thread: &Thread) -> String {
         last_seq,
         read,
         unread,
+        following,
     } = thread;
+    let following = if *following { " following" } else { "" };
     format!(
-        "thread of {} replies={replies} last={last_seq} read={read} unread={unread}",
+        "thread of {} replies={replies} last={last_seq} read={read} unread={unread}{following}",
         self::message(message)
     )
 }

@@ -37,6 +37,12 @@ pub struct Summary {
     /// The number of unread messages that mention the caller, counted up to 100.
     #[serde(default)]
     pub mentions: u64,
+    /// The number of unread replies in the threads that the caller follows.
+    #[serde(default)]
+    pub thread_unread: u64,
+    /// The number of replies that mention the caller and are unread in their thread, counted up to 100.
+    #[serde(default)]
+    pub thread_mentions: u64,
     /// Whether the caller has turned off notifications for this room.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub muted: bool,

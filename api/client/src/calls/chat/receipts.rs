@@ -73,6 +73,12 @@ pub struct AllUnread {
     pub unread: u64,
     /// The number of unread messages that mention the caller, including those in muted rooms.
     pub mentions: u64,
+    /// The number of unread replies in the threads that the caller follows, excluding muted rooms.
+    #[serde(default)]
+    pub thread_unread: u64,
+    /// The number of replies that mention the caller and are unread in their thread, including those in muted rooms.
+    #[serde(default)]
+    pub thread_mentions: u64,
 }
 
 impl Client {

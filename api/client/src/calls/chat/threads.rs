@@ -14,7 +14,7 @@ use crate::wire::{Message, schema};
 /// The replies to a message, kept apart from the room's main conversation.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Thread {
-    /// The root message of the thread.
+    /// The root message of the thread. Once retention has removed it, this is a redacted stand-in without its sender.
     pub message: Message,
     pub replies: u64,
     /// The seq of the last reply.
@@ -24,6 +24,9 @@ pub struct Thread {
     #[schemars(with = "schema::Seq")]
     pub read: u64,
     pub unread: u64,
+    /// Whether the caller follows the thread.
+    #[serde(default)]
+    pub following: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -69,5 +72,17 @@ impl Client {
         let path = path(&["rooms", room, "threads", &thread.to_string(), "read"])?;
         let request = Request::idempotent(Method::PUT, path, Some(json(&ThreadRead { seq })));
         self.execute(&request).await.map(drop)
+    }
+
+    /// Follows the thread of message `seq`, so that its replies notify the caller and count in `thread_unread`.
+    pub async fn follow_thread(&self, room: &str, seq: u64) -> Result<(), Error> {
+        let path = path(&["rooms", room, "threads", &seq.to_string(), "follow"])?;
+        self.write_no_content(Method::PUT, path).await
+    }
+
+    /// Stops following a thread, until the caller replies in it or is mentioned there.
+    pub async fn unfollow_thread(&self, room: &str, seq: u64) -> Result<(), Error> {
+        let path = path(&["rooms", room, "threads", &seq.to_string(), "follow"])?;
+        self.write_no_content(Method::DELETE, path).await
     }
 }

@@ -350,7 +350,8 @@ impl Index {
             | Touched::Edited { room, .. }
             | Touched::Redacted { room, .. }
             | Touched::Receipt { room, .. }
-            | Touched::Unread { room, .. } => {
+            | Touched::Unread { room, .. }
+            | Touched::Thread { room, .. } => {
                 let (message, change) = (rev, rev);
                 // The first change of a new room creates its entry.
                 self.rooms

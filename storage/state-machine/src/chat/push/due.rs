@@ -10,9 +10,9 @@ use super::devices::Endpoints;
 use super::{NotifyLevel, PushCursor, QuietHours, Target, check_root, has_devices};
 use crate::accounts::blocks;
 use crate::chat::files;
-use crate::chat::mentions;
 use crate::chat::messages::KIND_SYSTEM;
-use crate::chat::receipts::ReadState;
+use crate::chat::receipts::{ReadState, is_counted};
+use crate::chat::{mentions, threads};
 use crate::engine::apply::Context;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
@@ -239,6 +239,11 @@ impl Search {
         let Some(said) = LiveMessage::find(read, id, message.seq)? else {
             return Ok(());
         };
+        let mut listeners = listeners.clone();
+        if let Some(thread) = said.row.thread.0.filter(|_| room.row.kind != RoomKind::Direct) {
+            listeners.extend(threads::possible_followers(read, (id, thread), usize::MAX)?);
+            self.checks += listeners.len();
+        }
         let is_flood = message.seq < last && (last.0 - first.0 + 1) * listeners.len() as u64 > BATCH_NOTIFICATIONS_MAX;
         let listeners = if is_flood { &[] } else { listeners.as_slice() };
         if (listeners.is_empty() && said.mentioned.is_empty()) || !said.is_notifiable(read, room)? {
@@ -341,9 +346,7 @@ impl LiveMessage {
         if self.row.thread.0.is_some() {
             return Ok(self.row.kind != KIND_SYSTEM && read.row(at::ImportedAnswer { room, seq })?.is_none());
         }
-        let seq = Seq(seq.0 - 1);
-        let before = read.row(at::Message { room, seq })?;
-        Ok(self.row.count.0 > before.map_or(tail.removed_count.0, |before| before.count.0))
+        is_counted(read, (room, tail), seq, &self.row)
     }
 }
 
@@ -359,10 +362,14 @@ fn notice(read: &Read<'_>, room: &Room, said: &LiveMessage, due: Due) -> Result<
         _ if said.mentions_room() || said.mentioned.contains(&user) => Reason::Mention,
         _ => Reason::Message,
     };
+    let follows = match said.row.thread.0 {
+        Some(thread) => threads::followed_at(read, (room.id, thread), user, said.seq)?,
+        None => false,
+    };
     let settings = read.row(at::Wishes { user })?.unwrap_or_default();
     let is_wanted = match settings.settings.level {
         NotifyLevel::All => true,
-        NotifyLevel::Mentions => reason != Reason::Message,
+        NotifyLevel::Mentions => reason != Reason::Message || follows,
         NotifyLevel::Nothing => false,
     };
     // Also skip a message that was sent before the user last changed the push settings. Otherwise new settings could
@@ -376,7 +383,7 @@ fn notice(read: &Read<'_>, room: &Room, said: &LiveMessage, due: Due) -> Result<
     }
     let name = account.name;
     match read.member(room.id, user, &name)? {
-        Some(member) if !member.muted.0 && is_unread(read, room, said, &member)? => Ok(Some(Notification {
+        Some(member) if !member.muted.0 && is_unread(read, room, said, &member, follows)? => Ok(Some(Notification {
             due,
             user: name,
             room: room.row.name.clone(),
@@ -394,8 +401,18 @@ fn notice(read: &Read<'_>, room: &Room, said: &LiveMessage, due: Due) -> Result<
     }
 }
 
-fn is_unread(read: &Read<'_>, room: &Room, said: &LiveMessage, member: &MemberRow) -> Result<bool, Fatal> {
-    let mut through = ReadState::of(&room.tail, member).read.max(member.joined_seq);
+/// Returns whether the member has not read the message. A reply in a followed thread must be read in that thread.
+fn is_unread(
+    read: &Read<'_>,
+    room: &Room,
+    said: &LiveMessage,
+    member: &MemberRow,
+    follows: bool,
+) -> Result<bool, Fatal> {
+    let mut through = match follows {
+        true => member.joined_seq,
+        false => ReadState::of(&room.tail, member).read.max(member.joined_seq),
+    };
     let (room, user) = (room.id, member.user);
     if let Some(thread) = said.row.thread.0
         && let Some(row) = read.row(at::ThreadRead { room, user, thread })?

@@ -19,7 +19,7 @@ const TIME_ZONE_BYTES_MAX: usize = 64;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub enum NotifyLevel {
     All,
-    /// Mentions, and all messages in direct rooms.
+    /// Mentions, replies in followed threads, and all messages in direct rooms.
     #[default]
     Mentions,
     Nothing,

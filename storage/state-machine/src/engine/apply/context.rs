@@ -249,6 +249,22 @@ impl<'a, V: View> Context<'a, V> {
         self.state.delete_range(range.start, range.end);
     }
 
+    /// Deletes the rows in a range. Few rows are deleted one by one, because every range deletion slows down later
+    /// reads.
+    pub(crate) fn delete_rows(&mut self, range: Range<Vec<u8>>) -> Result<(), Fatal> {
+        const FEW: usize = 32;
+        if range.is_empty() {
+            return Ok(());
+        }
+        let rows = self.state.scan(&range.start, &range.end, false, FEW + 1)?;
+        self.changed |= !rows.is_empty();
+        match rows.len() > FEW {
+            true => self.delete_keys(range),
+            false => rows.into_iter().for_each(|(key, _)| self.state.delete(key)),
+        }
+        Ok(())
+    }
+
     /// Deletes a group of rows only if it has any. Use it for groups that are usually empty, because every range
     /// deletion slows down later reads.
     pub(crate) fn delete_if_any(&mut self, group: &KeyGroup) -> Result<(), Fatal> {

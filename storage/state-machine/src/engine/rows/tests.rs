@@ -70,6 +70,8 @@ fn tail() -> RoomTailRow {
         uncounted_through: Since(None),
         removed_count: Since(0),
         recent_senders: Since::default(),
+        last_uncounted: Since(0),
+        has_threads: Since(false),
     }
 }
 

@@ -318,6 +318,7 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
         Command::PutData(_)
         | Command::PutReceipts(_)
         | Command::ReadThread(_)
+        | Command::FollowThread(_)
         | Command::PutDevice(_)
         | Command::RegisterDevice(_)
         | Command::PutNotifications(_)

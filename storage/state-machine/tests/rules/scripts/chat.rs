@@ -8,11 +8,11 @@ use quorate_state_machine::engine::command::Patch;
 use quorate_state_machine::entity::Senders;
 use quorate_state_machine::moderation::bulk_redactions::Sender;
 use quorate_state_machine::{
-    Caller, Command, CreateRoom, DeleteRoom, EditMessage, FindRooms, GetMessage, GetRoom, GetStatus, GetThread,
-    GetUnread, Invite, Join, ListInvitations, ListInvited, ListMembers, ListPins, ListReactions, ListReceipts,
-    ListRevisions, ListRooms, ListThreads, Mentions, MuteRoom, NewMessage, OpenDirect, Page, PinMessage, PutMember,
-    PutReceipts, React, ReadThread, Receipt, RedactMessage, RemoveMember, RemoveReaction, RetentionPatch, Revision,
-    Role, RoomKind, SendMessages, Seq, UpdateRoom, UserId,
+    Caller, Command, CreateRoom, DeleteRoom, EditMessage, FindRooms, FollowThread, GetMessage, GetRoom, GetStatus,
+    GetThread, GetUnread, Invite, Join, ListInvitations, ListInvited, ListMembers, ListPins, ListReactions,
+    ListReceipts, ListRevisions, ListRooms, ListThreads, Mentions, MuteRoom, NewMessage, OpenDirect, Page, PinMessage,
+    PutMember, PutReceipts, React, ReadThread, Receipt, RedactMessage, RemoveMember, RemoveReaction, RetentionPatch,
+    Revision, Role, RoomKind, SendMessages, Seq, UpdateRoom, UserId,
 };
 
 use super::{comma_list, debug, limit, patch, word};
@@ -109,6 +109,9 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
             thread: Seq(word(part).parse().unwrap()),
             seq: Seq(word(part).parse().unwrap()),
         }),
+        "follow" | "unfollow" => {
+            FollowThread::new(word(part), Seq(word(part).parse().unwrap()), verb == "follow").into()
+        }
         "upload" => {
             let (id, content) = (word(part).parse().unwrap(), word(part));
             let mut upload = files::upload(id, &content, part.number("quota").unwrap_or(u64::MAX));

@@ -1,0 +1,106 @@
+//! Tests the costs and the limits of unread counts with many members, threads and redactions.
+
+use quorate_state_machine::engine::keys::Key;
+use quorate_state_machine::{Caller, Epoch, FeedEventBody, GetSummary, Position, Query, SpaceId, Unread, query};
+
+use super::{Counting, VERSION_5, cost, world_with_threads};
+use crate::bus::{count, run, store_status};
+use crate::world::World;
+
+fn apply_all(world: &mut World, lines: impl IntoIterator<Item = String>) {
+    for line in lines {
+        run(world, 0, &line).response.expect(&line);
+    }
+}
+
+fn max() -> Caller {
+    Caller::User("max".to_owned())
+}
+
+/// Returns the counts of `max`, and the number of rows that were read for them.
+fn unread(world: &World) -> (Unread, usize) {
+    let counting = Counting::new(world);
+    let mut asked = Query {
+        space: SpaceId::MAIN,
+        caller: max(),
+        question: GetSummary { room: "r".to_owned() },
+    };
+    let summary = query(&counting, &mut asked).unwrap().answer.unwrap();
+    (summary.unread, counting.gets.get() + counting.pairs.get())
+}
+
+#[test]
+fn replies_and_redactions_cost_the_same_however_many_members_follow() {
+    let rows_read = |followers: usize| {
+        let mut world = world_with_threads(&[VERSION_5, ("@ida send r a thread=1", 1)]);
+        let lines = |n| {
+            [
+                format!("create-user u{n}"),
+                format!("put-member r u{n}"),
+                format!("@u{n} follow r 1"),
+            ]
+        };
+        apply_all(&mut world, (0..followers).flat_map(lines));
+        let lines = [
+            "@max send r b thread=1",
+            "@ida send r c thread=2",
+            "@ida redact r 3",
+            "@ida redact r 2",
+        ];
+        lines.map(|line| cost(&world, line).0)
+    };
+    assert_eq!(rows_read(2), rows_read(60));
+}
+
+#[test]
+fn many_redactions_are_subtracted_in_few_reads_and_reported_once() {
+    const LAST: u64 = 9002;
+    let mut world = world_with_threads(&[VERSION_5, ("batch r x times=1000", 9)]);
+    let before = Position::after(Epoch::FIRST, SpaceId::MAIN, store_status(&world).revision);
+    let rows_before = unread(&world).1;
+    // The messages lie on both sides of the borders of words and rows.
+    let redacted: Vec<u64> = (60..70).chain(4030..4170).chain([8191, 8192, LAST]).collect();
+    apply_all(&mut world, redacted.iter().map(|seq| format!("redact r {seq}")));
+    assert_eq!(unread(&world).1, rows_before + 3);
+    let events = world.user_feed(max(), before).answer.unwrap().news;
+    let counts = events
+        .iter()
+        .filter(|event| matches!(event.body, FeedEventBody::Unread { .. }));
+    assert_eq!(counts.count(), 1);
+
+    for read in [1, 63, 64, 65, 4094, 4095, 4096, 4097, 8191, 8192, LAST - 1] {
+        apply_all(&mut world, [format!("@max receipts r read={read}")]);
+        let expected = (read + 1..=LAST).filter(|seq| !redacted.contains(seq)).count();
+        assert_eq!(unread(&world).0.unread, expected as u64, "read up to {read}");
+    }
+
+    apply_all(&mut world, ["update-room r keep=1".to_owned()]);
+    apply_all(&mut world, vec!["trim-room 1".to_owned(); 9]);
+    assert_eq!(count(&world, |key| matches!(key, Key::Uncounted(_))), 2);
+}
+
+#[test]
+fn a_member_who_follows_many_threads_notices_a_reply_in_the_oldest() {
+    let rows_read = |threads: usize| {
+        let mut world = world_with_threads(&[VERSION_5, ("@max send r question", threads)]);
+        apply_all(
+            &mut world,
+            (3..3 + threads).map(|seq| format!("@max send r a thread={seq}")),
+        );
+        apply_all(
+            &mut world,
+            [3, 2 + threads].map(|seq| format!("@ida send r b thread={seq}")),
+        );
+        let (counts, rows) = unread(&world);
+        assert_eq!(counts.thread_unread, 2);
+        rows
+    };
+    assert_eq!(rows_read(250), rows_read(500));
+}
+
+#[test]
+fn mentions_in_threads_are_counted_up_to_100() {
+    let world = world_with_threads(&[VERSION_5, (super::MENTION_IN_1, 70), (super::MENTION_IN_2, 70)]);
+    let counts = unread(&world).0;
+    assert_eq!((counts.thread_unread, counts.thread_mentions), (140, 100));
+}
