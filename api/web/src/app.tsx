@@ -63,7 +63,7 @@ function Main(): VNode {
   const route = useRoute();
   const room = route.page === "room" ? chat.room(route.room) : undefined;
   const { unread, mentions } = chat.unread;
-  const count = Math.max(unread, mentions);
+  const count = Math.max(unread + chat.threadUnread, mentions, chat.threadMentions);
   const name = room ? `${titleOf(room)} · Quorate` : "Quorate";
 
   useEffect(() => {

@@ -321,6 +321,32 @@ test("thread replies are kept separate from the conversation", async (t) => {
   assert.deepEqual([threads[0].replies, threads[0].unread], [2, 0]);
 });
 
+test("replies in a followed thread are counted until the thread is read", async (t) => {
+  const [ann, bob] = [await signUp(t), await signUp(t, { first: 1 })];
+  const [annRoom, bobRoom] = await joinAll("followed", ann, bob);
+  const counts = ({ threadUnread, threadMentions }) => [threadUnread, threadMentions].join();
+  await annRoom.send("question");
+  await until(bobRoom, () => bobRoom.unread === 1);
+  const [annThread, bobThread] = [annRoom.thread(1), bobRoom.thread(1)];
+  await annThread.load();
+  await bobThread.send("one");
+  await bobThread.send({ text: "two", mentions: [ann.me.user] });
+  await until(ann, () => counts(ann) === "2,1");
+  assert.deepEqual([annThread.isFollowing, annThread.unread], [true, 2]);
+
+  await bobRoom.redact(2);
+  await annRoom.send("This reads the room, but not the thread.");
+  await until(annRoom, () => counts(annRoom) === "1,1" && annRoom.mentions === 0);
+  assert.equal(annThread.unread, 1);
+  await annThread.follow(false);
+  await until(annRoom, () => counts(annRoom) === "0,1");
+  assert.equal(annThread.isFollowing, false);
+  await annThread.follow();
+  await until(annRoom, () => counts(annRoom) === "1,1");
+  await annThread.markRead();
+  await until(annRoom, () => counts(annRoom) === "0,0");
+});
+
 test("a reply to a long thread is shown at once, and ends up after all other replies", async (t) => {
   const ann = await signUp(t);
   const [room] = await joinAll("answers", ann);

@@ -27,9 +27,14 @@ export function ThreadPanel({ room, seq, at, members }: ThreadProperties): VNode
   const thread = room.thread(seq);
   useStore(thread);
   const [editing, setEditing] = useState<number | undefined>(undefined);
-  const { root } = thread;
+  const { root, isFollowing } = thread;
+  const follow = root && (
+    <button type="button" class="link" onClick={() => void runAction(() => thread.follow(!isFollowing))}>
+      {isFollowing ? t.unfollow : t.follow}
+    </button>
+  );
   return (
-    <SidePanel room={room} title={t.thread}>
+    <SidePanel room={room} title={t.thread} action={follow}>
       {root && (
         <blockquote>
           <UserAvatar user={root.sender_id} fallback={root.sender} />

@@ -61,6 +61,17 @@ function settingsOf(user: number): Promise<PushSettings> {
   return settings;
 }
 
+async function isFollowed({ room, thread: seq }: Message): Promise<boolean> {
+  if (seq === undefined) {
+    return false;
+  }
+  const page = chat.quorate.get("/v1/rooms/{room}/threads/{seq}", { path: { room, seq }, query: { limit: 1 } });
+  return page.then(
+    ({ following }) => following,
+    () => false,
+  );
+}
+
 async function notify(message: Message): Promise<void> {
   const { room: name, seq, thread, sender, sender_id, mentions } = message;
   const [room, { me }, text] = [chat.room(name), chat, summaryOf(message)];
@@ -77,10 +88,9 @@ async function notify(message: Message): Promise<void> {
     return;
   }
   const { rules, blocked } = await settingsOf(me.id);
-  if (
-    blocked.some(({ user }) => user === sender)
-    || !permits(rules, isDirect ? "direct" : isMentioned ? "mention" : "message", new Date())
-  ) {
+  // A reply in a followed thread notifies at the same levels as a mention.
+  const isForUser = isDirect || isMentioned || (rules.level === "mentions" && (await isFollowed(message)));
+  if (blocked.some(({ user }) => user === sender) || !permits(rules, isForUser ? "mention" : "message", new Date())) {
     return;
   }
   const who = nameOf(sender_id, sender);

@@ -16,7 +16,9 @@ interface Properties {
 
 export function RoomLink({ room, isOpen = false, isTabStop = true }: Properties): VNode {
   const { last_message: last, muted = false } = room.summary;
-  const isNew = room.unread > 0 && !muted;
+  const isNew = room.unread + room.threadUnread > 0 && !muted;
+  // An unread mention in a thread can be in both counts.
+  const mentions = Math.max(room.mentions, room.threadMentions);
   return (
     <a
       class={isNew ? "room is-new" : "room"}
@@ -39,9 +41,14 @@ export function RoomLink({ room, isOpen = false, isTabStop = true }: Properties)
             <Icon name="muted" />
           </span>
         )}
-        {room.mentions > 0 && (
-          <span class="badge is-mention" role="img" aria-label={t.mentions(room.mentions)}>
+        {mentions > 0 && (
+          <span class="badge is-mention" role="img" aria-label={t.mentions(mentions)}>
             @
+          </span>
+        )}
+        {room.threadUnread > 0 && (
+          <span role="img" aria-label={t.unreadReplies(room.threadUnread)}>
+            <Icon name="thread" />
           </span>
         )}
         {room.unread > 0 && (

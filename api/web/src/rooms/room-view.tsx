@@ -71,6 +71,7 @@ function OpenRoom({ room, side, at }: { room: Room } & Omit<Properties, "name">)
   const members = useMembers(room.name);
   const [editing, setEditing] = useState<number | undefined>(undefined);
   const title = titleOf(room);
+  const unreadReplies = room.threadUnread;
   const hasAllMembers = members.length > 0 && members.length < MEMBERS_MAX;
   const here = { page: "room", room: room.name } as const;
   const toggle = (to: Side) => hrefOf({ ...here, side: side === to ? undefined : to });
@@ -106,8 +107,14 @@ function OpenRoom({ room, side, at }: { room: Room } & Omit<Properties, "name">)
           >
             <Icon name="find" />
           </a>
-          <a class="plain" href={toggle("threads")} aria-label={t.threads} title={t.threads}>
+          <a
+            class="plain"
+            href={toggle("threads")}
+            aria-label={unreadReplies > 0 ? `${t.threads}: ${t.unreadReplies(unreadReplies)}` : t.threads}
+            title={t.threads}
+          >
             <Icon name="thread" />
+            {unreadReplies > 0 && <span class="badge">{unreadReplies > 99 ? "99+" : unreadReplies}</span>}
           </a>
           <a class="plain" href={toggle("people")} aria-label={t.peopleHere} title={t.peopleHere}>
             <Icon name="people" />

@@ -9,11 +9,13 @@ import { t } from "../texts.js";
 interface Properties {
   room: Room;
   title: string;
+  /** A control to show beside the title. */
+  action?: ComponentChildren;
   children: ComponentChildren;
 }
 
 /** The side panel of a conversation. On a phone, it replaces the conversation. */
-export function SidePanel({ room, title, children }: Properties): VNode {
+export function SidePanel({ room, title, action, children }: Properties): VNode {
   const panel = useRef<HTMLElement>(null);
   useLayoutEffect(() => {
     // Move the focus into the panel, unless a thread's composer has already taken it.
@@ -28,6 +30,7 @@ export function SidePanel({ room, title, children }: Properties): VNode {
     <aside ref={panel} aria-label={title}>
       <header>
         <h2>{title}</h2>
+        {action}
         <a class="plain" href={hrefOf({ page: "room", room: room.name })} aria-label={t.close} title={t.close}>
           <Icon name="close" />
         </a>

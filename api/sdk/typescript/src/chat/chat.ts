@@ -115,6 +115,16 @@ export class Chat extends Store {
     return this.#rooms.unread;
   }
 
+  /** The unread replies in the threads that the user follows, without muted rooms. */
+  get threadUnread(): number {
+    return this.rooms.reduce((sum, room) => sum + (room.summary.muted ? 0 : room.threadUnread), 0);
+  }
+
+  /** The unread mentions in the threads of all rooms. */
+  get threadMentions(): number {
+    return this.rooms.reduce((sum, room) => sum + room.threadMentions, 0);
+  }
+
   /** Rooms that the user may `join()` or `decline()`. */
   get invitations(): readonly Invitation[] {
     return this.#invitations;

@@ -6,7 +6,7 @@ import { paginate } from "../client/paginate.js";
 import type { Quorate } from "../client/quorate.js";
 import { Receipts } from "./receipts.js";
 import { type ChangeBatcher, Store, evictUnwatched } from "../util/store.js";
-import { withEdit, withMessage, withRead, withRoom } from "./summary.js";
+import { withEdit, withMessage, withRead, withRoom, withThreadCounts } from "./summary.js";
 import { Thread } from "./thread.js";
 import { type Page, Timeline } from "./timeline.js";
 import type { Pin, Summary } from "../types.js";
@@ -109,6 +109,17 @@ export class Room extends Store {
   /** How many unread messages mention the user, counted up to 100. */
   get mentions(): number {
     return this.#summary.mentions;
+  }
+
+  /** How many replies the user has not read in the threads that they follow. */
+  get threadUnread(): number {
+    // Nodes of an earlier release do not send the counts of threads.
+    return this.#summary.thread_unread || 0;
+  }
+
+  /** How many replies mention the user and are unread in their thread, counted up to 100. */
+  get threadMentions(): number {
+    return this.#summary.thread_mentions || 0;
   }
 
   /**
@@ -400,6 +411,7 @@ export class Room extends Store {
         }
         break;
       case "read":
+        this.#setSummary(withThreadCounts(this.#summary, event.data));
         if (!this.#receipts.isOutdated(event.data)) {
           this.#setSummary(withRead(this.#summary, event.data));
         }

@@ -40,6 +40,12 @@ export function withRead(summary: Summary, event: EventOf<"read">["data"]): Summ
   return last_seq < summary.last_seq ? summary : { ...summary, read, unread, mentions, last_seq, muted };
 }
 
+/** Applies only the counts of threads from a `read` event. They do not depend on how far the user has read the room. */
+export function withThreadCounts(summary: Summary, event: EventOf<"read">["data"]): Summary {
+  const { thread_unread, thread_mentions, last_seq } = event;
+  return last_seq < summary.last_seq ? summary : { ...summary, thread_unread, thread_mentions };
+}
+
 /**
  * Applies a `room` event to the summary. It leaves `last_seq` unchanged, so that each `message` event that follows is
  * still counted as new.

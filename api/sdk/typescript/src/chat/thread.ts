@@ -20,7 +20,9 @@ export class Thread extends Store {
   #root: Message | undefined;
   #messages: readonly RoomMessage[] | undefined;
   #unread = 0;
+  #read = 0;
   #lastSeq = 0;
+  #isFollowing = false;
   #cursor: string | undefined;
 
   /** @internal */
@@ -39,7 +41,7 @@ export class Thread extends Store {
     );
   }
 
-  /** The message that started the thread, available after `load()`. */
+  /** The message that started the thread, available after `load()`. It is redacted if retention has removed it. */
   get root(): Message | undefined {
     return this.#root;
   }
@@ -53,6 +55,11 @@ export class Thread extends Store {
 
   get unread(): number {
     return this.#unread;
+  }
+
+  /** Whether the user follows the thread, after `load()`. A change on another device shows after the next `load()`. */
+  get isFollowing(): boolean {
+    return this.#isFollowing;
   }
 
   get hasNewer(): boolean {
@@ -85,12 +92,20 @@ export class Thread extends Store {
 
   /** Marks all replies as read. */
   async markRead(): Promise<void> {
-    if (this.#unread > 0) {
+    if (this.#read < this.#lastSeq) {
+      this.#read = this.#lastSeq;
       this.#unread = 0;
       this.#context.changes.add(this);
       const body = { seq: this.#lastSeq };
       await this.#context.quorate.put("/v1/rooms/{room}/threads/{seq}/read", { path: this.#path, body });
     }
+  }
+
+  /** Follows the thread, so that its replies notify the user and count in `threadUnread`. `false` stops that. */
+  async follow(isFollowing = true): Promise<void> {
+    const [{ quorate }, route] = [this.#context, "/v1/rooms/{room}/threads/{seq}/follow"] as const;
+    await (isFollowing ? quorate.put(route, { path: this.#path }) : quorate.delete(route, { path: this.#path }));
+    this.#setFollowing(isFollowing);
   }
 
   /** @internal */
@@ -112,14 +127,16 @@ export class Thread extends Store {
   /** @internal */
   apply(event: FeedEvent): void {
     if (event.event === "message") {
-      const { seq, thread, sender_id } = event.data;
-      if (thread === this.seq && seq > this.#lastSeq) {
-        this.#lastSeq = seq;
-        this.#unread = sender_id === this.#context.me().id ? 0 : this.#unread + 1;
+      if (event.data.thread === this.seq && event.data.seq > this.#lastSeq) {
+        this.#countReply(event.data);
         this.#timeline.apply(event);
         this.pendingChanged();
       }
     } else if (event.event === "edit" || event.event === "redact" || event.event === "reaction") {
+      const reply = this.#timeline.find(event.data.seq);
+      if (event.event === "redact" && reply && this.#isUnread(reply)) {
+        this.#unread = Math.max(this.#unread - 1, 0);
+      }
       this.#timeline.apply(event);
       if (this.#root?.seq === event.data.seq && event.event !== "reaction") {
         this.#root =
@@ -127,6 +144,38 @@ export class Thread extends Store {
         this.pendingChanged();
       }
     }
+  }
+
+  #isUnread({ seq, kind, redacted_at }: Message): boolean {
+    return seq > this.#read && kind !== "system" && redacted_at === undefined;
+  }
+
+  #countReply(reply: Message): void {
+    const me = this.#context.me();
+    const isFirst = this.#lastSeq === 0;
+    this.#lastSeq = reply.seq;
+    if (reply.sender_id === me.id) {
+      this.#read = reply.seq;
+      this.#unread = 0;
+    } else if (this.#isUnread(reply)) {
+      this.#unread += 1;
+    }
+    if (reply.sender_id === me.id || (reply.mentions !== "room" && reply.mentions?.includes(me.user))) {
+      this.#setFollowing(true);
+    } else if (isFirst && this.isLoaded) {
+      // The node decides with the first reply who follows because of the root message.
+      this.#page(undefined).then(
+        ({ following }) => {
+          this.#setFollowing(following);
+        },
+        () => undefined,
+      );
+    }
+  }
+
+  #setFollowing(isFollowing: boolean): void {
+    this.#isFollowing = isFollowing;
+    this.#context.changes.add(this);
   }
 
   async #loadRest(): Promise<void> {
@@ -140,7 +189,9 @@ export class Thread extends Store {
       const page = await this.#page(cursor);
       this.#root = page.message;
       this.#unread = page.unread;
+      this.#read = page.read;
       this.#lastSeq = page.last_seq;
+      this.#isFollowing = page.following;
       this.#cursor = page.next_cursor;
       return { messages: page.messages, hasOlder: false, hasNewer: page.next_cursor !== undefined };
     });
@@ -157,7 +208,7 @@ export class Thread extends Store {
       }
       // A thread does not exist until its first reply, so return an empty one.
       const message = await quorate.get("/v1/rooms/{room}/messages/{seq}", { path: this.#path });
-      return { message, messages: [], replies: 0, last_seq: 0, read: 0, unread: 0 };
+      return { message, messages: [], replies: 0, last_seq: 0, read: 0, unread: 0, following: this.#isFollowing };
     }
   }
 }

@@ -57,6 +57,7 @@ const WITHOUT_KEY: readonly string[] = [
   "/v1/presence",
   "/v1/receipts",
   "/v1/rooms/{room}/receipts",
+  "/v1/rooms/{room}/threads/{seq}/follow",
   "/v1/rooms/{room}/threads/{seq}/read",
   "/v1/rooms/{room}/typing",
   "/v1/sessions",
