@@ -1436,6 +1436,7 @@ var WITHOUT_KEY = [
   "/v1/presence",
   "/v1/receipts",
   "/v1/rooms/{room}/receipts",
+  "/v1/rooms/{room}/threads/{seq}/follow",
   "/v1/rooms/{room}/threads/{seq}/read",
   "/v1/rooms/{room}/typing",
   "/v1/sessions",
@@ -2049,6 +2050,10 @@ function withRead(summary, event) {
   const { read, unread, mentions, last_seq, muted } = event;
   return last_seq < summary.last_seq ? summary : { ...summary, read, unread, mentions, last_seq, muted };
 }
+function withThreadCounts(summary, event) {
+  const { thread_unread, thread_mentions, last_seq } = event;
+  return last_seq < summary.last_seq ? summary : { ...summary, thread_unread, thread_mentions };
+}
 function withRoom(summary, event) {
   if ("deleted" in event) {
     return summary;
@@ -2221,7 +2226,9 @@ var Thread = class extends Store {
   #root;
   #messages;
   #unread = 0;
+  #read = 0;
   #lastSeq = 0;
+  #isFollowing = false;
   #cursor;
   /** @internal */
   constructor(context, room, outbox, seq) {
@@ -2238,7 +2245,7 @@ var Thread = class extends Store {
       }
     );
   }
-  /** The message that started the thread, available after `load()`. */
+  /** The message that started the thread, available after `load()`. It is redacted if retention has removed it. */
   get root() {
     return this.#root;
   }
@@ -2250,6 +2257,10 @@ var Thread = class extends Store {
   }
   get unread() {
     return this.#unread;
+  }
+  /** Whether the user follows the thread, after `load()`. A change on another device shows after the next `load()`. */
+  get isFollowing() {
+    return this.#isFollowing;
   }
   get hasNewer() {
     return this.#timeline.hasNewer;
@@ -2275,12 +2286,19 @@ var Thread = class extends Store {
   }
   /** Marks all replies as read. */
   async markRead() {
-    if (this.#unread > 0) {
+    if (this.#read < this.#lastSeq) {
+      this.#read = this.#lastSeq;
       this.#unread = 0;
       this.#context.changes.add(this);
       const body = { seq: this.#lastSeq };
       await this.#context.quorate.put("/v1/rooms/{room}/threads/{seq}/read", { path: this.#path, body });
     }
+  }
+  /** Follows the thread, so that its replies notify the user and count in `threadUnread`. `false` stops that. */
+  async follow(isFollowing = true) {
+    const [{ quorate }, route] = [this.#context, "/v1/rooms/{room}/threads/{seq}/follow"];
+    await (isFollowing ? quorate.put(route, { path: this.#path }) : quorate.delete(route, { path: this.#path }));
+    this.#setFollowing(isFollowing);
   }
   /** @internal */
   get isLoaded() {
@@ -2298,20 +2316,50 @@ var Thread = class extends Store {
   /** @internal */
   apply(event) {
     if (event.event === "message") {
-      const { seq, thread, sender_id } = event.data;
-      if (thread === this.seq && seq > this.#lastSeq) {
-        this.#lastSeq = seq;
-        this.#unread = sender_id === this.#context.me().id ? 0 : this.#unread + 1;
+      if (event.data.thread === this.seq && event.data.seq > this.#lastSeq) {
+        this.#countReply(event.data);
         this.#timeline.apply(event);
         this.pendingChanged();
       }
     } else if (event.event === "edit" || event.event === "redact" || event.event === "reaction") {
+      const reply = this.#timeline.find(event.data.seq);
+      if (event.event === "redact" && reply && this.#isUnread(reply)) {
+        this.#unread = Math.max(this.#unread - 1, 0);
+      }
       this.#timeline.apply(event);
       if (this.#root?.seq === event.data.seq && event.event !== "reaction") {
         this.#root = event.event === "edit" ? applyEdit(this.#root, event.data) : applyRedaction(this.#root, event.data);
         this.pendingChanged();
       }
     }
+  }
+  #isUnread({ seq, kind, redacted_at }) {
+    return seq > this.#read && kind !== "system" && redacted_at === void 0;
+  }
+  #countReply(reply) {
+    const me = this.#context.me();
+    const isFirst2 = this.#lastSeq === 0;
+    this.#lastSeq = reply.seq;
+    if (reply.sender_id === me.id) {
+      this.#read = reply.seq;
+      this.#unread = 0;
+    } else if (this.#isUnread(reply)) {
+      this.#unread += 1;
+    }
+    if (reply.sender_id === me.id || reply.mentions !== "room" && reply.mentions?.includes(me.user)) {
+      this.#setFollowing(true);
+    } else if (isFirst2 && this.isLoaded) {
+      this.#page(void 0).then(
+        ({ following }) => {
+          this.#setFollowing(following);
+        },
+        () => void 0
+      );
+    }
+  }
+  #setFollowing(isFollowing) {
+    this.#isFollowing = isFollowing;
+    this.#context.changes.add(this);
   }
   async #loadRest() {
     while (this.hasNewer) {
@@ -2323,7 +2371,9 @@ var Thread = class extends Store {
       const page = await this.#page(cursor);
       this.#root = page.message;
       this.#unread = page.unread;
+      this.#read = page.read;
       this.#lastSeq = page.last_seq;
+      this.#isFollowing = page.following;
       this.#cursor = page.next_cursor;
       return { messages: page.messages, hasOlder: false, hasNewer: page.next_cursor !== void 0 };
     });
@@ -2338,7 +2388,7 @@ var Thread = class extends Store {
         throw error;
       }
       const message = await quorate.get("/v1/rooms/{room}/messages/{seq}", { path: this.#path });
-      return { message, messages: [], replies: 0, last_seq: 0, read: 0, unread: 0 };
+      return { message, messages: [], replies: 0, last_seq: 0, read: 0, unread: 0, following: this.#isFollowing };
     }
   }
 };
@@ -2461,6 +2511,14 @@ var Room = class extends Store {
   /** How many unread messages mention the user, counted up to 100. */
   get mentions() {
     return this.#summary.mentions;
+  }
+  /** How many replies the user has not read in the threads that they follow. */
+  get threadUnread() {
+    return this.#summary.thread_unread || 0;
+  }
+  /** How many replies mention the user and are unread in their thread, counted up to 100. */
+  get threadMentions() {
+    return this.#summary.thread_mentions || 0;
   }
   /**
    * The loaded messages, oldest first, followed by those that are still being sent. Thread replies are in
@@ -2712,6 +2770,7 @@ var Room = class extends Store {
         }
         break;
       case "read":
+        this.#setSummary(withThreadCounts(this.#summary, event.data));
         if (!this.#receipts.isOutdated(event.data)) {
           this.#setSummary(withRead(this.#summary, event.data));
         }
@@ -3048,6 +3107,14 @@ var Chat = class extends Store {
   }
   get unread() {
     return this.#rooms.unread;
+  }
+  /** The unread replies in the threads that the user follows, without muted rooms. */
+  get threadUnread() {
+    return this.rooms.reduce((sum, room) => sum + (room.summary.muted ? 0 : room.threadUnread), 0);
+  }
+  /** The unread mentions in the threads of all rooms. */
+  get threadMentions() {
+    return this.rooms.reduce((sum, room) => sum + room.threadMentions, 0);
   }
   /** Rooms that the user may `join()` or `decline()`. */
   get invitations() {
@@ -3574,6 +3641,7 @@ var en4 = {
   declineRoom: (room) => `Decline the invitation to ${room}`,
   unread: (count) => count === 1 ? "1 unread message" : `${count} unread messages`,
   mentions: (count) => count === 1 ? "1 mention of you" : `${count} mentions of you`,
+  unreadReplies: (count) => count === 1 ? "1 unread reply" : `${count} unread replies`,
   muted: "Muted",
   you: "You",
   notInRoom: (room) => `You are not in ${room}.`,
@@ -3623,6 +3691,8 @@ var en4 = {
   answerTo: (name) => `In reply to ${name}`,
   thread: "Thread",
   threads: "Threads",
+  follow: "Follow",
+  unfollow: "Unfollow",
   noThreads: "No threads yet. Answer a message in a thread to begin one.",
   noReplies: "No replies yet.",
   typing: (names) => names.length === 1 ? `${names[0]} is typing …` : names.length === 2 ? `${names[0]} and ${names[1]} are typing …` : "Several people are typing …",
@@ -3760,6 +3830,7 @@ var zh4 = {
   declineRoom: (room) => `拒绝加入${room}`,
   unread: (count) => `${count} 条未读消息`,
   mentions: (count) => `${count} 条消息提到了你`,
+  unreadReplies: (count) => `${count} 条未读回复`,
   muted: "已静音",
   you: "我",
   notInRoom: (room) => `你还没有加入${room}。`,
@@ -3807,6 +3878,8 @@ var zh4 = {
   answerTo: (name) => `回复 ${name}`,
   thread: "话题",
   threads: "话题",
+  follow: "关注",
+  unfollow: "取消关注",
   noThreads: "还没有话题。在话题中回复一条消息即可开始。",
   noReplies: "还没有回复。",
   typing: (names) => names.length <= 2 ? `${names.join("、")} 正在输入……` : "多人正在输入……",
@@ -6183,7 +6256,7 @@ function Invitations() {
 }
 
 // src/rooms/side-panel.tsx
-function SidePanel({ room, title, children }) {
+function SidePanel({ room, title, action, children }) {
   const panel = _2(null);
   d2(() => {
     if (!panel.current?.contains(document.activeElement)) {
@@ -6196,6 +6269,7 @@ function SidePanel({ room, title, children }) {
   return /* @__PURE__ */ a3("aside", { ref: panel, "aria-label": title, children: [
     /* @__PURE__ */ a3("header", { children: [
       /* @__PURE__ */ a3("h2", { children: title }),
+      action,
       /* @__PURE__ */ a3("a", { class: "plain", href: hrefOf({ page: "room", room: room.name }), "aria-label": t3.close, title: t3.close, children: /* @__PURE__ */ a3(Icon, { name: "close" }) })
     ] }),
     children
@@ -6276,8 +6350,9 @@ function ThreadPanel({ room, seq, at, members }) {
   const thread = room.thread(seq);
   useStore(thread);
   const [editing, setEditing] = s2(void 0);
-  const { root } = thread;
-  return /* @__PURE__ */ a3(SidePanel, { room, title: t3.thread, children: [
+  const { root, isFollowing } = thread;
+  const follow = root && /* @__PURE__ */ a3("button", { type: "button", class: "link", onClick: () => void runAction(() => thread.follow(!isFollowing)), children: isFollowing ? t3.unfollow : t3.follow });
+  return /* @__PURE__ */ a3(SidePanel, { room, title: t3.thread, action: follow, children: [
     root && /* @__PURE__ */ a3("blockquote", { children: [
       /* @__PURE__ */ a3(UserAvatar, { user: root.sender_id, fallback: root.sender }),
       /* @__PURE__ */ a3("p", { children: [
@@ -6377,6 +6452,7 @@ function OpenRoom({ room, side, at }) {
   const members = useMembers(room.name);
   const [editing, setEditing] = s2(void 0);
   const title = titleOf(room);
+  const unreadReplies = room.threadUnread;
   const hasAllMembers = members.length > 0 && members.length < MEMBERS_MAX;
   const here = { page: "room", room: room.name };
   const toggle = (to) => hrefOf({ ...here, side: side === to ? void 0 : to });
@@ -6405,7 +6481,19 @@ function OpenRoom({ room, side, at }) {
             children: /* @__PURE__ */ a3(Icon, { name: "find" })
           }
         ),
-        /* @__PURE__ */ a3("a", { class: "plain", href: toggle("threads"), "aria-label": t3.threads, title: t3.threads, children: /* @__PURE__ */ a3(Icon, { name: "thread" }) }),
+        /* @__PURE__ */ a3(
+          "a",
+          {
+            class: "plain",
+            href: toggle("threads"),
+            "aria-label": unreadReplies > 0 ? `${t3.threads}: ${t3.unreadReplies(unreadReplies)}` : t3.threads,
+            title: t3.threads,
+            children: [
+              /* @__PURE__ */ a3(Icon, { name: "thread" }),
+              unreadReplies > 0 && /* @__PURE__ */ a3("span", { class: "badge", children: unreadReplies > 99 ? "99+" : unreadReplies })
+            ]
+          }
+        ),
         /* @__PURE__ */ a3("a", { class: "plain", href: toggle("people"), "aria-label": t3.peopleHere, title: t3.peopleHere, children: /* @__PURE__ */ a3(Icon, { name: "people" }) })
       ] }),
       /* @__PURE__ */ a3(
@@ -6652,7 +6740,8 @@ function roomTitle(name) {
 // src/rooms/room-link.tsx
 function RoomLink({ room, isOpen = false, isTabStop = true }) {
   const { last_message: last, muted = false } = room.summary;
-  const isNew = room.unread > 0 && !muted;
+  const isNew = room.unread + room.threadUnread > 0 && !muted;
+  const mentions = Math.max(room.mentions, room.threadMentions);
   return /* @__PURE__ */ a3(
     "a",
     {
@@ -6668,7 +6757,8 @@ function RoomLink({ room, isOpen = false, isTabStop = true }) {
         /* @__PURE__ */ a3("span", { class: "last", children: lastMessagePreview(room) }),
         /* @__PURE__ */ a3("span", { class: "badges", children: [
           muted && /* @__PURE__ */ a3("span", { role: "img", "aria-label": t3.muted, children: /* @__PURE__ */ a3(Icon, { name: "muted" }) }),
-          room.mentions > 0 && /* @__PURE__ */ a3("span", { class: "badge is-mention", role: "img", "aria-label": t3.mentions(room.mentions), children: "@" }),
+          mentions > 0 && /* @__PURE__ */ a3("span", { class: "badge is-mention", role: "img", "aria-label": t3.mentions(mentions), children: "@" }),
+          room.threadUnread > 0 && /* @__PURE__ */ a3("span", { role: "img", "aria-label": t3.unreadReplies(room.threadUnread), children: /* @__PURE__ */ a3(Icon, { name: "thread" }) }),
           room.unread > 0 && /* @__PURE__ */ a3("span", { class: "badge", role: "img", "aria-label": t3.unread(room.unread), children: room.unread > 99 ? "99+" : room.unread })
         ] })
       ]
@@ -7150,6 +7240,16 @@ function settingsOf(user) {
   cache = { user, until: Date.now() + RULES_CACHE_MS, settings };
   return settings;
 }
+async function isFollowed({ room, thread: seq }) {
+  if (seq === void 0) {
+    return false;
+  }
+  const page = chat.quorate.get("/v1/rooms/{room}/threads/{seq}", { path: { room, seq }, query: { limit: 1 } });
+  return page.then(
+    ({ following }) => following,
+    () => false
+  );
+}
 async function notify(message) {
   const { room: name, seq, thread, sender, sender_id, mentions } = message;
   const [room, { me }, text] = [chat.room(name), chat, summaryOf(message)];
@@ -7162,7 +7262,8 @@ async function notify(message) {
     return;
   }
   const { rules, blocked } = await settingsOf(me.id);
-  if (blocked.some(({ user }) => user === sender) || !permits(rules, isDirect ? "direct" : isMentioned ? "mention" : "message", /* @__PURE__ */ new Date())) {
+  const isForUser = isDirect || isMentioned || rules.level === "mentions" && await isFollowed(message);
+  if (blocked.some(({ user }) => user === sender) || !permits(rules, isForUser ? "mention" : "message", /* @__PURE__ */ new Date())) {
     return;
   }
   const who = nameOf(sender_id, sender);
@@ -7589,7 +7690,7 @@ function Main() {
   const route = useRoute();
   const room = route.page === "room" ? chat.room(route.room) : void 0;
   const { unread, mentions } = chat.unread;
-  const count = Math.max(unread, mentions);
+  const count = Math.max(unread + chat.threadUnread, mentions, chat.threadMentions);
   const name = room ? `${titleOf(room)} · Quorate` : "Quorate";
   y2(() => {
     document.title = count > 0 ? `(${count}) ${name}` : name;

@@ -998,6 +998,7 @@ var WITHOUT_KEY = [
   "/v1/presence",
   "/v1/receipts",
   "/v1/rooms/{room}/receipts",
+  "/v1/rooms/{room}/threads/{seq}/follow",
   "/v1/rooms/{room}/threads/{seq}/read",
   "/v1/rooms/{room}/typing",
   "/v1/sessions",
@@ -1611,6 +1612,10 @@ function withRead(summary, event) {
   const { read: read2, unread, mentions, last_seq, muted } = event;
   return last_seq < summary.last_seq ? summary : { ...summary, read: read2, unread, mentions, last_seq, muted };
 }
+function withThreadCounts(summary, event) {
+  const { thread_unread, thread_mentions, last_seq } = event;
+  return last_seq < summary.last_seq ? summary : { ...summary, thread_unread, thread_mentions };
+}
 function withRoom(summary, event) {
   if ("deleted" in event) {
     return summary;
@@ -1783,7 +1788,9 @@ var Thread = class extends Store {
   #root;
   #messages;
   #unread = 0;
+  #read = 0;
   #lastSeq = 0;
+  #isFollowing = false;
   #cursor;
   /** @internal */
   constructor(context, room, outbox, seq) {
@@ -1800,7 +1807,7 @@ var Thread = class extends Store {
       }
     );
   }
-  /** The message that started the thread, available after `load()`. */
+  /** The message that started the thread, available after `load()`. It is redacted if retention has removed it. */
   get root() {
     return this.#root;
   }
@@ -1812,6 +1819,10 @@ var Thread = class extends Store {
   }
   get unread() {
     return this.#unread;
+  }
+  /** Whether the user follows the thread, after `load()`. A change on another device shows after the next `load()`. */
+  get isFollowing() {
+    return this.#isFollowing;
   }
   get hasNewer() {
     return this.#timeline.hasNewer;
@@ -1837,12 +1848,19 @@ var Thread = class extends Store {
   }
   /** Marks all replies as read. */
   async markRead() {
-    if (this.#unread > 0) {
+    if (this.#read < this.#lastSeq) {
+      this.#read = this.#lastSeq;
       this.#unread = 0;
       this.#context.changes.add(this);
       const body = { seq: this.#lastSeq };
       await this.#context.quorate.put("/v1/rooms/{room}/threads/{seq}/read", { path: this.#path, body });
     }
+  }
+  /** Follows the thread, so that its replies notify the user and count in `threadUnread`. `false` stops that. */
+  async follow(isFollowing = true) {
+    const [{ quorate }, route] = [this.#context, "/v1/rooms/{room}/threads/{seq}/follow"];
+    await (isFollowing ? quorate.put(route, { path: this.#path }) : quorate.delete(route, { path: this.#path }));
+    this.#setFollowing(isFollowing);
   }
   /** @internal */
   get isLoaded() {
@@ -1860,20 +1878,50 @@ var Thread = class extends Store {
   /** @internal */
   apply(event) {
     if (event.event === "message") {
-      const { seq, thread, sender_id } = event.data;
-      if (thread === this.seq && seq > this.#lastSeq) {
-        this.#lastSeq = seq;
-        this.#unread = sender_id === this.#context.me().id ? 0 : this.#unread + 1;
+      if (event.data.thread === this.seq && event.data.seq > this.#lastSeq) {
+        this.#countReply(event.data);
         this.#timeline.apply(event);
         this.pendingChanged();
       }
     } else if (event.event === "edit" || event.event === "redact" || event.event === "reaction") {
+      const reply = this.#timeline.find(event.data.seq);
+      if (event.event === "redact" && reply && this.#isUnread(reply)) {
+        this.#unread = Math.max(this.#unread - 1, 0);
+      }
       this.#timeline.apply(event);
       if (this.#root?.seq === event.data.seq && event.event !== "reaction") {
         this.#root = event.event === "edit" ? applyEdit(this.#root, event.data) : applyRedaction(this.#root, event.data);
         this.pendingChanged();
       }
     }
+  }
+  #isUnread({ seq, kind, redacted_at }) {
+    return seq > this.#read && kind !== "system" && redacted_at === void 0;
+  }
+  #countReply(reply) {
+    const me = this.#context.me();
+    const isFirst = this.#lastSeq === 0;
+    this.#lastSeq = reply.seq;
+    if (reply.sender_id === me.id) {
+      this.#read = reply.seq;
+      this.#unread = 0;
+    } else if (this.#isUnread(reply)) {
+      this.#unread += 1;
+    }
+    if (reply.sender_id === me.id || reply.mentions !== "room" && reply.mentions?.includes(me.user)) {
+      this.#setFollowing(true);
+    } else if (isFirst && this.isLoaded) {
+      this.#page(void 0).then(
+        ({ following }) => {
+          this.#setFollowing(following);
+        },
+        () => void 0
+      );
+    }
+  }
+  #setFollowing(isFollowing) {
+    this.#isFollowing = isFollowing;
+    this.#context.changes.add(this);
   }
   async #loadRest() {
     while (this.hasNewer) {
@@ -1885,7 +1933,9 @@ var Thread = class extends Store {
       const page = await this.#page(cursor);
       this.#root = page.message;
       this.#unread = page.unread;
+      this.#read = page.read;
       this.#lastSeq = page.last_seq;
+      this.#isFollowing = page.following;
       this.#cursor = page.next_cursor;
       return { messages: page.messages, hasOlder: false, hasNewer: page.next_cursor !== void 0 };
     });
@@ -1900,7 +1950,7 @@ var Thread = class extends Store {
         throw error;
       }
       const message = await quorate.get("/v1/rooms/{room}/messages/{seq}", { path: this.#path });
-      return { message, messages: [], replies: 0, last_seq: 0, read: 0, unread: 0 };
+      return { message, messages: [], replies: 0, last_seq: 0, read: 0, unread: 0, following: this.#isFollowing };
     }
   }
 };
@@ -2023,6 +2073,14 @@ var Room = class extends Store {
   /** How many unread messages mention the user, counted up to 100. */
   get mentions() {
     return this.#summary.mentions;
+  }
+  /** How many replies the user has not read in the threads that they follow. */
+  get threadUnread() {
+    return this.#summary.thread_unread || 0;
+  }
+  /** How many replies mention the user and are unread in their thread, counted up to 100. */
+  get threadMentions() {
+    return this.#summary.thread_mentions || 0;
   }
   /**
    * The loaded messages, oldest first, followed by those that are still being sent. Thread replies are in
@@ -2274,6 +2332,7 @@ var Room = class extends Store {
         }
         break;
       case "read":
+        this.#setSummary(withThreadCounts(this.#summary, event.data));
         if (!this.#receipts.isOutdated(event.data)) {
           this.#setSummary(withRead(this.#summary, event.data));
         }
@@ -2610,6 +2669,14 @@ var Chat = class extends Store {
   }
   get unread() {
     return this.#rooms.unread;
+  }
+  /** The unread replies in the threads that the user follows, without muted rooms. */
+  get threadUnread() {
+    return this.rooms.reduce((sum, room) => sum + (room.summary.muted ? 0 : room.threadUnread), 0);
+  }
+  /** The unread mentions in the threads of all rooms. */
+  get threadMentions() {
+    return this.rooms.reduce((sum, room) => sum + room.threadMentions, 0);
   }
   /** Rooms that the user may `join()` or `decline()`. */
   get invitations() {

@@ -1597,6 +1597,30 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/rooms/{room}/threads/{seq}/follow": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Follow a thread
+         * @description Its replies then notify the caller and count in `thread_unread`. The message needs no reply yet.
+         */
+        put: operations["followThread"];
+        post?: never;
+        /**
+         * Stop following a thread
+         * @description The caller follows it again by replying or by being mentioned.
+         */
+        delete: operations["unfollowThread"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/rooms/{room}/threads/{seq}/read": {
         parameters: {
             query?: never;
@@ -2093,6 +2117,16 @@ export interface components {
             mentions: number;
             /** @description The number of rooms with unread messages, excluding muted rooms. */
             rooms: number;
+            /**
+             * @description The number of replies that mention the caller and are unread in their thread, including those in muted rooms.
+             * @default 0
+             */
+            thread_mentions: number;
+            /**
+             * @description The number of unread replies in the threads that the caller follows, excluding muted rooms.
+             * @default 0
+             */
+            thread_unread: number;
             /** @description The number of unread messages in those rooms. */
             unread: number;
         };
@@ -3426,6 +3460,8 @@ export interface components {
             read: components["schemas"]["Seq"];
             rev: components["schemas"]["Rev"];
             room: components["schemas"]["Name"];
+            thread_mentions: number;
+            thread_unread: number;
             unread: number;
         };
         /** @description The seqs up to which the caller has received and read a room's messages. */
@@ -3968,6 +4004,16 @@ export interface components {
             send?: components["schemas"]["Senders"];
             /** @description The time that a user must wait between two messages. It is absent unless the room is in slow mode. */
             slow_ms?: number;
+            /**
+             * @description The number of replies that mention the caller and are unread in their thread, counted up to 100.
+             * @default 0
+             */
+            thread_mentions: number;
+            /**
+             * @description The number of unread replies in the threads that the caller follows.
+             * @default 0
+             */
+            thread_unread: number;
             title?: components["schemas"]["Title"];
             /**
              * @description The number of unread messages.
@@ -4002,9 +4048,14 @@ export interface components {
         Text: string;
         /** @description The replies to a message, kept apart from the room's main conversation. */
         Thread: {
+            /**
+             * @description Whether the caller follows the thread.
+             * @default false
+             */
+            following: boolean;
             /** @description The seq of the last reply. */
             last_seq: components["schemas"]["Seq"];
-            /** @description The root message of the thread. */
+            /** @description The root message of the thread. Once retention has removed it, this is a redacted stand-in without its sender. */
             message: components["schemas"]["Message"];
             /** @description The seq up to which the caller has read the thread, or 0 if they have read none of it. */
             read: components["schemas"]["Seq"];
@@ -4018,9 +4069,14 @@ export interface components {
         };
         /** @description A thread and one page of its replies, oldest first. */
         ThreadPage: {
+            /**
+             * @description Whether the caller follows the thread.
+             * @default false
+             */
+            following: boolean;
             /** @description The seq of the last reply. */
             last_seq: components["schemas"]["Seq"];
-            /** @description The root message of the thread. */
+            /** @description The root message of the thread. Once retention has removed it, this is a redacted stand-in without its sender. */
             message: components["schemas"]["Message"];
             messages: components["schemas"]["Message"][];
             next_cursor?: string;
@@ -7507,6 +7563,58 @@ export interface operations {
                 content: {
                     "application/json": components["schemas"]["ThreadPage"];
                 };
+            };
+        };
+    };
+    followThread: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+                /** @description The message's number in its room. */
+                seq: components["parameters"]["path-seq"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    unfollowThread: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+                /** @description The message's number in its room. */
+                seq: components["parameters"]["path-seq"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
             };
         };
     };
