@@ -90,6 +90,10 @@ pub struct Unread {
     pub thread_mentions: u64,
 }
 
+/// A query that calls [`unread`] more often than this may take long. One call reads up to about 2,000 rows for a member
+/// who follows many threads.
+pub(crate) const QUICK_COUNTS_MAX: usize = 10;
+
 pub(crate) fn unread<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,

@@ -384,6 +384,7 @@ pub(crate) fn insert<V: View>(
         recent_senders: Since::default(),
         last_uncounted: Since(0),
         has_threads: Since(false),
+        has_trimmed_replies: Since(false),
     };
     context.put(
         at::RoomName { name: &row.name },

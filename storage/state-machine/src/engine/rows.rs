@@ -239,6 +239,8 @@ pub(crate) struct RoomTailRow {
     pub(crate) last_uncounted: Since<5, u64>,
     /// False while no member can follow a thread of the room or have a mention in one. Those lookups are then skipped.
     pub(crate) has_threads: Since<5, bool>,
+    /// True while retention has removed replies, but has not yet sent new unread counts to the members.
+    pub(crate) has_trimmed_replies: Since<5, bool>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]

@@ -1,7 +1,7 @@
 //! The overview that a client shows first: the caller's rooms, each with its last message. The queried node decides the
 //! order of the rooms: see [`ListActivity`].
 
-use crate::chat::receipts::{Unread, unread};
+use crate::chat::receipts::{QUICK_COUNTS_MAX, Unread, unread};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
@@ -76,7 +76,7 @@ impl TypedQuery for GetSummaries {
     type Answer = Vec<Summary>;
 
     fn may_take_long(&self) -> bool {
-        self.rooms.len() > 50
+        self.rooms.len() > QUICK_COUNTS_MAX
     }
 
     fn check(&self) -> Result<(), Rejection> {

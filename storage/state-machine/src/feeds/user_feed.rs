@@ -12,7 +12,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub use self::by_rooms::GetFeedByRooms;
-use crate::chat::receipts::{MemberReceipts, RECEIPT_BROADCAST_MEMBERS_MAX, ReadState, Unread, unread};
+use crate::chat::receipts::{
+    MemberReceipts, QUICK_COUNTS_MAX, RECEIPT_BROADCAST_MEMBERS_MAX, ReadState, Unread, unread,
+};
 use crate::chat::threads;
 use crate::engine::keys::{KeyGroup, at};
 use crate::engine::query::{QueryContext, TypedQuery};
@@ -42,6 +44,10 @@ pub trait Audience: Sync {
     fn has_user(&self, user: UserId) -> bool;
     /// Returns the users who follow the room.
     fn in_room(&self, room: RoomId) -> Vec<UserId>;
+    /// Returns the number of users, or an upper bound.
+    fn user_count(&self) -> usize {
+        1
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -117,10 +123,10 @@ pub struct JournalSteps {
 impl TypedQuery for FollowJournal<'_> {
     type Answer = Option<JournalSteps>;
 
-    /// Returns false, because a node is usually up to date with the journal, so the query rarely reads more than the
-    /// latest changes.
+    /// A node is usually up to date with the journal, so the query reads few changes. But one change can make it count
+    /// the unread messages of each user in the audience.
     fn may_take_long(&self) -> bool {
-        false
+        self.audience.user_count() > QUICK_COUNTS_MAX
     }
 
     fn check(&self) -> Result<(), Rejection> {
@@ -184,7 +190,7 @@ impl TypedQuery for GetFeed<'_> {
     type Answer = FeedPage;
 
     fn may_take_long(&self) -> bool {
-        self.through.0.saturating_sub(self.after.revision.0) > 100
+        self.through.0.saturating_sub(self.after.revision.0) > QUICK_COUNTS_MAX as u64
     }
 
     fn check(&self) -> Result<(), Rejection> {

@@ -223,21 +223,22 @@ impl Rules for TrimRoom {
         tail.first_seq = to;
         tail.removed_count = last.count;
         tail.rev = context.rev;
+        let more = first_kept(&context.read(), room, &tail, retention, context.now_ms())? > to;
         // A removed reply may have been unread for any member, however far the member has read the room.
-        let affects_all = has_replies && tail.has_threads.0;
+        let affects_all = tail.has_trimmed_replies.0 || (has_replies && tail.has_threads.0);
+        tail.has_trimmed_replies.0 = affects_all && more;
         if affects_all {
             tail.feed_rev.0 = context.rev;
         }
         context.put(at::RoomTail { room }, &tail);
-        let more = first_kept(&context.read(), room, &tail, retention, context.now_ms())? > to;
         if !more {
             context.emit_and_record(room, EventBody::Room)?;
         }
-        // Otherwise send new unread counts to the members only when the room is fully trimmed. Until then use seq 0,
-        // which affects no member.
-        let seq = match (affects_all, more) {
-            (true, _) => Seq(u64::MAX),
-            (false, true) => Seq(0),
+        // Send new unread counts to the members only when the room is fully trimmed. Until then use seq 0, which
+        // affects no member.
+        let seq = match (more, affects_all) {
+            (true, _) => Seq(0),
+            (false, true) => Seq(u64::MAX),
             (false, false) => to,
         };
         context.touch(Touched::Unread { room, seq });

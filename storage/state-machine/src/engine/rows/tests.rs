@@ -72,6 +72,7 @@ fn tail() -> RoomTailRow {
         recent_senders: Since::default(),
         last_uncounted: Since(0),
         has_threads: Since(false),
+        has_trimmed_replies: Since(false),
     }
 }
 

@@ -95,7 +95,33 @@ fn a_member_who_follows_many_threads_notices_a_reply_in_the_oldest() {
         assert_eq!(counts.thread_unread, 2);
         rows
     };
-    assert_eq!(rows_read(250), rows_read(500));
+    let rows = rows_read(250);
+    assert_eq!(rows, rows_read(500));
+    assert!(rows < 1000, "{rows}");
+}
+
+#[test]
+fn retention_in_many_steps_sends_the_counts_once_also_to_a_member_who_has_read_the_room() {
+    let mut world = world_with_threads(&[
+        VERSION_5,
+        (super::MENTION_IN_1, 1),
+        ("batch r x times=1000", 3),
+        ("@max receipts r read=3003", 1),
+        ("update-room r keep=1", 1),
+    ]);
+    assert_eq!(unread(&world).0.thread_unread, 1);
+    let mut counts = Vec::new();
+    for _ in 0..4 {
+        let before = Position::after(Epoch::FIRST, SpaceId::MAIN, store_status(&world).revision);
+        apply_all(&mut world, ["trim-room 1".to_owned()]);
+        let events = world.user_feed(max(), before).answer.unwrap().news;
+        counts.push(events.into_iter().find_map(|event| match event.body {
+            FeedEventBody::Unread { unread, .. } => Some(unread.thread_unread),
+            _ => None,
+        }));
+    }
+    assert_eq!(counts[..2], [None, None]);
+    assert_eq!(counts.into_iter().flatten().collect::<Vec<_>>(), [0]);
 }
 
 #[test]
