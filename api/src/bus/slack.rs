@@ -1,15 +1,14 @@
 //! Converts the payload of a Slack incoming webhook to the text of a message. The JSON is first made canonical, and its
 //! parts are then read as slices of that text.
 
+mod body;
 mod markup;
 
 use quorate_state_machine::limits::TEXT_BYTES_MAX;
 
 pub(crate) use self::markup::Mentioned;
-use crate::http::json::raw::CanonicalObject;
 use crate::http::json::scan::{JsonSlice, Outline};
 use crate::http::problem::Problem;
-use crate::http::{json, percent};
 
 /// The line that follows the beginning of a text that was too long.
 const SHORTENED: &str = "\n[shortened]";
@@ -18,13 +17,9 @@ const BUTTONS_BYTES_MAX: usize = 4 << 10;
 /// A text is cut at a blank, so that no link is broken, unless that loses more than this many bytes.
 const WORD_BYTES_MAX: usize = 2 << 10;
 
-/// Returns the message text and its mentions for a body that is JSON, or a form with JSON in `payload`. The media type
-/// is ignored, because tools send both under any type.
+/// Returns the message text and its mentions for the body of a post.
 pub(crate) fn message_of(body: &[u8]) -> Result<(String, Mentioned), Problem> {
-    let payload = match form_payload(body)? {
-        Some(payload) => canonical(payload.as_bytes())?,
-        None => canonical(body)?,
-    };
+    let payload = body::payload(body)?;
     let outline = Outline::of(&payload);
     let [text, blocks, attachments] = fields(outline.root(), ["text", "blocks", "attachments"]);
     if !(matches!(text.text, "" | "null") || text.text.starts_with('"')) {
@@ -33,6 +28,10 @@ pub(crate) fn message_of(body: &[u8]) -> Result<(String, Mentioned), Problem> {
     let mut lines = Lines::default();
     lines.summary = lines.plain_text(text);
     lines.blocks(blocks);
+    // Slack also reads the fields of an attachment at the top level.
+    let [pretext, own_fields] = fields(outline.root(), ["pretext", "fields"]);
+    lines.text(pretext);
+    lines.titled_values(own_fields);
     elements(attachments).for_each(|attachment| lines.attachment(attachment));
     let mut text = lines.all;
     if !lines.summary.trim().is_empty() {
@@ -59,36 +58,6 @@ fn shorten(text: &str, buttons: &str) -> String {
         .into_iter()
         .chain(lost.flat_map(|line| ["\n", line]))
         .collect()
-}
-
-fn canonical(body: &[u8]) -> Result<String, Problem> {
-    let payload: CanonicalObject<{ usize::MAX }> = serde_json::from_slice(body)
-        .map_err(|error| Problem::bad_request(format!("failed to read the JSON body: {error}")))?;
-    Ok(payload.0.0.unwrap_or_default())
-}
-
-fn form_payload(body: &[u8]) -> Result<Option<String>, Problem> {
-    if body.trim_ascii_start().starts_with(b"{") {
-        return Ok(None);
-    }
-    // `curl -d 'payload={…}'` does not encode anything, so the JSON may contain a literal `&`, `+` or `%`.
-    let plain = body
-        .strip_prefix(b"payload=")
-        .and_then(|rest| str::from_utf8(rest).ok());
-    if let Some(plain) = plain.filter(|plain| json::parse_object::<serde::de::IgnoredAny>(plain).is_ok()) {
-        return Ok(Some(plain.to_owned()));
-    }
-    let mut fields = body.split(|byte| *byte == b'&');
-    let Some(field) = fields.find_map(|field| field.strip_prefix(b"payload=")) else {
-        return Ok(None);
-    };
-    let field: Vec<u8> = field
-        .iter()
-        .map(|byte| if *byte == b'+' { b' ' } else { *byte })
-        .collect();
-    let payload = percent::decode(&field)
-        .ok_or_else(|| Problem::bad_request("the form field `payload` is not percent-encoded UTF-8"))?;
-    Ok(Some(payload))
 }
 
 /// Returns the elements of a list, or nothing for any other value.
@@ -183,11 +152,47 @@ impl Lines {
             let line = elements(children).map(|piece| self.rich_text(piece)).collect();
             return self.push(line);
         }
+        let [title, title_url, subtitle, body] = fields(block, ["title", "title_url", "subtitle", "body"]);
+        let [description, video_url, rows, actions] = fields(block, ["description", "video_url", "rows", "actions"]);
+        self.pair(title, " ", title_url);
+        [subtitle, body, description]
+            .into_iter()
+            .for_each(|part| self.text(part));
         self.button(text, url);
+        self.text(video_url);
+        elements(rows).for_each(|row| self.table_row(row));
         elements(own_fields).for_each(|field| self.text(field));
         self.pair(alt_text, " ", image_url);
         self.blocks(children);
         self.block(accessory);
+        self.blocks(actions);
+    }
+
+    /// Adds the cells of a row as one line.
+    fn table_row(&mut self, row: JsonSlice<'_>) {
+        let start = self.all.len();
+        let summary = std::mem::take(&mut self.summary);
+        for cell in elements(row) {
+            let cell_start = self.all.len();
+            self.block(cell);
+            if self.all.len() == cell_start {
+                self.push("-".to_owned());
+            }
+        }
+        self.summary = summary;
+        let cells = self.all.split_off(start);
+        self.push(cells.trim_end().replace('\n', " | "));
+    }
+
+    /// Adds the `fields` of an attachment. A value that is not a text is shown as JSON.
+    fn titled_values(&mut self, list: JsonSlice<'_>) {
+        for [title, value] in elements(list).map(|field| fields(field, ["title", "value"])) {
+            let mut line = self.join(title, ": ", value);
+            if value.text.starts_with(['t', 'f', '[', '{']) && self.plain_text(value).is_empty() {
+                line.extend([if line.is_empty() { "" } else { ": " }, value.text]);
+            }
+            self.push(line);
+        }
     }
 
     fn attachment(&mut self, attachment: JsonSlice<'_>) {
@@ -201,9 +206,7 @@ impl Lines {
         self.pair(author, " ", author_link);
         self.pair(title, " ", link);
         self.text(text);
-        for [title, value] in elements(own_fields).map(|field| fields(field, ["title", "value"])) {
-            self.pair(title, ": ", value);
-        }
+        self.titled_values(own_fields);
         self.blocks(blocks);
         if self.all.len() == before {
             self.text(fallback);
@@ -231,7 +234,11 @@ impl Lines {
             [_, _, Some(emoji), ..] => format!(":{emoji}:"),
             [.., Some(user), _] => self.mentioned.user(&user),
             [.., Some(range)] => self.mentioned.everybody(&range),
-            _ => String::new(),
+            _ => match fields(piece, ["fallback", "channel_id", "usergroup_id", "value"]).map(string) {
+                [_, Some(channel), ..] => format!("#{channel}"),
+                [.., Some(group), _] => format!("@{group}"),
+                [date, .., color] => date.or(color).unwrap_or_default(),
+            },
         }
     }
 }
@@ -286,6 +293,25 @@ mod tests {
     }
 
     #[test]
+    fn tables_cards_and_unusual_values_keep_their_texts() {
+        let cell = |text: &str| json!({"type": "raw_text", "text": text});
+        let rich = json!({"type": "rich_text", "elements": [{"type": "rich_text_section", "elements": [
+            {"type": "date", "fallback": "2 May"}, {"type": "channel", "channel_id": "C1"},
+        ]}]});
+        let payload = json!({
+            "blocks": [
+                {"type": "table", "rows": [[cell("tea"), cell(""), cell("due")], [cell("green"), cell("2"), rich]]},
+                {"type": "card", "title": {"text": "Down"}, "body": {"text": "since ten"},
+                    "actions": [{"text": {"text": "Go"}, "url": "http://a.test"}]},
+                {"type": "video", "title": {"text": "Tour"}, "video_url": "http://b.test"},
+            ],
+            "fields": [{"title": "Healthy", "value": false}, {"title": "Hosts", "value": ["a"]}],
+        });
+        let lines = "tea | - | due\ngreen | 2 | 2 May#C1\nDown\nsince ten\nGo http://a.test\nTour\nhttp://b.test";
+        assert_eq!(text(payload), format!("{lines}\nHealthy: false\nHosts: [\"a\"]"));
+    }
+
+    #[test]
     fn an_attachment_shows_its_fallback_only_without_other_text() {
         let attachments = json!([
             {"fallback": "no", "title": "Disk", "title_link": "http://a.test", "fields": [{"title": "Free", "value": 3}]},
@@ -328,7 +354,7 @@ mod tests {
                 &[],
             ),
             (
-                json!({"text": "<!date^1^{date}|1 May> <!subteam^S1|@ops>"}),
+                json!({"text": "<!date^1^on {date}|1 May> <!subteam^S1|@ops>"}),
                 "1 May @ops",
                 false,
                 &[],

@@ -33,12 +33,13 @@ impl Mentioned {
             return Some(link(label, target));
         }
         match target.split_at_checked(1)? {
+            ("!", date) if date.starts_with("date^") => label.map(str::to_owned),
             (_, name) if name.is_empty() || name.contains(char::is_whitespace) => None,
             // A label is the user's name in Slack, and the target is then an id that only Slack knows.
             ("@", name) => Some(self.user(label.unwrap_or(name).trim_start_matches('@'))),
             ("#", name) => Some(format!("#{}", label.unwrap_or(name))),
             ("!", word @ ("channel" | "here" | "everyone")) => Some(self.everybody(word)),
-            // Dates and groups of users have their text in the label.
+            // A group of users has its name in the label.
             ("!", _) => label.map(str::to_owned),
             _ => None,
         }
