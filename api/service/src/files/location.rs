@@ -23,8 +23,12 @@ const GPS_TAG: usize = 0x8825;
 const GPS_ENTRY_TAG_MAX: usize = 0x1f;
 const HEADER_BYTES: usize = 8;
 const ENTRY_BYTES: usize = 12;
-/// The ends of the names of XMP properties that hold coordinates. Some drones write the misspelt one.
-const XMP_NAMES: [&[u8]; 3] = [b"Latitude", b"Longitude", b"Longtitude"];
+/// The ends of the names of XMP properties that hold coordinates. Some drones write the last three.
+const XMP_NAMES: [&[u8]; 5] = [b"Latitude", b"Longitude", b"Longtitude", b"TargetLat", b"TargetLon"];
+/// The longest keyword of a text chunk in a PNG.
+const KEYWORD_BYTES_MAX: usize = 79;
+/// The type of a chunk that was emptied. The case of its letters marks it as private and optional, so viewers skip it.
+const EMPTIED_CHUNK_TYPE: &[u8; 4] = b"noNe";
 
 #[derive(Default)]
 pub(super) struct LocationFilter {
@@ -90,22 +94,49 @@ fn clean(window: &mut [u8]) {
     }
 }
 
-/// Cleans the chunks that hold metadata. A chunk is its length, its type, its data and a checksum of type and data.
+/// Cleans the chunks that hold metadata.
 fn clean_png(window: &mut [u8]) {
+    for chunk_type in [b"tEXt", b"zTXt", b"iTXt"] {
+        // ImageMagick writes a chunk for each Exif tag, so only those with a location count against the limit.
+        let block = &window[..window.len().min(BLOCK_BYTES + 7)];
+        let chunks = memmem::find_iter(block, chunk_type).filter(|at| *at >= 4 && may_hide_location(&window[*at..]));
+        for at in chunks.take(MATCHES_MAX).collect::<Vec<_>>() {
+            change_chunk(&mut window[at - 4..], |covered| {
+                covered.fill(0);
+                covered[..4].copy_from_slice(EMPTIED_CHUNK_TYPE);
+            });
+        }
+    }
     for chunk_type in [b"eXIf", b"iTXt"] {
         for at in find(window.get(4..).unwrap_or_default(), chunk_type) {
-            let Some((length, rest)) = window[at..].split_first_chunk_mut() else {
-                continue;
-            };
-            let covered_bytes = (u32::from_be_bytes(*length) as usize).saturating_add(4);
-            if let Some((covered, rest)) = rest.split_at_mut_checked(covered_bytes)
-                && let Some(checksum) = rest.first_chunk_mut()
-                && *checksum == crc32fast::hash(covered).to_be_bytes()
-            {
-                clean(&mut covered[4..]);
-                *checksum = crc32fast::hash(covered).to_be_bytes();
-            }
+            change_chunk(&mut window[at..], |covered| clean(&mut covered[4..]));
         }
+    }
+}
+
+/// Returns whether a text chunk is a coordinate, or is Exif or XMP data in an encoding that cannot be changed in place.
+/// `chunk` begins with its type, and its keyword follows.
+fn may_hide_location(chunk: &[u8]) -> bool {
+    let (chunk_type, data) = chunk[..chunk.len().min(4 + KEYWORD_BYTES_MAX + 2)].split_at(4);
+    let (keyword, rest) = data.split_at(memchr::memchr(0, data).unwrap_or(0));
+    match keyword {
+        b"Raw profile type exif" | b"Raw profile type APP1" | b"Raw profile type xmp" => true,
+        b"XML:com.adobe.xmp" => chunk_type != b"iTXt" || !rest.starts_with(&[0, 0]),
+        _ => XMP_NAMES.iter().any(|name| keyword.ends_with(name)),
+    }
+}
+
+/// Passes the type and data of the chunk at the start of `bytes` to `change`, unless the chunk is damaged. A chunk is
+/// its length, its type, its data and a checksum of type and data.
+fn change_chunk(bytes: &mut [u8], change: impl FnOnce(&mut [u8])) {
+    if let Some((length, rest)) = bytes.split_first_chunk_mut()
+        && let Some((covered, rest)) =
+            rest.split_at_mut_checked((u32::from_be_bytes(*length) as usize).saturating_add(4))
+        && let Some(checksum) = rest.first_chunk_mut()
+        && *checksum == crc32fast::hash(covered).to_be_bytes()
+    {
+        change(covered);
+        *checksum = crc32fast::hash(covered).to_be_bytes();
     }
 }
 
@@ -253,6 +284,25 @@ mod tests {
         let before = br#"<d e:GPSLatitude="48,51N" e:Make="A"><e:GPSLongitude>2,17E</e:GPSLongitude></d>"#;
         let after = br#"<d e:GPSLatitude="      " e:Make="A"><e:GPSLongitude>     </e:GPSLongitude></d>"#;
         assert_eq!(filtered(&[JPEG, before].concat(), 7), [JPEG, after].concat());
+    }
+
+    #[test]
+    fn text_chunks_with_coordinates_or_encoded_metadata_are_emptied() {
+        let kept = [
+            chunk(b"tEXt", b"exif:Make\0A").repeat(2 * MATCHES_MAX),
+            chunk(b"iTXt", b"XML:com.adobe.xmp\0\0\0\0\0<d/>"),
+        ]
+        .concat();
+        for (chunk_type, data) in [
+            (b"tEXt", &b"exif:GPSLatitude\x0048/1,51/1"[..]),
+            (b"tEXt", b"Raw profile type exif\0\nexif\n2\n4949"),
+            (b"zTXt", b"Raw profile type xmp\0\0packed"),
+            (b"iTXt", b"XML:com.adobe.xmp\0\x01\0\0\0packed"),
+        ] {
+            let file = [PNG, &kept, &chunk(chunk_type, data)].concat();
+            let emptied = [PNG, &kept, &chunk(b"noNe", &vec![0; data.len()])].concat();
+            assert_eq!(filtered(&file, 50), emptied);
+        }
     }
 
     #[test]
