@@ -8,7 +8,7 @@ use crate::words::words;
 
 const QUOTES: [char; 9] = ['"', '“', '”', '„', '«', '»', '「', '」', '\u{ff02}'];
 /// Characters that count as spaces outside quotes, unless they are part of a word. HTML forms encode a space as `+`.
-const SEPARATORS: [char; 4] = ['+', ',', '\u{ff0c}', '、'];
+const SEPARATORS: [char; 5] = ['+', ',', '\u{ff0c}', '、', '\u{60c}'];
 const EXCERPT_CHARS: usize = 200;
 /// The number of characters before the first match that the excerpt of a long text shows.
 const LEAD_CHARS: usize = 40;

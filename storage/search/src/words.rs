@@ -187,6 +187,8 @@ fn class_beyond_ascii(c: char) -> Class {
     match u32::from(c) {
         // The trailing jamo of a decomposed Hangul syllable, and the voicing marks of half-width kana.
         0x1160..=0x11ff | 0xff9e..=0xff9f => Class::Mark,
+        // The Thai and Lao vowels AA and AM. Some keyboards type AM as a mark and AA.
+        0x0e32..=0x0e33 | 0x0eb2..=0x0eb3 => Class::Mark,
         _ if is_ignored(c) || is_combining_mark(c) => Class::Mark,
         // Emoji, and the symbols that Unicode puts in the same blocks.
         0x2600..=0x27bf | 0x2b00..=0x2bff | 0x1f000..=0x1faff => Class::Emoji,

@@ -41,6 +41,8 @@ async fn letters_match_whichever_keyboard_typed_them() {
         ("അവന\u{d4d}\u{200d}", "[അവ\u{d7b}]"),
         ("password", "[pass\u{2060}\u{200e}word]"),
         ("ភាសាខ្មែរ", "[ភាសា\u{200b}ខ្មែរ]"),
+        ("ท\u{e4d}\u{e32}งาน", "[ท\u{e33}งาน]"),
+        ("نان\u{60c}پنیر", "[پنیر] و [نان]"),
         ("left", "[left]\u{200b}right"),
     ];
     check(&hits, &["حميل", "54", "らーぬん"]).await;
