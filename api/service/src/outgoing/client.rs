@@ -115,6 +115,13 @@ impl Client {
             (Self::Proxied(_), Ok(response)) if response.status() == StatusCode::PROXY_AUTHENTICATION_REQUIRED => {
                 Err(not_sent("the proxy refuses the credentials in --outgoing-proxy"))
             }
+            // Without TLS, the proxy may have answered itself. Its 404 must not remove a device.
+            (Self::Proxied(_), Ok(response))
+                if response.url().scheme() == "http" && matches!(response.status().as_u16(), 403 | 404) =>
+            {
+                let status = response.status().as_u16();
+                Err(not_sent(format_args!("{status} from --outgoing-proxy or the receiver")))
+            }
             (_, Err(SendError::NotSent(why))) => Err(not_sent(format_args!("{why} (through --outgoing-proxy)"))),
             (_, response) => response,
         }

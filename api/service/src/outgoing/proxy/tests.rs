@@ -95,6 +95,7 @@ async fn answer(
             (true, false) => "407 Proxy Authentication Required\r\ncontent-length: 0",
             (false, true) => "400 The Receiver Got The Credentials\r\ncontent-length: 0",
             _ if line.starts_with("CONNECT") => "200 OK",
+            _ if line.contains("/unknown") => "404 Not Found\r\ncontent-length: 0",
             _ => "204 No Content",
         };
         let response = format!("HTTP/1.1 {status}\r\n\r\n");
@@ -104,6 +105,14 @@ async fn answer(
             return Some(line);
         }
     }
+}
+
+#[tokio::test]
+async fn a_404_that_may_be_the_proxys_own_is_a_failure_to_send() {
+    let mock = Mock::start("localhost").await;
+    let (proxy, url) = (mock.proxy("ops:p%40ss"), "http://127.0.0.1/unknown");
+    let sent = mock.post(&proxy, &LOOPBACK, url).await;
+    assert!(matches!(sent, Err(SendError::NotSent(why)) if why.starts_with("404 from --outgoing-proxy")));
 }
 
 #[tokio::test]
