@@ -216,12 +216,16 @@ impl Lines {
         self.text(footer);
     }
 
-    /// Returns the plain text of a string, a number, or a Slack text object.
+    /// Returns the plain text of a string, a number, or a Slack text object. An object of the type `plain_text`
+    /// mentions nobody.
     fn plain_text(&mut self, text: JsonSlice<'_>) -> String {
         match text.text.bytes().next() {
             Some(b'"') => self.mentioned.convert(&string(text).unwrap_or_default()),
             Some(b'-' | b'0'..=b'9') => text.text.to_owned(),
-            Some(b'{') => self.plain_text(fields(text, ["text"])[0]),
+            Some(b'{') => match fields(text, ["text", "type"]) {
+                [text, kind] if kind.text == r#""plain_text""# => Self::default().plain_text(text),
+                [text, _] => self.plain_text(text),
+            },
             _ => String::new(),
         }
     }
@@ -345,7 +349,7 @@ mod tests {
                 json!({"text": "<@ann> <@U1|bob> <@ann>"}),
                 "@ann @bob @ann",
                 false,
-                &["ann", "bob"][..],
+                &["ann", "U1", "bob"][..],
             ),
             (
                 json!({"text": "<!channel>: see <#C1|ops>"}),
@@ -366,6 +370,12 @@ mod tests {
                 &[],
             ),
             (json!({ "blocks": rich }), "@eve@here", true, &["eve"]),
+            (
+                json!({"blocks": [{"text": {"type": "plain_text", "text": "<!here> <@ann>"}}]}),
+                "@here @ann",
+                false,
+                &[],
+            ),
         ] {
             let (text, mentioned) = message_of(payload.to_string().as_bytes()).unwrap();
             assert_eq!((text.as_str(), mentioned.whole_room), (plain, whole_room));

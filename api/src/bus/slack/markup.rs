@@ -35,8 +35,11 @@ impl Mentioned {
         match target.split_at_checked(1)? {
             ("!", date) if date.starts_with("date^") => label.map(str::to_owned),
             (_, name) if name.is_empty() || name.contains(char::is_whitespace) => None,
-            // A label is the user's name in Slack, and the target is then an id that only Slack knows.
-            ("@", name) => Some(self.user(label.unwrap_or(name).trim_start_matches('@'))),
+            // The user's name is the target, or the label if the target is an id that only Slack knows.
+            ("@", name) => {
+                let text = self.user(name);
+                Some(label.map_or(text, |label| self.user(label.trim_start_matches('@'))))
+            }
             ("#", name) => Some(format!("#{}", label.unwrap_or(name))),
             ("!", word @ ("channel" | "here" | "everyone")) => Some(self.everybody(word)),
             // A group of users has its name in the label.
