@@ -57,7 +57,7 @@ pub use chat::pins::{ListPins, PinMessage, Pinned};
 pub use chat::reactions::{ListReactions, React, Reaction, Reactor, RemoveReaction};
 pub use chat::receipts::{GetStatus, GetUnread, ListReceipts, PutReceipts, Receipt, Unread};
 pub use chat::rooms::{CreateRoom, DeleteRoom, GetRoom, ListRooms, UpdateRoom};
-pub use chat::threads::{FollowThread, GetThread, ListThreads, ReadThread, Thread};
+pub use chat::threads::{FollowThread, GetThread, ListThreads, ListUnreadThreads, ReadThread, Thread};
 pub use engine::apply::timers::Tick;
 pub use engine::apply::{Outcome, TypedCommand, apply};
 pub use engine::command::{

@@ -27,32 +27,43 @@ pub struct Threads {
     /// Maximum number of threads to list [default: all]
     #[arg(long)]
     limit: Option<u32>,
+    /// List only the threads that you follow and have not read, and those with an unread mention of you
+    #[arg(long)]
+    unread: bool,
 }
 
 impl Threads {
     pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         let page = async |limit, cursor: Option<String>| {
-            let page = client.threads(&self.room, limit, cursor.as_deref()).await?;
+            let page = match self.unread {
+                true => client.unread_threads(&self.room, limit, cursor.as_deref()).await?,
+                false => client.threads(&self.room, limit, cursor.as_deref()).await?,
+            };
             Ok((page.threads, page.next_cursor))
         };
         let list = ThreadList {
             threads: pagination::all(self.limit, page).await?,
             next_cursor: None,
         };
-        output.table(&list, &["seq", "replies", "unread", "following", "by", "text"], || {
-            let rows = list.threads.iter().map(|thread| {
-                let text = thread.message.text.as_deref();
-                vec![
-                    thread.message.seq.to_string(),
-                    thread.replies.to_string(),
-                    thread.unread.to_string(),
-                    if thread.following { "yes" } else { "" }.to_owned(),
-                    thread.message.sender.clone(),
-                    text.map_or_else(|| "(redacted)".to_owned(), escape_text),
-                ]
-            });
-            rows.collect()
-        })
+        output.table(
+            &list,
+            &["seq", "replies", "unread", "mentions", "following", "by", "text"],
+            || {
+                let rows = list.threads.iter().map(|thread| {
+                    let text = thread.message.text.as_deref();
+                    vec![
+                        thread.message.seq.to_string(),
+                        thread.replies.to_string(),
+                        thread.unread.to_string(),
+                        thread.mentions.to_string(),
+                        if thread.following { "yes" } else { "" }.to_owned(),
+                        thread.message.sender.clone(),
+                        text.map_or_else(|| "(redacted)".to_owned(), escape_text),
+                    ]
+                });
+                rows.collect()
+            },
+        )
     }
 }
 

@@ -5,12 +5,13 @@ use http::StatusCode;
 use quorate_client::wire;
 use quorate_state_machine::chat::threads::{ThreadPage, on_page};
 use quorate_state_machine::{
-    Code, Fatal, FollowThread, GetThread, ListPage, ListThreads, ReadThread, Seq, StoredPage, Thread,
+    Code, Fatal, FollowThread, GetThread, ListPage, ListThreads, ListUnreadThreads, ReadThread, Seq, StoredPage, Thread,
 };
+use serde_json::json;
 
 use crate::http::cursor::{self, List};
 use crate::http::json::Object;
-use crate::http::operation::Operation;
+use crate::http::operation::{Operation, Parameter};
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
@@ -20,6 +21,12 @@ use crate::routes::{Table, page_params, with_next_link};
 const LIST: List = List('t');
 const REPLIES: List = List('n');
 
+const UNREAD: Parameter = Parameter::optional(
+    "unread",
+    || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
+    "If `true`, list only the threads that count in the caller's `thread_unread` or `thread_mentions`.",
+);
+
 pub(super) fn routes(table: Table) -> Table {
     const FOLLOW: &str = "/v1/rooms/{room}/threads/{seq}/follow";
     table
@@ -27,7 +34,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::read("/v1/rooms/{room}/threads", "listThreads", "List the threads of a room")
                 .description("Sorted by the latest reply, newest first.")
-                .list::<wire::ThreadList>(),
+                .list::<wire::ThreadList>()
+                .query(&[UNREAD]),
             list,
         )
         .add(
@@ -72,7 +80,11 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     let after = after.map(|seq| cursor::number(&seq).map(Seq)).transpose()?;
     let intent = call.read_intent(&params)?;
     let room = call.name("room")?;
-    let read = call.read(intent, ListThreads { room, after, limit }).await?;
+    let asked = ListThreads { room, after, limit };
+    let read = match params.flag(UNREAD.name)? {
+        true => call.read(intent, ListUnreadThreads::from(asked)).await?,
+        false => call.read(intent, asked).await?,
+    };
     let ListPage { items, next } = read.answer;
     let next_cursor = next.map(|Seq(last)| cursor::encode(LIST, &last.to_string()));
     let list = Object::default()
@@ -137,6 +149,7 @@ fn render(thread: Thread) -> Object {
         .field("read", &thread.read.0)
         .field("unread", &thread.unread)
         .field("following", &thread.following)
+        .field("mentions", &thread.mentions)
 }
 
 /// Appends the `replies` and `last_reply` fields to a message's JSON, for pages requested `with=replies`.

@@ -40,4 +40,10 @@ async fn the_replies_of_a_followed_thread_are_counted_everywhere() {
     node.send_empty("DELETE", follow, &[ANN]).await.expect(204);
     assert_eq!(ask(&node, "/v1/rooms/den/threads/1").await["following"], false);
     assert_eq!(counts(&ask(&node, "/v1/unread").await), json!([0, 1]));
+
+    let unread = "/v1/rooms/den/threads?unread=true";
+    assert_eq!(ask(&node, unread).await["threads"][0]["mentions"], 1);
+    let read = node.send("PUT", "/v1/rooms/den/threads/1/read", &[ANN], r#"{"seq": 3}"#);
+    read.await.expect(204);
+    assert_eq!(ask(&node, unread).await["threads"], json!([]));
 }

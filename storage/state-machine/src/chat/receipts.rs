@@ -109,8 +109,8 @@ pub(crate) fn unread<V: View + ?Sized>(
     let redacted = Uncounted::in_room(room).count_after(read, read_count, tail.last_uncounted.0)?;
     let (thread_unread, thread_mentions) = match tail.has_threads.0 {
         true => (
-            threads::unread_replies(read, room, member)?,
-            threads::unread_mentions(read, room, member)?,
+            threads::unread_replies(read, room, member)?.into_values().sum(),
+            threads::unread_mentions(read, room, member)?.into_values().sum(),
         ),
         false => (0, 0),
     };

@@ -16,7 +16,8 @@ pub(crate) use self::following::{
 pub use self::reading::{ReadThread, ThreadReadRow};
 use self::trimming::RemovedRoot;
 pub(crate) use self::trimming::trim;
-use self::unread::Progress;
+pub use self::unread::ListUnreadThreads;
+use self::unread::{Progress, unread_mentions_in};
 pub(crate) use self::unread::{unread_mentions, unread_replies};
 use crate::chat::history::StoredPage;
 use crate::chat::uncounted::Uncounted;
@@ -214,6 +215,8 @@ pub struct Thread {
     pub read: Seq,
     pub unread: u64,
     pub following: bool,
+    /// The number of replies after `read` that mention the reader, up to 100.
+    pub mentions: u64,
 }
 
 fn render<V: View + ?Sized>(
@@ -225,7 +228,8 @@ fn render<V: View + ?Sized>(
     who: &AuthenticatedCaller,
 ) -> Result<Thread, Fatal> {
     let (name, user) = (name.to_owned(), who.id);
-    let joined_seq = read.member(room, user, &who.name)?.map(|member| member.joined_seq);
+    let member = read.member(room, user, &who.name)?;
+    let joined_seq = member.as_ref().map(|member| member.joined_seq);
     let progress = Progress::of(read, (room, thread, &row), user, joined_seq.unwrap_or_default())?;
     Ok(Thread {
         message: match row.removed_root.0 {
@@ -237,6 +241,10 @@ fn render<V: View + ?Sized>(
         read: progress.read,
         unread: progress.unread,
         following: read.row(at::Follow { room, user, thread })?.is_some(),
+        mentions: match member.filter(|_| progress.read < row.last_seq) {
+            Some(member) => unread_mentions_in(read, (room, thread), &member)?,
+            None => 0,
+        },
     })
 }
 
@@ -253,7 +261,7 @@ impl TypedQuery for ListThreads {
     type Answer = ListPage<Thread, Seq>;
 
     fn may_take_long(&self) -> bool {
-        is_long(self.limit.saturating_mul(6))
+        is_long(self.limit.saturating_mul(8))
     }
 
     fn check(&self) -> Result<(), Rejection> {

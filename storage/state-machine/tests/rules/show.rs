@@ -216,6 +216,7 @@ pub(crate) fn thread(thread: &Thread) -> String {
         read,
         unread,
         following,
+        mentions: _,
     } = thread;
     let following = if *following { " following" } else { "" };
     format!(

@@ -27,6 +27,9 @@ pub struct Thread {
     /// Whether the caller follows the thread.
     #[serde(default)]
     pub following: bool,
+    /// The number of replies after `read` that mention the caller, up to 100.
+    #[serde(default)]
+    pub mentions: u64,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -59,6 +62,12 @@ impl Client {
     /// Returns one page of a room's threads, ordered by their last reply, newest first. `limit` is 1 to 500.
     pub async fn threads(&self, room: &str, limit: u32, cursor: Option<&str>) -> Result<ThreadList, Error> {
         self.read(list(path(&["rooms", room, "threads"])?, limit, cursor)).await
+    }
+
+    /// Like [`Client::threads`], but only those that count in the caller's `thread_unread` or `thread_mentions`.
+    pub async fn unread_threads(&self, room: &str, limit: u32, cursor: Option<&str>) -> Result<ThreadList, Error> {
+        let path = list(path(&["rooms", room, "threads"])?, limit, cursor);
+        self.read(path + "&unread=true").await
     }
 
     /// Returns the thread of message `seq` with one page of its replies, oldest first.

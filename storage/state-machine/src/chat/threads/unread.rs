@@ -1,15 +1,17 @@
 //! Counts a member's unread replies and mentions in threads. The counts are computed when they are read, so a reply
 //! writes nothing for the followers of its thread.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use super::reading::last_reply_through;
-use super::{LastReplyRow, ThreadReadRow, ThreadRow};
+use super::{LastReplyRow, ListThreads, Thread, ThreadReadRow, ThreadRow, render};
 use crate::chat::mentions::MENTIONS_COUNTED_MAX;
 use crate::chat::uncounted::Uncounted;
 use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{ListPage, QueryContext, TypedQuery};
 use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, Row};
 use crate::engine::view::View;
 use crate::ids::{RoomId, Seq, UserId};
@@ -53,12 +55,12 @@ impl Progress {
     }
 }
 
-/// Counts the unread replies in the threads of a room that the member follows.
+/// Returns the threads of a room that the member follows and has not read, with the number of unread replies in each.
 pub(crate) fn unread_replies<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
     member: &MemberRow,
-) -> Result<u64, Fatal> {
+) -> Result<BTreeMap<Seq, u64>, Fatal> {
     let user = member.user;
     let newest = |group: KeyGroup| {
         let range = group.range(read.space);
@@ -76,40 +78,116 @@ pub(crate) fn unread_replies<V: View + ?Sized>(
             }
         }
     }
-    let mut count = 0;
+    let mut counts = BTreeMap::new();
     for thread in threads {
         // The thread may have no reply yet, or retention may have removed it.
         if let Some(row) = read.row(at::Thread { room, seq: thread })? {
-            count += Progress::of(read, (room, thread, &row), user, member.joined_seq)?.unread;
+            let unread = Progress::of(read, (room, thread, &row), user, member.joined_seq)?.unread;
+            counts.extend((unread > 0).then_some((thread, unread)));
         }
     }
-    Ok(count)
+    Ok(counts)
 }
 
-/// Counts the replies that mention the member and that the member has not read in their thread, up to
-/// [`MENTIONS_COUNTED_MAX`].
+/// Returns the threads with replies that mention the member and that the member has not read there, with the number of
+/// those replies. The newest threads are counted first, and the sum is at most [`MENTIONS_COUNTED_MAX`].
 pub(crate) fn unread_mentions<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
     member: &MemberRow,
+) -> Result<BTreeMap<Seq, u64>, Fatal> {
+    count_mentions(read, room, Seq(0)..Seq(u64::MAX), member)
+}
+
+/// Like [`unread_mentions`], for one thread.
+pub(super) fn unread_mentions_in<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    (room, thread): (RoomId, Seq),
+    member: &MemberRow,
 ) -> Result<u64, Fatal> {
-    let user = member.user;
-    let range = KeyGroup::of::<at::ThreadMention>((room, user)).range(read.space);
-    let mut mentions = Vec::new();
-    read.view
-        .visit(&range.start, &range.end, true, MENTIONS_CHECKED_MAX, &mut |key, _| {
-            mentions.push(at::ThreadMention::decode(key)?);
-            Ok(())
-        })?;
-    let mut count = 0;
+    let counts = count_mentions(read, room, thread..Seq(thread.0 + 1), member)?;
+    Ok(counts.into_values().sum())
+}
+
+fn count_mentions<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    threads: Range<Seq>,
+    member: &MemberRow,
+) -> Result<BTreeMap<Seq, u64>, Fatal> {
+    let (user, seq, mut mentions) = (member.user, Seq(0), Vec::new());
+    let [from, to] = [threads.start, threads.end].map(|thread| {
+        at::ThreadMention {
+            room,
+            user,
+            thread,
+            seq,
+        }
+        .encode(read.space)
+    });
+    read.view.visit(&from, &to, true, MENTIONS_CHECKED_MAX, &mut |key, _| {
+        mentions.push(at::ThreadMention::decode(key)?);
+        Ok(())
+    })?;
+    let (mut counts, mut left) = (BTreeMap::new(), MENTIONS_COUNTED_MAX);
     for of_thread in mentions.chunk_by(|one, other| one.thread == other.thread) {
         let thread = of_thread[0].thread;
         // Below cluster version 5, retention removed a thread with its root message. Nobody can read such a thread.
-        if count < MENTIONS_COUNTED_MAX && read.row(at::Thread { room, seq: thread })?.is_some() {
+        if left > 0 && read.row(at::Thread { room, seq: thread })?.is_some() {
             let receipt = read.row(at::ThreadRead { room, user, thread })?.unwrap_or_default();
             let through = receipt.seq.max(member.joined_seq);
-            count += of_thread.iter().filter(|mention| mention.seq > through).count();
+            let count = of_thread
+                .iter()
+                .filter(|mention| mention.seq > through)
+                .count()
+                .min(left);
+            left -= count;
+            counts.extend((count > 0).then_some((thread, count as u64)));
         }
     }
-    Ok(count.min(MENTIONS_COUNTED_MAX) as u64)
+    Ok(counts)
+}
+
+/// Like [`ListThreads`], but lists only the threads that count in the caller's `thread_unread` or `thread_mentions`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ListUnreadThreads(ListThreads);
+
+impl From<ListThreads> for ListUnreadThreads {
+    fn from(list: ListThreads) -> Self {
+        Self(list)
+    }
+}
+
+impl TypedQuery for ListUnreadThreads {
+    type Answer = ListPage<Thread, Seq>;
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        self.0.check()
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        let (name, limit) = (&self.0.room, self.0.limit as usize);
+        let found = read.require_room(who, name)?;
+        read.check_room_access(who, name, &found)?;
+        let (room, mut by_last_reply) = (found.room, BTreeMap::new());
+        if let Some(member) = read.member(room, who.id, &who.name)? {
+            let mut threads = unread_replies(read, room, &member)?;
+            threads.extend(unread_mentions(read, room, &member)?);
+            for thread in threads.into_keys() {
+                let row = read.require(at::Thread { room, seq: thread })?;
+                by_last_reply.insert(row.last_seq, (thread, row));
+            }
+        }
+        let mut rest = by_last_reply.range(..self.0.after.unwrap_or(Seq(u64::MAX))).rev();
+        let page = rest.by_ref().take(limit);
+        let items = page.map(|(_, &(thread, row))| render(read, room, name, thread, row, who));
+        let items: Vec<Thread> = items.collect::<Result<_, Fatal>>()?;
+        let next = rest.next().and(items.last()).map(|last| last.last_seq);
+        Ok(ListPage { items, next })
+    }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::collection::vec;
 use proptest::prelude::*;
-use quorate_state_machine::{Caller, FeedEventBody, GetSummary, GetUnread, ListThreads, Unread};
+use quorate_state_machine::{Caller, FeedEventBody, GetSummary, GetUnread, ListThreads, ListUnreadThreads, Unread};
 
 use super::at;
 use crate::bus::{run, store_status};
@@ -375,6 +375,22 @@ fn check_queries(world: &World, model: &Model, user: usize) {
         .items;
     let listed: BTreeSet<usize> = threads.iter().map(|thread| thread.message.seq.0 as usize).collect();
     assert_eq!(listed, model.threads());
+    assert_eq!(threads.iter().map(|thread| thread.mentions).sum::<u64>(), expected[3]);
+    let (mut unread, mut after) = (Vec::new(), None);
+    loop {
+        let (room, limit) = ("r".to_owned(), 1);
+        let asked = ListUnreadThreads::from(ListThreads { room, after, limit });
+        let page = world.query(caller(user), asked).answer.unwrap();
+        unread.extend(page.items);
+        after = page.next;
+        if after.is_none() {
+            break;
+        }
+    }
+    let counted = threads
+        .iter()
+        .filter(|thread| thread.mentions > 0 || (thread.following && thread.unread > 0));
+    assert_eq!(unread, counted.cloned().collect::<Vec<_>>());
     for thread in threads {
         let seq = thread.message.seq.0 as usize;
         let has_text = model.history.iter().any(|sent| sent.seq == seq && !sent.is_redacted);
