@@ -202,7 +202,7 @@ pub(crate) async fn wait_for_outcome(
 ) -> WaitEnd {
     let mut shutdown = feed::shutdown(service);
     let mut revoked = session_ended(service, caller);
-    let mut hints = service.replica.watch(Topic::Lock(lock));
+    let mut hints = service.replica.watch(Topic::lock_wait(since));
     loop {
         // Clear the change notification before the query. The query sees earlier changes, and later changes wake this
         // task, so none is missed.

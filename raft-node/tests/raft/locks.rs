@@ -44,9 +44,9 @@ async fn get_lock(node: &Node) -> Lock {
 }
 
 /// Waits for the outcome of waiting for a lock, as an HTTP handler does. Once this node has applied revision `since`,
-/// it reads the waiter's status from the local state each time the lock changes.
+/// it reads the waiter's status from the local state each time it is woken.
 async fn outcome_of(node: &Node, (lock, since): (LockId, Revision)) -> LockWait {
-    let mut hints = node.core.watch(Topic::Lock(lock));
+    let mut hints = node.core.watch(Topic::lock_wait(since));
     let mut applied = node.core.applied.clone();
     let followed = async {
         applied.wait_for(|now| now.revision >= since).await.unwrap();

@@ -188,6 +188,11 @@ impl Topic {
         Self::named("lock", name)
     }
 
+    /// Returns the topic for the end of one wait for a lock. `since` is the revision at which the wait began.
+    pub fn lock_wait(since: Revision) -> Self {
+        Self::Named(xxh3_64_with_seed(&since.0.to_le_bytes(), xxh3_64(b"wait")))
+    }
+
     pub fn election(name: &str) -> Self {
         Self::named("election", name)
     }

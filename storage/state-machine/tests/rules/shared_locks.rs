@@ -102,6 +102,15 @@ fn check(steps: &[(u64, Step)]) -> usize {
         }
         let after = get_lock(&world);
         let holds = holders(&after);
+        for (asked, wait) in &waits {
+            let is_in = |lock: &FullLock| lock.lock.queue.iter().any(|waiter| number(&waiter.owner) == *asked);
+            let is_woken = outcome.topics.contains(&Topic::lock_wait(wait.since));
+            assert_eq!(
+                is_woken,
+                is_in(&before) && !is_in(&after),
+                "only a wait that ends is woken"
+            );
+        }
 
         assert!(after.lock.holder.is_none() || after.sharers.is_empty());
         assert!(after.sharers.iter().all(|sharer| sharing[&number(&sharer.owner)]));

@@ -279,6 +279,7 @@ pub(super) fn remove_waiter<V: View>(
     });
     timers::unset(context, waiter.deadline_ms, Expiring::Waiter(id, since));
     row.waiters -= 1;
+    context.wake(Topic::lock_wait(since));
 }
 
 /// Stores the final result of the wait under the waiter's idempotency key, if it has one.

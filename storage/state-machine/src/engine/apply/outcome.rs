@@ -165,7 +165,7 @@ pub struct ShareRenewed {
     pub held: LockHeld,
 }
 
-/// The response when the caller was queued for a lock. Watch [`Topic::Lock`] and query [`crate::GetWait`] for the
+/// The response when the caller was queued for a lock. Watch [`Topic::lock_wait`] and query [`crate::GetWait`] for the
 /// result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct LockWaiting {
