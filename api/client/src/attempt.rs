@@ -4,6 +4,7 @@
 mod final_error;
 mod limits;
 mod one_node;
+mod probes;
 mod request;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -20,6 +21,7 @@ use crate::tls;
 use crate::wire::{Cluster, Problem};
 use final_error::{LastFailures, error_after_refusal, give_up};
 pub(crate) use limits::Limits;
+use probes::{LIVENESS_PROBES, READINESS_PROBES};
 pub(crate) use request::Request;
 
 /// The maximum size of a response body: a page of 500 messages of 64 KiB, with space for JSON escapes.
@@ -32,39 +34,6 @@ const REQUEST_TIMEOUT_MAX: Duration = Duration::from_secs(60);
 /// How long to keep retrying after a "disk full" error, in case another node becomes leader. Freeing space needs an
 /// operator, so longer retries would not help.
 pub(crate) const DISK_FULL_MAX: Duration = Duration::from_secs(2);
-
-/// The health checks sent to a node during a slow request. If they fail, the request moves to another node.
-struct Probes {
-    path: &'static str,
-    /// The pause before each probe.
-    pause: Duration,
-    /// The time-out of each probe.
-    time: Duration,
-    /// The number of consecutive failures after which the node is abandoned.
-    failed_max: u32,
-    /// Whether any response, even a refusal, counts as success.
-    any_answer: bool,
-}
-
-/// The health checks for a request that waits at the node, such as a long poll. They check readiness, because a node
-/// without a leader cannot serve such a request. They tolerate enough failures that a normal failover does not abort
-/// the request.
-const READINESS_PROBES: Probes = Probes {
-    path: "/readyz",
-    pause: Duration::from_secs(2),
-    time: Duration::from_secs(2),
-    failed_max: 3,
-    any_answer: false,
-};
-/// The health checks for ordinary requests, which usually take milliseconds. A node that is busy or electing a leader
-/// still passes them. A paused process fails them, and the cluster replaces a paused leader after a second.
-const LIVENESS_PROBES: Probes = Probes {
-    path: "/livez",
-    pause: Duration::from_millis(300),
-    time: Duration::from_millis(300),
-    failed_max: 2,
-    any_answer: true,
-};
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 const REQUEST_TIMEOUT_MS: HeaderName = HeaderName::from_static("request-timeout-ms");
@@ -300,7 +269,7 @@ impl Client {
         let unable = async {
             loop {
                 let before = received_bytes();
-                let detail = self.probe_until_failure(url, probes).await;
+                let detail = self.probe_until_failure(choice, probes).await;
                 if received_bytes() == before {
                     return detail;
                 }
@@ -314,24 +283,6 @@ impl Client {
                 ..Retry::no_response(format!("no response within {} ms", budget.as_millis()), true)
             }),
             detail = unable => Verdict::Retry(Retry::no_response(detail, true)),
-        }
-    }
-
-    /// Sends health checks to a node, and returns the reason once they keep failing. This detects a dead machine or
-    /// paused process, neither of which closes its connections. The request is then retried at another node with the
-    /// same idempotency key.
-    async fn probe_until_failure(&self, url: &str, probes: &Probes) -> String {
-        let time = probes.time.max(self.probe_time_min);
-        let asks = self.with_times(time, time);
-        let mut failures = 0;
-        loop {
-            tokio::time::sleep(probes.pause).await;
-            match asks.request_once(url, &Request::read(probes.path.to_owned())).await {
-                Ok(_) => failures = 0,
-                Err(error) if probes.any_answer && has_response(&error) => failures = 0,
-                Err(_) if failures + 1 < probes.failed_max => failures += 1,
-                Err(error) => return format!("{} failed while the request was pending: {error}", probes.path),
-            }
         }
     }
 
@@ -497,15 +448,6 @@ fn hints(headers: &HeaderMap) -> Hints {
     Hints {
         node: text("x-quorate-node").and_then(|id| id.parse().ok()),
         leader: text("x-quorate-leader").map(|id| id.parse().ok()),
-    }
-}
-
-/// Returns whether the error came from a response, as opposed to a time-out or connection failure.
-fn has_response(error: &Error) -> bool {
-    match error {
-        Error::Unavailable { problem, .. } => problem.is_some(),
-        Error::Refused(_) | Error::BadResponse { .. } => true,
-        _ => false,
     }
 }
 

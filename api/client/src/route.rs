@@ -189,6 +189,12 @@ impl Route {
         known.chain(own).chain(guesses.map(with_url)).collect()
     }
 
+    /// Returns the leader's id if the URL with this index leads only to the leader.
+    pub(crate) fn leader_id_at(&self, index: usize) -> Option<u64> {
+        let node = &self.nodes[index];
+        node.id.filter(|_| self.leader == Some(index) && !node.is_balancer)
+    }
+
     pub(crate) fn is_balancer(&self, index: usize) -> bool {
         self.nodes[index].is_balancer
     }

@@ -209,6 +209,25 @@ async fn a_paused_node_causes_failover_with_the_same_key() {
 }
 
 #[tokio::test]
+async fn a_silent_leader_is_left_after_one_probe_only_if_it_was_replaced() {
+    for (named, probes) in [("2", 1), ("1", 2)] {
+        let old = FakeNode::start(|_, n| match n {
+            0 => from_node(sent(), 1, "1"),
+            _ => Reply::Silence,
+        })
+        .await;
+        let other = FakeNode::start(move |_, _| from_node(sent(), 2, named)).await;
+        let client = client(&[&old.url, &other.url]).with_times(Duration::from_secs(60), Duration::from_secs(60));
+        for _ in 0..2 {
+            client.send("r", &hello()).await.unwrap();
+        }
+        let received = old.received();
+        assert_eq!(received.iter().filter(|asked| asked.path == "/livez").count(), probes);
+        assert_eq!(key(&received[1]), key(other.received().last().unwrap()));
+    }
+}
+
+#[tokio::test]
 async fn a_busy_node_that_answers_probes_gets_the_full_attempt_time() {
     let busy = FakeNode::start(|request, _| match request.path.as_str() {
         "/livez" => refused(404, "not_found", "not_applied"),

@@ -1,0 +1,101 @@
+//! Health checks during a slow request. They detect a dead machine or a paused process, neither of which closes its
+//! connections. The request is then retried at another node with the same idempotency key.
+
+use std::time::Duration;
+
+use tokio::time::{sleep, timeout};
+
+use super::{Request, hints};
+use crate::client::Client;
+use crate::error::Error;
+use crate::route::Choice;
+
+/// The health checks sent to a node during a slow request. If they fail, the request moves to another node.
+pub(super) struct Probes {
+    path: &'static str,
+    /// The pause before each probe.
+    pause: Duration,
+    /// The time-out of each probe.
+    time: Duration,
+    /// The number of consecutive failures after which the node is abandoned.
+    failed_max: u32,
+    /// Whether any response, even a refusal, counts as success.
+    any_answer: bool,
+}
+
+/// The health checks for a request that waits at the node, such as a long poll. They check readiness, because a node
+/// without a leader cannot serve such a request. They tolerate enough failures that a normal failover does not abort
+/// the request.
+pub(super) const READINESS_PROBES: Probes = Probes {
+    path: "/readyz",
+    pause: Duration::from_secs(2),
+    time: Duration::from_secs(2),
+    failed_max: 3,
+    any_answer: false,
+};
+/// The health checks for ordinary requests, which usually take milliseconds. A node that is busy or electing a leader
+/// still passes them. A paused process fails the first one about when the cluster has replaced it as the leader.
+pub(super) const LIVENESS_PROBES: Probes = Probes {
+    path: "/livez",
+    pause: Duration::from_millis(200),
+    time: Duration::from_millis(300),
+    failed_max: 2,
+    any_answer: true,
+};
+
+/// How often the other nodes are asked who leads, once the leader has failed a health check.
+const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+impl Client {
+    /// Sends health checks to a node, and returns the reason once they keep failing. One failure is enough for a leader
+    /// that has been replaced.
+    pub(super) async fn probe_until_failure(&self, node: &Choice, probes: &Probes) -> String {
+        let leader = self.shared.route().leader_id_at(node.index);
+        let time = probes.time.max(self.probe_time_min);
+        let mut failures = 0;
+        loop {
+            match leader.filter(|_| failures > 0) {
+                None => sleep(probes.pause).await,
+                Some(leader) => {
+                    if let Ok(successor) = timeout(probes.pause, Box::pin(self.await_successor(node, leader))).await {
+                        return format!("the leader did not respond, and node {successor} has replaced it");
+                    }
+                }
+            }
+            let (asks, request) = (self.with_times(time, time), Request::read(probes.path.to_owned()));
+            match asks.request_once(&node.url, &request).await {
+                Ok(_) => failures = 0,
+                Err(error) if probes.any_answer && has_response(&error) => failures = 0,
+                Err(_) if failures + 1 < probes.failed_max => failures += 1,
+                Err(error) => return format!("{} failed while the request was pending: {error}", probes.path),
+            }
+        }
+    }
+
+    /// Asks the other nodes in turn until one of them names a leader other than `leader`, and returns that leader.
+    async fn await_successor(&self, silent: &Choice, leader: u64) -> u64 {
+        let urls = self.shared.route().urls();
+        let others = urls.iter().enumerate().filter(|(_, url)| **url != silent.url);
+        for (index, url) in others.cycle() {
+            let request = self.shared.http.get(format!("{url}{}", LIVENESS_PROBES.path));
+            if let Ok(response) = request.send().await {
+                let hints = hints(response.headers());
+                if let Some(successor) = hints.leader.flatten().filter(|id| *id != leader) {
+                    self.shared.route().record_hints(index, hints);
+                    return successor;
+                }
+            }
+            sleep(LEADER_POLL_INTERVAL).await;
+        }
+        std::future::pending().await
+    }
+}
+
+/// Returns whether the error came from a response, as opposed to a time-out or connection failure.
+fn has_response(error: &Error) -> bool {
+    match error {
+        Error::Unavailable { problem, .. } => problem.is_some(),
+        Error::Refused(_) | Error::BadResponse { .. } => true,
+        _ => false,
+    }
+}
