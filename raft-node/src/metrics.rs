@@ -289,7 +289,7 @@ impl Metrics {
         for cause in ["timeout", "transfer", "failover"] {
             metrics.elections.won.with_label_values(&[cause]).inc_by(0);
         }
-        for sign in ["refused", "restarted"] {
+        for sign in ["refused", "restarted", "silent"] {
             metrics.elections.lost.with_label_values(&[sign]).inc_by(0);
         }
         let Self {

@@ -233,7 +233,7 @@ impl<S: StateStore> NodeCore<S> {
         let reply = tokio::select! {
             biased;
             reply = asked => reply,
-            () = self.leader_replaced(leader) => return unknown(format!("leader {leader} was replaced before it replied")),
+            () = self.reply_overdue(leader) => return unknown(format!("leader {leader} was replaced before it replied")),
         };
         match reply {
             Ok(Reply::Forward(Ok(outcome))) => match Outcome::decode(&outcome.0) {
@@ -256,19 +256,12 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// Waits until a node other than `leader` has led for a short while. The caller should then stop waiting for
-    /// `leader`.
-    async fn leader_replaced(&self, leader: u64) {
-        let mut leadership = self.raft.server_metrics();
-        loop {
-            let now = leadership.borrow_and_update().current_leader;
-            if now.is_some_and(|now| now != leader) {
-                return tokio::time::sleep(OLD_LEADER_REPLY_WAIT).await;
-            }
-            if leadership.changed().await.is_err() {
-                // The Raft core has stopped, so the process is about to exit.
-                std::future::pending::<()>().await;
-            }
+    /// Waits until `leader` has been replaced, and its reply to a forwarded write is no longer expected.
+    async fn reply_overdue(&self, leader: u64) {
+        let vote = self.vote();
+        self.leader_replaced(leader).await;
+        if !self.failover.was_silent(vote) {
+            tokio::time::sleep(OLD_LEADER_REPLY_WAIT).await;
         }
     }
 
@@ -340,14 +333,14 @@ impl<S: StateStore> NodeCore<S> {
         match self.leader_hint() {
             None => Err("no leader is known".to_owned()),
             Some(leader) if leader == self.book.id => self.local_read_index().await,
-            Some(leader) => match self
-                .pool
-                .call(leader, Purpose::Control, Request::ReadIndex, within)
-                .await
-            {
-                Ok(Reply::ReadIndex(answer)) => answer,
-                Ok(other) => Err(format!("unexpected reply {other:?}")),
-                Err(error) => Err(error.to_string()),
+            Some(leader) => tokio::select! {
+                biased;
+                reply = self.pool.call(leader, Purpose::Control, Request::ReadIndex, within) => match reply {
+                    Ok(Reply::ReadIndex(answer)) => answer,
+                    Ok(other) => Err(format!("unexpected reply {other:?}")),
+                    Err(error) => Err(error.to_string()),
+                },
+                _ = self.leader_replaced(leader) => Err(format!("leader {leader} was replaced before it replied")),
             },
         }
     }

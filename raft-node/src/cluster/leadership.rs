@@ -27,6 +27,28 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
+    /// Records a heartbeat or entries, also from a leader that has lost its majority.
+    pub(crate) fn received_append(&self, vote: &Vote) {
+        if *vote >= self.server.borrow_watched().vote {
+            self.failover.record_message();
+        }
+    }
+
+    /// Waits until a node other than `leader` leads, and returns it.
+    pub(crate) async fn leader_replaced(&self, leader: u64) -> u64 {
+        let mut leadership = self.raft.server_metrics();
+        loop {
+            let now = leadership.borrow_and_update().current_leader;
+            if let Some(now) = now.filter(|now| *now != leader) {
+                return now;
+            }
+            if leadership.changed().await.is_err() {
+                // The Raft core has stopped, so the process is about to exit.
+                std::future::pending::<()>().await;
+            }
+        }
+    }
+
     /// Returns the leader that openraft knows, however long ago its last message was.
     pub(crate) fn leader_hint(&self) -> Option<u64> {
         self.server.borrow_watched().current_leader
@@ -108,20 +130,7 @@ impl<S: StateStore> NodeCore<S> {
         if let Err(error) = self.raft.trigger().transfer_leader(to).await {
             return Err(AdminRefusal::Unknown(error.to_string()));
         }
-        let mut leadership = self.raft.server_metrics();
-        let taken_over = async {
-            loop {
-                let leader = leadership.borrow_and_update().current_leader;
-                if let Some(leader) = leader.filter(|leader| *leader != self.book.id) {
-                    return leader;
-                }
-                if leadership.changed().await.is_err() {
-                    // The Raft core has stopped, so the process is about to exit.
-                    std::future::pending::<()>().await;
-                }
-            }
-        };
-        match tokio::time::timeout(TRANSFER_TIMEOUT, taken_over).await {
+        match tokio::time::timeout(TRANSFER_TIMEOUT, self.leader_replaced(self.book.id)).await {
             Ok(leader) if leader == to => Ok(leader),
             Ok(leader) => Err(AdminRefusal::Conflict(format!(
                 "leadership was to go to node {to}, but node {leader} was elected instead"

@@ -191,7 +191,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             reads,
             contact: LeaderContact::new(config.election_timeout_max_ms),
             round_trips,
-            failover: Failover::new(metrics.elections.clone()),
+            failover: Failover::new(metrics.elections.clone()).with_timers_of(config),
             changes: Changes::default(),
             hashes,
             whispers: Gossip::default(),

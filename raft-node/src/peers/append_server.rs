@@ -82,6 +82,7 @@ impl<S: StateStore> AppendServer<S> {
         match append.into_raft() {
             Ok(_) if self.refused_session == Some(session) => true,
             Ok(append) => {
+                self.core.received_append(&append.vote);
                 self.answers
                     .push_back(answer(self.core.clone(), session, append).boxed());
                 true

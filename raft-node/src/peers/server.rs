@@ -233,6 +233,7 @@ async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> 
     match request {
         Request::Append { append, confirmed } => match append.into_raft() {
             Ok(append) => {
+                core.received_append(&append.vote);
                 if confirmed {
                     core.heard_from_leader(&append.vote);
                 }

@@ -9,6 +9,7 @@ use quorate_torture::cluster::{Cluster, Options};
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
+use serde_json::json;
 
 use crate::WAIT_LIMIT;
 
@@ -160,19 +161,35 @@ async fn resets_of_the_leaders_connections_elect_nobody() {
     chat.drain_and_check().await.unwrap();
 }
 
-/// A paused leader's sockets stay open and its kernel accepts new connections, so only a time-out can detect it.
+/// A paused leader's sockets stay open and its kernel accepts new connections, so only its silence shows.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_paused_leader_is_replaced_by_the_time_out() {
-    let cluster = Arc::new(Cluster::options().start().await.unwrap());
+async fn a_paused_leader_is_replaced_before_the_time_out() {
+    // The silence may last 1.8 s. An ordinary election would begin after 3.8 s at the earliest.
+    let timers = ["--election-timeout-min-ms", "1800", "--election-timeout-max-ms", "2000"];
+    let cluster = Arc::new(Cluster::options().serve_args(&timers).start().await.unwrap());
     cluster.create_room(1, "hall").await.unwrap();
     let old = cluster.leader().await.unwrap();
-    let others = cluster.others(old);
-    let before = won(&cluster, &others, "timeout").await;
+    let (others, old_term) = (cluster.others(old), term(&cluster, old).await);
     cluster.pause(old).unwrap();
+    tokio::time::sleep(Duration::from_millis(500)).await;
+    cluster.resume(old).unwrap();
+    cluster.wait_writable(others[0], "hall").await.unwrap();
+    assert_eq!(term(&cluster, others[0]).await, old_term, "a short pause is no silence");
+
+    cluster.pause(old).unwrap();
+    let send = Call::post("/v1/rooms/hall/messages", &json!({"text": "once"}));
+    let (forwarded, read) = tokio::join!(
+        cluster.expect(others[0], send, 504),
+        cluster.expect(others[1], Call::get("/v1/rooms/hall"), 200),
+    );
+    let problem = forwarded.unwrap().json().unwrap();
+    assert!(problem["detail"].to_string().contains("was replaced"), "{problem}");
+    read.unwrap();
     let new = cluster.leader_after(old).await.unwrap();
     cluster.wait_writable(new, "hall").await.unwrap();
-    assert!(won(&cluster, &others, "timeout").await > before);
-    assert_eq!(won(&cluster, &others, "failover").await, 0.0);
+    assert_eq!(won(&cluster, &others, "failover").await, 1.0);
+    let lost = cluster.metric(new, "quorate_leaders_lost_total{sign=\"silent\"}").await;
+    assert_eq!(lost.unwrap(), 1.0);
     cluster.resume(old).unwrap();
     cluster.wait_all_ready().await.unwrap();
 }

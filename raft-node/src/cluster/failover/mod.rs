@@ -1,4 +1,4 @@
-//! A leader whose process is gone is replaced at once, without waiting for the election time-out
+//! A leader whose process or machine is gone is replaced without waiting for the election time-out
 //! ([ADR 13](../../../../docs/adr/0013-failover.md)).
 //!
 //! Every node keeps one idle connection to the leader, and dials the leader again when that connection closes. The
@@ -7,14 +7,14 @@
 //! - Nothing listens at its address, or another run of its process answers.
 //! - All of its connections to this node have closed, and the entries received on them are in the log.
 //!
-//! A closed connection, a missing answer or a network partition is not enough. The election time-out handles those
-//! cases.
+//! A leader that has gone silent is lost too (see `silence`). A closed connection alone is not enough.
 //!
 //! | file | contents |
 //! |---|---|
 //! | this one | what a node knows about its leader's death |
 //! | `inbound` | the connections from other nodes to this one |
 //! | `watch` | detecting the leader's death |
+//! | `silence` | detecting a leader that sends and answers nothing |
 //! | `probe` | time-outs and pauses for dialling the leader |
 //! | `preconnect` | connections that are opened in advance |
 //! | `decision` | pure logic: whether enough nodes have lost the leader, and which one campaigns |
@@ -25,6 +25,7 @@ mod inbound;
 mod preconnect;
 mod probe;
 mod replace;
+mod silence;
 mod watch;
 
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
@@ -32,6 +33,8 @@ use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use quorate_storage::log::Vote;
 use tokio::sync::{Notify, watch as channel};
 
+use self::silence::Silence;
+use crate::config::Config;
 use crate::metrics::ElectionMetrics;
 pub use inbound::{Inbound, InboundGuard};
 pub use preconnect::keep_connections_open;
@@ -65,7 +68,7 @@ impl Evidence {
 /// Why this node campaigns in a term.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
-    /// The leader's process is gone.
+    /// The leader is lost.
     Failover,
     /// The leader hands over to this node.
     Transfer,
@@ -78,6 +81,7 @@ pub struct Failover {
     /// The leader that was found dead, identified by its Raft vote (term and node id), and the evidence. The value is
     /// meaningless once this node's vote has changed.
     dead_leader: channel::Sender<Option<(Vote, Evidence)>>,
+    silence: Silence,
     /// The number of probes in a row that reached nothing, or something other than the leader.
     failed_probes: AtomicU32,
     /// Triggers an immediate probe when another node asks whether the leader is lost.
@@ -93,12 +97,29 @@ impl Failover {
         Self {
             inbound: Inbound::default(),
             dead_leader: channel::Sender::new(None),
+            silence: Silence::default(),
             failed_probes: AtomicU32::new(0),
             probe_requested: Notify::new(),
             failover_term: AtomicU64::new(0),
             transfer_term: AtomicU64::new(0),
             metrics,
         }
+    }
+
+    /// Makes the time after which a silent leader is lost follow the configured election time-outs.
+    pub(crate) fn with_timers_of(self, config: &Config) -> Self {
+        let silence = Silence::new(config.election_timeout_min_ms, config.election_timeout_max_ms);
+        Self { silence, ..self }
+    }
+
+    /// Records that the leader has sent a heartbeat or entries.
+    pub(crate) fn record_message(&self) {
+        self.silence.record_message();
+    }
+
+    /// Returns whether `leader` is silent, or was silent when another node replaced it.
+    pub(crate) fn was_silent(&self, leader: Vote) -> bool {
+        self.silence.was_silent(leader)
     }
 
     /// Returns whether this node's probes cannot reach its leader. The link may be broken in only one direction, so the
@@ -136,9 +157,13 @@ impl Failover {
         self.metrics.won(cause);
     }
 
-    /// Returns whether the process of `leader` is gone, and everything that it sent to this node is in the log. The
-    /// leader is identified by its Raft vote (term and node id).
+    /// Returns whether `leader` is gone or silent. The leader is identified by its Raft vote (term and node id).
     pub fn is_lost(&self, leader: Vote) -> bool {
+        self.is_gone(leader) || self.silence.is_silent(leader)
+    }
+
+    /// Returns whether the process of `leader` is gone, and everything that it sent to this node is in the log.
+    fn is_gone(&self, leader: Vote) -> bool {
         let found = *self.dead_leader.borrow();
         match found {
             // A leader with an open connection is alive, even if its known address refuses connections.
@@ -153,17 +178,20 @@ impl Failover {
     /// Waits until [`Self::is_lost`] is true. It may become false again afterwards.
     async fn wait_until_lost(&self, leader: Vote) {
         let (mut found, mut links) = (self.dead_leader.subscribe(), self.inbound.subscribe());
+        let mut silent = self.silence.subscribe();
         loop {
             found.borrow_and_update();
+            silent.borrow_and_update();
             links.borrow_and_update();
             if self.is_lost(leader) {
                 return;
             }
-            // Waiting on the two channels cannot fail, because both senders live as long as `self`.
+            // Waiting on the channels cannot fail, because their senders live as long as `self`.
             tokio::select! {
                 biased;
                 _ = found.changed() => {}
                 _ = links.changed() => {}
+                _ = silent.changed() => {}
             }
         }
     }

@@ -11,8 +11,8 @@ use quorate_storage::log::{LogId, Vote};
 use quorate_storage::state::StateStore;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
+use super::Cause;
 use super::decision::candidate;
-use super::{Cause, Evidence};
 use crate::node::NodeCore;
 use crate::peers::Purpose;
 use crate::peers::frame::{LostLeaderReply, PROTOCOL_FAILOVER, Reply, Request};
@@ -83,26 +83,26 @@ impl<S: StateStore> NodeCore<S> {
     /// Waits until `leader` is found dead, then keeps trying to have a new leader elected. Never returns: the caller
     /// drops the future when this node's Raft vote changes.
     pub(super) async fn replace_leader(&self, leader: Vote) {
-        self.failover.wait_until_lost(leader).await;
-        let sign = self
-            .failover
-            .dead_leader
-            .borrow()
-            .map_or("", |(_, sign): (_, Evidence)| sign.name());
-        tracing::warn!(
-            node = leader.leader,
-            term = leader.term,
-            sign,
-            "the leader's process is gone"
-        );
-        self.failover.metrics.lost(sign);
-        let mut pause = RETRY_DELAY_MIN;
         loop {
             self.failover.wait_until_lost(leader).await;
-            self.replace_once(leader).await;
-            sleep(pause).await;
-            pause = (pause * 2).min(RETRY_DELAY_MAX);
+            self.report_lost(leader);
+            let mut pause = RETRY_DELAY_MIN;
+            while self.failover.is_lost(leader) {
+                self.replace_once(leader).await;
+                sleep(pause).await;
+                pause = (pause * 2).min(RETRY_DELAY_MAX);
+            }
         }
+    }
+
+    fn report_lost(&self, leader: Vote) {
+        let found = *self.failover.dead_leader.borrow();
+        let (sign, message) = match found.filter(|_| self.failover.is_gone(leader)) {
+            Some((_, evidence)) => (evidence.name(), "the leader's process is gone"),
+            None => ("silent", "the leader has gone silent"),
+        };
+        tracing::warn!(node = leader.leader, term = leader.term, sign, "{message}");
+        self.failover.metrics.lost(sign);
     }
 
     async fn replace_once(&self, leader: Vote) {

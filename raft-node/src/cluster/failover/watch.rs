@@ -1,7 +1,8 @@
-//! Detects that the leader's process is gone.
+//! Detects that the leader's process is gone, and runs the other tasks that watch the leader.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
 use quorate_storage::log::Vote;
@@ -10,8 +11,11 @@ use quorate_storage::state::StateStore;
 use super::Evidence;
 use super::probe::Prober;
 use crate::node::NodeCore;
-use crate::peers::pool::Probe;
+use crate::peers::pool::{DIAL_TIMEOUT, Probe};
 use crate::raft::types::to_stored_vote;
+
+/// The first pause after a dial that a quiet leader has not answered.
+const REDIAL_PAUSE_MIN: Duration = Duration::from_millis(20);
 
 /// Watches the current leader, and helps to replace it when it is lost. Runs until the node stops.
 pub async fn watch_leader<S: StateStore>(core: Arc<NodeCore<S>>) {
@@ -37,6 +41,9 @@ pub async fn watch_leader<S: StateStore>(core: Arc<NodeCore<S>>) {
                 biased;
                 continued = another => continued,
                 () = observe(&core, vote) => unreachable!("it watches until it is dropped"),
+                () = core.failover.silence.observe(vote, || dial_until_answered(&core, vote)) => {
+                    unreachable!("it watches until it is dropped")
+                }
                 () = core.replace_leader(vote) => unreachable!("it waits until it is dropped"),
             },
             false => another.await,
@@ -47,6 +54,15 @@ pub async fn watch_leader<S: StateStore>(core: Arc<NodeCore<S>>) {
         // Findings about the previous leader do not apply to the next one.
         core.failover.failed_probes.store(0, Ordering::Relaxed);
         core.failover.set_evidence(vote, None);
+    }
+}
+
+/// Dials the leader until it completes a handshake.
+async fn dial_until_answered<S: StateStore>(core: &NodeCore<S>, leader: Vote) {
+    let mut pause = REDIAL_PAUSE_MIN;
+    while !matches!(core.pool.probe(leader.leader, DIAL_TIMEOUT).await, Probe::Met(_)) {
+        tokio::time::sleep(pause).await;
+        pause = (pause * 2).min(DIAL_TIMEOUT);
     }
 }
 
