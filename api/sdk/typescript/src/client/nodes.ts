@@ -10,6 +10,8 @@ export interface Node {
   failures: number;
   /** The time before which the node gets no requests. */
   notBefore: number;
+  /** The node's id, if its last response said that it leads the cluster. */
+  leaderId?: string | undefined;
 }
 
 /** Chooses the node for the next request. The time and random numbers are passed in as arguments. */
@@ -40,6 +42,10 @@ export class Nodes {
     const rotated = [...this.#nodes.slice(start), ...this.#nodes.slice(0, start)];
     const node = rotated.reduce((best, other) => (Math.max(other.notBefore, now) < best.notBefore ? other : best));
     return { node, waitMs: Math.max(0, node.notBefore - now) };
+  }
+
+  except(node: Node): Node[] {
+    return this.#nodes.filter((other) => other !== node);
   }
 
   succeeded(node: Node): void {

@@ -1,4 +1,5 @@
 import { QuorateError } from "../error.js";
+import { recordRole, watchLeader } from "./leader.js";
 import { type Node, type Nodes, backoffMs } from "./nodes.js";
 import type { Problem } from "../types.js";
 import { sleep } from "../util/time.js";
@@ -140,7 +141,7 @@ export class Transport {
       const nodeMs = nodeTimeMs(responseMs);
       const began = performance.now();
       let movedAt = began;
-      const outcome = await this.#attempt(node, request, budgetMs, nodeMs, signal, read, () => {
+      const outcome = await this.#attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read, () => {
         movedAt = performance.now();
       });
       if (movedAt > began && transfers++ < TRANSFERS_MAX) {
@@ -180,8 +181,7 @@ export class Transport {
   async #attempt<T>(
     node: Node,
     request: Request,
-    budgetMs: number,
-    nodeMs: number,
+    { budgetMs, nodeMs, pollMs }: { budgetMs: number; nodeMs: number; pollMs: number },
     signal: AbortSignal | undefined,
     read: (response: Response, abort: () => void, node: Node) => T | Promise<T>,
     moved: () => void,
@@ -200,6 +200,16 @@ export class Transport {
         moved();
       }
     };
+    const answered = new AbortController();
+    let silence = `no answer within ${Math.round(budgetMs)} ms`;
+    // Only a request that is safe to repeat, and should be quick, may be given up early.
+    if (node.leaderId !== undefined && !request.isOnce && !request.transfer && pollMs === 0) {
+      void watchLeader(node.leaderId, this.#nodes.except(node), answered.signal, () => {
+        silence = "the leader did not answer, and another node has replaced it";
+        node.leaderId = undefined;
+        stop();
+      });
+    }
     try {
       const url = node.url + request.path;
       const attempt = {
@@ -211,6 +221,8 @@ export class Transport {
         signal: abort.signal,
       } as const;
       const response = await (request.transfer ? request.transfer(url, attempt, restartTimer) : fetch(url, attempt));
+      answered.abort();
+      recordRole(node, response.headers);
       if (response.ok) {
         return { result: await read(response, stop, node) };
       }
@@ -224,9 +236,10 @@ export class Transport {
       return { retry: { problem, retryAfterMs, uncertain: isWrite && problem.outcome !== "not_applied" } };
     } catch (error) {
       signal?.throwIfAborted();
-      const detail = abort.signal.aborted ? `no answer within ${Math.round(budgetMs)} ms` : describe(error);
+      const detail = abort.signal.aborted ? silence : describe(error);
       return { retry: { problem: { detail }, retryAfterMs: 0, uncertain: isWrite && !wasNeverConnected(error) } };
     } finally {
+      answered.abort();
       if (request.transfer) {
         // Abort the transfer, because a refusal may arrive before the whole file is sent.
         stop();

@@ -1,0 +1,42 @@
+import type { Node } from "./nodes.js";
+import { sleep } from "../util/time.js";
+
+/** How long a leader may be silent before the cluster replaces it, with default settings. */
+const SILENCE_MS = 400;
+/** The first pause between two rounds of asking the other nodes. Each later pause is twice as long. */
+const PAUSE_MIN_MS = 50;
+
+/** Records whether the node that sent this response leads the cluster. */
+export function recordRole(node: Node, headers: Headers): void {
+  const id = headers.get("x-quorate-node");
+  node.leaderId = id !== null && id === headers.get("x-quorate-leader") ? id : undefined;
+}
+
+/**
+ * Calls `onReplaced` if another node names a new leader while a request waits for the old one. A machine that has lost
+ * its power closes no connection, so the request would otherwise wait for its time-out. Ends when `signal` aborts.
+ */
+export async function watchLeader(
+  leaderId: string,
+  others: readonly Node[],
+  signal: AbortSignal,
+  onReplaced: () => void,
+): Promise<void> {
+  const ask = async ({ url }: Node) => {
+    const response = await fetch(`${url}/livez`, { cache: "no-store", credentials: "omit", signal });
+    await response.text();
+    const named = response.headers.get("x-quorate-leader");
+    if (named && named !== leaderId && !signal.aborted) {
+      onReplaced();
+    }
+  };
+  try {
+    await sleep(SILENCE_MS, signal);
+    for (let pauseMs = PAUSE_MIN_MS; others.length > 0; pauseMs *= 2) {
+      void Promise.allSettled(others.map(ask));
+      await sleep(pauseMs, signal);
+    }
+  } catch {
+    // The request has ended.
+  }
+}

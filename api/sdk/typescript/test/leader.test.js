@@ -1,0 +1,45 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { test } from "node:test";
+import { Nodes } from "../dist/client/nodes.js";
+import { Transport } from "../dist/client/transport.js";
+
+const TIMEOUTS = { deadlineMs: 60_000, attemptMs: 60_000 };
+const READ = { method: "GET", path: "/v1/me", headers: {} };
+
+/** Starts a node that answers with its id, unless `leaderFor` returns nothing for the request. */
+async function startNode(t, id, leaderFor) {
+  const server = createServer(async (request, response) => {
+    const leader = await leaderFor(request);
+    if (leader) {
+      response.writeHead(200, { "x-quorate-node": id, "x-quorate-leader": leader }).end(id);
+    }
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close().closeAllConnections());
+  return `http://127.0.0.1:${server.address().port}`;
+}
+
+test("a request leaves a silent leader once another node has replaced it", { timeout: 20_000 }, async (t) => {
+  const leaders = ["1"];
+  const urls = [await startNode(t, "1", () => leaders.pop()), await startNode(t, "2", () => "2")];
+  const transport = new Transport(new Nodes(urls, 0), () => 0);
+  assert.equal((await transport.call(READ, TIMEOUTS)).text, "1");
+  assert.equal((await transport.call(READ, TIMEOUTS)).text, "2");
+});
+
+test("a request waits for a slow leader that the others still name", { timeout: 20_000 }, async (t) => {
+  let [probes, answer] = [0, undefined];
+  const leaders = [new Promise((resolve) => (answer = resolve)), "1"];
+  const follower = () => {
+    if (++probes === 3) {
+      answer("1");
+    }
+    return "1";
+  };
+  const urls = [await startNode(t, "1", () => leaders.pop()), await startNode(t, "2", follower)];
+  const transport = new Transport(new Nodes(urls, 0), () => 0);
+  await transport.call(READ, TIMEOUTS);
+  assert.equal((await transport.call(READ, TIMEOUTS)).text, "1");
+});
