@@ -122,13 +122,13 @@ pub enum Request {
         index: u64,
         timeout_ms: u64,
     },
-    /// Asks whether the process of the given leader is gone. The peer replies as soon as it finds that leader dead too,
-    /// or after the time-out.
+    /// Asks whether the given leader is lost. The peer replies as soon as it has lost that leader too, or after the
+    /// time-out.
     LostLeader {
         leader: Vote,
         timeout_ms: u64,
     },
-    /// A vote request in an election that was started because the leader's process is gone (see `failover`).
+    /// A vote request in an election that was started because the leader is lost (see `failover`).
     FailoverVote(WireVoteRequest),
     /// A batch of gossip (see `gossip`).
     Whisper {

@@ -37,7 +37,7 @@ pub struct Hooks {
     pub leads_with_majority: Box<dyn Fn() -> bool + Send + Sync>,
     /// Called with the id of a peer that reports that this node was removed from the cluster.
     pub removed: Box<dyn Fn(u64) + Send + Sync>,
-    /// Returns whether this node campaigns in the given term because the leader's process is gone.
+    /// Returns whether this node campaigns in the given term because the leader is lost.
     pub is_failover: Box<dyn Fn(u64) -> bool + Send + Sync>,
 }
 
