@@ -35,11 +35,15 @@ pub(super) fn read(
     let (encoding, mark_bytes) = encoding::of_file(file.fill_buf()?, encoding);
     file.consume(mark_bytes);
     let budget = Cell::new(VALUE_BYTES_MAX);
-    let mut json = serde_json::Deserializer::from_reader(BufReader::new(Utf8 {
+    let file = BufReader::new(Utf8 {
         file,
         decoder: encoding.map(|encoding| encoding.new_decoder_without_bom_handling()),
         budget: &budget,
         progress,
+    });
+    let mut json = serde_json::Deserializer::from_reader(BufReader::new(ValidEscapes {
+        file,
+        escape: Vec::new(),
     }));
     let mut walk = Walk {
         path: String::new(),
@@ -76,6 +80,8 @@ pub(super) trait Fields {
     fn list(&self) -> &[Value];
     /// Returns a number or a string that is not empty, as text.
     fn id(&self) -> Option<String>;
+    /// Returns the fields of the object: those in `leading` in that order, and then the others by name.
+    fn ordered(&self, leading: &[&str]) -> Vec<(&str, &Value)>;
 }
 
 impl Fields for Value {
@@ -93,6 +99,13 @@ impl Fields for Value {
             Value::Number(number) => Some(number.to_string()),
             _ => None,
         }
+    }
+
+    fn ordered(&self, leading: &[&str]) -> Vec<(&str, &Value)> {
+        let fields = self.as_object().into_iter().flatten();
+        let mut fields = Vec::from_iter(fields.map(|(name, value)| (name.as_str(), value)));
+        fields.sort_by_key(|(name, _)| (leading.iter().take_while(|other| *other != name).count(), *name));
+        fields
     }
 }
 
@@ -193,6 +206,46 @@ fn repaired(json: &str) -> String {
     done + rest
 }
 
+/// Corrects the invalid JSON of Telegram Desktop up to 4.15. It writes a control character as `\xNN`, and it follows the
+/// escapes of U+2028 and U+2029 with the last two bytes of their UTF-8. A read needs a buffer of at least three bytes.
+struct ValidEscapes<R> {
+    file: R,
+    /// The bytes since the start of the last escape, while they are at most six.
+    escape: Vec<u8>,
+}
+
+impl<R: BufRead> Read for ValidEscapes<R> {
+    fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
+        let mut written = 0;
+        while written == 0 {
+            let bytes = self.file.fill_buf()?;
+            let bytes = &bytes[..bytes.len().min(out.len() / 3)];
+            if bytes.is_empty() {
+                break;
+            }
+            for byte in bytes {
+                let mut valid = std::slice::from_ref(byte);
+                match (&self.escape[..], *byte) {
+                    (br"\u2028" | br"\u2029", 0x80 | 0xa8 | 0xa9) => continue,
+                    (br"\", b'x') => {
+                        valid = b"u00";
+                        self.escape.clear();
+                    }
+                    (br"\", b'\\') => self.escape.clear(),
+                    (_, b'\\') => br"\"[..].clone_into(&mut self.escape),
+                    (escape, _) if (1..6).contains(&escape.len()) => self.escape.push(*byte),
+                    _ => self.escape.clear(),
+                }
+                out[written..][..valid.len()].copy_from_slice(valid);
+                written += valid.len();
+            }
+            let used = bytes.len();
+            self.file.consume(used);
+        }
+        Ok(written)
+    }
+}
+
 /// Converts a file to UTF-8, and fails when the budget is used up. A read needs a buffer of at least four bytes.
 struct Utf8<'a, R> {
     file: BufReader<R>,
@@ -272,6 +325,17 @@ mod tests {
     fn half_an_emoji_is_replaced() {
         let file = br#""\ud83c\udf75 \\ud83c \ud83c""#;
         assert_eq!(values(&file[..], None, &[""]).unwrap(), ["=\"🍵 \\\\ud83c \u{fffd}\""]);
+    }
+
+    #[test]
+    fn invalid_escapes_of_old_telegram_are_corrected_wherever_a_read_ends() {
+        let file =
+            b"{\"skipped\": \"\\x01\", \"a\": \"\\n\\x1F\\\\x41 \\u2028\x80\xa8\\u2029\x80\xa9\\u2028\xc2\xa8\"}";
+        let expected = format!("/a={}", Value::from("\n\u{1f}\\x41 \u{2028}\u{2029}\u{2028}\u{a8}"));
+        for at in 0..file.len() {
+            let read = values(file[..at].chain(&file[at..]), None, &["/a"]);
+            assert_eq!(read.unwrap(), [expected.as_str()], "{at}");
+        }
     }
 
     #[test]

@@ -57,6 +57,8 @@ pub(super) struct Channel {
     /// The members who become owners of the room.
     pub(super) owners: BTreeSet<PersonId>,
     pub(super) messages: Vec<Position>,
+    /// The titles that no message contains, by the id of their thread. An empty title is ignored.
+    pub(super) thread_titles: HashMap<String, String>,
 }
 
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -183,7 +185,7 @@ impl Export {
         Ok(position)
     }
 
-    /// Sorts the messages of each channel, and prepares for `load`.
+    /// Sorts the messages of each channel, and prepares for `messages`.
     pub(super) fn finish(&mut self) -> Result<()> {
         for channel in &mut self.channels {
             channel.messages.sort_unstable();
@@ -191,7 +193,21 @@ impl Export {
         self.spool.flush().context(SPOOL_FAILED)
     }
 
-    pub(super) fn load(&self, position: Position) -> Result<Message> {
+    /// Returns the messages of a channel in their order. The title of a thread precedes the text of its first reply,
+    /// because an earlier import may have sent the thread's first message already.
+    pub(super) fn messages(&self, channel: &Channel) -> impl Iterator<Item = Result<Message>> {
+        let mut titles = channel.thread_titles.clone();
+        channel.messages.iter().map(move |position| {
+            let mut message = self.load(*position)?;
+            let title = message.thread.as_ref().and_then(|thread| titles.remove(thread));
+            if let Some(title) = title.filter(|title| !title.is_empty()) {
+                message.text = Text::join([Text::from(&*format!("[thread: {title}]")), message.text], "\n");
+            }
+            Ok(message)
+        })
+    }
+
+    fn load(&self, position: Position) -> Result<Message> {
         let mut bytes = vec![0; position.bytes];
         let read = self.spool.get_ref().read_exact_at(&mut bytes, position.offset);
         read.context(SPOOL_FAILED)?;

@@ -1,4 +1,5 @@
-//! Tests who may read the channels of an export. These tests need no cluster.
+//! Tests what the readers make of an export: who may read its channels, and what its messages say. These tests need no
+//! cluster.
 
 use serde_json::{Value, json};
 
@@ -10,7 +11,15 @@ fn read(system: System, content: &[(&str, Value)]) -> anyhow::Result<Export> {
     for (path, value) in content {
         let path = folder.path().join(path);
         std::fs::create_dir_all(path.parent().expect("the path is in a folder"))?;
-        std::fs::write(path, value.to_string())?;
+        // A list in a file of JSON lines stands for its lines.
+        let text = match value
+            .as_array()
+            .filter(|_| path.extension().is_some_and(|end| end == "jsonl"))
+        {
+            Some(lines) => lines.iter().map(|line| format!("{line}\n")).collect(),
+            None => value.to_string(),
+        };
+        std::fs::write(path, text)?;
     }
     let (output, mut export) = (Output::new(Format::Json), Export::new()?);
     let (mut files, report) = (Files::list(folder.path())?, Report::new(&output));
@@ -20,7 +29,25 @@ fn read(system: System, content: &[(&str, Value)]) -> anyhow::Result<Export> {
         report: &report,
     };
     system.read(&mut input, &mut export)?;
+    export.finish()?;
     Ok(export)
+}
+
+/// Returns the text of each message, followed by the name and path of each of its files.
+fn texts(export: &Export) -> anyhow::Result<Vec<String>> {
+    let mut texts = Vec::new();
+    for message in export.channels.iter().flat_map(|channel| export.messages(channel)) {
+        let message = message?;
+        let mut text = message.text.render(|person| &export.people[person].name);
+        text.extend(
+            message
+                .files
+                .iter()
+                .map(|file| format!(" <{}={}>", file.name, file.path)),
+        );
+        texts.push(text);
+    }
+    Ok(texts)
 }
 
 fn access(export: &Export) -> Vec<Access> {
@@ -104,5 +131,124 @@ fn unlisted_folders_of_two_workspaces_stay_apart_and_an_integration_is_a_bot() -
         Vec::from_iter(export.people.iter().map(|person| person.is_bot)),
         [false, true]
     );
+    Ok(())
+}
+
+#[test]
+fn an_open_channel_of_the_only_team_is_public_only_if_everybody_could_join_the_team() -> anyhow::Result<()> {
+    for (is_open, expected) in [(true, Access::Public), (false, Access::Unknown)] {
+        let lines = json!([{"type": "version"}, {"type": "team", "team": {"name": "sea", "allow_open_invite": is_open}},
+                           {"type": "channel", "channel": {"team": "sea", "name": "pay", "type": "O"}}]);
+        assert_eq!(
+            access(&read(System::Mattermost, &[("import.jsonl", lines)])?),
+            [expected]
+        );
+    }
+    Ok(())
+}
+
+#[test]
+fn slack_keeps_shared_messages_and_what_it_knows_of_files() -> anyhow::Result<()> {
+    let shared = json!({"is_share": true, "author_name": "Jon", "text": "ours", "from_url": "https://a.test/p1",
+                        "files": [{"id": "F1", "name": "map.pdf", "preview": "no"}]});
+    let preview = json!({"from_url": "https://a.test", "files": [{"name": "no"}]});
+    let files = json!([{"name": "Plan", "external_url": "https://b.test"}, {"name": "a.py", "preview": "pass"},
+                       {"name": "Mail", "subject": "Tides", "plain_text": "ask <@U1>"}]);
+    let day = json!([{"ts": "1.0", "text": "see", "attachments": [shared, preview]}, {"ts": "2.0", "files": files}]);
+    let files = [
+        ("channels.json", json!([])),
+        ("quay/1970-01-01.json", day),
+        ("__uploads/F1/map.pdf", json!(1)),
+    ];
+    assert_eq!(
+        texts(&read(System::Slack, &files)?)?,
+        [
+            "see\n[forwarded from Jon]\nours\nhttps://a.test/p1 <map.pdf=__uploads/F1/map.pdf>",
+            "https://b.test\npass\nTides\nask <@U1> <Plan=> <a.py=> <Mail=>",
+        ]
+    );
+    Ok(())
+}
+
+#[test]
+fn telegram_keeps_entities_rich_messages_and_forwards() -> anyhow::Result<()> {
+    let plain = |text: &str| json!({"type": "plain", "text": text});
+    let words = json!(["ask ", {"type": "mention_name", "text": "Jon", "user_id": 32}]);
+    let link = json!({"type": "text_link", "href": "https://a.test", "text": {"type": "bold", "text": plain("map")}});
+    let blocks = json!([
+        {"type": "paragraph", "text": {"type": "concat", "text": [plain("a"), plain(" "), link]}},
+        {"type": "list", "kind": "bullet", "items": [{"content": "text", "text": plain("oar")}]},
+        {"type": "table", "title": plain("Tides"), "rows": [{"cells": [{"text": plain("high")}, {"text": plain("3")}]}]},
+        {"type": "photo", "photo": "photos/1.jpg", "caption": {"text": plain("quay"), "credit": plain("Ines")}},
+        {"type": "file", "file_name": "log.txt", "file_skip_reason": "file_size"},
+    ]);
+    let messages = json!([
+        {"id": 1, "from_id": "user11", "poll": {"question": words, "answers": [{"text": words, "voters": 2}]}},
+        {"id": 2, "from_id": "user11", "todo_list": {"title": words, "answers": [{"text": words}]}},
+        {"id": 3, "from_id": "user11", "rich_message": {"blocks": blocks}},
+        {"id": 4, "from_id": "user11", "forwarded_from": null, "text": "not mine"},
+        {"id": 5, "type": "unsupported"},
+        {"id": 6, "type": "service", "action": "todo_append_tasks", "items": [{"text": "row"}]},
+    ]);
+    let chat = json!({"type": "private_group", "id": 7, "messages": messages});
+    let export = read(System::Telegram(None), &[("result.json", chat)])?;
+    assert_eq!(
+        texts(&export)?,
+        [
+            "ask @Jon\n- ask @Jon (2)",
+            "ask @Jon\n- ask @Jon",
+            "a map (https://a.test)\noar\nTides\nhigh | 3\nquay\nInes <1.jpg=photos/1.jpg> <log.txt=>",
+            "[forwarded] not mine",
+            "todo append tasks\n- row",
+        ]
+    );
+    assert_eq!(export.channels[0].members.len(), 1);
+    Ok(())
+}
+
+#[test]
+fn discord_keeps_names_titles_forwards_and_pictures() -> anyhow::Result<()> {
+    let message = |id: u32, text: &str| json!({"id": id.to_string(), "content": text, "timestamp": format!("2024-01-01T00:00:0{id}Z")});
+    let thread = |id: &str, title: &str, messages: &[Value]| {
+        let header =
+            json!({"id": id, "type": "GuildPublicThread", "categoryId": "70", "category": "old", "name": title});
+        json!({"channel": header, "messages": messages})
+    };
+    let (mut forward, saved) = (message(6, "look"), json!({"url": "a.json_Files/map-1.png"}));
+    let embed = json!({"image": saved, "images": [saved, {"url": "https://a.test/2.png"}]});
+    forward["forwardedMessage"] = json!({"content": "not mine", "embeds": [embed]});
+    let quay = json!({"channel": {"id": "70", "name": "quay"}, "messages": [message(1, "root"), forward]});
+    let files = [
+        ("a.json", quay),
+        ("b [part 2].json", thread("1", "Oars", &[message(3, "second")])),
+        ("b.json", thread("1", "Oars", &[message(2, "first")])),
+        (
+            "c.json",
+            thread("4", "Sails", &[message(4, "post"), message(5, "answer")]),
+        ),
+    ];
+    let export = read(System::Discord, &files)?;
+    assert_eq!(export.channels[0].name, "quay");
+    assert_eq!(
+        texts(&export)?,
+        [
+            "root",
+            "[thread: Oars]\nfirst",
+            "second",
+            "Sails\npost",
+            "answer",
+            "look\n[forwarded] not mine\nhttps://a.test/2.png <map-1.png=a.json_Files/map-1.png>",
+        ]
+    );
+    Ok(())
+}
+
+#[test]
+fn direct_messages_with_two_deleted_users_stay_apart() -> anyhow::Result<()> {
+    let messages = json!([{"author": {"id": "91"}}, {"author": {"id": "456226577798135808"}}]);
+    let file = |id: &str| json!({"channel": {"id": id, "type": "DirectTextChat"}, "messages": messages});
+    let export = read(System::Discord, &[("a.json", file("71")), ("b.json", file("72"))])?;
+    assert_ne!(export.channels[0].members, export.channels[1].members);
+    assert_eq!(export.people.len(), 3);
     Ok(())
 }

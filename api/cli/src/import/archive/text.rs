@@ -17,7 +17,35 @@ enum Span {
     Mention(PersonId),
 }
 
+impl From<&str> for Text {
+    fn from(text: &str) -> Self {
+        Self(vec![Span::Plain(text.to_owned())])
+    }
+}
+
 impl Text {
+    /// Joins the parts that are not blank.
+    pub(super) fn join(parts: impl IntoIterator<Item = Text>, between: &str) -> Text {
+        let mut text = Text::default();
+        for part in parts.into_iter().filter(|part| !part.is_blank()) {
+            if !text.0.is_empty() {
+                text.push(between);
+            }
+            text.append(part);
+        }
+        text
+    }
+
+    fn is_blank(&self) -> bool {
+        self.0
+            .iter()
+            .all(|span| matches!(span, Span::Plain(plain) if plain.trim().is_empty()))
+    }
+
+    pub(super) fn append(&mut self, other: Text) {
+        self.0.extend(other.0);
+    }
+
     pub(super) fn push(&mut self, text: &str) {
         match self.0.last_mut() {
             Some(Span::Plain(last)) => last.push_str(text),
@@ -76,6 +104,11 @@ pub(super) fn join<S: AsRef<str>>(parts: &[S], between: &str) -> String {
 pub(super) fn first<'a>(texts: &[&'a str]) -> &'a str {
     let found = texts.iter().find(|text| !text.trim().is_empty());
     found.copied().unwrap_or_default()
+}
+
+/// Returns the label that precedes the words of a forwarded message. `origin` may be empty.
+pub(super) fn forwarded(origin: &str) -> String {
+    format!("[{}]", join(&["forwarded", origin], " from "))
 }
 
 /// Returns the key of a reaction: the emoji with this name, or `:name:` for a custom one.

@@ -64,7 +64,7 @@ direct: (direct) ines* jon*
   07:00:08 jon: [event: Call] kind=system
 quay (public) ines jon
   07:00:01 ines: Who rows? jon+🍵
-  07:00:03 jon: in thread thread=1
+  07:00:03 jon: [thread: Oars] | in thread thread=1
   07:00:04 jon: @ines me | [file: lost.png] reply_to=1 mentions=[ines] chart.json=north
   07:00:05 jon: Tide | Height: 3 m
 "

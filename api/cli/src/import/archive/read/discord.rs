@@ -13,7 +13,10 @@ use crate::import::archive::files::split;
 use crate::import::archive::json::Fields;
 use crate::import::archive::model::{Access, Attachment, Export, Kind, Message, PersonId};
 use crate::import::archive::report::{Report, What};
-use crate::import::archive::text::{Text, first, join};
+use crate::import::archive::text::{Text, first, forwarded, join};
+
+/// The id that Discord gives to every deleted account.
+const DELETED_USER: &str = "456226577798135808";
 
 pub(super) fn read(input: &mut Input<'_>, export: &mut Export) -> Result<()> {
     // The exporter saves attached files, which may be JSON too, in folders whose names end with `_Files`.
@@ -57,17 +60,23 @@ fn room_of(header: &Value) -> &str {
 fn add_channel(export: &mut Export, header: &Value) {
     let channel = export.channel(room_of(header));
     if channel.id != header["id"].text() {
-        // The category of a thread is its channel.
-        channel.name = header["category"].text().to_owned();
+        // The category of a thread is its channel, whose own file may have a newer name.
+        channel.name = first(&[&channel.name, header["category"].text()]).to_owned();
+        let title = channel.thread_titles.entry(header["id"].text().to_owned());
+        title.or_insert_with(|| header["name"].text().to_owned());
         return;
     }
     channel.name = header["name"].text().to_owned();
     channel.topic = header["topic"].text().to_owned();
-    channel.access = match &*header["type"].id().unwrap_or_default() {
+    channel.access = access(header);
+}
+
+fn access(header: &Value) -> Access {
+    match &*header["type"].id().unwrap_or_default() {
         "DirectTextChat" | "1" => Access::Direct,
         "DirectGroupTextChat" | "3" | "GuildPrivateThread" | "12" => Access::Private,
         _ => Access::Unknown,
-    };
+    }
 }
 
 fn add_message(
@@ -88,7 +97,7 @@ fn add_message(
         );
         return Ok(());
     }
-    let sender = person(export, &value["author"]);
+    let sender = person(export, header, &value["author"]);
     let (mut members, mut reactions) = (BTreeSet::from([sender]), Vec::new());
     for reaction in value["reactions"].list() {
         let (emoji, users) = (&reaction["emoji"], reaction["users"].list());
@@ -97,24 +106,28 @@ fn add_message(
             None => emoji["name"].text().to_owned(),
         };
         report.unnamed_reactions(reaction["count"].as_u64(), users.len(), &key, &subject);
-        reactions.extend(users.iter().map(|user| (key.clone(), person(export, user))));
+        reactions.extend(users.iter().map(|user| (key.clone(), person(export, header, user))));
     }
     members.extend(reactions.iter().map(|(_, person)| *person));
 
     // A thread has the id of its first message. In a forum that message is in the thread's own file.
     let thread = header["id"].id().filter(|thread| thread != room_of(header));
     let is_first = thread.as_ref() == Some(&id);
-    let mut lines = Vec::from_iter(is_first.then(|| header["name"].text().to_owned()));
-    let mut files = Vec::new();
-    for part in [value, &value["forwardedMessage"]] {
-        add_content(&mut lines, part);
-        files.extend(part["attachments"].list().iter().map(|file| Attachment {
-            name: file["fileName"].text().to_owned(),
-            path: match file["url"].text() {
-                url if url.contains("://") => String::new(),
-                path => format!("{folder}{path}"),
-            },
-        }));
+    let (mut lines, mut files) = (Vec::new(), Vec::new());
+    if is_first {
+        lines.push(header["name"].text().to_owned());
+        export
+            .channel(room_of(header))
+            .thread_titles
+            .insert(id.clone(), String::new());
+    }
+    lines.push(content(value, folder, &mut files));
+    let is_forward = value["forwardedMessage"].is_object() || value["reference"]["type"] == "Forward";
+    if is_forward {
+        lines.push(join(
+            &[forwarded(""), content(&value["forwardedMessage"], folder, &mut files)],
+            " ",
+        ));
     }
     // The exporter gives a number for the kinds that it has no name for. 20 and 23 are the answers to commands.
     let is_text = ["", "Default", "0", "Reply", "19", "20", "23"].contains(&&*kind) || kind.ends_with("Command");
@@ -128,11 +141,9 @@ fn add_message(
         sent_ms: time_ms(&value["timestamp"]),
         edited_ms: time_ms(&value["timestampEdited"]),
         kind: if is_text { Kind::Text } else { Kind::System },
-        text: with_mentions(export, &join(&lines, "\n"), value["mentions"].list()),
+        text: with_mentions(export, header, &join(&lines, "\n"), value["mentions"].list()),
         thread: thread.filter(|_| !is_first),
-        reply_to: value["reference"]["messageId"]
-            .id()
-            .filter(|_| value["forwardedMessage"].is_null()),
+        reply_to: value["reference"]["messageId"].id().filter(|_| !is_forward),
         files,
         reactions,
         is_pinned: value["isPinned"] == true,
@@ -144,21 +155,34 @@ fn add_message(
     Ok(())
 }
 
-fn person(export: &mut Export, user: &Value) -> PersonId {
+fn person(export: &mut Export, header: &Value, user: &Value) -> PersonId {
     let (mut id, name) = (user["id"].id().unwrap_or_default(), user["name"].text());
     // A web hook can post under several names. Unlike other bots, it has no discriminator.
     if user["isBot"] == true && user["discriminator"] == "0000" {
         id = format!("{id}:{name}");
+    }
+    // Two people have only one direct room, so each conversation needs a deleted user of its own.
+    if id == DELETED_USER && access(header) == Access::Direct {
+        id = format!("{id}:{}", header["id"].text());
     }
     let index = export.person(&id, name, first(&[user["nickname"].text(), name]));
     export.people[index].is_bot |= user["isBot"] == true;
     index
 }
 
-/// Adds the text, embeds and stickers of a message.
-fn add_content(lines: &mut Vec<String>, message: &Value) {
+/// Returns the text, embeds and stickers of a message, and adds its files.
+fn content(message: &Value, folder: &str, files: &mut Vec<Attachment>) -> String {
+    // With `--media`, the exporter replaces a URL with the path of its copy.
+    let saved_at = |file: &Value| match file["url"].text() {
+        url if url.is_empty() || url.contains("://") => None,
+        path => Some(format!("{folder}{path}")),
+    };
+    files.extend(message["attachments"].list().iter().map(|file| Attachment {
+        name: file["fileName"].text().to_owned(),
+        path: saved_at(file).unwrap_or_default(),
+    }));
     let content = message["content"].text();
-    lines.push(content.to_owned());
+    let mut lines = vec![content.to_owned()];
     for embed in message["embeds"].list() {
         // Discord adds a preview of each link.
         let url = embed["url"].text();
@@ -170,18 +194,34 @@ fn add_content(lines: &mut Vec<String>, message: &Value) {
         lines.push(embed["description"].text().to_owned());
         let fields = embed["fields"].list().iter();
         lines.extend(fields.map(|field| join(&[field["name"].text(), field["value"].text()], ": ")));
-        let image = first(&[embed["image"]["canonicalUrl"].text(), embed["image"]["url"].text()]);
-        lines.extend([image, embed["footer"]["text"].text()].map(str::to_owned));
+        // `images` repeats `image`.
+        for media in [&embed["image"], &embed["video"]]
+            .into_iter()
+            .chain(embed["images"].list())
+        {
+            let path = saved_at(media);
+            let remote = if path.is_none() { media["url"].text() } else { "" };
+            let url = first(&[media["canonicalUrl"].text(), remote]).to_owned();
+            if !lines.contains(&url) {
+                lines.push(url);
+            }
+            if let Some(path) = path.filter(|path| files.iter().all(|file| file.path != *path)) {
+                let name = split(&path).1.to_owned();
+                files.push(Attachment { name, path });
+            }
+        }
+        lines.push(embed["footer"]["text"].text().to_owned());
     }
     let stickers = message["stickers"].list().iter();
     lines.extend(stickers.map(|sticker| format!("[sticker: {}]", sticker["name"].text())));
+    join(&lines, "\n")
 }
 
 /// Finds the mentioned users in the text. The exporter writes their nicknames, or with `--markdown false` their ids.
-fn with_mentions(export: &mut Export, plain: &str, mentioned: &[Value]) -> Text {
+fn with_mentions(export: &mut Export, header: &Value, plain: &str, mentioned: &[Value]) -> Text {
     let mut forms = Vec::new();
     for user in mentioned {
-        let (person, id) = (person(export, user), user["id"].text());
+        let (person, id) = (person(export, header, user), user["id"].text());
         let names = [user["nickname"].text(), user["name"].text()].into_iter();
         forms.extend(
             names

@@ -116,7 +116,7 @@ impl Reader<'_> {
         channel.topic = first(&[value["header"].text(), value["purpose"].text()]).to_owned();
         // An open channel is open only to its team, but a public room is open to every user.
         channel.access = match value["type"].text() {
-            "O" if self.teams.len() <= 1 || self.teams.get(team) == Some(&true) => Access::Public,
+            "O" if self.teams.get(team) == Some(&true) => Access::Public,
             "O" => Access::Unknown,
             _ => Access::Private,
         };

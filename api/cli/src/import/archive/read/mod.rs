@@ -5,6 +5,7 @@ mod mattermost;
 mod slack;
 mod slack_text;
 mod telegram;
+mod telegram_text;
 
 use anyhow::{Context, Result};
 use jiff::tz::TimeZone;

@@ -12,7 +12,7 @@ use crate::import::archive::files::split;
 use crate::import::archive::json::Fields;
 use crate::import::archive::model::{Access, Attachment, Export, Kind, Message, PersonId};
 use crate::import::archive::report::{Report, What};
-use crate::import::archive::text::{first, reaction_key};
+use crate::import::archive::text::{Text, first, join, reaction_key};
 use crate::import::timestamp::iso_date;
 
 /// The role of a file in the export.
@@ -149,12 +149,18 @@ fn convert(
         .iter()
         .any(|start| subtype.starts_with(start))
         || ["bot_add", "bot_remove", "pinned_item", "unpinned_item", "tombstone"].contains(&subtype);
+    let (mut lines, mut files) = (vec![slack_text::convert(export, value)], Vec::new());
     // Until 2018, a message had one `file`. A comment on a file repeats it.
     let old_file = Some(&value["file"]).filter(|file| file.is_object() && subtype == "file_share");
-    let files = value["files"].list().iter().chain(old_file).map(|file| Attachment {
-        name: first(&[&file["name"], &file["title"], &file["id"]].map(Fields::text)).to_owned(),
-        path: uploads.get(file["id"].text()).cloned().unwrap_or_default(),
-    });
+    let shared = slack_text::attachments(value).flat_map(|attachment| attachment["files"].list());
+    for file in value["files"].list().iter().chain(old_file).chain(shared) {
+        let path = uploads.get(file["id"].text());
+        lines.push(file_text(file, path.is_some()).as_str().into());
+        files.push(Attachment {
+            name: first(&[&file["name"], &file["title"], &file["id"]].map(Fields::text)).to_owned(),
+            path: path.cloned().unwrap_or_default(),
+        });
+    }
     let (sender, mut reactions) = (sender(export, value), Vec::new());
     for reaction in value["reactions"].list() {
         let (key, users) = (reaction_key(reaction["name"].text()), reaction["users"].list());
@@ -174,14 +180,26 @@ fn convert(
             _ if is_notice => Kind::System,
             _ => Kind::Text,
         },
-        text: slack_text::convert(export, value),
+        text: Text::join(lines, "\n"),
         thread: value["thread_ts"].id().filter(|thread| *thread != id),
         reply_to: None,
-        files: files.collect(),
+        files,
         reactions,
         is_pinned: !value["pinned_to"].list().is_empty(),
         id,
     }
+}
+
+/// Returns what the export itself has of a file: its address in another service, the text of an e-mail, or the
+/// beginning of a snippet.
+fn file_text(file: &Value, is_present: bool) -> String {
+    let field = |name: &str, is_wanted: bool| if is_wanted { file[name].text() } else { "" };
+    let url = first(&[
+        file["external_url"].text(),
+        field("url_private", file["is_external"] == true),
+    ]);
+    let content = first(&[file["plain_text"].text(), field("preview", !is_present)]);
+    join(&[url, file["subject"].text(), content], "\n")
 }
 
 fn sender(export: &mut Export, value: &Value) -> PersonId {

@@ -9,12 +9,12 @@ use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use serde_json::Value;
 
-use super::Input;
+use super::{Input, telegram_text};
 use crate::import::archive::files::split;
 use crate::import::archive::json::Fields;
 use crate::import::archive::model::{Access, Attachment, Export, Kind, Message, PersonId, Position};
 use crate::import::archive::report::{Report, What};
-use crate::import::archive::text::{Text, first, join};
+use crate::import::archive::text::{first, join};
 
 /// The paths at which a chat can be.
 const CHATS: [&str; 3] = ["", "/chats/list/*", "/left_chats/list/*"];
@@ -158,6 +158,12 @@ impl Reader<'_> {
     }
 
     fn add_message(&mut self, value: &Value) -> Result<()> {
+        if value["type"] == "unsupported" {
+            let subject = format!("message {} in {}", value["id"], self.chat.name);
+            let reason = "Telegram Desktop did not export its content; export again with a newer version";
+            self.report.leave_out(What::Messages, 1, subject, reason);
+            return Ok(());
+        }
         let is_service = value["type"] == "service";
         let (name, id) = if is_service {
             ("actor", "actor_id")
@@ -165,9 +171,12 @@ impl Reader<'_> {
             ("from", "from_id")
         };
         self.chat.has_old_ids |= value[id].is_number();
-        self.has_local_times |= value["date_unixtime"].is_null();
+        self.has_local_times |= value["date_unixtime"].is_null() && value["date"].is_string();
         let sender = self.person(&value[id], value[name].text());
-        self.chat.members.insert(sender);
+        // Some events name no sender.
+        if !self.export.people[sender].id.is_empty() {
+            self.chat.members.insert(sender);
+        }
 
         // In a forum, a message replies to the start of its topic, or to another message in the topic.
         let number = value["id"].as_i64().unwrap_or_default();
@@ -178,6 +187,8 @@ impl Reader<'_> {
         if let Some(topic) = topic.or((value["action"] == "topic_created").then_some(number)) {
             self.chat.topics.insert(number, topic);
         }
+        let mut files = self.files(value);
+        self.add_rich_files(&mut files, &value["rich_message"]);
         let message = Message {
             id: value["id"].id().unwrap_or_default(),
             sender,
@@ -185,10 +196,10 @@ impl Reader<'_> {
             // Old exports give the start of 1970 for a message that was not edited.
             edited_ms: self.time_ms(value, "edited").filter(|time| *time > DAY_MS),
             kind: if is_service { Kind::System } else { Kind::Text },
-            text: self.text(value),
+            text: telegram_text::convert(self.export, value),
             thread: topic.map(|topic| topic.to_string()),
             reply_to: replied.filter(|_| replied != topic).map(|replied| replied.to_string()),
-            files: self.files(value),
+            files,
             reactions: self.reactions(value),
             is_pinned: false,
         };
@@ -221,41 +232,13 @@ impl Reader<'_> {
         Some(time.ok()?.as_millisecond())
     }
 
-    fn text(&mut self, message: &Value) -> Text {
-        let mut text = Text::default();
-        if let Some(origin) = message["forwarded_from"].as_str() {
-            text.push(&format!("[forwarded from {origin}] "));
-        }
-        let details = details(message);
-        text.push(&details);
-        if !details.is_empty() && message["text"] != "" {
-            text.push("\n");
-        }
-        text.push(message["text"].text());
-        for part in message["text"].list() {
-            let words = part.as_str().unwrap_or(part["text"].text());
-            match (part["user_id"].id(), part["href"].as_str()) {
-                (Some(id), _) => text.mention(self.export.person(&format!("user{id}"), words, words)),
-                (_, Some(url)) if url != words => text.push(&format!("{words} ({url})")),
-                _ => text.push(words),
-            }
-        }
-        for button in message["inline_bot_buttons"].list().iter().flat_map(Fields::list) {
-            let url = if button["type"] == "url" {
-                button["data"].text()
-            } else {
-                ""
-            };
-            text.push(&format!("\n[{}]", join(&[button["text"].text(), url], " ")));
-        }
-        text
-    }
-
     fn files(&self, message: &Value) -> Vec<Attachment> {
         let fields = ["photo", "file", "contact_vcard"].into_iter();
         let files = fields.filter_map(|field| {
-            // In place of a file that was not exported, Telegram writes the reason in parentheses.
-            let path = Some(message[field].as_str()?).filter(|path| !path.starts_with('('));
+            // For a file that was not exported, Telegram writes the reason in parentheses, or in a field of its own.
+            let path = message[field].as_str();
+            path.or(message[format!("{field}_skip_reason")].as_str())?;
+            let path = path.filter(|path| !path.starts_with('('));
             let saved_as = split(path.unwrap_or_default()).1;
             let name = first(&[
                 message["file_name"].text(),
@@ -269,6 +252,18 @@ impl Reader<'_> {
             })
         });
         files.collect()
+    }
+
+    /// Adds the files of a rich message's blocks. The JSON parser limits the nesting.
+    fn add_rich_files(&self, files: &mut Vec<Attachment>, part: &Value) {
+        let fields = part.ordered(&[]).into_iter().map(|(_, value)| value);
+        for child in fields
+            .chain(part.list())
+            .filter(|child| child.is_object() || child.is_array())
+        {
+            files.extend(self.files(child));
+            self.add_rich_files(files, child);
+        }
     }
 
     fn reactions(&mut self, message: &Value) -> Vec<(String, PersonId)> {
@@ -288,29 +283,4 @@ impl Reader<'_> {
         }
         reactions
     }
-}
-
-/// Describes what a message holds besides text and files: an event, a poll, a place or a contact.
-fn details(message: &Value) -> String {
-    let mut lines = Vec::new();
-    if let Some(action) = message["action"].as_str() {
-        let mut objects = vec![message["title"].text(), message["new_title"].text()];
-        objects.extend(message["members"].list().iter().map(Fields::text));
-        lines.push(join(&[action.replace('_', " "), join(&objects, ", ")], ": "));
-    }
-    for list in [&message["poll"], &message["todo_list"]] {
-        lines.push(first(&[list["question"].text(), list["title"].text()]).to_owned());
-        for answer in list["answers"].list() {
-            let votes = answer["voters"].id().map(|votes| format!(" ({votes})"));
-            lines.push(format!("- {}{}", answer["text"].text(), votes.unwrap_or_default()));
-        }
-    }
-    let (location, contact) = (&message["location_information"], &message["contact_information"]);
-    if location.is_object() {
-        lines.push(format!("geo:{},{}", location["latitude"], location["longitude"]));
-    }
-    let contact = ["first_name", "last_name", "phone_number"].map(|field| contact[field].text());
-    lines.push(join(&contact, " "));
-    lines.extend(["place_name", "address", "game_title"].map(|field| message[field].text().to_owned()));
-    join(&lines, "\n")
 }

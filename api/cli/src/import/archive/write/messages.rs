@@ -83,8 +83,8 @@ impl<'a> RoomWriter<'a> {
             batch_bytes: 0,
             additions: Vec::new(),
         };
-        for position in &channel.messages {
-            writer.add(job.export.load(*position).map_err(Failure::Local)?).await?;
+        for message in job.export.messages(channel) {
+            writer.add(message.map_err(Failure::Local)?).await?;
             if writer.additions.len() >= BATCH_MESSAGES {
                 writer.finish_batch().await?;
             }
@@ -260,10 +260,20 @@ impl<'a> RoomWriter<'a> {
     /// made in this cluster, but only once: a repeated import of the same export changes nothing.
     async fn update(&self, message: &Message, stored: Stored, subject: &str) -> Result<(), Error> {
         let Job { client, report, .. } = self.job;
-        let (present, mut missing) = uploads::partition(self.job, self.files, &message.files, subject);
-        let (attached, unattached) = present.split_at(present.len().min(stored.files.into()));
-        report.add_existing(What::Files, attached.len());
-        for file in unattached {
+        let mut names = vec![String::new(); stored.files.into()];
+        // The names matter only if the stored message has some of the files.
+        if (1..message.files.len()).contains(&names.len()) {
+            let current = client.message(&self.room.name, stored.seq, Level::Linearizable).await?;
+            names = current
+                .files
+                .into_iter()
+                .map(|file| file.name.unwrap_or_default())
+                .collect();
+        }
+        let others = uploads::unattached(&message.files, &names, |file| self.files.find(&file.path).is_ok());
+        report.add_existing(What::Files, message.files.len() - others.len());
+        let (unattached, mut missing) = uploads::partition(self.job, self.files, others, subject);
+        for file in &unattached {
             let subject = format!("file {} of {subject}", file.name);
             report.leave_out(What::Files, 1, subject, "its message was imported without it");
         }

@@ -158,8 +158,9 @@ impl<'a> Rooms<'a> {
         }
         if channel.access == Access::Unknown {
             report.changed(&format!(
-                "channel {} becomes a private group: the export does not show that it was open to all (see --public)",
-                channel.name
+                "channel {} becomes a private group: the export does not show that it was open to all; \
+                 --public {:?} makes it public, but only when its room is created",
+                channel.name, channel.id
             ));
         }
         let topic = label(&channel.topic, TOPIC_BYTES_MAX);
