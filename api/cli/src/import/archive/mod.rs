@@ -27,6 +27,9 @@ use read::Input;
 pub(super) use read::System;
 use report::Report;
 
+/// The first cluster version that has guests.
+const GUESTS_VERSION: u32 = 5;
+
 pub(super) const HELP: &str = "\
 Imports people, channels, direct messages, threads, reactions, pins, mentions, and the files that the
 export contains. Nothing is downloaded. Private channels stay private. Only root and admins can import.
@@ -43,7 +46,7 @@ is taken gets a number after the name. Use --dry-run first to see these.";
 #[derive(Debug, Args)]
 #[non_exhaustive]
 pub struct Archive {
-    /// The export: a zip, a folder, or a single file of messages
+    /// The export: a zip or a folder. Except for Slack, it may be a single file of messages
     #[arg(value_name = "EXPORT")]
     path: PathBuf,
     /// Show what would be imported and left out, and write nothing
@@ -87,6 +90,11 @@ impl Archive {
         for channel in &self.public {
             make_public(&mut export, channel).map_err(Failure::Usage)?;
         }
+        if export.people.iter().any(|person| person.is_guest) && client.cluster().await?.version < GUESTS_VERSION {
+            let why =
+                format!("the export has guests, which need cluster version {GUESTS_VERSION}: finish the upgrade first");
+            return Err(Failure::Detected(409, "conflict", why));
+        }
 
         let job = write::Job {
             client,
@@ -99,6 +107,7 @@ impl Archive {
         match Box::pin(job.run(&mut files)).await {
             Ok(()) => report.print(self.dry_run),
             Err(failure @ Failure::Client(Error::Invalid(_))) => Err(failure),
+            Err(failure @ Failure::Detected(..)) => Err(failure),
             Err(failure) if self.dry_run => Err(failure),
             Err(failure) => Err(failure.with_hint("run the same import again to resume".to_owned())),
         }

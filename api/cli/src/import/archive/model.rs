@@ -107,6 +107,8 @@ pub(super) struct Position {
 pub(super) struct Export {
     pub(super) people: Vec<Person>,
     pub(super) channels: Vec<Channel>,
+    /// Whether the export lists the members of its channels. Otherwise they are those who wrote or reacted.
+    pub(super) lists_members: bool,
     person_ids: HashMap<String, PersonId>,
     channel_ids: HashMap<String, usize>,
     spool: BufWriter<File>,
@@ -118,6 +120,7 @@ impl Export {
         Ok(Self {
             people: Vec::new(),
             channels: Vec::new(),
+            lists_members: false,
             person_ids: HashMap::new(),
             channel_ids: HashMap::new(),
             spool: BufWriter::new(tempfile::tempfile().context(SPOOL_FAILED)?),
@@ -187,10 +190,31 @@ impl Export {
 
     /// Sorts the messages of each channel, and prepares for `messages`.
     pub(super) fn finish(&mut self) -> Result<()> {
-        for channel in &mut self.channels {
-            channel.messages.sort_unstable();
+        self.spool.flush().context(SPOOL_FAILED)?;
+        for index in 0..self.channels.len() {
+            let mut positions = std::mem::take(&mut self.channels[index].messages);
+            positions.sort_unstable();
+            let same_times = positions.chunk_by_mut(|one, other| one.order_ms == other.order_ms);
+            for positions in same_times.filter(|positions| positions.len() > 1) {
+                self.prefer_later_edits(positions)?;
+            }
+            self.channels[index].messages = positions;
         }
-        self.spool.flush().context(SPOOL_FAILED)
+        Ok(())
+    }
+
+    /// Moves the copy of each message that was edited last to the place of its first copy, which is the one imported.
+    fn prefer_later_edits(&self, positions: &mut [Position]) -> Result<()> {
+        let mut firsts = HashMap::new();
+        for index in 0..positions.len() {
+            let message = self.load(positions[index])?;
+            let (first, edited_ms) = firsts.entry(message.id).or_insert((index, message.edited_ms));
+            if message.edited_ms > *edited_ms {
+                *edited_ms = message.edited_ms;
+                positions.swap(*first, index);
+            }
+        }
+        Ok(())
     }
 
     /// Returns the messages of a channel in their order. The title of a thread precedes the text of its first reply,

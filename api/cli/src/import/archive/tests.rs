@@ -208,7 +208,8 @@ fn telegram_keeps_entities_rich_messages_and_forwards() -> anyhow::Result<()> {
 
 #[test]
 fn discord_keeps_names_titles_forwards_and_pictures() -> anyhow::Result<()> {
-    let message = |id: u32, text: &str| json!({"id": id.to_string(), "content": text, "timestamp": format!("2024-01-01T00:00:0{id}Z")});
+    let time = |second: u32| format!("2024-01-01T00:00:0{second}Z");
+    let message = |id: u32, text: &str| json!({"id": id.to_string(), "content": text, "timestamp": time(id)});
     let thread = |id: &str, title: &str, messages: &[Value]| {
         let header =
             json!({"id": id, "type": "GuildPublicThread", "categoryId": "70", "category": "old", "name": title});
@@ -251,4 +252,39 @@ fn direct_messages_with_two_deleted_users_stay_apart() -> anyhow::Result<()> {
     assert_ne!(export.channels[0].members, export.channels[1].members);
     assert_eq!(export.people.len(), 3);
     Ok(())
+}
+
+#[test]
+fn a_copy_of_a_day_is_read_and_the_later_edit_comes_first() -> anyhow::Result<()> {
+    let edited = |text: &str, time: &str| json!({"ts": "1.0", "text": text, "edited": {"ts": time}});
+    let files = [
+        ("channels.json", json!([])),
+        (
+            "quay/1970-01-01 (1).json",
+            json!([edited("old", "5.0"), {"ts": "1.0001", "text": "other"}]),
+        ),
+        ("quay/1970-01-01.json", json!([edited("new", "6.0")])),
+    ];
+    assert_eq!(texts(&read(System::Slack, &files)?)?, ["new", "other", "old"]);
+    Ok(())
+}
+
+#[test]
+fn a_refusal_names_its_cause() {
+    for (system, paths, cause) in [
+        (
+            System::Slack,
+            &["may/channels.json", "june/channels.json"][..],
+            "one by one",
+        ),
+        (System::Slack, &["export.zip"], "contains export.zip"),
+        (System::Slack, &["result.json"], "import telegram"),
+        (System::Discord, &["channels.json"], "import slack"),
+        (System::Telegram(None), &["import.jsonl"], "import mattermost"),
+        (System::Mattermost, &["quay.json"], "import discord"),
+    ] {
+        let files = Vec::from_iter(paths.iter().map(|path| (*path, json!({"guild": {}}))));
+        let refusal = read(system, &files).expect_err("the export is wrong").to_string();
+        assert!(refusal.contains(cause), "{refusal}");
+    }
 }

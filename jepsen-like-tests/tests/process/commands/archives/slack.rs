@@ -172,6 +172,26 @@ async fn a_newer_export_adds_what_is_new_and_undoes_no_change() {
     );
 }
 
+#[tokio::test]
+async fn two_imports_at_once_make_each_user_once_and_later_ones_name_what_they_do_not_change() {
+    let site = start(&[]).await;
+    tokio::join!(site.import(&[]), site.import(&[]));
+    assert_eq!(site.transcript().await, TRANSCRIPT);
+    assert_eq!(list(&site.get("/v1/users").await["users"]).len(), 4);
+
+    site.write("groups.json", json!([{"id": "G1", "name": "crew", "members": ["U2"]}]));
+    site.write("more.zip", "");
+    site.write("dock/1970-01-01.json", json!([message(30, "U1", "hi", json!({}))]));
+    assert_mentions(
+        &site.import(&["--dry-run"]).await.1,
+        &[
+            "ines is not in channel crew",
+            "skipped more.zip",
+            "names the folder dock/",
+        ],
+    );
+}
+
 /// The admin's quota of files stops the import in its third channel.
 #[tokio::test]
 async fn an_interrupted_import_resumes_and_the_admin_is_in_no_private_room() {

@@ -20,7 +20,9 @@ const DELETED_USER: &str = "456226577798135808";
 
 pub(super) fn read(input: &mut Input<'_>, export: &mut Export) -> Result<()> {
     // The exporter saves attached files, which may be JSON too, in folders whose names end with `_Files`.
-    let paths = input.select(|path| input.files.is_single() || path.ends_with(".json") && !path.contains("_Files/"));
+    let is_attached = |path: &str| path.contains("_Files/");
+    let is_wanted = |path: &str| input.files.is_single() || path.ends_with(".json") && !is_attached(path);
+    let paths = input.select(is_wanted, is_attached);
     let report = input.report;
     for path in &paths {
         let mut header = Value::Null;
@@ -30,7 +32,10 @@ pub(super) fn read(input: &mut Input<'_>, export: &mut Export) -> Result<()> {
                 header = value;
                 return Ok(());
             }
-            ensure!(header.is_object(), "it names no channel before its messages");
+            ensure!(
+                header.is_object(),
+                "it has no field `channel` before `messages`, as DiscordChatExporter writes it"
+            );
             add_message(export, report, (&header, split(path).0), &value)
         });
         match read {

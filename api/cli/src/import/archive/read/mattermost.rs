@@ -2,6 +2,7 @@
 //! posts. It has no ids: people and channels are known by their names, and posts by their times.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
+use std::ops::Range;
 
 use anyhow::{Result, ensure};
 use serde_json::Value;
@@ -15,6 +16,8 @@ use crate::import::archive::text::{Text, first, join, reaction_key, with_emoji};
 
 /// The longest user name in Mattermost.
 const NAME_BYTES_MAX: usize = 64;
+/// The years 2001 to 2286 in seconds. As milliseconds, they are in 1970.
+const TIMES_IN_SECONDS: Range<i64> = 1_000_000_000..10_000_000_000;
 
 struct Reader<'a> {
     export: &'a mut Export,
@@ -32,7 +35,10 @@ pub(super) fn read(input: &mut Input<'_>, export: &mut Export) -> Result<()> {
     let is_lines = |path: &str| input.files.is_single() || path.ends_with(".jsonl") || split(path).1 == "export.json";
     let found = input.files.all().map(|(path, _)| path).filter(|path| is_lines(path));
     let depth = found.map(|path| path.matches('/').count()).min();
-    let paths = input.select(|path| is_lines(path) && Some(path.matches('/').count()) == depth);
+    let paths = input.select(
+        |path| is_lines(path) && Some(path.matches('/').count()) == depth,
+        |path| path.split('/').any(|part| part == "data"),
+    );
     ensure!(
         paths.len() == 1,
         "it has {} files such as import.jsonl: name one zip from `mmctl export`, or its folder",
@@ -47,7 +53,7 @@ pub(super) fn read(input: &mut Input<'_>, export: &mut Export) -> Result<()> {
         teams: HashMap::new(),
         posts: HashMap::new(),
     };
-    let mut has_version = false;
+    let (mut has_version, mut has_seconds) = (false, false);
     input.read(&paths[0], &[""], &mut |_, line| {
         let kind = line["type"].text();
         has_version |= kind == "version";
@@ -55,8 +61,16 @@ pub(super) fn read(input: &mut Input<'_>, export: &mut Export) -> Result<()> {
             has_version,
             "it is no export of Mattermost: the first line has no version"
         );
+        has_seconds |= line[kind]["create_at"]
+            .as_i64()
+            .is_some_and(|time| TIMES_IN_SECONDS.contains(&time));
         reader.add(kind, &line[kind])
-    })
+    })?;
+    if has_seconds {
+        let text = "some posts are dated 1970: `create_at` must be in milliseconds, not in seconds";
+        input.report.changed(text);
+    }
+    Ok(())
 }
 
 impl Reader<'_> {

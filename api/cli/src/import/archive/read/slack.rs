@@ -3,7 +3,7 @@
 
 use std::collections::HashMap;
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
 use serde_json::Value;
 use unicode_normalization::UnicodeNormalization;
 
@@ -24,21 +24,31 @@ enum Part {
 }
 
 pub(super) fn read(input: &mut Input<'_>, export: &mut Export) -> Result<()> {
-    let paths = input.select(|path| part(path).is_some());
+    let paths = input.select(|path| part(path).is_some(), |path| upload_id(path).is_some());
     ensure!(
         paths.iter().any(|path| matches!(part(path), Some(Part::Channels(_)))),
         "it has no channels.json: name the zip from Slack, or the whole folder that it unpacks to"
     );
+    let lists = paths
+        .iter()
+        .filter(|path| part(path) == Some(Part::Channels(Access::Public)));
+    let has_workspaces = lists.clone().count() > 1;
+    let tops = Vec::from_iter(lists.filter(|path| !path.split('/').any(|part| part == "teams")));
+    if let [one, other, ..] = tops[..]
+        && !paths.iter().any(|path| split(path).1 == "org_users.json")
+    {
+        bail!("it holds several exports, with {one} and {other}: import them one by one, the oldest first");
+    }
+    if !paths.iter().any(|path| part(path) == Some(Part::Users)) {
+        let text = "the export has no users.json, so most users are named after their ids, and none is a guest";
+        input.report.changed(text);
+    }
     for path in paths.iter().filter(|path| part(path) == Some(Part::Users)) {
         input.read(path, &["/*"], &mut |_, user| {
             add_user(export, &user);
             Ok(())
         })?;
     }
-    let public_lists = paths
-        .iter()
-        .filter(|path| part(path) == Some(Part::Channels(Access::Public)));
-    let has_workspaces = public_lists.count() > 1;
     let mut folders = HashMap::new();
     for path in &paths {
         if let Some(Part::Channels(access)) = part(path) {
@@ -75,11 +85,25 @@ pub(super) fn read(input: &mut Input<'_>, export: &mut Export) -> Result<()> {
             let channel = export.channel(listed.unwrap_or(&unlisted_id));
             channel.messages.push(position);
             if listed.is_none() {
+                if channel.messages.len() == 1 {
+                    report.changed(&format!(
+                        "no list of channels names the folder {folder}, so it becomes a private group of those who \
+                         wrote in it; if it belongs to a listed channel, give it that channel's name"
+                    ));
+                }
                 (channel.name, channel.access) = (name.to_owned(), Access::Private);
                 channel.members.insert(message.sender);
             }
             Ok(())
         })?;
+    }
+    for channel in &export.channels {
+        if channel.messages.is_empty() && channel.access != Access::Direct {
+            report.changed(&format!(
+                "the export has no folder with messages for channel {}",
+                channel.name
+            ));
+        }
     }
     Ok(())
 }
@@ -91,7 +115,10 @@ fn part(path: &str) -> Option<Part> {
         "channels" => Some(Part::Channels(Access::Public)),
         "groups" => Some(Part::Channels(Access::Private)),
         "dms" | "mpims" => Some(Part::Channels(Access::Direct)),
-        day => iso_date(day).filter(|_| !folder.is_empty()).map(|_| Part::Day),
+        // A copy of a file has a name such as `2025-03-04 (1).json`.
+        day => iso_date(day.get(..10)?)
+            .filter(|_| !folder.is_empty())
+            .map(|_| Part::Day),
     }
 }
 

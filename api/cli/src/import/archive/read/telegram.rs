@@ -52,7 +52,10 @@ pub(super) fn read(input: &mut Input<'_>, export: &mut Export, zone: Option<&Tim
     let is_result = |path: &str| input.files.is_single() || split(path).1 == "result.json";
     let found = input.files.all().map(|(path, _)| path).filter(|path| is_result(path));
     let depth = found.map(|path| path.matches('/').count()).min();
-    let paths = input.select(|path| is_result(path) && Some(path.matches('/').count()) == depth);
+    let paths = input.select(
+        |path| is_result(path) && Some(path.matches('/').count()) == depth,
+        |path| split(path).0.ends_with("files/"),
+    );
     ensure!(!paths.is_empty(), "it has no result.json: export as JSON, not as HTML");
     let fields = ["/id", "/name", "/type", "/messages/*", "/"];
     let wanted = CHATS.map(|chat| fields.map(|field| format!("{chat}{field}"))).concat();

@@ -81,7 +81,7 @@ fn add_block(export: &mut Export, lines: &mut Vec<Text>, block: &Value) {
                 }
                 lines.push(row);
             }
-            "geo" => lines.push(place(value)),
+            "geo" => lines.push(geo_uri(value)),
             "blocks" | "items" => add_block(export, lines, value),
             // The caption of a quote is an entity. Other captions have a text and a credit.
             _ if TEXTS.contains(&name) || name == "caption" && value["type"].is_string() => {
@@ -123,14 +123,14 @@ fn add_details(export: &mut Export, lines: &mut Vec<Text>, message: &Value) {
     let invoice = &message["invoice_information"];
     let parsed: Option<Value> = serde_json::from_str(invoice.text()).ok();
     add_block(export, lines, parsed.as_ref().unwrap_or(invoice));
-    lines.push(place(&message["location_information"]));
+    lines.push(geo_uri(&message["location_information"]));
     let contact = ["first_name", "last_name", "phone_number"].map(|field| message["contact_information"][field].text());
     lines.push(Text::from(&*join(&contact, " ")));
     let fields = ["place_name", "address", "game_title", "game_description", "game_link"];
     lines.extend(fields.map(|field| inline(export, &message[field])));
 }
 
-fn place(point: &Value) -> Text {
+fn geo_uri(point: &Value) -> Text {
     match (point["latitude"].id(), point["longitude"].id()) {
         (Some(latitude), Some(longitude)) => Text::from(&*format!("geo:{latitude},{longitude}")),
         _ => Text::default(),

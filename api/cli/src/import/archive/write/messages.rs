@@ -43,6 +43,8 @@ pub(super) struct RoomWriter<'a> {
     stand_ins: HashMap<u64, u64>,
     /// The keys of the first messages of the threads that were counted.
     threads: HashSet<u64>,
+    /// The number of stored messages whose time differs from that in the export by a time zone.
+    shifted: u64,
     /// The messages that wait to be sent, with their keys.
     batch: Vec<(u64, BatchPost)>,
     batch_bytes: usize,
@@ -79,6 +81,7 @@ impl<'a> RoomWriter<'a> {
             prefix,
             stand_ins: HashMap::new(),
             threads: HashSet::new(),
+            shifted: 0,
             batch: Vec::new(),
             batch_bytes: 0,
             additions: Vec::new(),
@@ -91,6 +94,13 @@ impl<'a> RoomWriter<'a> {
             job.report.advance(1);
         }
         writer.finish_batch().await?;
+        if writer.shifted > 0 {
+            job.report.changed(&format!(
+                "the messages of {1} keep the time zone of their first import ({0} differ); to change it, delete \
+                 the room and import again",
+                writer.shifted, room.name
+            ));
+        }
         let newest_ms = writer.history.messages.values().map(|stored| stored.sent_ms).max();
         if let Some((id, time_ms)) = room.id.zip(newest_ms)
             && newest_ms > noted_ms
@@ -109,6 +119,7 @@ impl<'a> RoomWriter<'a> {
             report.leave_out(What::Messages, 1, subject, reason);
             return Ok(());
         }
+        self.shifted += u64::from(stored.is_some_and(|stored| Some(stored.sent_ms) != message.sent_ms));
         let thread = self.thread_of(&message, stored.is_some(), &subject);
         let stored = match stored {
             Some(stored) if stored.is_redacted => stored,

@@ -14,8 +14,8 @@ mod sessions;
 mod uploads;
 
 use futures::{StreamExt, TryStreamExt};
-use quorate_client::wire::Me;
-use quorate_client::{Client, Error};
+use quorate_client::wire::{AcquireLock, Me};
+use quorate_client::{Client, Error, RenewingLock};
 
 use super::Archive;
 use super::files::Files;
@@ -31,6 +31,8 @@ use sessions::Sessions;
 /// The number of concurrent requests: enough to share the Raft log's fsyncs, but few enough not to crowd out other
 /// clients.
 const REQUESTS_AT_ONCE: usize = 32;
+/// The time for which the lock of a killed import remains.
+const LOCK_TTL_MS: u64 = 20_000;
 
 /// What all steps of an import share.
 pub(super) struct Job<'a> {
@@ -44,14 +46,41 @@ pub(super) struct Job<'a> {
 
 impl Job<'_> {
     pub(super) async fn run(self, files: &mut Files) -> Result<(), Failure> {
+        let ledger = Ledger::new(self.client, self.system, self.options.source.as_deref());
+        let lock = match self.options.dry_run {
+            true => None,
+            false => Some(self.lock(&ledger.collection).await?),
+        };
         let mut sessions = Sessions::new(self.client);
-        let written = self.write(files, &mut sessions).await;
+        let written = self.write(ledger, files, &mut sessions).await;
         sessions.close().await;
+        if let Some(lock) = lock {
+            // The lock expires if it cannot be released.
+            lock.release().await.ok();
+        }
         written
     }
 
-    async fn write(&self, files: &mut Files, sessions: &mut Sessions) -> Result<(), Failure> {
-        let ledger = Ledger::new(self.client, self.system, self.options.source.as_deref());
+    /// Keeps out a second import with the same records, which would create the same people again. An import that loses
+    /// the lock continues, because the copy of one large file can delay the renewal in every attempt.
+    async fn lock(&self, name: &str) -> Result<RenewingLock, Failure> {
+        let wanted = AcquireLock {
+            owner: "quorate import".to_owned(),
+            ttl_ms: LOCK_TTL_MS,
+            wait_ms: Some(LOCK_TTL_MS + LOCK_TTL_MS / 4),
+            ..AcquireLock::default()
+        };
+        let acquired = RenewingLock::acquire(self.client, name, &wanted).await;
+        acquired.map_err(|error| match error.code() {
+            Some("lock_held") => {
+                let why = format!("another import holds the lock {name}: run this one when it has ended");
+                Failure::Detected(409, "lock_held", why)
+            }
+            _ => error.into(),
+        })
+    }
+
+    async fn write(&self, ledger: Ledger<'_>, files: &mut Files, sessions: &mut Sessions) -> Result<(), Failure> {
         let users = Users::import(self, &ledger).await?;
         let mut rooms = Rooms::load(self, &ledger, &users).await?;
         let channels = &self.export.channels;

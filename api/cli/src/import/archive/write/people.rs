@@ -138,7 +138,20 @@ async fn plan(job: &Job<'_>, ledger: &Ledger<'_>) -> Result<Vec<Step>, Error> {
             continue;
         }
         check_same_person(person, link, &ledger.collection).map_err(Error::Invalid)?;
+        let may_merge =
+            job.options.merge_users && !person.is_bot && !namesakes.contains(wanted) && !unfinished.contains(wanted);
         if let Some(account) = account.cloned() {
+            if may_merge
+                && account.name != *wanted
+                && wanted != ROOT
+                && found(client.user(wanted).await)?.is_some_and(|user| !linked.contains_key(&user.id))
+            {
+                report.changed(&format!(
+                    "person {0} stays user {1}, because --merge-users applies only to new people; to merge with \
+                     {wanted}, delete {1} and the imported rooms, and import again",
+                    person.id, account.name
+                ));
+            }
             report.add_existing(What::People, 1);
             let lacks_hash = link.is_some_and(|link| link.email_hash.is_none()) && email_hash(person).is_some();
             steps.push(match lacks_hash {
@@ -147,8 +160,6 @@ async fn plan(job: &Job<'_>, ledger: &Ledger<'_>) -> Result<Vec<Step>, Error> {
             });
             continue;
         }
-        let may_merge =
-            job.options.merge_users && !person.is_bot && !namesakes.contains(wanted) && !unfinished.contains(wanted);
         if let Some(name) = link.and_then(|link| link.name.as_ref()).or(may_merge.then_some(wanted))
             && name != ROOT
             && let Some(user) = found(client.user(name).await)?

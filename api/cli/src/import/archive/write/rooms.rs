@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use quorate_client::Error;
 use quorate_client::wire::{Attributes, NewRoom, Role, Room, RoomKind, TxnMethod, TxnOperation};
-use quorate_state_machine::limits::TITLE_BYTES_MAX;
+use quorate_state_machine::limits::{TITLE_BYTES_MAX, USER_LOOKUP_MAX};
 use serde_json::json;
 
 use super::ledger::{self, Ledger, Link, ROOM};
@@ -15,6 +15,7 @@ use super::{Job, concurrently, found, or_refusal};
 use crate::import::archive::model::{Access, Channel};
 use crate::import::archive::report::What;
 use crate::import::archive::text::{first, join};
+use crate::pagination;
 
 /// The length to which a topic is cut. It keeps a room's attributes within their limit.
 const TOPIC_BYTES_MAX: usize = 4096;
@@ -86,6 +87,13 @@ impl<'a> Rooms<'a> {
                 return Ok(None);
             }
             Some(room) => {
+                if room.kind == RoomKind::Group && channel.access == Access::Public {
+                    report.changed(&format!(
+                        "room {} stays private, because a room keeps its kind; to make it public, delete it and import \
+                         again",
+                        room.room
+                    ));
+                }
                 report.add_existing(What::Rooms, 1);
                 Target::from(room)
             }
@@ -194,6 +202,9 @@ impl<'a> Rooms<'a> {
             Some(id) => self.ledger.members(id).await?,
             None => HashSet::new(),
         };
+        if room.kind == RoomKind::Group && self.job.export.lists_members {
+            self.name_former_members(channel, room, added.clone()).await?;
+        }
         let members = channel
             .members
             .iter()
@@ -221,6 +232,38 @@ impl<'a> Rooms<'a> {
             });
             let ids: Vec<u64> = ids.await?.into_iter().flatten().collect();
             self.ledger.add_members(id, &ids).await?;
+        }
+        Ok(())
+    }
+
+    /// Names the members whom an earlier import has `added`, and whom the channel no longer has.
+    async fn name_former_members(
+        &self,
+        channel: &Channel,
+        room: &Target,
+        mut added: HashSet<u64>,
+    ) -> Result<(), Error> {
+        let Job { client, report, .. } = self.job;
+        for account in channel.members.iter().filter_map(|person| self.users.get(*person)) {
+            added.remove(&account.id);
+        }
+        if added.is_empty() {
+            return Ok(());
+        }
+        let members = pagination::all(None, async |limit, cursor| {
+            let page = client.members(&room.name, limit, cursor.as_deref()).await?;
+            Ok((page.members, page.next_cursor))
+        });
+        let members: HashSet<String> = members.await?.into_iter().map(|member| member.user).collect();
+        for ids in Vec::from_iter(added).chunks(USER_LOOKUP_MAX) {
+            let users = client.find_users(&[], ids).await?;
+            for user in users.iter().filter(|user| members.contains(&user.user)) {
+                report.changed(&format!(
+                    "{} is not in channel {} in this export, but stays a member of {} and can read its new messages; \
+                     remove the member if that is wrong",
+                    user.user, channel.name, room.name
+                ));
+            }
         }
         Ok(())
     }

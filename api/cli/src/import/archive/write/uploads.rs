@@ -43,7 +43,8 @@ pub(super) fn partition<'a>(
 }
 
 /// Returns the attachments that a stored message lacks, given the names of its files. A newer export may omit a file or
-/// give it another name. So a stored file whose name matches none stands for another attachment, preferably a present one.
+/// give it another name. So a stored file whose name matches none stands for another attachment,
+/// preferably one that is in the export.
 pub(super) fn unattached<'a>(
     attachments: &'a [Attachment],
     stored: &[String],
