@@ -65,11 +65,11 @@ export async function openPage(browser, url, options = {}) {
 }
 
 /** Polls until `condition` returns true. */
-export async function until(condition, what) {
-  const end = Date.now() + WAIT_MS_MAX;
+export async function until(condition, what, waitMs = WAIT_MS_MAX) {
+  const end = Date.now() + waitMs;
   while (!(await condition())) {
     if (Date.now() > end) {
-      throw new Error(`not within ${WAIT_MS_MAX} ms: ${what}`);
+      throw new Error(`not within ${waitMs} ms: ${what}`);
     }
     await new Promise((done) => setTimeout(done, 50));
   }

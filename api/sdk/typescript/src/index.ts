@@ -28,5 +28,6 @@ export type { Unread } from "./chat/rooms.js";
 export type { components, paths } from "./schema.js";
 export type { SearchOptions, SearchPage, SearchResult } from "./client/search.js";
 export type { Thread } from "./chat/thread.js";
+export type { ThreadList } from "./chat/thread-list.js";
 export type * from "./types.js";
 export * from "./bus/index.js";

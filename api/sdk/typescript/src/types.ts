@@ -19,5 +19,6 @@ export type RoomInfo = Schemas["Room"];
 export type Sent = Schemas["Sent"];
 export type Session = Schemas["Session"];
 export type Summary = Schemas["Summary"];
+export type ThreadInfo = Schemas["Thread"];
 export type ThreadPage = Schemas["ThreadPage"];
 export type User = Schemas["User"];

@@ -364,6 +364,59 @@ test("a reply to a long thread is shown at once, and ends up after all other rep
   assert.deepEqual(texts(thread), [...answers, "late"]);
 });
 
+test("a thread is paged in both directions, and read up to a reply", async (t) => {
+  const [ann, bob] = [await signUp(t, { messagesMax: 150 }), await signUp(t)];
+  const [room] = await joinAll("paged", ann, bob);
+  await room.send("question");
+  // Every other message is outside the thread, so the seqs of the replies have gaps.
+  for (const first of [1, 401, 801]) {
+    const messages = numbers(first, 400).flatMap((text) => [
+      { text, thread: 1, ...(text === "900" && { mentions: [ann.me.user] }) },
+      { text: "aside" },
+    ]);
+    await bob.quorate.post("/v1/rooms/{room}/messages/batch", { path: { room: room.name }, body: { messages } });
+  }
+  await until(room, () => room.threadUnread === 1200);
+  const thread = room.thread(1);
+  await thread.load();
+  await thread.markRead(2 * 700);
+  assert.deepEqual([thread.read, thread.unread, thread.mentions], [1400, 500, 1]);
+  await room.unreadThreadList.load();
+  assert.deepEqual(
+    room.unreadThreadList.threads.map(({ unread, mentions }) => [unread, mentions]),
+    [[500, 1]],
+  );
+  await thread.load({ around: "unread" });
+  assert.ok(texts(thread).includes("701"));
+  for (const [has, load, end] of [
+    ["hasOlder", "loadOlder", numbers(1, 150)],
+    ["hasNewer", "loadNewer", numbers(1051, 150)],
+  ]) {
+    while (thread[has]) {
+      await thread[load]();
+      assert.deepEqual(texts(thread), numbers(Number(texts(thread)[0]), thread.messages.length));
+    }
+    assert.deepEqual(texts(thread), end);
+  }
+});
+
+test("replies do not evict the messages of a room, and loading skips them", async (t) => {
+  const ann = await signUp(t, { messagesMax: 60 });
+  const [room] = await joinAll("skipped", ann);
+  const post = (messages) =>
+    ann.quorate.post("/v1/rooms/{room}/messages/batch", { path: { room: room.name }, body: { messages } });
+  await post(numbers(1, 120).map((text) => ({ text })));
+  await post(numbers(1, 700).map((text) => ({ text, thread: 1 })));
+  await room.load();
+  assert.deepEqual([texts(room), room.hasOlder, room.hasNewer], [numbers(71, 50), true, false]);
+  await room.loadOlder();
+  assert.deepEqual([texts(room), room.hasNewer], [numbers(21, 60), true]);
+  while (room.hasNewer) {
+    await room.loadNewer();
+  }
+  assert.deepEqual(texts(room), numbers(61, 60));
+});
+
 test("a room keeps a window of its messages, and loads older and newer ones", async (t) => {
   const [ann, bob] = [await signUp(t, { messagesMax: 60 }), await signUp(t)];
   const [annRoom, bobRoom] = await joinAll("history", ann, bob);

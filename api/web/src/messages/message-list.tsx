@@ -7,13 +7,15 @@ import { Icon } from "../ui/icons.js";
 import { Message } from "./message.js";
 import { showNotice } from "../ui/notices.js";
 import { rowsOf } from "./rows.js";
+import { hrefOf } from "../routing/route.js";
+import { useStore } from "../ui/observable.js";
 import { t } from "../texts.js";
 
 /** More messages are loaded when the view is within this many pixels of either end. */
 const PRELOAD_PX = 800;
 /** Within this many pixels of the bottom, the newest message counts as seen. */
 const NEAR_END_PX = 40;
-/** With more unread messages than this, the conversation loads around the last read message instead of the newest. */
+/** If more messages than this follow the last read one, replies included, the conversation loads around that one. */
 const UNREAD_MAX = 40;
 /** Nodes send no read receipts for rooms with more members than this. */
 const READERS_MAX = 100;
@@ -40,6 +42,9 @@ export function Messages({ room, thread, at, editing, setEditing }: Properties):
   const [isAnchored, setIsAnchored] = useState(false);
   const [isScrolledUp, setIsScrolledUp] = useState(false);
   const [hasLoaded, setHasLoaded] = useState(false);
+  /** Counts the jumps to the newest message. `shownJumps` is the number of those that were scrolled to. */
+  const [jumps, setJumps] = useState(0);
+  const shownJumps = useRef(0);
   const [hasFailed, setHasFailed] = useState(false);
   /** The seq after which the "New" divider is shown. */
   const [readTo, setReadTo] = useState(thread || room.unread === 0 ? undefined : room.summary.read);
@@ -47,10 +52,12 @@ export function Messages({ room, thread, at, editing, setEditing }: Properties):
   const [loadedAt, setLoadedAt] = useState<number | undefined>(undefined);
   const shownAt = useRef<number | undefined>(undefined);
   const isJumpPending = () => at !== undefined && shownAt.current !== at;
-  const hadRead = useRef(room.unread === 0);
+  const hadRead = useRef(!thread && room.unread === 0);
+  const unreadThreads = thread ? undefined : room.unreadThreadList;
+  useStore(unreadThreads);
 
-  const { messages, hasNewer, isLoading } = thread ?? room;
-  const hasOlder = !thread && room.hasOlder;
+  const source = thread ?? room;
+  const { messages, hasOlder, hasNewer, isLoading, unread } = source;
   const isOnline = chat.status === "online";
   const me = chat.me?.id ?? -1;
 
@@ -65,22 +72,34 @@ export function Messages({ room, thread, at, editing, setEditing }: Properties):
       },
     );
   };
+  const showThreadDivider = () => {
+    if (thread && thread.unread > 0) {
+      setReadTo(thread.read);
+    }
+  };
   const loadFirst = () => {
     if (at !== undefined && isJumpPending()) {
       load(async () => {
-        await loadAround(at, room, thread);
+        if (thread || !messages.some(({ seq }) => seq === at)) {
+          await source.load({ around: at });
+        }
+        showThreadDivider();
         setLoadedAt(at);
       });
     } else if (thread) {
-      load(() => thread.load());
+      load(async () => {
+        await thread.load({ around: "unread" });
+        showThreadDivider();
+      });
     } else if (!messages.some(({ state }) => state === "sent") || (hasNewer && !isAnchored)) {
       // Load if there are no messages, or if the last visit left only old ones in memory.
       const around = Math.max(room.summary.read, 1);
       load(async () => {
-        await room.load(room.unread > UNREAD_MAX ? { around } : {});
+        await room.load(room.unread > 0 && room.summary.last_seq - around > UNREAD_MAX ? { around } : {});
         setIsAnchored(false);
       });
     }
+    unreadThreads?.load().catch(() => undefined);
     if (!thread && room.summary.member_count <= READERS_MAX) {
       room.loadReceipts().catch(() => undefined);
     }
@@ -111,16 +130,17 @@ export function Messages({ room, thread, at, editing, setEditing }: Properties):
     setIsScrolledUp(!isAtEnd);
     if (!isLoading && !hasFailed) {
       if (scrollTop < PRELOAD_PX && hasOlder) {
-        load(() => room.loadOlder());
+        load(() => source.loadOlder());
       } else if (below < PRELOAD_PX && hasNewer) {
-        load(() => (thread ?? room).loadNewer());
+        load(() => source.loadNewer());
       }
     }
     if (document.visibilityState === "visible" && document.hasFocus()) {
+      const seen = isAtEnd ? undefined : Number(inView.at(-1)?.dataset.seq ?? 0);
       if (thread) {
-        thread.markRead().catch(() => undefined);
+        thread.markRead(seen).catch(() => undefined);
       } else {
-        room.markRead(isAtEnd ? undefined : Number(inView.at(-1)?.dataset.seq ?? 0));
+        room.markRead(seen);
       }
     }
   };
@@ -143,11 +163,15 @@ export function Messages({ room, thread, at, editing, setEditing }: Properties):
       anchor.current = "end";
       setReadTo(undefined);
     }
-    // A page that contains only thread replies renders nothing. `updateView` then loads older pages.
-    if (!isAnchored && !isLoading && (messages.length > 0 || (hasLoaded && hasOlder))) {
+    // A thread in memory may be outdated, so it is loaded before anything in it counts as seen.
+    if (!isAnchored && !isLoading && (hasLoaded || (!thread && messages.length > 0))) {
       const firstNew = list.current?.querySelector<HTMLElement>(".is-first-new");
       anchor.current = firstNew?.dataset.key === undefined ? "end" : { key: firstNew.dataset.key, top: NEAR_END_PX };
       setIsAnchored(true);
+    }
+    if (shownJumps.current !== jumps) {
+      shownJumps.current = jumps;
+      anchor.current = "end";
     }
     if (isJumpPending() && loadedAt === at) {
       shownAt.current = at;
@@ -160,11 +184,11 @@ export function Messages({ room, thread, at, editing, setEditing }: Properties):
       }
     }
     restoreScroll();
-    if (room.unread === 0) {
-      hadRead.current = true;
-    } else if (!thread && hadRead.current && (anchor.current !== "end" || !document.hasFocus())) {
+    if (unread === 0) {
+      hadRead.current = !thread || isAnchored;
+    } else if (hadRead.current && (anchor.current !== "end" || !document.hasFocus())) {
       hadRead.current = false;
-      setReadTo(room.summary.read);
+      setReadTo(thread ? thread.read : room.summary.read);
     }
     updateView();
   });
@@ -199,17 +223,30 @@ export function Messages({ room, thread, at, editing, setEditing }: Properties):
   }, []);
 
   const toNewest = () => {
-    anchor.current = "end";
-    if (hasNewer && !thread) {
-      load(() => room.load());
+    if (hasNewer) {
+      // Scroll only afterwards, because the end of the loaded messages would otherwise count as seen.
+      load(async () => {
+        await (thread ? thread.load({ around: "newest" }) : room.load());
+        setJumps((count) => count + 1);
+      });
+      return;
     }
+    anchor.current = "end";
     restoreScroll();
     updateView();
   };
 
   const isEmptyThread = thread && hasLoaded && messages.length === 0;
   const isAtBeginning = !thread && !hasOlder && (isAnchored || hasLoaded);
-  const beginning = isEmptyThread ? t.noReplies : isAtBeginning ? t.beginning : "";
+  const hasOnlyReplies = messages.length === 0 && room.summary.last_message?.thread !== undefined;
+  const roomBeginning = hasOnlyReplies ? (
+    <a href={hrefOf({ page: "room", room: room.name, side: "threads" })}>{t.onlyReplies}</a>
+  ) : (
+    t.beginning
+  );
+  const beginning = isEmptyThread ? t.noReplies : isAtBeginning ? roomBeginning : "";
+  const threadsBySeq = new Map(unreadThreads?.threads?.map((one) => [one.message.seq, one]));
+  const unreadText = thread ? t.unreadReplies(unread) : t.unread(unread);
   const rows = rowsOf(messages, me, readTo);
   const readers = thread ? undefined : readersOf(messages, room);
   const repliedTo = ({ reply_to }: RoomMessage) =>
@@ -248,31 +285,26 @@ export function Messages({ room, thread, at, editing, setEditing }: Properties):
               isEditing={row.message.seq !== undefined && row.message.seq === editing}
               setEditing={setEditing}
               readers={readers?.get(row.message.key)}
+              unreadThread={threadsBySeq.get(row.message.seq ?? 0)}
               repliedTo={repliedTo(row.message)}
             />
           ))}
         </ol>
       </div>
       {isScrolledUp && isAnchored && (
-        <button class="to-newest" type="button" aria-label={t.toNewest} title={t.toNewest} onClick={toNewest}>
-          {room.unread > 0 && !thread && <span>{t.unread(room.unread)}</span>}
+        <button
+          class="to-newest"
+          type="button"
+          aria-label={unread > 0 ? `${unreadText}: ${t.toNewest}` : t.toNewest}
+          title={t.toNewest}
+          onClick={toNewest}
+        >
+          {unread > 0 && <span>{unreadText}</span>}
           <Icon name="down" />
         </button>
       )}
     </div>
   );
-}
-
-async function loadAround(seq: number, room: Room, thread: Thread | undefined): Promise<void> {
-  if (thread) {
-    // A thread can only be loaded from its beginning.
-    await thread.load();
-    while (thread.hasNewer && !thread.messages.some((message) => (message.seq ?? 0) >= seq)) {
-      await thread.loadNewer();
-    }
-  } else if (!room.messages.some((message) => message.seq === seq)) {
-    await room.load({ around: seq });
-  }
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { Room, RoomMessage } from "@quorate/client";
+import type { Room, RoomMessage, ThreadInfo } from "@quorate/client";
 import type { TargetedFocusEvent, VNode } from "preact";
 import { useState } from "preact/hooks";
 import { UserAvatar } from "../ui/avatar.js";
@@ -15,6 +15,7 @@ import { Reactions } from "./reactions.js";
 import type { Row } from "./rows.js";
 import { hrefOf } from "../routing/route.js";
 import { t } from "../texts.js";
+import { ThreadBadges } from "./thread-badges.js";
 import { dayOf, fullTimeOf, timeOf } from "../ui/time.js";
 import { isOnlyEmoji, segmentsOf } from "./parse-text.js";
 
@@ -37,6 +38,8 @@ export interface MessageProperties extends Row {
   readers: string | undefined;
   /** The message that this one replies to with `reply_to`, which only other clients set. */
   repliedTo: RoomMessage | undefined;
+  /** The message's thread, if it has replies or mentions that count as unread. */
+  unreadThread: ThreadInfo | undefined;
 }
 
 export const Message = memo(function Message(properties: MessageProperties): VNode {
@@ -138,6 +141,7 @@ export const Message = memo(function Message(properties: MessageProperties): VNo
         {isStored && !isInThread && message.replies > 0 && (
           <a class="replies" href={hrefOf({ page: "room", room: room.name, side: message.seq })}>
             <Icon name="thread" /> {t.replies(message.replies)}
+            {properties.unreadThread && <ThreadBadges {...properties.unreadThread} />}
           </a>
         )}
         {readers !== undefined && <Readers users={readers.split("/")} />}

@@ -12,6 +12,7 @@ import { runAction } from "../ui/notices.js";
 import { MembersPanel } from "./members-panel.js";
 import { type Side, hrefOf } from "../routing/route.js";
 import { t } from "../texts.js";
+import { ThreadBadges } from "../messages/thread-badges.js";
 import { ThreadList, ThreadPanel } from "../messages/threads.js";
 import { Typing } from "../messages/typing.js";
 
@@ -71,7 +72,11 @@ function OpenRoom({ room, side, at }: { room: Room } & Omit<Properties, "name">)
   const members = useMembers(room.name);
   const [editing, setEditing] = useState<number | undefined>(undefined);
   const title = titleOf(room);
-  const unreadReplies = room.threadUnread;
+  const { threadUnread, threadMentions } = room;
+  const threadNews = [
+    ...(threadUnread > 0 ? [t.unreadReplies(threadUnread)] : []),
+    ...(threadMentions > 0 ? [t.mentions(threadMentions)] : []),
+  ];
   const hasAllMembers = members.length > 0 && members.length < MEMBERS_MAX;
   const here = { page: "room", room: room.name } as const;
   const toggle = (to: Side) => hrefOf({ ...here, side: side === to ? undefined : to });
@@ -110,11 +115,11 @@ function OpenRoom({ room, side, at }: { room: Room } & Omit<Properties, "name">)
           <a
             class="plain"
             href={toggle("threads")}
-            aria-label={unreadReplies > 0 ? `${t.threads}: ${t.unreadReplies(unreadReplies)}` : t.threads}
+            aria-label={threadNews.length > 0 ? `${t.threads}: ${threadNews.join(", ")}` : t.threads}
             title={t.threads}
           >
             <Icon name="thread" />
-            {unreadReplies > 0 && <span class="badge">{unreadReplies > 99 ? "99+" : unreadReplies}</span>}
+            <ThreadBadges unread={threadUnread} mentions={threadMentions} following />
           </a>
           <a class="plain" href={toggle("people")} aria-label={t.peopleHere} title={t.peopleHere}>
             <Icon name="people" />

@@ -1,5 +1,6 @@
 import type { BodyOf, ResponseOf } from "../client/calls.js";
 import type { FeedEvent } from "../events.js";
+import { History } from "./history.js";
 import type { Draft, RoomMessage, CurrentUser } from "./message.js";
 import { Outbox } from "./outbox.js";
 import { paginate } from "../client/paginate.js";
@@ -8,7 +9,8 @@ import { Receipts } from "./receipts.js";
 import { type ChangeBatcher, Store, evictUnwatched } from "../util/store.js";
 import { withEdit, withMessage, withRead, withRoom, withThreadCounts } from "./summary.js";
 import { Thread } from "./thread.js";
-import { type Page, Timeline } from "./timeline.js";
+import { ThreadList } from "./thread-list.js";
+import type { Timeline } from "./timeline.js";
 import type { Pin, Summary } from "../types.js";
 import { TypingReporter, TypingUsers } from "./typing.js";
 
@@ -29,20 +31,18 @@ export interface RoomContext {
   senderErased(id: number): void;
 }
 
-interface PageStart {
-  before?: number | undefined;
-  after?: number | undefined;
-  around?: number | undefined;
-}
-
-const PAGE = 50;
 /** The maximum number of threads that a room keeps in memory. Only threads without subscribers are evicted. */
 const THREADS_MAX = 20;
 
 /** A room that the user is in, kept up to date by the feed. */
 export class Room extends Store {
   readonly name: string;
+  /** All threads of the room. */
+  readonly threadList: ThreadList;
+  /** The threads that count in `threadUnread` or `threadMentions`. */
+  readonly unreadThreadList: ThreadList;
   readonly #context: RoomContext;
+  readonly #history: History;
   readonly #timeline: Timeline;
   readonly #outbox: Outbox;
   readonly #typingUsers: TypingUsers;
@@ -59,7 +59,7 @@ export class Room extends Store {
   /** @internal */
   constructor(context: RoomContext, summary: Summary) {
     super();
-    const { quorate, messagesMax } = context;
+    const { quorate } = context;
     const path = { room: summary.room };
     const me = () => context.me();
     const changed = () => {
@@ -69,7 +69,6 @@ export class Room extends Store {
     this.name = summary.room;
     this.#context = context;
     this.#summary = summary;
-    this.#timeline = new Timeline(me, messagesMax, changed);
     this.#outbox = new Outbox({
       me,
       post: (body) => quorate.post("/v1/rooms/{room}/messages", { path, body }),
@@ -81,6 +80,10 @@ export class Room extends Store {
         }
       },
     });
+    this.#history = new History(context, summary.room, this.#outbox, changed);
+    this.#timeline = this.#history.timeline;
+    this.threadList = new ThreadList(context, summary.room);
+    this.unreadThreadList = new ThreadList(context, summary.room, () => this.threadUnread + this.threadMentions > 0);
     this.#typingUsers = new TypingUsers(changed);
     this.#typing = new TypingReporter((typing) => quorate.put("/v1/rooms/{room}/typing", { path, body: { typing } }));
     this.#receipts = new Receipts(quorate, summary.room, changed);
@@ -145,7 +148,7 @@ export class Room extends Store {
   }
 
   get isLoading(): boolean {
-    return this.#timeline.isLoading;
+    return this.#history.isLoading;
   }
 
   /** The other users who are typing. */
@@ -177,20 +180,21 @@ export class Room extends Store {
 
   /** Loads the newest messages, or the messages around the seq `around`. */
   async load({ around }: { around?: number } = {}): Promise<void> {
-    await this.#load(`around ${around}`, "replace", { around });
+    this.#context.loadStarted(this);
+    await this.#history.load(around);
   }
 
   async loadOlder(): Promise<void> {
-    const before = this.#timeline.messages[0]?.seq;
-    if (before !== undefined && this.hasOlder) {
-      await this.#load("older", "before", { before });
+    if (this.hasOlder) {
+      this.#context.loadStarted(this);
+      await this.#history.loadMore("before");
     }
   }
 
   async loadNewer(): Promise<void> {
-    const after = this.#timeline.messages.at(-1)?.seq;
-    if (after !== undefined && this.hasNewer) {
-      await this.#load("newer", "after", { after });
+    if (this.hasNewer) {
+      this.#context.loadStarted(this);
+      await this.#history.loadMore("after");
     }
   }
 
@@ -327,12 +331,15 @@ export class Room extends Store {
   unloadMessages(): void {
     this.#timeline.unload();
     evictUnwatched(this.#threads, 0);
+    this.threadList.unload();
+    this.unreadThreadList.unload();
   }
 
-  /** @internal Resends unsent messages and receipts after the feed has connected. */
+  /** @internal Resends unsent messages and receipts after the feed has connected, and refreshes the threads. */
   connected(): void {
     void this.#outbox.send();
     void this.#receipts.flush();
+    this.#refreshThreads();
   }
 
   /**
@@ -344,7 +351,7 @@ export class Room extends Store {
     this.#outbox.dropSent(summary.last_seq);
     const reloads: Promise<void>[] = [...this.#threads.values()]
       .filter((thread) => thread.isLoaded)
-      .map((thread) => thread.load());
+      .map((thread) => thread.reload());
     if (this.hasMessages) {
       this.#timeline.detach();
       reloads.push(this.load());
@@ -373,6 +380,8 @@ export class Room extends Store {
     this.#outbox.end();
     this.#receipts.end();
     this.#typingUsers.clear();
+    this.threadList.end();
+    this.unreadThreadList.end();
   }
 
   /** @internal Applies a feed event for this room. */
@@ -424,8 +433,8 @@ export class Room extends Store {
           this.#typingUsers.set(event.data.user, event.data.typing);
         }
     }
-    for (const thread of this.#threads.values()) {
-      thread.apply(event);
+    for (const view of [this.threadList, this.unreadThreadList, ...this.#threads.values()]) {
+      view.apply(event);
     }
   }
 
@@ -438,17 +447,9 @@ export class Room extends Store {
     }
   }
 
-  async #load(pageKey: string, join: "replace" | "before" | "after", start: PageStart): Promise<void> {
-    this.#context.loadStarted(this);
-    await this.#timeline.load(pageKey, join, async (): Promise<Page> => {
-      const { messages, more_before, more_after } = await this.#context.quorate.get("/v1/rooms/{room}/messages", {
-        path: { room: this.name },
-        query: { ...start, limit: PAGE, with: "reactions,replies" },
-      });
-      return { messages, hasOlder: more_before, hasNewer: more_after };
-    });
-    for (const message of this.#timeline.messages) {
-      this.#outbox.arrived(message);
+  #refreshThreads(): void {
+    for (const view of [this.threadList, this.unreadThreadList, ...this.#threads.values()]) {
+      view.refresh();
     }
   }
 

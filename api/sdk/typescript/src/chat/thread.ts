@@ -1,15 +1,18 @@
+import { coalesce } from "../util/coalesce.js";
 import { hasCode } from "../error.js";
 import type { FeedEvent } from "../events.js";
 import { type Draft, type RoomMessage, applyEdit, applyRedaction } from "./message.js";
 import type { Outbox } from "./outbox.js";
+import { Replies } from "./replies.js";
 import type { RoomContext } from "./room.js";
 import { Store } from "../util/store.js";
-import { type Page, Timeline } from "./timeline.js";
+import { Timeline } from "./timeline.js";
 import type { Message, ThreadPage } from "../types.js";
 
-const PAGE = 100;
-
-/** The replies to one message, kept up to date by the feed. */
+/**
+ * The replies to one message, kept up to date by the feed. What the user reads or follows on another device shows while
+ * the thread has subscribers, and otherwise after the next `load()`.
+ */
 export class Thread extends Store {
   /** The seq of the message that started the thread. */
   readonly seq: number;
@@ -20,10 +23,20 @@ export class Thread extends Store {
   #root: Message | undefined;
   #messages: readonly RoomMessage[] | undefined;
   #unread = 0;
+  #mentions = 0;
   #read = 0;
+  /** The read position that the cluster has confirmed. */
+  #confirmedRead = 0;
   #lastSeq = 0;
-  #isFollowing = false;
-  #cursor: string | undefined;
+  #replyCount = 0;
+  #isFollowing: boolean | undefined;
+  /** Counts the changes to the thread's state. A response is outdated if this number changed during its request. */
+  #version = 0;
+  readonly #replies = new Replies((cursor, limit) => this.#page(cursor, limit));
+  readonly #sendRead = coalesce(() => this.#sendReadNow());
+  readonly #fetchState = coalesce(async () => {
+    await this.#page(undefined, 1);
+  });
 
   /** @internal */
   constructor(context: RoomContext, room: string, outbox: Outbox, seq: number) {
@@ -35,6 +48,7 @@ export class Thread extends Store {
     this.#timeline = new Timeline(
       () => context.me(),
       context.messagesMax,
+      seq,
       () => {
         this.pendingChanged();
       },
@@ -57,9 +71,23 @@ export class Thread extends Store {
     return this.#unread;
   }
 
-  /** Whether the user follows the thread, after `load()`. A change on another device shows after the next `load()`. */
-  get isFollowing(): boolean {
+  /** How many unread replies mention the user. */
+  get mentions(): number {
+    return this.#mentions;
+  }
+
+  /** The seq up to which the user has read the replies, or 0. */
+  get read(): number {
+    return this.#read;
+  }
+
+  /** Whether the user follows the thread, after `load()`. Undefined until the first reply, because nodes do not say. */
+  get isFollowing(): boolean | undefined {
     return this.#isFollowing;
+  }
+
+  get hasOlder(): boolean {
+    return this.#timeline.hasOlder;
   }
 
   get hasNewer(): boolean {
@@ -70,14 +98,29 @@ export class Thread extends Store {
     return this.#timeline.isLoading;
   }
 
-  /** Loads the first page of replies. */
-  async load(): Promise<void> {
-    await this.#load("first", "replace", undefined);
+  /**
+   * Loads the first replies, or those around a seq, the first unread reply or the newest one. If no reply is unread,
+   * "unread" is the same as "newest".
+   */
+  async load({ around = 1 }: { around?: number | "unread" | "newest" } = {}): Promise<void> {
+    await this.#timeline.load(`around ${around}`, "replace", async () => {
+      if (around !== "unread") {
+        return this.#replies.around(around === "newest" ? Infinity : around);
+      }
+      const { read, unread } = await this.#page(undefined, 1);
+      return this.#replies.around(unread > 0 ? read + 1 : Infinity);
+    });
+  }
+
+  async loadOlder(): Promise<void> {
+    if (this.hasOlder) {
+      await this.#timeline.load("older", "before", () => this.#replies.before(this.#timeline.first));
+    }
   }
 
   async loadNewer(): Promise<void> {
     if (this.hasNewer) {
-      await this.#load("newer", "after", this.#cursor);
+      await this.#timeline.load("newer", "after", () => this.#replies.after(this.#timeline.last));
     }
   }
 
@@ -90,14 +133,16 @@ export class Thread extends Store {
     return sent;
   }
 
-  /** Marks all replies as read. */
-  async markRead(): Promise<void> {
-    if (this.#read < this.#lastSeq) {
-      this.#read = this.#lastSeq;
-      this.#unread = 0;
+  /** Marks the replies up to `seq` as read, by default all. Sends no request if they are already marked. */
+  async markRead(seq = this.#lastSeq): Promise<void> {
+    const read = Math.min(seq, this.#lastSeq);
+    if (read > this.#read) {
+      this.#read = read;
+      if (read === this.#lastSeq) {
+        this.#unread = this.#mentions = 0;
+      }
       this.#context.changes.add(this);
-      const body = { seq: this.#lastSeq };
-      await this.#context.quorate.put("/v1/rooms/{room}/threads/{seq}/read", { path: this.#path, body });
+      await this.#sendRead();
     }
   }
 
@@ -105,12 +150,26 @@ export class Thread extends Store {
   async follow(isFollowing = true): Promise<void> {
     const [{ quorate }, route] = [this.#context, "/v1/rooms/{room}/threads/{seq}/follow"] as const;
     await (isFollowing ? quorate.put(route, { path: this.#path }) : quorate.delete(route, { path: this.#path }));
-    this.#setFollowing(isFollowing);
+    this.#setFollowing(this.#lastSeq === 0 ? undefined : isFollowing);
   }
 
   /** @internal */
   get isLoaded(): boolean {
     return this.#timeline.isLoaded;
+  }
+
+  /** @internal Loads the replies again, because the feed has missed events. */
+  async reload(): Promise<void> {
+    const around = this.hasNewer ? this.#timeline.first : "newest";
+    this.#timeline.detach();
+    await this.load({ around });
+  }
+
+  /** @internal Loads the counts and `isFollowing` again, because the feed has them only for the whole room. */
+  refresh(): void {
+    if (this.isWatched && this.#lastSeq > 0) {
+      this.#fetchState().catch(() => undefined);
+    }
   }
 
   /** @internal */
@@ -126,19 +185,24 @@ export class Thread extends Store {
 
   /** @internal */
   apply(event: FeedEvent): void {
-    if (event.event === "message") {
-      if (event.data.thread === this.seq && event.data.seq > this.#lastSeq) {
+    if (event.event === "read") {
+      this.refresh();
+    } else if (event.event === "message" && event.data.thread === this.seq) {
+      if (event.data.seq > this.#lastSeq) {
         this.#countReply(event.data);
-        this.#timeline.apply(event);
-        this.pendingChanged();
       }
+      this.#timeline.apply(event);
+      this.pendingChanged();
     } else if (event.event === "edit" || event.event === "redact" || event.event === "reaction") {
       const reply = this.#timeline.find(event.data.seq);
       if (event.event === "redact" && reply && this.#isUnread(reply)) {
+        this.#version += 1;
         this.#unread = Math.max(this.#unread - 1, 0);
+        this.#mentions = Math.max(this.#mentions - Number(this.#mentionsUser(reply)), 0);
       }
       this.#timeline.apply(event);
       if (this.#root?.seq === event.data.seq && event.event !== "reaction") {
+        this.#version += 1;
         this.#root =
           event.event === "edit" ? applyEdit(this.#root, event.data) : applyRedaction(this.#root, event.data);
         this.pendingChanged();
@@ -150,57 +214,90 @@ export class Thread extends Store {
     return seq > this.#read && kind !== "system" && redacted_at === undefined;
   }
 
+  #mentionsUser({ mentions }: Message): boolean {
+    return mentions !== "room" && (mentions?.includes(this.#context.me().user) ?? false);
+  }
+
   #countReply(reply: Message): void {
-    const me = this.#context.me();
+    const isMine = reply.sender_id === this.#context.me().id;
     const isFirst = this.#lastSeq === 0;
+    this.#version += 1;
     this.#lastSeq = reply.seq;
-    if (reply.sender_id === me.id) {
-      this.#read = reply.seq;
-      this.#unread = 0;
+    this.#replyCount += 1;
+    if (isMine) {
+      this.#read = this.#confirmedRead = reply.seq;
+      this.#unread = this.#mentions = 0;
     } else if (this.#isUnread(reply)) {
       this.#unread += 1;
+      this.#mentions += Number(this.#mentionsUser(reply));
     }
-    if (reply.sender_id === me.id || (reply.mentions !== "room" && reply.mentions?.includes(me.user))) {
+    if (isMine || this.#mentionsUser(reply)) {
       this.#setFollowing(true);
     } else if (isFirst && this.isLoaded) {
       // The node decides with the first reply who follows because of the root message.
-      this.#page(undefined).then(
-        ({ following }) => {
-          this.#setFollowing(following);
-        },
-        () => undefined,
-      );
+      this.#fetchState().catch(() => undefined);
     }
   }
 
-  #setFollowing(isFollowing: boolean): void {
+  #setFollowing(isFollowing: boolean | undefined): void {
+    this.#version += 1;
     this.#isFollowing = isFollowing;
     this.#context.changes.add(this);
   }
 
   async #loadRest(): Promise<void> {
+    if (this.hasNewer && this.#replyCount > this.#context.messagesMax) {
+      await this.load({ around: "newest" });
+    }
     while (this.hasNewer) {
       await this.loadNewer();
     }
   }
 
-  async #load(pageKey: string, join: "replace" | "after", cursor: string | undefined): Promise<void> {
-    await this.#timeline.load(pageKey, join, async (): Promise<Page> => {
-      const page = await this.#page(cursor);
-      this.#root = page.message;
-      this.#unread = page.unread;
-      this.#read = page.read;
-      this.#lastSeq = page.last_seq;
-      this.#isFollowing = page.following;
-      this.#cursor = page.next_cursor;
-      return { messages: page.messages, hasOlder: false, hasNewer: page.next_cursor !== undefined };
-    });
+  async #sendReadNow(): Promise<void> {
+    const seq = this.#read;
+    if (seq <= this.#confirmedRead) {
+      return;
+    }
+    try {
+      await this.#context.quorate.put("/v1/rooms/{room}/threads/{seq}/read", { path: this.#path, body: { seq } });
+    } catch (error) {
+      // The next `markRead()` tries again. Subscribers are not notified, because they might call it at once.
+      this.#read = this.#confirmedRead;
+      throw error;
+    }
+    this.#version += 1;
+    this.#confirmedRead = Math.max(this.#confirmedRead, seq);
+    if (seq < this.#lastSeq && !this.isWatched) {
+      await this.#fetchState();
+    }
   }
 
-  async #page(cursor: string | undefined): Promise<ThreadPage> {
+  /** Fetches a page of replies, and takes the thread's state from it. */
+  async #page(cursor: string | undefined, limit: number): Promise<ThreadPage> {
+    const version = this.#version;
+    const page = await this.#fetchPage({ cursor, limit });
+    if (version !== this.#version) {
+      this.#fetchState().catch(() => undefined);
+    }
+    if (version === this.#version || !this.#root) {
+      this.#root = page.message;
+      this.#lastSeq = Math.max(this.#lastSeq, page.last_seq);
+      this.#replyCount = page.replies;
+      this.#isFollowing = page.last_seq === 0 ? undefined : page.following;
+      this.#confirmedRead = Math.max(this.#confirmedRead, page.read);
+      if (page.read >= this.#read) {
+        // Nodes of an earlier release do not send `mentions`.
+        [this.#read, this.#unread, this.#mentions] = [page.read, page.unread, page.mentions || 0];
+      }
+      this.#context.changes.add(this);
+    }
+    return page;
+  }
+
+  async #fetchPage(query: { cursor: string | undefined; limit: number }): Promise<ThreadPage> {
     const { quorate } = this.#context;
     try {
-      const query = { limit: PAGE, cursor };
       return await quorate.get("/v1/rooms/{room}/threads/{seq}", { path: this.#path, query });
     } catch (error) {
       if (!hasCode(error, "not_found")) {
@@ -208,7 +305,7 @@ export class Thread extends Store {
       }
       // A thread does not exist until its first reply, so return an empty one.
       const message = await quorate.get("/v1/rooms/{room}/messages/{seq}", { path: this.#path });
-      return { message, messages: [], replies: 0, last_seq: 0, read: 0, unread: 0, following: this.#isFollowing };
+      return { message, messages: [], replies: 0, last_seq: 0, read: 0, unread: 0, mentions: 0, following: false };
     }
   }
 }

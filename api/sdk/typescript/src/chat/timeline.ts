@@ -12,6 +12,9 @@ import {
 
 export type MessageEvent = EventOf<"message"> | EventOf<"edit"> | EventOf<"redact"> | EventOf<"reaction">;
 
+/** How a page is joined to the loaded messages. */
+export type Join = "replace" | "before" | "after";
+
 export interface Page {
   readonly messages: readonly LoadedMessage[];
   readonly hasOlder: boolean;
@@ -28,6 +31,7 @@ const BUFFERED_EVENTS_MAX = 1000;
 export class Timeline {
   readonly #me: () => CurrentUser;
   readonly #max: number;
+  readonly #thread: number | undefined;
   readonly #changed: () => void;
   #messages: readonly StoredMessage[] = [];
   #loading: { pageKey: string; done: Promise<void> } | undefined;
@@ -40,9 +44,16 @@ export class Timeline {
   hasOlder = false;
   hasNewer = false;
   isLoaded = false;
+  /** The seqs at the two ends of the range. In a room, they can be those of thread replies, which are not kept. */
+  first = 0;
+  last = 0;
 
-  /** `max` is the maximum number of messages. Loading more evicts those at the opposite end. */
-  constructor(me: () => CurrentUser, max: number, changed: () => void) {
+  /**
+   * `max` is the maximum number of messages. Loading more evicts those at the opposite end. The timeline keeps only the
+   * replies in `thread`, or without it only the messages outside of threads.
+   */
+  constructor(me: () => CurrentUser, max: number, thread: number | undefined, changed: () => void) {
+    this.#thread = thread;
     this.#me = me;
     this.#max = max;
     this.#changed = changed;
@@ -76,7 +87,7 @@ export class Timeline {
   }
 
   /** Loads one page at a time. `pageKey` identifies the page, so that concurrent calls for it share one request. */
-  async load(pageKey: string, join: "replace" | "before" | "after", fetchPage: () => Promise<Page>): Promise<void> {
+  async load(pageKey: string, join: Join, fetchPage: () => Promise<Page>): Promise<void> {
     while (this.#loading) {
       const { pageKey: other, done } = this.#loading;
       if (other === pageKey) {
@@ -94,25 +105,32 @@ export class Timeline {
     return done;
   }
 
-  async #load(join: "replace" | "before" | "after", fetchPage: () => Promise<Page>): Promise<void> {
+  async #load(join: Join, fetchPage: () => Promise<Page>): Promise<void> {
     let page: Page;
     do {
       this.#buffered = [];
       page = await fetchPage();
     } while (this.#buffered.length > BUFFERED_EVENTS_MAX);
-    const messages = page.messages.map((message) => toStored(message, this.#me()));
-    const [first, last] = [this.#messages[0]?.seq ?? Infinity, this.#messages.at(-1)?.seq ?? 0];
+    if (join !== "replace" && !this.isLoaded) {
+      return; // The timeline was unloaded in the meantime.
+    }
+    const messages = page.messages
+      .filter(({ thread }) => thread === this.#thread)
+      .map((message) => toStored(message, this.#me()));
+    const [first, last] = [page.messages[0]?.seq, page.messages.at(-1)?.seq];
     if (join === "before") {
-      const all = [...messages.filter(({ seq }) => seq < first), ...this.#messages];
-      this.#messages = all.slice(0, this.#max);
-      this.hasNewer ||= all.length > this.#max;
+      this.#messages = [...messages.filter(({ seq }) => seq < this.first), ...this.#messages];
+      this.first = first ?? this.first;
       this.hasOlder = page.hasOlder;
+      this.#dropNewest();
     } else if (join === "after") {
-      this.#messages = [...this.#messages, ...messages.filter(({ seq }) => seq > last)];
+      this.#messages = [...this.#messages, ...messages.filter(({ seq }) => seq > this.last)];
+      this.last = last ?? this.last;
       this.hasNewer = page.hasNewer;
       this.#dropOldest();
     } else {
       this.#messages = messages;
+      [this.first, this.last] = [first ?? 0, last ?? 0];
       this.isLoaded = true;
       this.hasOlder = page.hasOlder;
       this.hasNewer = page.hasNewer;
@@ -153,20 +171,32 @@ export class Timeline {
     if (message.thread !== undefined) {
       this.#replace(message.thread, (root) => applyReply(root, message));
     }
-    if (message.seq <= (this.#messages.at(-1)?.seq ?? 0)) {
+    if (message.seq <= this.last) {
       // A page of history that was loaded earlier already contained this message, possibly in a newer version.
       return;
     }
     if (this.isLoaded && !this.hasNewer) {
-      this.#messages = [...this.#messages, message];
-      this.#dropOldest();
+      this.last = message.seq;
+      if (message.thread === this.#thread) {
+        this.#messages = [...this.#messages, message];
+        this.#dropOldest();
+      }
     }
   }
 
   #dropOldest(): void {
     if (this.#messages.length > this.#max) {
       this.#messages = this.#messages.slice(-this.#max);
+      this.first = this.#messages[0]?.seq ?? this.first;
       this.hasOlder = true;
+    }
+  }
+
+  #dropNewest(): void {
+    if (this.#messages.length > this.#max) {
+      this.#messages = this.#messages.slice(0, this.#max);
+      this.last = this.#messages.at(-1)?.seq ?? this.last;
+      this.hasNewer = true;
     }
   }
 

@@ -1,3 +1,6 @@
+/** The largest `limit` that nodes accept. */
+export const PAGE_MAX = 500;
+
 /** Yields all entries of a paginated list. */
 export async function* paginate<Page extends { next_cursor?: string }, T>(
   read: (query: { cursor?: string; limit: number }) => Promise<Page>,
@@ -5,7 +8,7 @@ export async function* paginate<Page extends { next_cursor?: string }, T>(
 ): AsyncGenerator<T, void> {
   let cursor: string | undefined;
   do {
-    const page = await read({ cursor, limit: 500 });
+    const page = await read({ cursor, limit: PAGE_MAX });
     yield* entriesOf(page);
     cursor = page.next_cursor;
   } while (cursor !== undefined);
