@@ -855,10 +855,11 @@ var People = class {
 };
 
 // ../sdk/typescript/src/client/paginate.ts
+var PAGE_MAX = 500;
 async function* paginate(read, entriesOf) {
   let cursor;
   do {
-    const page = await read({ cursor, limit: 500 });
+    const page = await read({ cursor, limit: PAGE_MAX });
     yield* entriesOf(page);
     cursor = page.next_cursor;
   } while (cursor !== void 0);
@@ -1767,6 +1768,257 @@ function applyReply(message, reply) {
   return isNew ? { ...message, replies: message.replies + 1, last_reply: reply.seq } : message;
 }
 
+// ../sdk/typescript/src/chat/timeline.ts
+var BUFFERED_EVENTS_MAX = 1e3;
+var Timeline = class {
+  #me;
+  #max;
+  #thread;
+  #changed;
+  #messages = [];
+  #loading;
+  /**
+   * The events that arrived while a page of messages was loading. They are applied again afterwards, because the page
+   * may have been read before they happened.
+   */
+  #buffered = [];
+  hasOlder = false;
+  hasNewer = false;
+  isLoaded = false;
+  /** The seqs at the two ends of the range. In a room, they can be those of thread replies, which are not kept. */
+  first = 0;
+  last = 0;
+  /**
+   * `max` is the maximum number of messages. Loading more evicts those at the opposite end. The timeline keeps only the
+   * replies in `thread`, or without it only the messages outside of threads.
+   */
+  constructor(me, max, thread, changed) {
+    this.#thread = thread;
+    this.#me = me;
+    this.#max = max;
+    this.#changed = changed;
+  }
+  get messages() {
+    return this.#messages;
+  }
+  get isLoading() {
+    return this.#loading !== void 0;
+  }
+  find(seq) {
+    return this.#messages.find((message) => message.seq === seq);
+  }
+  unload() {
+    this.#messages = [];
+    this.isLoaded = this.hasOlder = this.hasNewer = false;
+    this.#changed();
+  }
+  /**
+   * Stops appending new messages until the next page of messages is loaded. Call it when the feed has missed events,
+   * because appending would leave messages missing in between.
+   */
+  detach() {
+    this.hasNewer = this.isLoaded;
+    this.#changed();
+  }
+  /** Loads one page at a time. `pageKey` identifies the page, so that concurrent calls for it share one request. */
+  async load(pageKey, join, fetchPage) {
+    while (this.#loading) {
+      const { pageKey: other, done: done2 } = this.#loading;
+      if (other === pageKey) {
+        return done2;
+      }
+      await done2.catch(() => void 0);
+    }
+    const done = this.#load(join, fetchPage).finally(() => {
+      this.#loading = void 0;
+      this.#buffered = [];
+      this.#changed();
+    });
+    this.#loading = { pageKey, done };
+    this.#changed();
+    return done;
+  }
+  async #load(join, fetchPage) {
+    let page;
+    do {
+      this.#buffered = [];
+      page = await fetchPage();
+    } while (this.#buffered.length > BUFFERED_EVENTS_MAX);
+    if (join !== "replace" && !this.isLoaded) {
+      return;
+    }
+    const messages = page.messages.filter(({ thread }) => thread === this.#thread).map((message) => toStored(message, this.#me()));
+    const [first, last] = [page.messages[0]?.seq, page.messages.at(-1)?.seq];
+    if (join === "before") {
+      this.#messages = [...messages.filter(({ seq }) => seq < this.first), ...this.#messages];
+      this.first = first ?? this.first;
+      this.hasOlder = page.hasOlder;
+      this.#dropNewest();
+    } else if (join === "after") {
+      this.#messages = [...this.#messages, ...messages.filter(({ seq }) => seq > this.last)];
+      this.last = last ?? this.last;
+      this.hasNewer = page.hasNewer;
+      this.#dropOldest();
+    } else {
+      this.#messages = messages;
+      [this.first, this.last] = [first ?? 0, last ?? 0];
+      this.isLoaded = true;
+      this.hasOlder = page.hasOlder;
+      this.hasNewer = page.hasNewer;
+    }
+    for (const event of this.#buffered) {
+      this.#applyEvent(event);
+    }
+  }
+  apply(event) {
+    if (this.#loading && this.#buffered.length <= BUFFERED_EVENTS_MAX) {
+      this.#buffered.push(event);
+    }
+    const before = this.#messages;
+    this.#applyEvent(event);
+    if (this.#messages !== before) {
+      this.#changed();
+    }
+  }
+  #applyEvent(event) {
+    switch (event.event) {
+      case "message":
+        this.#add(toStored(event.data, this.#me()));
+        break;
+      case "edit":
+        this.#replace(event.data.seq, (message) => applyEdit(message, event.data));
+        break;
+      case "redact":
+        this.#replace(event.data.seq, (message) => ({ ...applyRedaction(message, event.data), reactions: [] }));
+        break;
+      case "reaction":
+        this.#replace(event.data.seq, (message) => applyReaction(message, event.data, this.#me()));
+    }
+  }
+  #add(message) {
+    if (message.thread !== void 0) {
+      this.#replace(message.thread, (root) => applyReply(root, message));
+    }
+    if (message.seq <= this.last) {
+      return;
+    }
+    if (this.isLoaded && !this.hasNewer) {
+      this.last = message.seq;
+      if (message.thread === this.#thread) {
+        this.#messages = [...this.#messages, message];
+        this.#dropOldest();
+      }
+    }
+  }
+  #dropOldest() {
+    if (this.#messages.length > this.#max) {
+      this.#messages = this.#messages.slice(-this.#max);
+      this.first = this.#messages[0]?.seq ?? this.first;
+      this.hasOlder = true;
+    }
+  }
+  #dropNewest() {
+    if (this.#messages.length > this.#max) {
+      this.#messages = this.#messages.slice(0, this.#max);
+      this.last = this.#messages.at(-1)?.seq ?? this.last;
+      this.hasNewer = true;
+    }
+  }
+  #replace(seq, change) {
+    const index = this.#messages.findIndex((message2) => message2.seq === seq);
+    const message = this.#messages[index];
+    const changed = message && change(message);
+    if (changed !== message && changed) {
+      this.#messages = this.#messages.with(index, changed);
+    }
+  }
+};
+
+// ../sdk/typescript/src/chat/history.ts
+var PAGE = 50;
+var SKIPPED_PAGES_MAX = 50;
+var History = class {
+  timeline;
+  #context;
+  #room;
+  #outbox;
+  #changed;
+  /** Whether most of the last page were replies. The next page is then as large as possible. */
+  #isSparse = false;
+  #loads = 0;
+  constructor(context, room, outbox, changed) {
+    this.timeline = new Timeline(() => context.me(), context.messagesMax, void 0, changed);
+    this.#context = context;
+    this.#room = room;
+    this.#outbox = outbox;
+    this.#changed = changed;
+  }
+  get isLoading() {
+    return this.#loads > 0;
+  }
+  /** Loads the newest messages, or those around a seq. */
+  async load(around) {
+    await this.#whileLoading(async () => {
+      await this.#loadPage("replace", around);
+      if (around !== void 0 && (this.timeline.messages.at(-1)?.seq ?? 0) <= around) {
+        await this.#extend("after");
+      }
+      if (this.timeline.messages.length === 0) {
+        await this.#extend("before");
+      }
+    });
+  }
+  /** Loads more messages at one end of the timeline. */
+  async loadMore(join) {
+    await this.#whileLoading(() => this.#extend(join));
+  }
+  async #whileLoading(work) {
+    this.#loads += 1;
+    try {
+      await work();
+    } finally {
+      this.#loads -= 1;
+      this.#changed();
+    }
+  }
+  /** Loads pages until one adds a message. */
+  async #extend(join) {
+    const { timeline } = this;
+    const hasMore = () => join === "before" ? timeline.hasOlder : timeline.hasNewer;
+    const outermost = () => timeline.messages.at(join === "before" ? 0 : -1)?.seq;
+    const start = outermost();
+    for (let pages = 0; pages < SKIPPED_PAGES_MAX && hasMore() && outermost() === start; pages += 1) {
+      await this.#loadPage(join);
+    }
+  }
+  async #loadPage(join, around) {
+    const { timeline } = this;
+    let arrived = [];
+    await timeline.load(`${join} ${around}`, join, async () => {
+      const start = { replace: { around }, before: { before: timeline.first }, after: { after: timeline.last } }[join];
+      const limit = this.#isSparse && join !== "replace" ? PAGE_MAX : PAGE;
+      const page = await this.#context.quorate.get("/v1/rooms/{room}/messages", {
+        path: { room: this.#room },
+        query: { ...start, limit, with: "reactions,replies" }
+      });
+      arrived = page.messages;
+      const shown = arrived.filter(({ thread }) => thread === void 0);
+      this.#isSparse = shown.length < arrived.length / 2;
+      if (shown.length <= PAGE) {
+        return { messages: arrived, hasOlder: page.more_before, hasNewer: page.more_after };
+      }
+      return {
+        messages: join === "before" ? shown.slice(-PAGE) : shown.slice(0, PAGE),
+        hasOlder: true,
+        hasNewer: true
+      };
+    });
+    for (const message of arrived) {
+      this.#outbox.arrived(message);
+    }
+  }
+};
+
 // ../sdk/typescript/src/chat/outbox.ts
 var WAITING_MAX = 1e3;
 var Outbox = class {
@@ -2072,150 +2324,85 @@ function withEdit(summary, event) {
   };
 }
 
-// ../sdk/typescript/src/chat/timeline.ts
-var BUFFERED_EVENTS_MAX = 1e3;
-var Timeline = class {
-  #me;
-  #max;
-  #changed;
-  #messages = [];
-  #loading;
-  /**
-   * The events that arrived while a page of messages was loading. They are applied again afterwards, because the page
-   * may have been read before they happened.
-   */
-  #buffered = [];
-  hasOlder = false;
-  hasNewer = false;
-  isLoaded = false;
-  /** `max` is the maximum number of messages. Loading more evicts those at the opposite end. */
-  constructor(me, max, changed) {
-    this.#me = me;
-    this.#max = max;
-    this.#changed = changed;
-  }
-  get messages() {
-    return this.#messages;
-  }
-  get isLoading() {
-    return this.#loading !== void 0;
-  }
-  find(seq) {
-    return this.#messages.find((message) => message.seq === seq);
-  }
-  unload() {
-    this.#messages = [];
-    this.isLoaded = this.hasOlder = this.hasNewer = false;
-    this.#changed();
-  }
-  /**
-   * Stops appending new messages until the next page of messages is loaded. Call it when the feed has missed events,
-   * because appending would leave messages missing in between.
-   */
-  detach() {
-    this.hasNewer = this.isLoaded;
-    this.#changed();
-  }
-  /** Loads one page at a time. `pageKey` identifies the page, so that concurrent calls for it share one request. */
-  async load(pageKey, join, fetchPage) {
-    while (this.#loading) {
-      const { pageKey: other, done: done2 } = this.#loading;
-      if (other === pageKey) {
-        return done2;
-      }
-      await done2.catch(() => void 0);
-    }
-    const done = this.#load(join, fetchPage).finally(() => {
-      this.#loading = void 0;
-      this.#buffered = [];
-      this.#changed();
+// ../sdk/typescript/src/util/coalesce.ts
+function coalesce(work) {
+  let running;
+  let queued;
+  const run = () => {
+    queued = void 0;
+    running = work().finally(() => {
+      running = void 0;
     });
-    this.#loading = { pageKey, done };
-    this.#changed();
-    return done;
+    return running;
+  };
+  return () => queued ?? (running ? queued = running.then(run, run) : run());
+}
+
+// ../sdk/typescript/src/chat/replies.ts
+var PAGE2 = 100;
+var CONTEXT = 20;
+var CURSORS_MAX = 1e3;
+var Replies = class {
+  #fetchPage;
+  /** Maps the seq of a page's last reply to the cursor of the next page. */
+  #cursors = /* @__PURE__ */ new Map();
+  constructor(fetchPage) {
+    this.#fetchPage = fetchPage;
   }
-  async #load(join, fetchPage) {
-    let page;
-    do {
-      this.#buffered = [];
-      page = await fetchPage();
-    } while (this.#buffered.length > BUFFERED_EVENTS_MAX);
-    const messages = page.messages.map((message) => toStored(message, this.#me()));
-    const [first, last] = [this.#messages[0]?.seq ?? Infinity, this.#messages.at(-1)?.seq ?? 0];
-    if (join === "before") {
-      const all = [...messages.filter(({ seq }) => seq < first), ...this.#messages];
-      this.#messages = all.slice(0, this.#max);
-      this.hasNewer ||= all.length > this.#max;
-      this.hasOlder = page.hasOlder;
-    } else if (join === "after") {
-      this.#messages = [...this.#messages, ...messages.filter(({ seq }) => seq > last)];
-      this.hasNewer = page.hasNewer;
-      this.#dropOldest();
-    } else {
-      this.#messages = messages;
-      this.isLoaded = true;
-      this.hasOlder = page.hasOlder;
-      this.hasNewer = page.hasNewer;
-    }
-    for (const event of this.#buffered) {
-      this.#applyEvent(event);
-    }
+  async after(seq) {
+    const page = await this.#reach(seq + 1);
+    return slice(page, indexOf(page, seq + 1));
   }
-  apply(event) {
-    if (this.#loading && this.#buffered.length <= BUFFERED_EVENTS_MAX) {
-      this.#buffered.push(event);
+  async before(seq) {
+    let page = await this.#reach(seq - 1);
+    if (indexOf(page, seq) === 0 && page.hasOlder) {
+      page = await this.#reach(page.after);
     }
-    const before = this.#messages;
-    this.#applyEvent(event);
-    if (this.#messages !== before) {
-      this.#changed();
-    }
+    const end = indexOf(page, seq);
+    return end === 0 ? { messages: [], hasOlder: false, hasNewer: true } : slice(page, Math.max(end - PAGE2, 0), end);
   }
-  #applyEvent(event) {
-    switch (event.event) {
-      case "message":
-        this.#add(toStored(event.data, this.#me()));
-        break;
-      case "edit":
-        this.#replace(event.data.seq, (message) => applyEdit(message, event.data));
-        break;
-      case "redact":
-        this.#replace(event.data.seq, (message) => ({ ...applyRedaction(message, event.data), reactions: [] }));
-        break;
-      case "reaction":
-        this.#replace(event.data.seq, (message) => applyReaction(message, event.data, this.#me()));
+  async around(seq) {
+    const page = await this.#reach(seq);
+    return slice(page, Math.max(Math.min(indexOf(page, seq) - CONTEXT, page.messages.length - PAGE2), 0));
+  }
+  /** Returns the page with the first reply from `seq` on, or else the last page. It begins after the seq `after`. */
+  async #reach(seq) {
+    let after = Math.max(0, ...[...this.#cursors.keys()].filter((last) => last < seq));
+    for (; ; ) {
+      const { messages, next_cursor } = await this.#fetchPage(
+        this.#cursors.get(after),
+        after === seq - 1 ? PAGE2 : PAGE_MAX
+      );
+      const last = messages.at(-1)?.seq ?? Infinity;
+      if (next_cursor !== void 0) {
+        this.#remember(last, next_cursor);
+      }
+      if (next_cursor === void 0 || last >= seq) {
+        return { messages, after, hasOlder: after > 0, hasNewer: next_cursor !== void 0 };
+      }
+      after = last;
     }
   }
-  #add(message) {
-    if (message.thread !== void 0) {
-      this.#replace(message.thread, (root) => applyReply(root, message));
+  #remember(last, cursor) {
+    const [oldest] = this.#cursors.keys();
+    if (oldest !== void 0 && this.#cursors.size >= CURSORS_MAX) {
+      this.#cursors.delete(oldest);
     }
-    if (message.seq <= (this.#messages.at(-1)?.seq ?? 0)) {
-      return;
-    }
-    if (this.isLoaded && !this.hasNewer) {
-      this.#messages = [...this.#messages, message];
-      this.#dropOldest();
-    }
-  }
-  #dropOldest() {
-    if (this.#messages.length > this.#max) {
-      this.#messages = this.#messages.slice(-this.#max);
-      this.hasOlder = true;
-    }
-  }
-  #replace(seq, change) {
-    const index = this.#messages.findIndex((message2) => message2.seq === seq);
-    const message = this.#messages[index];
-    const changed = message && change(message);
-    if (changed !== message && changed) {
-      this.#messages = this.#messages.with(index, changed);
-    }
+    this.#cursors.set(last, cursor);
   }
 };
+function indexOf({ messages }, seq) {
+  return messages.filter((message) => message.seq < seq).length;
+}
+function slice({ messages, hasOlder, hasNewer }, start, end = start + PAGE2) {
+  return {
+    messages: messages.slice(start, end),
+    hasOlder: hasOlder || start > 0,
+    hasNewer: hasNewer || end < messages.length
+  };
+}
 
 // ../sdk/typescript/src/chat/thread.ts
-var PAGE = 100;
 var Thread = class extends Store {
   /** The seq of the message that started the thread. */
   seq;
@@ -2226,10 +2413,20 @@ var Thread = class extends Store {
   #root;
   #messages;
   #unread = 0;
+  #mentions = 0;
   #read = 0;
+  /** The read position that the cluster has confirmed. */
+  #confirmedRead = 0;
   #lastSeq = 0;
-  #isFollowing = false;
-  #cursor;
+  #replyCount = 0;
+  #isFollowing;
+  /** Counts the changes to the thread's state. A response is outdated if this number changed during its request. */
+  #version = 0;
+  #replies = new Replies((cursor, limit) => this.#page(cursor, limit));
+  #sendRead = coalesce(() => this.#sendReadNow());
+  #fetchState = coalesce(async () => {
+    await this.#page(void 0, 1);
+  });
   /** @internal */
   constructor(context, room, outbox, seq) {
     super();
@@ -2240,6 +2437,7 @@ var Thread = class extends Store {
     this.#timeline = new Timeline(
       () => context.me(),
       context.messagesMax,
+      seq,
       () => {
         this.pendingChanged();
       }
@@ -2258,9 +2456,20 @@ var Thread = class extends Store {
   get unread() {
     return this.#unread;
   }
-  /** Whether the user follows the thread, after `load()`. A change on another device shows after the next `load()`. */
+  /** How many unread replies mention the user. */
+  get mentions() {
+    return this.#mentions;
+  }
+  /** The seq up to which the user has read the replies, or 0. */
+  get read() {
+    return this.#read;
+  }
+  /** Whether the user follows the thread, after `load()`. Undefined until the first reply, because nodes do not say. */
   get isFollowing() {
     return this.#isFollowing;
+  }
+  get hasOlder() {
+    return this.#timeline.hasOlder;
   }
   get hasNewer() {
     return this.#timeline.hasNewer;
@@ -2268,13 +2477,27 @@ var Thread = class extends Store {
   get isLoading() {
     return this.#timeline.isLoading;
   }
-  /** Loads the first page of replies. */
-  async load() {
-    await this.#load("first", "replace", void 0);
+  /**
+   * Loads the first replies, or those around a seq, the first unread reply or the newest one. If no reply is unread,
+   * "unread" is the same as "newest".
+   */
+  async load({ around = 1 } = {}) {
+    await this.#timeline.load(`around ${around}`, "replace", async () => {
+      if (around !== "unread") {
+        return this.#replies.around(around === "newest" ? Infinity : around);
+      }
+      const { read, unread } = await this.#page(void 0, 1);
+      return this.#replies.around(unread > 0 ? read + 1 : Infinity);
+    });
+  }
+  async loadOlder() {
+    if (this.hasOlder) {
+      await this.#timeline.load("older", "before", () => this.#replies.before(this.#timeline.first));
+    }
   }
   async loadNewer() {
     if (this.hasNewer) {
-      await this.#load("newer", "after", this.#cursor);
+      await this.#timeline.load("newer", "after", () => this.#replies.after(this.#timeline.last));
     }
   }
   /** Sends a reply to this thread, like `Room.send`. */
@@ -2284,25 +2507,39 @@ var Thread = class extends Store {
     this.#loadRest().catch(() => void 0);
     return sent;
   }
-  /** Marks all replies as read. */
-  async markRead() {
-    if (this.#read < this.#lastSeq) {
-      this.#read = this.#lastSeq;
-      this.#unread = 0;
+  /** Marks the replies up to `seq` as read, by default all. Sends no request if they are already marked. */
+  async markRead(seq = this.#lastSeq) {
+    const read = Math.min(seq, this.#lastSeq);
+    if (read > this.#read) {
+      this.#read = read;
+      if (read === this.#lastSeq) {
+        this.#unread = this.#mentions = 0;
+      }
       this.#context.changes.add(this);
-      const body = { seq: this.#lastSeq };
-      await this.#context.quorate.put("/v1/rooms/{room}/threads/{seq}/read", { path: this.#path, body });
+      await this.#sendRead();
     }
   }
   /** Follows the thread, so that its replies notify the user and count in `threadUnread`. `false` stops that. */
   async follow(isFollowing = true) {
     const [{ quorate }, route] = [this.#context, "/v1/rooms/{room}/threads/{seq}/follow"];
     await (isFollowing ? quorate.put(route, { path: this.#path }) : quorate.delete(route, { path: this.#path }));
-    this.#setFollowing(isFollowing);
+    this.#setFollowing(this.#lastSeq === 0 ? void 0 : isFollowing);
   }
   /** @internal */
   get isLoaded() {
     return this.#timeline.isLoaded;
+  }
+  /** @internal Loads the replies again, because the feed has missed events. */
+  async reload() {
+    const around = this.hasNewer ? this.#timeline.first : "newest";
+    this.#timeline.detach();
+    await this.load({ around });
+  }
+  /** @internal Loads the counts and `isFollowing` again, because the feed has them only for the whole room. */
+  refresh() {
+    if (this.isWatched && this.#lastSeq > 0) {
+      this.#fetchState().catch(() => void 0);
+    }
   }
   /** @internal */
   pendingChanged() {
@@ -2315,19 +2552,24 @@ var Thread = class extends Store {
   }
   /** @internal */
   apply(event) {
-    if (event.event === "message") {
-      if (event.data.thread === this.seq && event.data.seq > this.#lastSeq) {
+    if (event.event === "read") {
+      this.refresh();
+    } else if (event.event === "message" && event.data.thread === this.seq) {
+      if (event.data.seq > this.#lastSeq) {
         this.#countReply(event.data);
-        this.#timeline.apply(event);
-        this.pendingChanged();
       }
+      this.#timeline.apply(event);
+      this.pendingChanged();
     } else if (event.event === "edit" || event.event === "redact" || event.event === "reaction") {
       const reply = this.#timeline.find(event.data.seq);
       if (event.event === "redact" && reply && this.#isUnread(reply)) {
+        this.#version += 1;
         this.#unread = Math.max(this.#unread - 1, 0);
+        this.#mentions = Math.max(this.#mentions - Number(this.#mentionsUser(reply)), 0);
       }
       this.#timeline.apply(event);
       if (this.#root?.seq === event.data.seq && event.event !== "reaction") {
+        this.#version += 1;
         this.#root = event.event === "edit" ? applyEdit(this.#root, event.data) : applyRedaction(this.#root, event.data);
         this.pendingChanged();
       }
@@ -2336,59 +2578,184 @@ var Thread = class extends Store {
   #isUnread({ seq, kind, redacted_at }) {
     return seq > this.#read && kind !== "system" && redacted_at === void 0;
   }
+  #mentionsUser({ mentions }) {
+    return mentions !== "room" && (mentions?.includes(this.#context.me().user) ?? false);
+  }
   #countReply(reply) {
-    const me = this.#context.me();
+    const isMine = reply.sender_id === this.#context.me().id;
     const isFirst2 = this.#lastSeq === 0;
+    this.#version += 1;
     this.#lastSeq = reply.seq;
-    if (reply.sender_id === me.id) {
-      this.#read = reply.seq;
-      this.#unread = 0;
+    this.#replyCount += 1;
+    if (isMine) {
+      this.#read = this.#confirmedRead = reply.seq;
+      this.#unread = this.#mentions = 0;
     } else if (this.#isUnread(reply)) {
       this.#unread += 1;
+      this.#mentions += Number(this.#mentionsUser(reply));
     }
-    if (reply.sender_id === me.id || reply.mentions !== "room" && reply.mentions?.includes(me.user)) {
+    if (isMine || this.#mentionsUser(reply)) {
       this.#setFollowing(true);
     } else if (isFirst2 && this.isLoaded) {
-      this.#page(void 0).then(
-        ({ following }) => {
-          this.#setFollowing(following);
-        },
-        () => void 0
-      );
+      this.#fetchState().catch(() => void 0);
     }
   }
   #setFollowing(isFollowing) {
+    this.#version += 1;
     this.#isFollowing = isFollowing;
     this.#context.changes.add(this);
   }
   async #loadRest() {
+    if (this.hasNewer && this.#replyCount > this.#context.messagesMax) {
+      await this.load({ around: "newest" });
+    }
     while (this.hasNewer) {
       await this.loadNewer();
     }
   }
-  async #load(pageKey, join, cursor) {
-    await this.#timeline.load(pageKey, join, async () => {
-      const page = await this.#page(cursor);
-      this.#root = page.message;
-      this.#unread = page.unread;
-      this.#read = page.read;
-      this.#lastSeq = page.last_seq;
-      this.#isFollowing = page.following;
-      this.#cursor = page.next_cursor;
-      return { messages: page.messages, hasOlder: false, hasNewer: page.next_cursor !== void 0 };
-    });
+  async #sendReadNow() {
+    const seq = this.#read;
+    if (seq <= this.#confirmedRead) {
+      return;
+    }
+    try {
+      await this.#context.quorate.put("/v1/rooms/{room}/threads/{seq}/read", { path: this.#path, body: { seq } });
+    } catch (error) {
+      this.#read = this.#confirmedRead;
+      throw error;
+    }
+    this.#version += 1;
+    this.#confirmedRead = Math.max(this.#confirmedRead, seq);
+    if (seq < this.#lastSeq && !this.isWatched) {
+      await this.#fetchState();
+    }
   }
-  async #page(cursor) {
+  /** Fetches a page of replies, and takes the thread's state from it. */
+  async #page(cursor, limit) {
+    const version = this.#version;
+    const page = await this.#fetchPage({ cursor, limit });
+    if (version !== this.#version) {
+      this.#fetchState().catch(() => void 0);
+    }
+    if (version === this.#version || !this.#root) {
+      this.#root = page.message;
+      this.#lastSeq = Math.max(this.#lastSeq, page.last_seq);
+      this.#replyCount = page.replies;
+      this.#isFollowing = page.last_seq === 0 ? void 0 : page.following;
+      this.#confirmedRead = Math.max(this.#confirmedRead, page.read);
+      if (page.read >= this.#read) {
+        [this.#read, this.#unread, this.#mentions] = [page.read, page.unread, page.mentions || 0];
+      }
+      this.#context.changes.add(this);
+    }
+    return page;
+  }
+  async #fetchPage(query) {
     const { quorate } = this.#context;
     try {
-      const query = { limit: PAGE, cursor };
       return await quorate.get("/v1/rooms/{room}/threads/{seq}", { path: this.#path, query });
     } catch (error) {
       if (!hasCode(error, "not_found")) {
         throw error;
       }
       const message = await quorate.get("/v1/rooms/{room}/messages/{seq}", { path: this.#path });
-      return { message, messages: [], replies: 0, last_seq: 0, read: 0, unread: 0, following: this.#isFollowing };
+      return { message, messages: [], replies: 0, last_seq: 0, read: 0, unread: 0, mentions: 0, following: false };
+    }
+  }
+};
+
+// ../sdk/typescript/src/chat/thread-list.ts
+var LISTED_MAX = 1e3;
+var REFRESH_DELAY_MS = 200;
+var ThreadList = class extends Store {
+  #context;
+  #room;
+  #hasUnread;
+  #threads;
+  #hasMore = false;
+  /** The number of threads to load, or 0 before the first `load()`. */
+  #count = 0;
+  #fetch = coalesce(() => this.#fetchNow());
+  #refresh = coalesce(() => sleep(REFRESH_DELAY_MS).then(() => this.isWatched ? this.#fetch() : void 0));
+  /** @internal With `hasUnread`, the list has only unread threads. The function says whether the room has any. */
+  constructor(context, room, hasUnread) {
+    super();
+    this.#context = context;
+    this.#room = room;
+    this.#hasUnread = hasUnread;
+  }
+  /** The threads, after `load()`. */
+  get threads() {
+    return this.#threads;
+  }
+  /** Whether the room has more such threads than the list. */
+  get hasMore() {
+    return this.#hasMore;
+  }
+  /** Whether the list has its maximum of 1000 threads. */
+  get isFull() {
+    return (this.#threads?.length ?? 0) >= LISTED_MAX;
+  }
+  /** Loads the first `count` threads, at most 1000. */
+  async load(count = LISTED_MAX) {
+    this.#count = Math.min(count, LISTED_MAX);
+    await this.#fetch();
+  }
+  /** Marks the listed threads as read. Replies that the list does not count yet stay unread. */
+  async markRead() {
+    for (const { message, last_seq, read } of this.#threads ?? []) {
+      const request = { path: { room: this.#room, seq: message.seq }, body: { seq: last_seq } };
+      if (read < last_seq) {
+        await this.#context.quorate.put("/v1/rooms/{room}/threads/{seq}/read", request).catch((error) => {
+          if (!hasCode(error, "not_found")) {
+            throw error;
+          }
+        });
+      }
+    }
+  }
+  /** @internal */
+  apply({ event, data }) {
+    const has = (seq) => this.#threads?.some(({ message }) => message.seq === seq) ?? false;
+    if (event === "read" || event === "message" && data.thread !== void 0 && (!this.#hasUnread || has(data.thread)) || (event === "edit" || event === "redact") && has(data.seq)) {
+      this.refresh();
+    }
+  }
+  /** @internal A failure is ignored, because the list is loaded again when the feed reconnects. */
+  refresh() {
+    if (this.#count > 0 && this.isWatched) {
+      this.#refresh().catch(() => void 0);
+    }
+  }
+  /** @internal */
+  unload() {
+    if (!this.isWatched) {
+      this.#threads = void 0;
+      this.#count = 0;
+    }
+  }
+  /** @internal */
+  end() {
+    this.#count = 0;
+  }
+  async #fetchNow() {
+    const threads = [];
+    let cursor;
+    let hasMore = this.#hasUnread?.() ?? true;
+    while (hasMore && threads.length < this.#count) {
+      const limit = Math.min(this.#count - threads.length, PAGE_MAX);
+      const page = await this.#context.quorate.get("/v1/rooms/{room}/threads", {
+        path: { room: this.#room },
+        query: { cursor, limit, unread: this.#hasUnread && "true" }
+      });
+      threads.push(...page.threads);
+      cursor = page.next_cursor;
+      hasMore = cursor !== void 0;
+    }
+    if (threads.length > 0 || this.#threads?.length !== 0) {
+      this.#threads = threads;
+      this.#hasMore = hasMore;
+      this.#context.changes.add(this);
     }
   }
 };
@@ -2446,11 +2813,15 @@ var TypingReporter = class {
 };
 
 // ../sdk/typescript/src/chat/room.ts
-var PAGE2 = 50;
 var THREADS_MAX = 20;
 var Room = class extends Store {
   name;
+  /** All threads of the room. */
+  threadList;
+  /** The threads that count in `threadUnread` or `threadMentions`. */
+  unreadThreadList;
   #context;
+  #history;
   #timeline;
   #outbox;
   #typingUsers;
@@ -2466,7 +2837,7 @@ var Room = class extends Store {
   /** @internal */
   constructor(context, summary) {
     super();
-    const { quorate, messagesMax } = context;
+    const { quorate } = context;
     const path = { room: summary.room };
     const me = () => context.me();
     const changed = () => {
@@ -2476,7 +2847,6 @@ var Room = class extends Store {
     this.name = summary.room;
     this.#context = context;
     this.#summary = summary;
-    this.#timeline = new Timeline(me, messagesMax, changed);
     this.#outbox = new Outbox({
       me,
       post: (body) => quorate.post("/v1/rooms/{room}/messages", { path, body }),
@@ -2488,6 +2858,10 @@ var Room = class extends Store {
         }
       }
     });
+    this.#history = new History(context, summary.room, this.#outbox, changed);
+    this.#timeline = this.#history.timeline;
+    this.threadList = new ThreadList(context, summary.room);
+    this.unreadThreadList = new ThreadList(context, summary.room, () => this.threadUnread + this.threadMentions > 0);
     this.#typingUsers = new TypingUsers(changed);
     this.#typing = new TypingReporter((typing) => quorate.put("/v1/rooms/{room}/typing", { path, body: { typing } }));
     this.#receipts = new Receipts(quorate, summary.room, changed);
@@ -2540,7 +2914,7 @@ var Room = class extends Store {
     return this.#timeline.hasNewer;
   }
   get isLoading() {
-    return this.#timeline.isLoading;
+    return this.#history.isLoading;
   }
   /** The other users who are typing. */
   get typing() {
@@ -2567,18 +2941,19 @@ var Room = class extends Store {
   }
   /** Loads the newest messages, or the messages around the seq `around`. */
   async load({ around } = {}) {
-    await this.#load(`around ${around}`, "replace", { around });
+    this.#context.loadStarted(this);
+    await this.#history.load(around);
   }
   async loadOlder() {
-    const before = this.#timeline.messages[0]?.seq;
-    if (before !== void 0 && this.hasOlder) {
-      await this.#load("older", "before", { before });
+    if (this.hasOlder) {
+      this.#context.loadStarted(this);
+      await this.#history.loadMore("before");
     }
   }
   async loadNewer() {
-    const after = this.#timeline.messages.at(-1)?.seq;
-    if (after !== void 0 && this.hasNewer) {
-      await this.#load("newer", "after", { after });
+    if (this.hasNewer) {
+      this.#context.loadStarted(this);
+      await this.#history.loadMore("after");
     }
   }
   /**
@@ -2693,11 +3068,14 @@ var Room = class extends Store {
   unloadMessages() {
     this.#timeline.unload();
     evictUnwatched(this.#threads, 0);
+    this.threadList.unload();
+    this.unreadThreadList.unload();
   }
-  /** @internal Resends unsent messages and receipts after the feed has connected. */
+  /** @internal Resends unsent messages and receipts after the feed has connected, and refreshes the threads. */
   connected() {
     void this.#outbox.send();
     void this.#receipts.flush();
+    this.#refreshThreads();
   }
   /**
    * @internal Applies the summary from a reloaded room list and reloads the room's data. Called when the feed has
@@ -2706,7 +3084,7 @@ var Room = class extends Store {
   async reload(summary) {
     this.#setSummary(summary);
     this.#outbox.dropSent(summary.last_seq);
-    const reloads = [...this.#threads.values()].filter((thread) => thread.isLoaded).map((thread) => thread.load());
+    const reloads = [...this.#threads.values()].filter((thread) => thread.isLoaded).map((thread) => thread.reload());
     if (this.hasMessages) {
       this.#timeline.detach();
       reloads.push(this.load());
@@ -2733,6 +3111,8 @@ var Room = class extends Store {
     this.#outbox.end();
     this.#receipts.end();
     this.#typingUsers.clear();
+    this.threadList.end();
+    this.unreadThreadList.end();
   }
   /** @internal Applies a feed event for this room. */
   apply(event) {
@@ -2783,8 +3163,8 @@ var Room = class extends Store {
           this.#typingUsers.set(event.data.user, event.data.typing);
         }
     }
-    for (const thread of this.#threads.values()) {
-      thread.apply(event);
+    for (const view of [this.threadList, this.unreadThreadList, ...this.#threads.values()]) {
+      view.apply(event);
     }
   }
   /** Reports the sender of a message in memory as erased, because the event does not carry their id. */
@@ -2795,17 +3175,9 @@ var Room = class extends Store {
       this.#context.senderErased(known.sender_id);
     }
   }
-  async #load(pageKey, join, start) {
-    this.#context.loadStarted(this);
-    await this.#timeline.load(pageKey, join, async () => {
-      const { messages, more_before, more_after } = await this.#context.quorate.get("/v1/rooms/{room}/messages", {
-        path: { room: this.name },
-        query: { ...start, limit: PAGE2, with: "reactions,replies" }
-      });
-      return { messages, hasOlder: more_before, hasNewer: more_after };
-    });
-    for (const message of this.#timeline.messages) {
-      this.#outbox.arrived(message);
+  #refreshThreads() {
+    for (const view of [this.threadList, this.unreadThreadList, ...this.#threads.values()]) {
+      view.refresh();
     }
   }
   async #findPeer() {
@@ -3694,6 +4066,12 @@ var en4 = {
   follow: "Follow",
   unfollow: "Unfollow",
   noThreads: "No threads yet. Answer a message in a thread to begin one.",
+  followed: "You follow this thread.",
+  unfollowed: "You do not follow this thread.",
+  markAllRead: "Mark all as read",
+  olderThreads: "Use the search to find older threads.",
+  rootExpired: "The first message is no longer kept.",
+  onlyReplies: "Only replies in threads are left.",
   noReplies: "No replies yet.",
   typing: (names) => names.length === 1 ? `${names[0]} is typing …` : names.length === 2 ? `${names[0]} and ${names[1]} are typing …` : "Several people are typing …",
   readBy: (names) => `Read by ${names}`,
@@ -3881,6 +4259,12 @@ var zh4 = {
   follow: "关注",
   unfollow: "取消关注",
   noThreads: "还没有话题。在话题中回复一条消息即可开始。",
+  followed: "你已关注此话题。",
+  unfollowed: "你未关注此话题。",
+  markAllRead: "全部标为已读",
+  olderThreads: "更早的话题请通过搜索查找。",
+  rootExpired: "第一条消息已超过保留期限。",
+  onlyReplies: "这里只剩下话题中的回复。",
   noReplies: "还没有回复。",
   typing: (names) => names.length <= 2 ? `${names.join("、")} 正在输入……` : "多人正在输入……",
   readBy: (names) => `${names} 已读`,
@@ -5819,6 +6203,14 @@ function MessageActions({ room, message, isMine, mayRemove, isInThread, setEditi
   ] });
 }
 
+// src/messages/thread-badges.tsx
+function ThreadBadges({ unread, mentions, following }) {
+  return /* @__PURE__ */ a3("span", { class: "badges", children: [
+    mentions > 0 && /* @__PURE__ */ a3("span", { class: "badge is-mention", role: "img", "aria-label": t3.mentions(mentions), children: "@" }),
+    following && unread > 0 && /* @__PURE__ */ a3("span", { class: "badge", role: "img", "aria-label": t3.unreadReplies(unread), children: unread > 99 ? "99+" : unread })
+  ] });
+}
+
 // src/messages/message.tsx
 var Message = memo(function Message2(properties) {
   const { room, message, name, isInThread, isEditing, isGrouped, readers, setEditing } = properties;
@@ -5913,7 +6305,8 @@ var Message = memo(function Message2(properties) {
           isStored && !isInThread && message.replies > 0 && /* @__PURE__ */ a3("a", { class: "replies", href: hrefOf({ page: "room", room: room.name, side: message.seq }), children: [
             /* @__PURE__ */ a3(Icon, { name: "thread" }),
             " ",
-            t3.replies(message.replies)
+            t3.replies(message.replies),
+            properties.unreadThread && /* @__PURE__ */ a3(ThreadBadges, { ...properties.unreadThread })
           ] }),
           readers !== void 0 && /* @__PURE__ */ a3(Readers, { users: readers.split("/") }),
           isStored && !isRedacted && !isSystem && !isEditing && (isHovered || hasFocus) && /* @__PURE__ */ a3(MessageActions, { ...properties, message })
@@ -5989,14 +6382,18 @@ function Messages({ room, thread, at, editing, setEditing }) {
   const [isAnchored, setIsAnchored] = s2(false);
   const [isScrolledUp, setIsScrolledUp] = s2(false);
   const [hasLoaded, setHasLoaded] = s2(false);
+  const [jumps, setJumps] = s2(0);
+  const shownJumps = _2(0);
   const [hasFailed, setHasFailed] = s2(false);
   const [readTo, setReadTo] = s2(thread || room.unread === 0 ? void 0 : room.summary.read);
   const [loadedAt, setLoadedAt] = s2(void 0);
   const shownAt = _2(void 0);
   const isJumpPending = () => at !== void 0 && shownAt.current !== at;
-  const hadRead = _2(room.unread === 0);
-  const { messages, hasNewer, isLoading } = thread ?? room;
-  const hasOlder = !thread && room.hasOlder;
+  const hadRead = _2(!thread && room.unread === 0);
+  const unreadThreads = thread ? void 0 : room.unreadThreadList;
+  useStore(unreadThreads);
+  const source = thread ?? room;
+  const { messages, hasOlder, hasNewer, isLoading, unread } = source;
   const isOnline = chat.status === "online";
   const me = chat.me?.id ?? -1;
   const load = (work) => {
@@ -6010,21 +6407,33 @@ function Messages({ room, thread, at, editing, setEditing }) {
       }
     );
   };
+  const showThreadDivider = () => {
+    if (thread && thread.unread > 0) {
+      setReadTo(thread.read);
+    }
+  };
   const loadFirst = () => {
     if (at !== void 0 && isJumpPending()) {
       load(async () => {
-        await loadAround(at, room, thread);
+        if (thread || !messages.some(({ seq }) => seq === at)) {
+          await source.load({ around: at });
+        }
+        showThreadDivider();
         setLoadedAt(at);
       });
     } else if (thread) {
-      load(() => thread.load());
+      load(async () => {
+        await thread.load({ around: "unread" });
+        showThreadDivider();
+      });
     } else if (!messages.some(({ state }) => state === "sent") || hasNewer && !isAnchored) {
       const around = Math.max(room.summary.read, 1);
       load(async () => {
-        await room.load(room.unread > UNREAD_MAX ? { around } : {});
+        await room.load(room.unread > 0 && room.summary.last_seq - around > UNREAD_MAX ? { around } : {});
         setIsAnchored(false);
       });
     }
+    unreadThreads?.load().catch(() => void 0);
     if (!thread && room.summary.member_count <= READERS_MAX) {
       room.loadReceipts().catch(() => void 0);
     }
@@ -6050,16 +6459,17 @@ function Messages({ room, thread, at, editing, setEditing }) {
     setIsScrolledUp(!isAtEnd);
     if (!isLoading && !hasFailed) {
       if (scrollTop < PRELOAD_PX && hasOlder) {
-        load(() => room.loadOlder());
+        load(() => source.loadOlder());
       } else if (below < PRELOAD_PX && hasNewer) {
-        load(() => (thread ?? room).loadNewer());
+        load(() => source.loadNewer());
       }
     }
     if (document.visibilityState === "visible" && document.hasFocus()) {
+      const seen = isAtEnd ? void 0 : Number(inView.at(-1)?.dataset.seq ?? 0);
       if (thread) {
-        thread.markRead().catch(() => void 0);
+        thread.markRead(seen).catch(() => void 0);
       } else {
-        room.markRead(isAtEnd ? void 0 : Number(inView.at(-1)?.dataset.seq ?? 0));
+        room.markRead(seen);
       }
     }
   };
@@ -6079,10 +6489,14 @@ function Messages({ room, thread, at, editing, setEditing }) {
       anchor.current = "end";
       setReadTo(void 0);
     }
-    if (!isAnchored && !isLoading && (messages.length > 0 || hasLoaded && hasOlder)) {
+    if (!isAnchored && !isLoading && (hasLoaded || !thread && messages.length > 0)) {
       const firstNew = list.current?.querySelector(".is-first-new");
       anchor.current = firstNew?.dataset.key === void 0 ? "end" : { key: firstNew.dataset.key, top: NEAR_END_PX };
       setIsAnchored(true);
+    }
+    if (shownJumps.current !== jumps) {
+      shownJumps.current = jumps;
+      anchor.current = "end";
     }
     if (isJumpPending() && loadedAt === at) {
       shownAt.current = at;
@@ -6095,11 +6509,11 @@ function Messages({ room, thread, at, editing, setEditing }) {
       }
     }
     restoreScroll();
-    if (room.unread === 0) {
-      hadRead.current = true;
-    } else if (!thread && hadRead.current && (anchor.current !== "end" || !document.hasFocus())) {
+    if (unread === 0) {
+      hadRead.current = !thread || isAnchored;
+    } else if (hadRead.current && (anchor.current !== "end" || !document.hasFocus())) {
       hadRead.current = false;
-      setReadTo(room.summary.read);
+      setReadTo(thread ? thread.read : room.summary.read);
     }
     updateView();
   });
@@ -6130,16 +6544,24 @@ function Messages({ room, thread, at, editing, setEditing }) {
     };
   }, []);
   const toNewest = () => {
-    anchor.current = "end";
-    if (hasNewer && !thread) {
-      load(() => room.load());
+    if (hasNewer) {
+      load(async () => {
+        await (thread ? thread.load({ around: "newest" }) : room.load());
+        setJumps((count) => count + 1);
+      });
+      return;
     }
+    anchor.current = "end";
     restoreScroll();
     updateView();
   };
   const isEmptyThread = thread && hasLoaded && messages.length === 0;
   const isAtBeginning = !thread && !hasOlder && (isAnchored || hasLoaded);
-  const beginning = isEmptyThread ? t3.noReplies : isAtBeginning ? t3.beginning : "";
+  const hasOnlyReplies = messages.length === 0 && room.summary.last_message?.thread !== void 0;
+  const roomBeginning = hasOnlyReplies ? /* @__PURE__ */ a3("a", { href: hrefOf({ page: "room", room: room.name, side: "threads" }), children: t3.onlyReplies }) : t3.beginning;
+  const beginning = isEmptyThread ? t3.noReplies : isAtBeginning ? roomBeginning : "";
+  const threadsBySeq = new Map(unreadThreads?.threads?.map((one) => [one.message.seq, one]));
+  const unreadText = thread ? t3.unreadReplies(unread) : t3.unread(unread);
   const rows = rowsOf(messages, me, readTo);
   const readers = thread ? void 0 : readersOf(messages, room);
   const repliedTo = ({ reply_to }) => reply_to === void 0 ? void 0 : messages.find(({ seq }) => seq === reply_to);
@@ -6175,26 +6597,27 @@ function Messages({ room, thread, at, editing, setEditing }) {
           isEditing: row.message.seq !== void 0 && row.message.seq === editing,
           setEditing,
           readers: readers?.get(row.message.key),
+          unreadThread: threadsBySeq.get(row.message.seq ?? 0),
           repliedTo: repliedTo(row.message)
         },
         row.message.key
       )) })
     ] }),
-    isScrolledUp && isAnchored && /* @__PURE__ */ a3("button", { class: "to-newest", type: "button", "aria-label": t3.toNewest, title: t3.toNewest, onClick: toNewest, children: [
-      room.unread > 0 && !thread && /* @__PURE__ */ a3("span", { children: t3.unread(room.unread) }),
-      /* @__PURE__ */ a3(Icon, { name: "down" })
-    ] })
+    isScrolledUp && isAnchored && /* @__PURE__ */ a3(
+      "button",
+      {
+        class: "to-newest",
+        type: "button",
+        "aria-label": unread > 0 ? `${unreadText}: ${t3.toNewest}` : t3.toNewest,
+        title: t3.toNewest,
+        onClick: toNewest,
+        children: [
+          unread > 0 && /* @__PURE__ */ a3("span", { children: unreadText }),
+          /* @__PURE__ */ a3(Icon, { name: "down" })
+        ]
+      }
+    )
   ] });
-}
-async function loadAround(seq, room, thread) {
-  if (thread) {
-    await thread.load();
-    while (thread.hasNewer && !thread.messages.some((message) => (message.seq ?? 0) >= seq)) {
-      await thread.loadNewer();
-    }
-  } else if (!room.messages.some((message) => message.seq === seq)) {
-    await room.load({ around: seq });
-  }
 }
 function readersOf(messages, room) {
   const readers = /* @__PURE__ */ new Map();
@@ -6346,14 +6769,25 @@ addEventListener("beforeunload", (event) => {
 });
 
 // src/messages/threads.tsx
+var LIST_PAGE = 50;
+function isExpired({ sender, sender_id }) {
+  return sender === "(erased)" && sender_id === void 0;
+}
 function ThreadPanel({ room, seq, at, members }) {
   const thread = room.thread(seq);
   useStore(thread);
   const [editing, setEditing] = s2(void 0);
   const { root, isFollowing } = thread;
-  const follow = root && /* @__PURE__ */ a3("button", { type: "button", class: "link", onClick: () => void runAction(() => thread.follow(!isFollowing)), children: isFollowing ? t3.unfollow : t3.follow });
-  return /* @__PURE__ */ a3(SidePanel, { room, title: t3.thread, action: follow, children: [
-    root && /* @__PURE__ */ a3("blockquote", { children: [
+  const follow = async (wanted) => {
+    await thread.follow(wanted);
+    if (thread.isFollowing === void 0) {
+      showNotice(wanted ? t3.followed : t3.unfollowed);
+    }
+  };
+  const actions = [true, false].filter((wanted) => root && wanted !== isFollowing).map((wanted) => /* @__PURE__ */ a3("button", { type: "button", class: "link", onClick: () => void runAction(() => follow(wanted)), children: wanted ? t3.follow : t3.unfollow }));
+  return /* @__PURE__ */ a3(SidePanel, { room, title: t3.thread, action: actions, children: [
+    root && isExpired(root) && /* @__PURE__ */ a3("blockquote", { class: "is-expired", children: t3.rootExpired }),
+    root && !isExpired(root) && /* @__PURE__ */ a3("blockquote", { children: [
       /* @__PURE__ */ a3(UserAvatar, { user: root.sender_id, fallback: root.sender }),
       /* @__PURE__ */ a3("p", { children: [
         /* @__PURE__ */ a3("strong", { children: nameOf(root.sender_id, root.sender) }),
@@ -6388,36 +6822,65 @@ function ThreadPanel({ room, seq, at, members }) {
     ) : /* @__PURE__ */ a3("p", { class: "hint", children: t3.readOnly })
   ] });
 }
-async function threadsOf(room) {
-  const { threads } = await chat.quorate.get("/v1/rooms/{room}/threads", { path: { room }, query: { limit: 50 } });
-  return threads;
-}
-function ThreadList({ room }) {
-  const [threads, setThreads] = s2(void 0);
+function ThreadList2({ room }) {
+  const { threadList, unreadThreadList } = room;
+  useStore(threadList);
+  useStore(unreadThreadList);
+  const [pages, setPages] = s2(1);
   const [problem, setProblem] = s2("");
+  const [isMarking, setIsMarking] = s2(false);
+  const unread = unreadThreadList.threads ?? [];
+  const count = (pages + Math.ceil(unread.length / LIST_PAGE)) * LIST_PAGE;
   y2(() => {
-    const load = () => {
-      threadsOf(room.name).then(setThreads, (error) => {
-        setProblem(errorText(error));
-      });
-    };
-    load();
-    return chat.on("message", ({ room: where, thread }) => {
-      if (where === room.name && thread !== void 0) {
-        load();
-      }
+    setProblem("");
+    Promise.all([threadList.load(count), unreadThreadList.load()]).catch((error) => {
+      setProblem(errorText(error));
     });
-  }, [room]);
-  return /* @__PURE__ */ a3(SidePanel, { room, title: t3.threads, children: /* @__PURE__ */ a3("div", { class: "scroll-area", children: [
-    !threads && /* @__PURE__ */ a3("p", { class: "hint", children: problem || t3.loading }),
-    threads?.length === 0 && /* @__PURE__ */ a3("p", { class: "hint", children: t3.noThreads }),
-    /* @__PURE__ */ a3("ul", { class: "threads", children: threads?.map(({ message, replies, unread }) => /* @__PURE__ */ a3("li", { children: /* @__PURE__ */ a3("a", { href: hrefOf({ page: "room", room: room.name, side: message.seq }), children: [
+  }, [room, count]);
+  const unreadSeqs = new Set(unread.map(({ message }) => message.seq));
+  const others = threadList.threads?.filter(({ message }) => !unreadSeqs.has(message.seq));
+  const markAll = async () => {
+    setIsMarking(true);
+    await runAction(() => unreadThreadList.markRead());
+    setIsMarking(false);
+  };
+  const action = unread.length > 0 && /* @__PURE__ */ a3("button", { type: "button", class: "link", disabled: isMarking, onClick: () => void markAll(), children: t3.markAllRead });
+  return /* @__PURE__ */ a3(SidePanel, { room, title: t3.threads, action, children: /* @__PURE__ */ a3("div", { class: "scroll-area", children: [
+    /* @__PURE__ */ a3("ul", { class: "threads", children: [...unread, ...others ?? []].map((thread) => /* @__PURE__ */ a3(
+      ThreadLink,
+      {
+        room,
+        thread,
+        isUnread: unreadSeqs.has(thread.message.seq)
+      },
+      thread.message.seq
+    )) }),
+    /* @__PURE__ */ a3("p", { class: "hint", children: [
+      problem || (!others ? t3.loading : others.length + unread.length === 0 ? t3.noThreads : ""),
+      threadList.hasMore && threadList.isFull && t3.olderThreads
+    ] }),
+    threadList.hasMore && !threadList.isFull && /* @__PURE__ */ a3("p", { class: "hint", children: /* @__PURE__ */ a3(
+      "button",
+      {
+        type: "button",
+        onClick: () => {
+          setPages(pages + 1);
+        },
+        children: t3.moreResults
+      }
+    ) })
+  ] }) });
+}
+function ThreadLink({ room, thread, isUnread }) {
+  const { message, replies } = thread;
+  return /* @__PURE__ */ a3("li", { children: /* @__PURE__ */ a3("a", { href: hrefOf({ page: "room", room: room.name, side: message.seq }), children: [
+    isExpired(message) ? /* @__PURE__ */ a3("span", { class: "last", children: t3.rootExpired }) : /* @__PURE__ */ a3($, { children: [
       /* @__PURE__ */ a3(UserAvatar, { user: message.sender_id, fallback: message.sender }),
       /* @__PURE__ */ a3("strong", { children: nameOf(message.sender_id, message.sender) }),
-      /* @__PURE__ */ a3("span", { class: "last", children: message.redacted_at === void 0 ? summaryOf(message) : t3.removed }),
-      /* @__PURE__ */ a3("small", { children: t3.replies(replies) }),
-      unread > 0 && /* @__PURE__ */ a3("span", { class: "badge", role: "img", "aria-label": t3.unread(unread), children: unread })
-    ] }) }, message.seq)) })
+      /* @__PURE__ */ a3("span", { class: "last", children: message.redacted_at === void 0 ? summaryOf(message) : t3.removed })
+    ] }),
+    /* @__PURE__ */ a3("small", { children: t3.replies(replies) }),
+    isUnread && /* @__PURE__ */ a3(ThreadBadges, { ...thread })
   ] }) });
 }
 
@@ -6452,7 +6915,11 @@ function OpenRoom({ room, side, at }) {
   const members = useMembers(room.name);
   const [editing, setEditing] = s2(void 0);
   const title = titleOf(room);
-  const unreadReplies = room.threadUnread;
+  const { threadUnread, threadMentions } = room;
+  const threadNews = [
+    ...threadUnread > 0 ? [t3.unreadReplies(threadUnread)] : [],
+    ...threadMentions > 0 ? [t3.mentions(threadMentions)] : []
+  ];
   const hasAllMembers = members.length > 0 && members.length < MEMBERS_MAX;
   const here = { page: "room", room: room.name };
   const toggle = (to) => hrefOf({ ...here, side: side === to ? void 0 : to });
@@ -6486,11 +6953,11 @@ function OpenRoom({ room, side, at }) {
           {
             class: "plain",
             href: toggle("threads"),
-            "aria-label": unreadReplies > 0 ? `${t3.threads}: ${t3.unreadReplies(unreadReplies)}` : t3.threads,
+            "aria-label": threadNews.length > 0 ? `${t3.threads}: ${threadNews.join(", ")}` : t3.threads,
             title: t3.threads,
             children: [
               /* @__PURE__ */ a3(Icon, { name: "thread" }),
-              unreadReplies > 0 && /* @__PURE__ */ a3("span", { class: "badge", children: unreadReplies > 99 ? "99+" : unreadReplies })
+              /* @__PURE__ */ a3(ThreadBadges, { unread: threadUnread, mentions: threadMentions, following: true })
             ]
           }
         ),
@@ -6522,7 +6989,7 @@ function OpenRoom({ room, side, at }) {
       ) : /* @__PURE__ */ a3("p", { class: "hint", children: t3.readOnly })
     ] }),
     side === "people" && /* @__PURE__ */ a3(MembersPanel, { room, members }),
-    side === "threads" && /* @__PURE__ */ a3(ThreadList, { room }),
+    side === "threads" && /* @__PURE__ */ a3(ThreadList2, { room }),
     typeof side === "number" && /* @__PURE__ */ a3(ThreadPanel, { room, seq: side, at, members }, side)
   ] });
 }

@@ -4055,6 +4055,11 @@ export interface components {
             following: boolean;
             /** @description The seq of the last reply. */
             last_seq: components["schemas"]["Seq"];
+            /**
+             * @description The number of replies after `read` that mention the caller, up to 100.
+             * @default 0
+             */
+            mentions: number;
             /** @description The root message of the thread. Once retention has removed it, this is a redacted stand-in without its sender. */
             message: components["schemas"]["Message"];
             /** @description The seq up to which the caller has read the thread, or 0 if they have read none of it. */
@@ -4076,6 +4081,11 @@ export interface components {
             following: boolean;
             /** @description The seq of the last reply. */
             last_seq: components["schemas"]["Seq"];
+            /**
+             * @description The number of replies after `read` that mention the caller, up to 100.
+             * @default 0
+             */
+            mentions: number;
             /** @description The root message of the thread. Once retention has removed it, this is a redacted stand-in without its sender. */
             message: components["schemas"]["Message"];
             messages: components["schemas"]["Message"][];
@@ -4398,6 +4408,8 @@ export interface components {
         "query-subject": string;
         /** @description The fencing token of the grant. Required unless `force=true`. */
         "query-token": number;
+        /** @description If `true`, list only the threads that count in the caller's `thread_unread` or `thread_mentions`. */
+        "query-unread": "true" | "false";
         /** @description The user who owns the sessions. Defaults to the caller. Only admins and root may name another user. */
         "query-user": string;
         /** @description The user whose reaction is removed, instead of the caller's. */
@@ -7513,6 +7525,8 @@ export interface operations {
                 limit?: components["parameters"]["query-limit"];
                 /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
+                /** @description If `true`, list only the threads that count in the caller's `thread_unread` or `thread_mentions`. */
+                unread?: components["parameters"]["query-unread"];
             };
             header?: never;
             path: {
