@@ -84,6 +84,11 @@ fn string(value: JsonSlice<'_>) -> Option<String> {
         .then(|| serde_json::from_str(value.text).ok())?
 }
 
+/// Returns whether a text object of this type has no markup, and so mentions nobody.
+fn is_verbatim(type_: JsonSlice<'_>) -> bool {
+    matches!(string(type_).as_deref(), Some("plain_text" | "raw_text"))
+}
+
 #[derive(Default)]
 struct Lines {
     /// The payload's `text` field. If the payload also has `blocks`, this field often just summarises them for
@@ -152,6 +157,9 @@ impl Lines {
             let line = elements(children).map(|piece| self.rich_text(piece)).collect();
             return self.push(line);
         }
+        if is_verbatim(type_) {
+            return self.text(block);
+        }
         let [title, title_url, subtitle, body] = fields(block, ["title", "title_url", "subtitle", "body"]);
         let [description, video_url, rows, actions] = fields(block, ["description", "video_url", "rows", "actions"]);
         self.pair(title, " ", title_url);
@@ -216,14 +224,13 @@ impl Lines {
         self.text(footer);
     }
 
-    /// Returns the plain text of a string, a number, or a Slack text object. An object of the type `plain_text`
-    /// mentions nobody.
+    /// Returns the plain text of a string, a number, or a Slack text object.
     fn plain_text(&mut self, text: JsonSlice<'_>) -> String {
         match text.text.bytes().next() {
             Some(b'"') => self.mentioned.convert(&string(text).unwrap_or_default()),
             Some(b'-' | b'0'..=b'9') => text.text.to_owned(),
             Some(b'{') => match fields(text, ["text", "type"]) {
-                [text, kind] if kind.text == r#""plain_text""# => Self::default().plain_text(text),
+                [text, kind] if is_verbatim(kind) => Self::default().plain_text(text),
                 [text, _] => self.plain_text(text),
             },
             _ => String::new(),
@@ -371,8 +378,11 @@ mod tests {
             ),
             (json!({ "blocks": rich }), "@eve@here", true, &["eve"]),
             (
-                json!({"blocks": [{"text": {"type": "plain_text", "text": "<!here> <@ann>"}}]}),
-                "@here @ann",
+                json!({"blocks": [
+                    {"text": {"type": "plain_text", "text": "<!here>"}},
+                    {"elements": [{"type": "plain_text", "text": "<@ann>"}]},
+                ]}),
+                "@here\n@ann",
                 false,
                 &[],
             ),
