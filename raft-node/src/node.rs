@@ -184,6 +184,8 @@ impl<S: StateStore> NodeCore<S> {
                         None => Err(Attempt::Retry),
                     }
                 }
+                // Wait for the next leader, because a write that is sent to a lost one has an unknown outcome.
+                Some(_) if self.failover.is_lost(self.vote()) => Err(Attempt::Retry),
                 Some(leader) => self.forward(leader, command.clone(), deadline).await,
                 None => Err(Attempt::Retry),
             };

@@ -503,6 +503,9 @@ var Nodes = class {
     const node = rotated.reduce((best, other) => Math.max(other.notBefore, now) < best.notBefore ? other : best);
     return { node, waitMs: Math.max(0, node.notBefore - now) };
   }
+  except(node) {
+    return this.#nodes.filter((other) => other !== node);
+  }
   succeeded(node) {
     node.failures = 0;
     node.notBefore = 0;
@@ -1232,6 +1235,32 @@ function timeOf(time) {
   return time instanceof Date ? time.toISOString() : time;
 }
 
+// ../sdk/typescript/src/client/leader.ts
+var SILENCE_MS2 = 400;
+var PAUSE_MIN_MS2 = 50;
+function recordRole(node, headers) {
+  const id = headers.get("x-quorate-node");
+  node.leaderId = id !== null && id === headers.get("x-quorate-leader") ? id : void 0;
+}
+async function watchLeader(leaderId, others, signal, onReplaced) {
+  const ask = async ({ url }) => {
+    const response = await fetch(`${url}/livez`, { cache: "no-store", credentials: "omit", signal });
+    await response.text();
+    const named = response.headers.get("x-quorate-leader");
+    if (named && named !== leaderId && named !== response.headers.get("x-quorate-node") && !signal.aborted) {
+      onReplaced();
+    }
+  };
+  try {
+    await sleep(SILENCE_MS2, signal);
+    for (let pauseMs = PAUSE_MIN_MS2; others.length > 0; pauseMs *= 2) {
+      void Promise.allSettled(others.map(ask));
+      await sleep(pauseMs, signal);
+    }
+  } catch {
+  }
+}
+
 // ../sdk/typescript/src/client/transport.ts
 var GRACE_MS = 500;
 var REQUEST_TIMEOUT_MAX_MS = 6e4;
@@ -1302,7 +1331,7 @@ var Transport = class {
       const nodeMs = nodeTimeMs(responseMs);
       const began = performance.now();
       let movedAt = began;
-      const outcome = await this.#attempt(node, request, budgetMs, nodeMs, signal, read, () => {
+      const outcome = await this.#attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read, () => {
         movedAt = performance.now();
       });
       if (movedAt > began && transfers++ < TRANSFERS_MAX) {
@@ -1335,7 +1364,7 @@ var Transport = class {
       }
     }
   }
-  async #attempt(node, request, budgetMs, nodeMs, signal, read, moved) {
+  async #attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read, moved) {
     const isWrite = request.method !== "GET";
     const abort = new AbortController();
     const stop = () => {
@@ -1350,6 +1379,15 @@ var Transport = class {
         moved();
       }
     };
+    const answered = new AbortController();
+    let silence = `no answer within ${Math.round(budgetMs)} ms`;
+    if (node.leaderId !== void 0 && !request.isOnce && !request.transfer && pollMs === 0) {
+      void watchLeader(node.leaderId, this.#nodes.except(node), answered.signal, () => {
+        silence = "the leader did not answer, and another node has replaced it";
+        node.leaderId = void 0;
+        stop();
+      });
+    }
     try {
       const url = node.url + request.path;
       const attempt = {
@@ -1361,6 +1399,8 @@ var Transport = class {
         signal: abort.signal
       };
       const response = await (request.transfer ? request.transfer(url, attempt, restartTimer) : fetch(url, attempt));
+      answered.abort();
+      recordRole(node, response.headers);
       if (response.ok) {
         return { result: await read(response, stop, node) };
       }
@@ -1373,9 +1413,10 @@ var Transport = class {
       return { retry: { problem, retryAfterMs, uncertain: isWrite && problem.outcome !== "not_applied" } };
     } catch (error) {
       signal?.throwIfAborted();
-      const detail = abort.signal.aborted ? `no answer within ${Math.round(budgetMs)} ms` : describe(error);
+      const detail = abort.signal.aborted ? silence : describe(error);
       return { retry: { problem: { detail }, retryAfterMs: 0, uncertain: isWrite && !wasNeverConnected(error) } };
     } finally {
+      answered.abort();
       if (request.transfer) {
         stop();
       }

@@ -3,6 +3,8 @@
 
 use std::time::Duration;
 
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
 use tokio::time::{sleep, timeout};
 
 use super::{Request, hints};
@@ -47,14 +49,14 @@ pub(super) const LIVENESS_PROBES: Probes = Probes {
 const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Client {
-    /// Sends health checks to a node, and returns the reason once they keep failing. One failure is enough for a leader
-    /// that has been replaced.
+    /// Sends health checks to a node, and returns the reason once they keep failing. One probe without any response is
+    /// enough for a leader that has been replaced.
     pub(super) async fn probe_until_failure(&self, node: &Choice, probes: &Probes) -> String {
         let leader = self.shared.route().leader_id_at(node.index);
         let time = probes.time.max(self.probe_time_min);
         let mut failures = 0;
         loop {
-            match leader.filter(|_| failures > 0) {
+            match leader.filter(|_| failures > 0 && probes.any_answer) {
                 None => sleep(probes.pause).await,
                 Some(leader) => {
                     if let Ok(successor) = timeout(probes.pause, Box::pin(self.await_successor(node, leader))).await {
@@ -72,22 +74,29 @@ impl Client {
         }
     }
 
-    /// Asks the other nodes in turn until one of them names a leader other than `leader`, and returns that leader.
+    /// Asks all other nodes until one of them follows a leader other than `leader`, and returns that leader. A node that
+    /// names itself does not count, because it may be an earlier leader that was cut off.
     async fn await_successor(&self, silent: &Choice, leader: u64) -> u64 {
-        let urls = self.shared.route().urls();
-        let others = urls.iter().enumerate().filter(|(_, url)| **url != silent.url);
-        for (index, url) in others.cycle() {
-            let request = self.shared.http.get(format!("{url}{}", LIVENESS_PROBES.path));
-            if let Ok(response) = request.send().await {
-                let hints = hints(response.headers());
-                if let Some(successor) = hints.leader.flatten().filter(|id| *id != leader) {
-                    self.shared.route().record_hints(index, hints);
-                    return successor;
+        let ask = |(index, url): (usize, String)| async move {
+            loop {
+                let request = self.shared.http.get(format!("{url}{}", LIVENESS_PROBES.path));
+                if let Ok(response) = request.send().await {
+                    let hints = hints(response.headers());
+                    let is_successor = |id: &u64| *id != leader && Some(*id) != hints.node;
+                    if let Some(successor) = hints.leader.flatten().filter(is_successor) {
+                        self.shared.route().record_hints(index, hints);
+                        return successor;
+                    }
                 }
+                sleep(LEADER_POLL_INTERVAL).await;
             }
-            sleep(LEADER_POLL_INTERVAL).await;
+        };
+        let urls = self.shared.route().urls();
+        let others = urls.into_iter().enumerate().filter(|(_, url)| *url != silent.url);
+        match others.map(ask).collect::<FuturesUnordered<_>>().next().await {
+            Some(successor) => successor,
+            None => std::future::pending().await,
         }
-        std::future::pending().await
     }
 }
 

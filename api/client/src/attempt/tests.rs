@@ -210,7 +210,7 @@ async fn a_paused_node_causes_failover_with_the_same_key() {
 
 #[tokio::test]
 async fn a_silent_leader_is_left_after_one_probe_only_if_it_was_replaced() {
-    for (named, probes) in [("2", 1), ("1", 2)] {
+    for (named, probes) in [("3", 1), ("2", 2), ("1", 2)] {
         let old = FakeNode::start(|_, n| match n {
             0 => from_node(sent(), 1, "1"),
             _ => Reply::Silence,

@@ -23,7 +23,7 @@ async function startNode(t, id, leaderFor) {
 
 test("a request leaves a silent leader once another node has replaced it", { timeout: 20_000 }, async (t) => {
   const leaders = ["1"];
-  const urls = [await startNode(t, "1", () => leaders.pop()), await startNode(t, "2", () => "2")];
+  const urls = [await startNode(t, "1", () => leaders.pop()), await startNode(t, "2", () => "3")];
   const transport = new Transport(new Nodes(urls, 0), () => 0);
   assert.equal((await transport.call(READ, TIMEOUTS)).text, "1");
   assert.equal((await transport.call(READ, TIMEOUTS)).text, "2");

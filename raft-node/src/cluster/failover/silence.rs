@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::config::{ELECTION_TIMEOUT_MAX_MS, ELECTION_TIMEOUT_MIN_MS};
 
-/// The shortest silence after which a leader counts as lost. A leader that pauses for half of it stays.
+/// The shortest silence after which a leader counts as lost. It leaves a wide margin for pauses of 200 ms.
 const SILENCE_MIN_MS: u64 = 400;
 /// The time for a probe is counted in steps of this length. A step counts once however late it ends, so a pause of
 /// this node's own process is not blamed on the leader.

@@ -59,8 +59,8 @@ pub async fn watch_leader<S: StateStore>(core: Arc<NodeCore<S>>) {
 
 /// Dials the leader until it completes a handshake.
 async fn dial_until_answered<S: StateStore>(core: &NodeCore<S>, leader: Vote) {
-    let mut pause = REDIAL_PAUSE_MIN;
-    while !matches!(core.pool.probe(leader.leader, DIAL_TIMEOUT).await, Probe::Met(_)) {
+    let (mut prober, mut pause) = (Prober::new(core.round_trips.expected()), REDIAL_PAUSE_MIN);
+    while !matches!(prober.probe(&core.pool, leader.leader).await, Probe::Met(_)) {
         tokio::time::sleep(pause).await;
         pause = (pause * 2).min(DIAL_TIMEOUT);
     }

@@ -26,7 +26,8 @@ export async function watchLeader(
     const response = await fetch(`${url}/livez`, { cache: "no-store", credentials: "omit", signal });
     await response.text();
     const named = response.headers.get("x-quorate-leader");
-    if (named && named !== leaderId && !signal.aborted) {
+    // A node that names itself may be an earlier leader that was cut off.
+    if (named && named !== leaderId && named !== response.headers.get("x-quorate-node") && !signal.aborted) {
       onReplaced();
     }
   };
