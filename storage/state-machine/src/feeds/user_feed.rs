@@ -12,10 +12,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub use self::by_rooms::GetFeedByRooms;
+use self::recounts::Recounts;
 use crate::chat::receipts::{
     MemberReceipts, QUICK_COUNTS_MAX, RECEIPT_BROADCAST_MEMBERS_MAX, ReadState, Unread, unread,
 };
-use crate::chat::threads;
 use crate::engine::keys::{KeyGroup, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
@@ -319,7 +319,7 @@ fn steps<V: View + ?Sized>(
         bytes: 0,
         stopped: None,
     };
-    let superseded = recounts::superseded(&changes, through);
+    let recounts = Recounts::plan(read, &changes, through, audience)?;
     let (mut steps, mut next) = (Vec::new(), after);
     for change in changes {
         let rev = change.rev;
@@ -345,9 +345,10 @@ fn steps<V: View + ?Sized>(
                     index: if index == all { Position::WHOLE } else { index },
                     ..now
                 };
-                let events = match superseded.contains(&(rev, item)) {
+                let (skip, recounted) = (seen.saturating_sub(first), recounts.recipients((rev, item)));
+                let events = match recounts.is_superseded((rev, item)) {
                     true => Vec::new(),
-                    false => teller.build(rev, touched, seen.saturating_sub(first), audience, |unit| {
+                    false => teller.build(rev, touched, skip, audience, recounted, |unit| {
                         position_of(first + unit)
                     })?,
                 };
@@ -555,13 +556,15 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
     }
 
     /// Builds the audience's events for one journal item. An item uses one or more values of a position's `index`, and
-    /// the first `skip` of those are left out. `position_of(n)` returns the position after `n` of them.
+    /// the first `skip` of those are left out. `position_of(n)` returns the position after `n` of them. `recounted`
+    /// has the users who get their unread counts from this item, if it is a reply or a receipt.
     fn build(
         &mut self,
         rev: Revision,
         touched: Touched,
         skip: u32,
         audience: &dyn Audience,
+        recounted: &[UserId],
         position_of: impl Fn(u32) -> Position,
     ) -> Result<Vec<FeedEvent>, Fatal> {
         let mut events = Vec::new();
@@ -632,8 +635,10 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
                 if follows && skip == 0 {
                     self.add(&mut events, member.receipt(position_of(1), room));
                 }
+                // Counting is cheap without threads, so each receipt then has its event.
+                let is_due = recounted.contains(&user) || !member.tail.has_threads.0;
                 // If the user has joined again since, the event for that join carries the unread counts.
-                if hears && !member.row.is_hidden.0 && member.row.joined_rev.0 <= rev {
+                if hears && is_due && !member.row.is_hidden.0 && member.row.joined_rev.0 <= rev {
                     let unread = member.unread(self.read, position_of(2), room)?;
                     self.add(&mut events, unread);
                 }
@@ -653,12 +658,10 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
                 }
             }
             Touched::Unread { room, .. } | Touched::Thread { room, .. } => {
-                let mut users = audience.in_room(room);
-                if let Touched::Thread { thread, .. } = touched
-                    && !users.is_empty()
-                {
-                    users = threads::followers_among(self.read, (room, thread), users)?;
-                }
+                let users = match touched {
+                    Touched::Thread { .. } => recounted.to_vec(),
+                    _ => audience.in_room(room),
+                };
                 let is_affected = |member: &Membership| match touched {
                     Touched::Unread { seq, .. } => ReadState::of(&member.tail, &member.row).read < seq,
                     _ => true,

@@ -220,14 +220,18 @@ pub(crate) fn possible_followers<V: View + ?Sized>(
 pub(crate) fn followers_among<V: View + ?Sized>(
     read: &Reader<'_, V>,
     (room, thread): (RoomId, Seq),
-    mut users: Vec<UserId>,
+    users: &BTreeSet<UserId>,
 ) -> Result<Vec<UserId>, Fatal> {
-    let possible = possible_followers(read, (room, thread), users.len())?;
-    if possible.len() < users.len() {
-        users.retain(|user| possible.binary_search(user).is_ok());
+    if users.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut possible = possible_followers(read, (room, thread), users.len())?;
+    match possible.len() < users.len() {
+        true => possible.retain(|user| users.contains(user)),
+        false => possible = users.iter().copied().collect(),
     }
     let mut followers = Vec::new();
-    for user in users {
+    for user in possible {
         followers.extend(read.row(at::Follow { room, user, thread })?.map(|_| user));
     }
     Ok(followers)

@@ -101,6 +101,28 @@ fn a_member_who_follows_many_threads_notices_a_reply_in_the_oldest() {
 }
 
 #[test]
+fn a_run_of_replies_and_redactions_in_many_threads_is_counted_once() {
+    let mut world = world_with_threads(&[VERSION_5, ("@max send r question", 40)]);
+    let before = Position::after(Epoch::FIRST, SpaceId::MAIN, store_status(&world).revision);
+    apply_all(
+        &mut world,
+        (3..43).map(|seq| format!("@ida send r a thread={seq} mentions=max")),
+    );
+    apply_all(&mut world, (43..73).map(|seq| format!("redact r {seq}")));
+    // The last reply is in a thread that `max` does not follow.
+    apply_all(
+        &mut world,
+        ["@ida send r b", "@ida send r c thread=83"].map(str::to_owned),
+    );
+    let events = world.user_feed(max(), before).answer.unwrap().news;
+    let counts = events.into_iter().filter_map(|event| match event.body {
+        FeedEventBody::Unread { unread, .. } => Some((unread.thread_unread, unread.thread_mentions)),
+        _ => None,
+    });
+    assert_eq!(counts.collect::<Vec<_>>(), [(10, 10)]);
+}
+
+#[test]
 fn retention_in_many_steps_sends_the_counts_once_also_to_a_member_who_has_read_the_room() {
     let mut world = world_with_threads(&[
         VERSION_5,
