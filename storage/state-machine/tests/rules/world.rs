@@ -102,7 +102,7 @@ impl World {
         self.query(caller, query)
     }
 
-    fn memberships(&self, caller: &Caller) -> (Revision, UserId, Vec<RoomId>) {
+    pub(crate) fn memberships(&self, caller: &Caller) -> (Revision, UserId, Vec<RoomId>) {
         let known = self.query(caller.clone(), ListMemberships);
         let (user, mut rooms) = known
             .answer

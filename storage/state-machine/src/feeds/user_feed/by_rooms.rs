@@ -58,6 +58,7 @@ impl TypedQuery for GetFeedByRooms<'_> {
             events: BTreeMap::new(),
             bytes: 0,
             through,
+            end: through,
         };
         merge.add_private(read, who, after)?;
         let event = FeedEvent {
@@ -108,6 +109,8 @@ struct Merge {
     bytes: usize,
     /// The last revision whose events are all in `events`.
     through: Revision,
+    /// The last revision that the query asks for.
+    end: Revision,
 }
 
 impl Merge {
@@ -230,10 +233,9 @@ impl Merge {
             room: name.to_owned(),
             unread: unread(read, room, tail, member)?,
         };
-        self.add(
-            (tail.feed_rev.0, index, 0),
-            event_of(Recipients::User(member.user), body),
-        );
+        // The room's last change may lie after `end`, and may not concern this user. An earlier one still needs counts.
+        let rev = tail.feed_rev.0.min(self.end).max(Revision(after.revision.0 + 1));
+        self.add((rev, index, 0), event_of(Recipients::User(member.user), body));
         if tail.members > RECEIPT_BROADCAST_MEMBERS_MAX {
             return Ok(());
         }

@@ -30,7 +30,7 @@ impl Recounts {
         through: Revision,
         audience: &dyn Audience,
     ) -> Result<Self, Fatal> {
-        let (mut plan, mut highest_seqs) = (Self::default(), BTreeMap::new());
+        let (mut plan, mut highest_seqs, mut seen_threads) = (Self::default(), BTreeMap::new(), BTreeSet::new());
         // The pairs of a room and a user that have a later item, and the users of each room who have no later reply.
         let (mut counted, mut candidates) = (BTreeSet::new(), BTreeMap::new());
         for change in changes.iter().rev().filter(|change| change.rev <= through) {
@@ -47,7 +47,7 @@ impl Recounts {
                         continue;
                     }
                     Touched::Receipt { room, user } if audience.has_user(user) => (room, vec![user]),
-                    Touched::Thread { room, thread } => {
+                    Touched::Thread { room, thread } if seen_threads.insert((room, thread)) => {
                         let all = || BTreeSet::from_iter(audience.in_room(room));
                         let users = candidates.entry(room).or_insert_with(all);
                         let followers = threads::followers_among(read, (room, thread), users)?;

@@ -1,7 +1,9 @@
 //! Tests the costs and the limits of unread counts with many members, threads and redactions.
 
 use quorate_state_machine::engine::keys::Key;
-use quorate_state_machine::{Caller, Epoch, FeedEventBody, GetSummary, Position, Query, SpaceId, Unread, query};
+use quorate_state_machine::{
+    Caller, Epoch, FeedEventBody, GetFeedByRooms, GetSummary, Position, Query, SpaceId, Unread, query,
+};
 
 use super::{Counting, VERSION_5, cost, world_with_threads};
 use crate::bus::{count, run, store_status};
@@ -120,6 +122,24 @@ fn a_run_of_replies_and_redactions_in_many_threads_is_counted_once() {
         _ => None,
     });
     assert_eq!(counts.collect::<Vec<_>>(), [(10, 10)]);
+}
+
+#[test]
+fn catching_up_by_rooms_has_the_counts_although_another_member_has_read_since() {
+    let mut world = world_with_threads(&[VERSION_5]);
+    let after = Position::after(Epoch::FIRST, SpaceId::MAIN, store_status(&world).revision);
+    apply_all(&mut world, [super::MENTION_IN_1.to_owned()]);
+    let (through, user, rooms) = world.memberships(&max());
+    apply_all(&mut world, ["@ida follow r 2".to_owned()]);
+    let asked = GetFeedByRooms {
+        user,
+        after,
+        through,
+        rooms: &rooms,
+    };
+    let events = world.query(max(), asked).answer.unwrap().news;
+    let has_counts = |body: &_| matches!(body, FeedEventBody::Unread { unread, .. } if unread.thread_unread == 1);
+    assert!(events.iter().any(|event| has_counts(&event.body)));
 }
 
 #[test]
