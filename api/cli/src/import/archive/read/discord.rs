@@ -2,7 +2,7 @@
 //! neither who may read a channel nor who its members are.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 
 use anyhow::{Result, ensure};
 use jiff::Timestamp;
@@ -188,6 +188,7 @@ fn content(message: &Value, folder: &str, files: &mut Vec<Attachment>) -> String
     }));
     let content = message["content"].text();
     let mut lines = vec![content.to_owned()];
+    let mut paths: HashSet<String> = files.iter().map(|file| file.path.clone()).collect();
     for embed in message["embeds"].list() {
         // Discord adds a preview of each link.
         let url = embed["url"].text();
@@ -199,7 +200,8 @@ fn content(message: &Value, folder: &str, files: &mut Vec<Attachment>) -> String
         lines.push(embed["description"].text().to_owned());
         let fields = embed["fields"].list().iter();
         lines.extend(fields.map(|field| join(&[field["name"].text(), field["value"].text()], ": ")));
-        // `images` repeats `image`.
+        // `images` repeats `image`, and either may repeat the embed's own link.
+        let mut urls = HashSet::from([url.to_owned()]);
         for media in [&embed["image"], &embed["video"]]
             .into_iter()
             .chain(embed["images"].list())
@@ -207,10 +209,10 @@ fn content(message: &Value, folder: &str, files: &mut Vec<Attachment>) -> String
             let path = saved_at(media);
             let remote = if path.is_none() { media["url"].text() } else { "" };
             let url = first(&[media["canonicalUrl"].text(), remote]).to_owned();
-            if !lines.contains(&url) {
+            if urls.insert(url.clone()) {
                 lines.push(url);
             }
-            if let Some(path) = path.filter(|path| files.iter().all(|file| file.path != *path)) {
+            if let Some(path) = path.filter(|path| paths.insert(path.clone())) {
                 let name = split(&path).1.to_owned();
                 files.push(Attachment { name, path });
             }

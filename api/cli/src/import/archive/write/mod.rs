@@ -73,7 +73,9 @@ impl Job<'_> {
         let acquired = RenewingLock::acquire(self.client, name, &wanted).await;
         acquired.map_err(|error| match error.code() {
             Some("lock_held") => {
-                let why = format!("another import holds the lock {name}: run this one when it has ended");
+                let why = format!(
+                    "the lock {name} is held, usually by another import: `quorate lock show {name}` names its owner"
+                );
                 Failure::Detected(409, "lock_held", why)
             }
             _ => error.into(),

@@ -80,8 +80,11 @@ impl<'a> Rooms<'a> {
             .filter_map(|person| self.users.get(*person))
             .collect();
         let room = match earlier {
-            Some(room) if room.kind == RoomKind::Public && channel.access == Access::Private => {
-                let reason = "the channel has become private, but its room is public";
+            Some(room) if room.kind == RoomKind::Public && channel.access != Access::Public => {
+                let reason = match channel.access {
+                    Access::Unknown => "its room is public, but the channel may not be; name it in --public if it is",
+                    _ => "the channel has become private, but its room is public",
+                };
                 report.leave_out(What::Rooms, 1, subject, reason);
                 report.leave_out(What::Messages, count, messages, reason);
                 return Ok(None);
