@@ -2390,6 +2390,9 @@ var Replies = class {
   constructor(fetchPage) {
     this.#fetchPage = fetchPage;
   }
+  forgetCursors() {
+    this.#cursors.clear();
+  }
   async after(seq) {
     const page = await this.#reach(seq + 1);
     return slice(page, indexOf(page, seq + 1));
@@ -2572,7 +2575,9 @@ var Thread = class extends Store {
   }
   /** @internal Loads the replies again, because the feed has missed events. */
   async reload() {
-    const around = this.hasNewer ? this.#timeline.first : "newest";
+    const around = this.hasNewer ? this.#timeline.first : this.isWatched ? "unread" : "newest";
+    this.#lastSeq = this.#read = this.#confirmedRead = 0;
+    this.#replies.forgetCursors();
     this.#timeline.detach();
     await this.load({ around });
   }

@@ -23,6 +23,10 @@ export class Replies {
     this.#fetchPage = fetchPage;
   }
 
+  forgetCursors(): void {
+    this.#cursors.clear();
+  }
+
   async after(seq: number): Promise<Page> {
     const page = await this.#reach(seq + 1);
     return slice(page, indexOf(page, seq + 1));

@@ -160,7 +160,10 @@ export class Thread extends Store {
 
   /** @internal Loads the replies again, because the feed has missed events. */
   async reload(): Promise<void> {
-    const around = this.hasNewer ? this.#timeline.first : "newest";
+    const around = this.hasNewer ? this.#timeline.first : this.isWatched ? "unread" : "newest";
+    // After a restore from a backup, the thread may be shorter than it was.
+    this.#lastSeq = this.#read = this.#confirmedRead = 0;
+    this.#replies.forgetCursors();
     this.#timeline.detach();
     await this.load({ around });
   }
