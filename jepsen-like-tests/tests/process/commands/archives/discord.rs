@@ -53,7 +53,8 @@ async fn threads_join_their_channel_and_only_named_channels_are_public() {
         &["messages 7/0/1", "threads 1/0/0", "reactions 1/0/2", "files 1/0/1"],
     );
     assert_mentions(&lines, &["channel crew becomes a private group", "message 2 in Oars"]);
-    assert_mentions(&site.import(&[]).await.0, &["messages 0/7/1"]);
+    assert_mentions(&site.import(&["--public", "quay"]).await.0, &["messages 0/7/1"]);
+    assert_mentions(&site.import(&[]).await.1, &["name it in --public"]);
     assert_eq!(
         site.transcript().await,
         "\
