@@ -210,11 +210,14 @@ fn a_room_costs_the_same_however_many_were_deleted() {
             .read(|view| bulk_redactions::next_task(view, SpaceId::MAIN, 10));
         assert_eq!(task.unwrap(), None);
     });
-    // Expect only one table. If empty and small ranges had been written as range tombstones, they would have forced
-    // more flushes of the memtable.
+    // If empty and small ranges had been written as range tombstones, they would have forced a flush of the store's
+    // 10,000 rows. Only the tiny table of a new state may exist, twice while RocksDB is still compacting it.
     let files = std::fs::read_dir(pointer::Pointer::FIRST.dir(store.dir.path())).unwrap();
-    let tables = files.filter(|file| file.as_ref().unwrap().path().extension().is_some_and(|it| it == "sst"));
-    assert_eq!(tables.count(), 1);
+    let tables = files
+        .flatten()
+        .filter(|file| file.path().extension().is_some_and(|it| it == "sst"));
+    let sizes: Vec<u64> = tables.filter_map(|file| Some(file.metadata().ok()?.len())).collect();
+    assert!(!sizes.is_empty() && sizes.iter().all(|size| *size < 8192), "{sizes:?}");
 }
 
 /// This workload keeps deleting rows: each reply deletes the row of the previous reply, and each reply by the user
