@@ -1,6 +1,4 @@
-//! Measures the CPU time of processes during a time window, using `/proc/PID/stat`.
-
-use std::time::{Duration, Instant};
+//! Measures the CPU time of processes, using `/proc/PID/stat`.
 
 use anyhow::{Context, Result};
 
@@ -14,38 +12,24 @@ pub(crate) struct CpuSeconds {
     pub(crate) generator: f64,
 }
 
-/// Reads CPU times at the start and end of a window. Uses its own thread, because the generator's may be busy.
-#[derive(Debug)]
-pub(crate) struct CpuMeter {
-    thread: std::thread::JoinHandle<Result<CpuSeconds>>,
-}
-
-impl CpuMeter {
-    /// Starts measuring a window that begins after `warm_up` and lasts for `length`.
-    pub(crate) fn start(servers: Vec<u32>, warm_up: Duration, length: Duration) -> Self {
-        let begin = Instant::now() + warm_up;
-        let thread = std::thread::spawn(move || {
-            let own = [std::process::id()];
-            sleep_until(begin);
-            let before = (seconds_with_children(&servers)?, seconds(&own)?);
-            sleep_until(begin + length);
-            Ok(CpuSeconds {
-                servers: seconds_with_children(&servers)? - before.0,
-                generator: seconds(&own)? - before.1,
-            })
-        });
-        Self { thread }
-    }
-
+impl CpuSeconds {
+    /// Returns the time that these servers and this process have used so far.
+    ///
     /// # Errors
-    /// If a server exited during the window.
-    pub(crate) fn finish(self) -> Result<CpuSeconds> {
-        self.thread.join().expect("the watch does not panic")
+    /// If a server has exited.
+    pub(crate) fn read(servers: &[u32]) -> Result<Self> {
+        Ok(Self {
+            servers: seconds_with_children(servers)?,
+            generator: seconds(&[std::process::id()])?,
+        })
     }
-}
 
-fn sleep_until(moment: Instant) {
-    std::thread::sleep(moment.saturating_duration_since(Instant::now()));
+    pub(crate) fn since(self, before: Self) -> Self {
+        Self {
+            servers: self.servers - before.servers,
+            generator: self.generator - before.generator,
+        }
+    }
 }
 
 /// Returns the total CPU seconds that the processes have used so far.
@@ -103,6 +87,8 @@ impl Stat {
 
 #[cfg(test)]
 mod tests {
+    use std::time::{Duration, Instant};
+
     use super::*;
 
     #[test]

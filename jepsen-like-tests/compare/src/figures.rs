@@ -1,6 +1,7 @@
 //! The measurements of each round, and their medians.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use quorate_bench::{ReadBack, Report};
 use serde::Serialize;
@@ -21,13 +22,42 @@ pub(crate) struct Sample {
     /// CPU microseconds per unit, for all servers together.
     pub(crate) servers_us: f64,
     pub(crate) generator_us: f64,
+    /// The time from the end of the load until every node had caught up.
+    pub(crate) catch_up_ms: f64,
     pub(crate) read_back: ReadBack,
 }
 
+/// What a workload cost, from the start of its warm-up until every node had caught up.
+#[derive(Debug)]
+pub(crate) struct Cost {
+    pub(crate) cpu: CpuSeconds,
+    /// The units of the warm-up and the measurement together.
+    pub(crate) units: u64,
+    pub(crate) catch_up: Duration,
+}
+
+/// The result of pausing a system's leader one or more times.
+#[derive(Debug, Clone, Default, Serialize)]
+pub(crate) struct Outages {
+    /// For each pause, the longest time without an acknowledged write.
+    pub(crate) gaps_ms: Vec<f64>,
+    pub(crate) read_back: ReadBack,
+}
+
+impl Outages {
+    pub(crate) fn median_ms(&self) -> f64 {
+        median(self.gaps_ms.clone())
+    }
+
+    pub(crate) fn max_ms(&self) -> f64 {
+        self.gaps_ms.iter().copied().fold(0.0, f64::max)
+    }
+}
+
 impl Sample {
-    pub(crate) fn new(report: Report, used: CpuSeconds) -> Self {
+    pub(crate) fn new(report: Report, cost: &Cost) -> Self {
         let times = report.times[0].percentiles;
-        let a_unit = |seconds: f64| match report.units {
+        let a_unit = |seconds: f64| match cost.units {
             0 => 0.0,
             units => seconds * 1e6 / units as f64,
         };
@@ -35,8 +65,9 @@ impl Sample {
             per_second: report.units_per_second,
             p50_ms: times.p50_ms,
             p99_ms: times.p99_ms,
-            servers_us: a_unit(used.servers),
-            generator_us: a_unit(used.generator),
+            servers_us: a_unit(cost.cpu.servers),
+            generator_us: a_unit(cost.cpu.generator),
+            catch_up_ms: cost.catch_up.as_secs_f64() * 1e3,
             errors: report.errors,
             read_back: report.read_back,
         }
@@ -47,6 +78,7 @@ impl Sample {
 #[derive(Debug, Default)]
 pub(crate) struct Figures {
     cells: BTreeMap<(Workload, SystemKind), Vec<Sample>>,
+    outages: BTreeMap<SystemKind, Outages>,
 }
 
 /// The medians over all rounds for one workload on one system.
@@ -61,6 +93,7 @@ pub(crate) struct Medians {
     pub(crate) p99_ms: f64,
     pub(crate) servers_us: f64,
     pub(crate) generator_us: f64,
+    pub(crate) catch_up_ms: f64,
     /// Error counts by code, summed over all rounds.
     pub(crate) errors: BTreeMap<String, u64>,
     pub(crate) read_back: ReadBack,
@@ -69,6 +102,17 @@ pub(crate) struct Medians {
 impl Figures {
     pub(crate) fn add(&mut self, subject: SystemKind, work: Workload, sample: Sample) {
         self.cells.entry((work, subject)).or_default().push(sample);
+    }
+
+    pub(crate) fn add_outages(&mut self, subject: SystemKind, outages: &Outages) {
+        let all = self.outages.entry(subject).or_default();
+        all.gaps_ms.extend(&outages.gaps_ms);
+        all.read_back.add(&outages.read_back);
+    }
+
+    /// Returns the pauses of all rounds, or `None` if this system's leader was never paused.
+    pub(crate) fn outages(&self, subject: SystemKind) -> Option<&Outages> {
+        self.outages.get(&subject)
     }
 
     /// Returns the samples of each workload and system, ordered by workload first.
@@ -86,6 +130,7 @@ impl Figures {
     /// Returns whether every sampled acknowledged write was read back correctly.
     pub(crate) fn all_read_back(&self) -> bool {
         self.cells.values().flatten().all(|sample| sample.read_back.is_good())
+            && self.outages.values().all(|outages| outages.read_back.is_good())
     }
 }
 
@@ -109,6 +154,7 @@ fn medians(samples: &[Sample]) -> Medians {
         p99_ms: of(|sample| sample.p99_ms),
         servers_us: of(|sample| sample.servers_us),
         generator_us: of(|sample| sample.generator_us),
+        catch_up_ms: of(|sample| sample.catch_up_ms),
         errors,
         read_back,
     }
@@ -138,12 +184,29 @@ pub(crate) mod tests {
             errors: BTreeMap::new(),
             servers_us: 100.0,
             generator_us: 10.0,
+            catch_up_ms: 7.0,
             read_back: ReadBack {
                 asked: 3,
                 held: 3,
                 ..ReadBack::default()
             },
         }
+    }
+
+    /// Returns pauses with these gaps.
+    pub(crate) fn outages(gaps_ms: &[f64]) -> Outages {
+        Outages {
+            gaps_ms: gaps_ms.to_vec(),
+            read_back: ReadBack::default(),
+        }
+    }
+
+    #[test]
+    fn a_write_that_is_lost_in_a_failover_fails_the_run() {
+        let (mut figures, mut lossy) = (Figures::default(), outages(&[400.0]));
+        lossy.read_back.add_lies(1, vec!["message 7 is not there".into()]);
+        figures.add_outages(SystemKind::Nats, &lossy);
+        assert!(!figures.all_read_back());
     }
 
     #[test]

@@ -11,6 +11,8 @@ use crate::system_kind::SystemKind;
 use crate::workload::Workload;
 
 const ROUNDS_MAX: u64 = 1000;
+/// The maximum number of times that a leader is paused in one round.
+const PAUSES_MAX: u64 = 100;
 /// The maximum number of load generator threads.
 const THREADS_MAX: u64 = 64;
 /// The maximum number of rooms, key prefixes or subjects that writes are spread over.
@@ -20,9 +22,13 @@ const EXAMPLES: &str = "Examples:
   compare                                              everything: up to half an hour
   compare --rounds 1 --duration 2s                     a quick first run
   compare --only quorate,bare --work write-64,write-256
-  compare --out figures                                figures/compare.json and figures/compare.md
+  compare --work silent-leader --rounds 1 --pauses 5   only the time to replace a leader
+  compare --out figures                                compare.json, compare.md and compare.svg in figures/
 
-etcd, nats-server and PostgreSQL must be installed (cluster-scripts/compare installs them), unless --only
+CPU time counts until every node has caught up. A Quorate node has then applied and indexed all writes, and has
+delivered them to its open feed.
+
+etcd, nats-server and PostgreSQL must be installed (cluster-scripts/compare provides them), unless --only
 leaves them out. Nothing else should run on the machine meanwhile. Ctrl-C stops all servers; the results of the
 finished rounds stay in --out.
 
@@ -56,11 +62,14 @@ pub(crate) struct Run {
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=ROUNDS_MAX))]
     pub(crate) rounds: u64,
     /// How long to measure each workload, such as 500ms, 2.5s or 1m. A number without a unit means seconds
-    #[arg(long, value_name = "TIME", default_value = "8s", value_parser = parse_time)]
+    #[arg(long, value_name = "TIME", default_value = "4s", value_parser = parse_time)]
     pub(crate) duration: Duration,
     /// How long to run each workload before measuring it
     #[arg(long, value_name = "TIME", default_value = "1s", value_parser = parse_time)]
     pub(crate) warm_up: Duration,
+    /// How often the workload silent-leader pauses a system's leader in each round
+    #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=PAUSES_MAX))]
+    pub(crate) pauses: u64,
     /// Run only these systems
     #[arg(long, value_name = "SYSTEM,…", value_enum, value_delimiter = ',')]
     pub(crate) only: Vec<SystemKind>,
@@ -71,13 +80,17 @@ pub(crate) struct Run {
     /// PostgreSQL: values of the key's first column)
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=ROOMS_MAX))]
     pub(crate) rooms: u64,
+    /// Number of those rooms whose messages the open feed at each Quorate node delivers. A larger number than --rooms
+    /// means all rooms
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=ROOMS_MAX))]
+    pub(crate) feed_rooms: u64,
     /// Number of acknowledged writes to read back after each workload in each round
     #[arg(long, value_name = "N", default_value_t = 300, value_parser = clap::value_parser!(u64).range(1..=100_000))]
     pub(crate) sample: u64,
     /// Number of threads for the load generator, which shares the machine with the servers
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = threads)]
     pub(crate) threads: usize,
-    /// Write compare.json and compare.md to this directory, and update them after each round
+    /// Write compare.json, compare.md and the chart compare.svg to this directory, and update them after each round
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
     /// Directory in which to create the data directories of all servers
@@ -178,6 +191,8 @@ mod tests {
             "--work sing",
             "--threads 0",
             "--rooms 0",
+            "--feed-rooms 0",
+            "--pauses 0",
             "bare",
             "--rounds 2 bare --listen 127.0.0.1:1 --journal a --answers b",
         ] {

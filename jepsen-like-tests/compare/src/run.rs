@@ -5,23 +5,26 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use quorate_bench::ReadBack;
 
 use crate::bare::RecordedResponses;
-use crate::figures::{Figures, Sample};
+use crate::figures::{Figures, Outages, Sample};
 use crate::flags::Run;
 use crate::machine::{self, Machine};
 use crate::report::{Report, Settings};
 use crate::servers::{find, version};
 use crate::system_kind::SystemKind;
 use crate::systems::{
-    Bare, Etcd, Nats, Postgres, Program, Quorate, RunSettings, SyncMode, System, beside_this_program,
+    Bare, Etcd, Nats, Postgres, Program, Quorate, RunSettings, Search, SyncMode, System, beside_this_program,
 };
 use crate::workload::{VALUE_BYTES, Workload};
 
 /// The rough time to start a system, create its rooms and stop it. Used to estimate the length of the run.
 const START_AND_STOP: Duration = Duration::from_secs(4);
-/// The rough time to read writes back after each workload. Used for the same estimate.
-const READ_BACK: Duration = Duration::from_millis(400);
+/// The rough time to catch up and to read writes back after each workload. Used for the same estimate.
+const AFTER_WORKLOAD: Duration = Duration::from_millis(600);
+/// The rough time for one pause of a leader, averaged over the systems. Used for the same estimate.
+const PAUSE: Duration = Duration::from_secs(6);
 
 /// Runs all rounds. Returns whether every sampled acknowledged write was read back correctly.
 pub(crate) async fn run(flags: &Run) -> Result<bool> {
@@ -50,6 +53,7 @@ pub(crate) async fn run(flags: &Run) -> Result<bool> {
         duration: flags.duration,
         sample: flags.sample as usize,
         rooms: flags.rooms as usize,
+        pauses: flags.pauses,
     };
     let mut figures = Figures::default();
     let mut done = 0;
@@ -57,10 +61,19 @@ pub(crate) async fn run(flags: &Run) -> Result<bool> {
         for (subject, works) in rotated(&order, done) {
             let mut system = participants.start(*subject, flags, answers.as_ref()).await?;
             for work in works {
-                let sample = system.run_workload(*work, &how).await;
-                let sample = sample.with_context(|| format!("{}: {}", subject.title(), work.title()))?;
-                print_progress(&line(done, flags.rounds, *subject, *work, &sample));
-                figures.add(*subject, *work, sample);
+                let context = || format!("{}: {}", subject.title(), work.title());
+                let result = if *work == Workload::SilentLeader {
+                    let outages = system.pause_leader(&how).await.with_context(context)?;
+                    figures.add_outages(*subject, &outages);
+                    describe_outages(&outages)
+                } else {
+                    let sample = system.run_workload(*work, &how).await.with_context(context)?;
+                    let result = describe_sample(&sample);
+                    figures.add(*subject, *work, sample);
+                    result
+                };
+                let (round, rounds, subject, work) = (done + 1, flags.rounds, subject.title(), work.title());
+                print_progress(&format!("round {round}/{rounds}  {subject:<22}  {work:<42}  {result}"));
             }
             drop(system);
             // Flush this system's dirty pages, so that they are not written while the next one is measured.
@@ -93,8 +106,12 @@ fn rotated<T>(order: &[T], round: u64) -> impl Iterator<Item = &T> {
 }
 
 fn minutes(flags: &Run, order: &[(SystemKind, Vec<Workload>)]) -> u64 {
-    let works: u32 = order.iter().map(|(_, works)| works.len() as u32).sum();
-    let round = (flags.warm_up + flags.duration + READ_BACK) * works + START_AND_STOP * order.len() as u32;
+    let time = |work: &Workload| match work {
+        Workload::SilentLeader => PAUSE * flags.pauses as u32,
+        _ => flags.warm_up + flags.duration + AFTER_WORKLOAD,
+    };
+    let works: Duration = order.iter().flat_map(|(_, works)| works).map(time).sum();
+    let round = works + START_AND_STOP * order.len() as u32;
     (round.as_secs() * flags.rounds).div_ceil(60)
 }
 
@@ -104,35 +121,42 @@ fn settings(flags: &Run, rounds_done: u64) -> Settings {
         duration_s: flags.duration.as_secs_f64(),
         warm_up_s: flags.warm_up.as_secs_f64(),
         rooms: flags.rooms,
+        feed_rooms: flags.feed_rooms.min(flags.rooms),
         threads: flags.threads,
         sample: flags.sample,
         value_bytes: VALUE_BYTES,
     }
 }
 
-fn line(round: u64, rounds: u64, subject: SystemKind, work: Workload, sample: &Sample) -> String {
+fn describe_sample(sample: &Sample) -> String {
     let errors: u64 = sample.errors.values().sum();
     let errors = match errors {
         0 => String::new(),
         errors => format!(", {errors} errors"),
     };
-    let back = &sample.read_back;
-    let lies = match back.is_good() {
+    format!(
+        "{:>8.0}/s  p50 {:.2} ms  p99 {:.2} ms  CPU {:.0} µs{errors}{}",
+        sample.per_second,
+        sample.p50_ms,
+        sample.p99_ms,
+        sample.servers_us,
+        describe_losses(&sample.read_back)
+    )
+}
+
+fn describe_outages(outages: &Outages) -> String {
+    let losses = describe_losses(&outages.read_back);
+    format!("no writes for {:.0?} ms{losses}", outages.gaps_ms)
+}
+
+fn describe_losses(back: &ReadBack) -> String {
+    match back.is_good() {
         true => String::new(),
         false => format!(
             ", {} NOT as acknowledged, {} unread: {:?}",
             back.lies, back.unread, back.told
         ),
-    };
-    format!(
-        "round {}/{rounds}  {:<16}  {:<42}  {:>8.0}/s  p50 {:.2} ms  p99 {:.2} ms{errors}{lies}",
-        round + 1,
-        subject.title(),
-        work.title(),
-        sample.per_second,
-        sample.p50_ms,
-        sample.p99_ms
-    )
+    }
 }
 
 /// Prints progress to standard error. The results are printed at the end.
@@ -168,9 +192,13 @@ impl Participants {
         };
         for (subject, _) in order {
             let (binary, version) = match subject {
-                SystemKind::Quorate => {
+                SystemKind::Quorate | SystemKind::QuorateNoSearch => {
                     let binary = quorate()?;
-                    let version = version(&binary).await?;
+                    let mut version = version(&binary).await?;
+                    // The nodes inherit this variable, so the report must show it.
+                    if let (SystemKind::Quorate, Ok(search)) = (subject, std::env::var("QUORATE_SEARCH")) {
+                        version += &format!(" with QUORATE_SEARCH={search}");
+                    }
                     (binary, version)
                 }
                 SystemKind::Bare => {
@@ -220,7 +248,7 @@ impl Participants {
     async fn answers(&self, flags: &Run) -> Result<RecordedResponses> {
         print_progress("fetching the bare handler's responses from Quorate");
         let program = self.program(flags, self.quorate.clone());
-        let quorate = Quorate::start(&program, flags.rooms as usize).await?;
+        let quorate = Quorate::start(&program, flags.rooms as usize, 1, Search::Default).await?;
         RecordedResponses::fetch(&quorate).await
     }
 
@@ -231,9 +259,14 @@ impl Participants {
         answers: Option<&RecordedResponses>,
     ) -> Result<Box<dyn System>> {
         let program = &self.programs[&subject];
-        let rooms = flags.rooms as usize;
+        let (rooms, feed_rooms) = (flags.rooms as usize, flags.feed_rooms as usize);
         let started: Result<Box<dyn System>> = match subject {
-            SystemKind::Quorate => Quorate::start(program, rooms).await.map(|system| Box::new(system) as _),
+            SystemKind::Quorate => Quorate::start(program, rooms, feed_rooms, Search::Default)
+                .await
+                .map(|system| Box::new(system) as _),
+            SystemKind::QuorateNoSearch => Quorate::start(program, rooms, feed_rooms, Search::Off)
+                .await
+                .map(|system| Box::new(system) as _),
             SystemKind::Bare => {
                 let answers = answers.expect("responses are fetched if the bare handler takes part");
                 Bare::start(program, answers).await.map(|system| Box::new(system) as _)

@@ -72,6 +72,14 @@ impl Servers {
         Ok(())
     }
 
+    /// Sends a signal to a server. `index` counts the servers in the order in which they were started.
+    pub(crate) fn signal(&self, index: usize, signal: Signal) -> Result<()> {
+        let (name, process) = &self.processes[index];
+        process
+            .signal(signal)
+            .with_context(|| format!("failed to send {signal} to {name}"))
+    }
+
     pub(crate) fn ids(&self) -> Vec<u32> {
         self.processes.iter().filter_map(|(_, process)| process.id()).collect()
     }

@@ -10,6 +10,8 @@ use crate::workload::Workload;
 pub(crate) enum SystemKind {
     /// Three nodes of `quorate`
     Quorate,
+    /// Like `quorate`, but with `--search off`. Runs only the batches
+    QuorateNoSearch,
     /// A single axum process that syncs batches of writes to one file, and serves reads from memory
     Bare,
     /// Three nodes of etcd
@@ -23,8 +25,9 @@ pub(crate) enum SystemKind {
 }
 
 impl SystemKind {
-    pub(crate) const ALL: [SystemKind; 6] = [
+    pub(crate) const ALL: [SystemKind; 7] = [
         SystemKind::Quorate,
+        SystemKind::QuorateNoSearch,
         SystemKind::Bare,
         SystemKind::Etcd,
         SystemKind::Nats,
@@ -36,6 +39,7 @@ impl SystemKind {
     pub(crate) fn title(self) -> &'static str {
         match self {
             SystemKind::Quorate => "Quorate",
+            SystemKind::QuorateNoSearch => "Quorate without search",
             SystemKind::Bare => "bare handler",
             SystemKind::Etcd => "etcd",
             SystemKind::Nats => "JetStream",
@@ -47,22 +51,34 @@ impl SystemKind {
     pub(crate) fn supports(self, work: Workload) -> bool {
         match self {
             SystemKind::Quorate => true,
-            SystemKind::Bare => !work.is_batch() && !matches!(work, Workload::Write1024 | Workload::Lock200),
+            SystemKind::QuorateNoSearch => work.is_batch(),
+            SystemKind::Bare => (work.is_single_write() && work != Workload::Write1024) || work.is_read(),
             SystemKind::Etcd => !work.is_batch(),
-            SystemKind::Postgres => !work.is_batch() && work != Workload::Lock200,
-            SystemKind::Nats | SystemKind::NatsSync => {
-                matches!(
-                    work,
-                    Workload::Write1 | Workload::Write64 | Workload::Write256 | Workload::Write1024
-                )
+            SystemKind::Postgres => work.is_single_write() || work.is_read(),
+            SystemKind::Nats | SystemKind::NatsSync => work.is_single_write() || work == Workload::SilentLeader,
+        }
+    }
+
+    /// Describes the client that writes while the leader is silent, or says why the system cannot replace a leader.
+    pub(crate) fn failover(self) -> &'static str {
+        match self {
+            SystemKind::Quorate | SystemKind::QuorateNoSearch => {
+                "quorate-client with default options, which finds the new leader and retries by itself"
             }
+            SystemKind::Etcd | SystemKind::Nats | SystemKind::NatsSync => {
+                "requests go to each node in turn, with a time-out of 500 ms"
+            }
+            SystemKind::Bare => "not measured: it has no replica",
+            SystemKind::Postgres => "not measured: it has no failover of its own",
         }
     }
 
     /// Describes what the system guarantees when it acknowledges a write.
     pub(crate) fn guarantee(self) -> &'static str {
         match self {
-            SystemKind::Quorate => "synced (fdatasync) by 2 of 3 nodes; ordered in its room; reads are linearizable",
+            SystemKind::Quorate | SystemKind::QuorateNoSearch => {
+                "synced (fdatasync) by 2 of 3 nodes; ordered in its room; reads are linearizable"
+            }
             SystemKind::Bare => "synced (fdatasync) to one file of one process: no copy, no order, no rules",
             SystemKind::Etcd => "synced (fdatasync) by 2 of 3 nodes; reads are linearizable",
             SystemKind::Nats => "in the page cache of 2 of 3 nodes: synced every minute or two, not before the answer",
@@ -80,8 +96,9 @@ impl SystemKind {
             SystemKind::Quorate => {
                 "default settings; rooms with 8 members, who are the senders; all requests at the leader. Over HTTP/1.1 each \
                  client has a connection; 1,024 in flight are 16 on each of 64 WebSockets. Reads are of rooms whose first 100 \
-                 messages were sent before"
+                 messages were sent before. One more user has a feed open at each node"
             }
+            SystemKind::QuorateNoSearch => "as Quorate, with --search off",
             SystemKind::Bare => {
                 "axum on Tokio's multi-thread runtime with default threads, and the allocator of `quorate`; parses the same JSON, \
                  answers as many bytes with the same headers; reads return the bytes of Quorate's answers from memory"

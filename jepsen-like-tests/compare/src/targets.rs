@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::figures::{Figures, Medians};
+use crate::figures::{Figures, Medians, Outages};
 use crate::system_kind::SystemKind;
 use crate::workload::Workload;
 
@@ -32,6 +32,7 @@ pub(crate) enum Comparison {
     AtLeast,
     AtMost,
     LessThan,
+    MoreThan,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -76,6 +77,7 @@ impl Target {
             Comparison::AtLeast => "at least",
             Comparison::AtMost => "at most",
             Comparison::LessThan => "less than",
+            Comparison::MoreThan => "more than",
         };
         let aim = self.aim.map(|aim| format!(" (aim: {})", number(aim)));
         format!("{words} {}{}", number(self.bound), aim.unwrap_or_default())
@@ -92,6 +94,7 @@ impl Comparison {
             Comparison::AtLeast => found >= bound,
             Comparison::AtMost => found <= bound,
             Comparison::LessThan => found < bound,
+            Comparison::MoreThan => found > bound,
         }
     }
 }
@@ -121,6 +124,13 @@ pub(crate) fn targets(figures: &Figures) -> Vec<Target> {
             medians.p50_ms
         }),
     )];
+    let to_postgres = |what: &str, figure| {
+        let found = ratio(Workload::Write1, SystemKind::Postgres, Workload::Write1, figure);
+        let what = format!("writes, 1 client: {what}, divided by PostgreSQL's");
+        Target::new(what, Comparison::LessThan, 1.0, found)
+    };
+    list.push(to_postgres("p50", |medians| medians.p50_ms));
+    list.push(to_postgres("CPU time", |medians| medians.servers_us));
     for work in [Workload::Write64, Workload::Write256] {
         let title = work.title();
         let p99 = ratio(work, SystemKind::Etcd, work, |medians| medians.p99_ms);
@@ -128,7 +138,7 @@ pub(crate) fn targets(figures: &Figures) -> Vec<Target> {
             Target::new(
                 format!("{title}: rate, divided by the bare handler's"),
                 Comparison::AtLeast,
-                0.65,
+                0.75,
                 rate(work, SystemKind::Bare),
             ),
             Target::new(
@@ -151,6 +161,10 @@ pub(crate) fn targets(figures: &Figures) -> Vec<Target> {
                 rate(work, SystemKind::Nats),
             ),
         ]);
+        for other in [SystemKind::NatsSync, SystemKind::Postgres] {
+            let what = format!("{title}: rate, divided by {}'s", other.title());
+            list.push(Target::new(what, Comparison::MoreThan, 1.0, rate(work, other)));
+        }
     }
     for (other, name, bound) in [
         (SystemKind::Etcd, "etcd's", 6.0),
@@ -177,23 +191,30 @@ pub(crate) fn targets(figures: &Figures) -> Vec<Target> {
             ratio(work, SystemKind::Etcd, Workload::ReadOne, |medians| medians.per_second),
         ));
     }
-    let batches = Workload::ALL.into_iter().filter(|work| work.is_batch());
-    let best = batches
-        .filter_map(|work| find(SystemKind::Quorate, work))
-        .map(|found| found.per_second);
     list.push(Target::new(
-        "batches of 100: messages a second, the best of those measured".into(),
-        Comparison::AtLeast,
-        100_000.0,
-        best.reduce(f64::max),
+        "a silent leader: median ms without an acknowledged write".into(),
+        Comparison::AtMost,
+        600.0,
+        figures.outages(SystemKind::Quorate).map(Outages::median_ms),
     ));
+    for (system, what, bound) in [
+        (SystemKind::Quorate, "batches of 100", 100_000.0),
+        (SystemKind::QuorateNoSearch, "batches without search", 80_000.0),
+    ] {
+        let batches = Workload::ALL.into_iter().filter(|work| work.is_batch());
+        let rates = batches
+            .filter_map(|work| find(system, work))
+            .map(|found| found.per_second);
+        let what = format!("{what}: messages a second, the best of those measured");
+        list.push(Target::new(what, Comparison::AtLeast, bound, rates.reduce(f64::max)));
+    }
     list
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::figures::tests::sample;
+    use crate::figures::tests::{outages, sample};
 
     fn find<'a>(list: &'a [Target], words: &str) -> &'a Target {
         let mut found = list.iter().filter(|target| target.what.contains(words));
@@ -209,7 +230,7 @@ mod tests {
             list.iter().all(|target| target.verdict == Verdict::NotMeasured),
             "{list:?}"
         );
-        assert_eq!(list.len(), 16);
+        assert_eq!(list.len(), 24);
     }
 
     #[test]
@@ -242,6 +263,9 @@ mod tests {
         add(SystemKind::Etcd, Workload::ReadPage, [100.0; 3], 1.0, 2.0);
         add(SystemKind::Quorate, Workload::Batch8, [80_000.0; 3], 1.0, 2.0);
         add(SystemKind::Quorate, Workload::BatchWs16, [120_000.0; 3], 1.0, 2.0);
+        add(SystemKind::QuorateNoSearch, Workload::Batch8, [70_000.0; 3], 1.0, 2.0);
+        add(SystemKind::Postgres, Workload::Write64, [11_000.0; 3], 1.0, 2.0);
+        figures.add_outages(SystemKind::Quorate, &outages(&[500.0, 900.0, 600.0]));
         let list = targets(&figures);
         let expect = |words: &str, found: Option<f64>, verdict| {
             let target = find(&list, words);
@@ -259,7 +283,14 @@ mod tests {
         );
         // Exactly 0.5 misses a bound of "less than 0.5".
         expect("writes, 64 clients: p99", Some(0.5), Verdict::NotReached);
-        expect("1 client: p50", Some(0.7), Verdict::Reached);
+        expect("1 client: p50, divided by etcd's", Some(0.7), Verdict::Reached);
+        expect(
+            "writes, 64 clients: rate, divided by PostgreSQL's",
+            Some(1.0),
+            Verdict::NotReached,
+        );
+        expect("a silent leader", Some(600.0), Verdict::Reached);
+        expect("batches without search", Some(70_000.0), Verdict::NotReached);
         expect(
             "writes, 64 clients: rate, divided by JetStream's",
             None,
@@ -275,7 +306,7 @@ mod tests {
             find(&list, "writes, 64 clients: rate, divided by etcd's").format_bound(),
             "at least 2.20 (aim: 3.00)"
         );
-        assert_eq!(find(&list, "batches").format_found(), "120000");
+        assert_eq!(find(&list, "batches of 100").format_found(), "120000");
         assert_eq!(find(&list, "256 clients: p99").format_found(), "–");
     }
 

@@ -1,6 +1,7 @@
 //! The workloads of the comparison.
 
 use clap::ValueEnum;
+use quorate_bench::Load;
 use serde::{Serialize, Serializer};
 
 /// The size of each message or value.
@@ -12,6 +13,8 @@ pub(crate) const PAGE: u32 = 50;
 /// The number of WebSockets that carry the 1,024 sends in flight. It is also the maximum number of connections for the
 /// other systems, which send many requests over one connection.
 pub(crate) const SOCKETS: usize = 64;
+/// The rate of [`Workload::WriteSteady`].
+const STEADY_PER_SECOND: f64 = 1000.0;
 
 /// A workload. The variants are in running order. Batches come last, because they leave the most background work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
@@ -19,6 +22,9 @@ pub(crate) enum Workload {
     /// One client writes, one message or value at a time
     #[value(name = "write-1")]
     Write1,
+    /// 1,000 writes are due each second, whether or not earlier ones have been answered
+    #[value(name = "write-steady")]
+    WriteSteady,
     /// 64 clients write, each one message or value at a time
     #[value(name = "write-64")]
     Write64,
@@ -37,6 +43,9 @@ pub(crate) enum Workload {
     /// 200 owners compete for one lock, and each releases it at once
     #[value(name = "lock-200")]
     Lock200,
+    /// The leader's process is paused while 200 writes a second are due
+    #[value(name = "silent-leader")]
+    SilentLeader,
     /// 8 clients write batches of 100 messages
     #[value(name = "batch-8")]
     Batch8,
@@ -49,14 +58,16 @@ pub(crate) enum Workload {
 }
 
 impl Workload {
-    pub(crate) const ALL: [Workload; 10] = [
+    pub(crate) const ALL: [Workload; 12] = [
         Workload::Write1,
+        Workload::WriteSteady,
         Workload::Write64,
         Workload::Write256,
         Workload::Write1024,
         Workload::ReadOne,
         Workload::ReadPage,
         Workload::Lock200,
+        Workload::SilentLeader,
         Workload::Batch8,
         Workload::Batch16,
         Workload::BatchWs16,
@@ -72,29 +83,56 @@ impl Workload {
     pub(crate) fn title(self) -> &'static str {
         match self {
             Workload::Write1 => "writes, 1 client",
+            Workload::WriteSteady => "writes, 1,000 a second",
             Workload::Write64 => "writes, 64 clients",
             Workload::Write256 => "writes, 256 clients",
             Workload::Write1024 => "writes, 1,024 in flight",
             Workload::ReadOne => "reads of one, 64 clients",
             Workload::ReadPage => "reads of 50, 64 clients",
             Workload::Lock200 => "hand-overs of a lock, 200 owners",
+            Workload::SilentLeader => "a silent leader",
             Workload::Batch8 => "batches of 100, 8 clients",
             Workload::Batch16 => "batches of 100, 16 clients",
             Workload::BatchWs16 => "batches of 100, 16 in flight on WebSockets",
         }
     }
 
-    /// Returns the number of operations in flight.
+    /// Returns the maximum number of operations in flight.
     pub(crate) fn clients(self) -> usize {
         match self {
             Workload::Write1 => 1,
-            Workload::Write64 | Workload::ReadOne | Workload::ReadPage => 64,
+            Workload::SilentLeader => unreachable!("writes to a silent leader have no fixed number of clients"),
+            Workload::WriteSteady | Workload::Write64 | Workload::ReadOne | Workload::ReadPage => 64,
             Workload::Write256 => 256,
             Workload::Write1024 => 1024,
             Workload::Lock200 => 200,
             Workload::Batch8 => 8,
             Workload::Batch16 | Workload::BatchWs16 => 16,
         }
+    }
+
+    pub(crate) fn load(self) -> Load {
+        match self {
+            Workload::WriteSteady => Load::Open {
+                per_second: STEADY_PER_SECOND,
+                in_flight: self.clients(),
+            },
+            _ => Load::Closed {
+                clients: self.clients(),
+            },
+        }
+    }
+
+    /// Returns whether each request writes one message or value.
+    pub(crate) fn is_single_write(self) -> bool {
+        matches!(
+            self,
+            Workload::Write1 | Workload::WriteSteady | Workload::Write64 | Workload::Write256 | Workload::Write1024
+        )
+    }
+
+    pub(crate) fn is_read(self) -> bool {
+        matches!(self, Workload::ReadOne | Workload::ReadPage)
     }
 
     pub(crate) fn is_batch(self) -> bool {

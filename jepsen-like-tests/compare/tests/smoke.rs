@@ -46,7 +46,7 @@ fn entries(dir: &Path) -> Vec<std::path::PathBuf> {
 fn quorate_and_the_bare_handler_are_compared() {
     let (dir, out) = (dir(), dir());
     let line = format!(
-        "--only quorate,bare --rounds 1 --duration 700ms --warm-up 200ms --rooms 3 --sample 50 --out {}",
+        "--only quorate,quorate-no-search,bare --rounds 1 --pauses 1 --duration 700ms --warm-up 200ms --rooms 3 --sample 50 --out {}",
         out.path().display()
     );
     let output = run(dir.path(), &line);
@@ -62,8 +62,8 @@ fn quorate_and_the_bare_handler_are_compared() {
     let cells = json["figures"].as_array().expect("a list");
     assert_eq!(
         cells.len(),
-        10 + 5,
-        "ten workloads for Quorate and five for the bare handler: {json}"
+        11 + 3 + 6,
+        "eleven workloads for Quorate, three without search and six for the bare handler: {json}"
     );
     for cell in cells {
         let medians = &cell["medians"];
@@ -76,23 +76,33 @@ fn quorate_and_the_bare_handler_are_compared() {
         let back = &medians["read_back"];
         assert_eq!(back["asked"].as_u64().expect("a number") > 0, writes, "{cell}");
         assert_eq!(back["asked"], back["held"], "{cell}");
-        let is_bare = cell["system"] == "bare";
-        assert_eq!(cell["quorate_ratio"].is_number(), is_bare, "{cell}");
+        let is_other = cell["system"] != "quorate";
+        assert_eq!(cell["quorate_ratio"].is_number(), is_other, "{cell}");
     }
+    let paused = json["silent_leader"].as_array().expect("a list");
+    assert_eq!((paused.len(), &paused[0]["system"]), (1, &"quorate".into()), "{json}");
+    let (gaps, back) = (&paused[0]["gaps_ms"], &paused[0]["read_back"]);
+    assert_eq!(gaps.as_array().expect("a list").len(), 1, "{gaps}");
+    // A paused follower would stop no writes. A leader stays in office for longer than this, however fast the machine is.
+    assert!(gaps[0].as_f64().expect("a number") > 100.0, "{gaps}");
+    assert!(back["held"].as_u64().expect("a number") > 0, "{back}");
     let verdicts = |verdict: &str| {
         let targets = json["targets"].as_array().expect("a list").iter();
         targets.filter(|target| target["verdict"] == verdict).count()
     };
     assert_eq!(
         verdicts("not_measured"),
-        11,
-        "those that need etcd or JetStream: {json}"
+        17,
+        "those that need etcd, JetStream or PostgreSQL: {json}"
     );
     let markdown = std::fs::read_to_string(out.path().join("compare.md")).expect("it was written");
     assert!(
         markdown.contains("| reads of 50, 64 clients | bare handler |"),
         "{markdown}"
     );
+    assert!(markdown.contains("it has no replica"), "{markdown}");
+    let chart = std::fs::read_to_string(out.path().join("compare.svg")).expect("it was written");
+    assert!(chart.contains("writes, 1,000 a second"), "{chart}");
     assert!(
         stdout.contains("bare handler") && stdout.contains("divided by etcd's"),
         "{stdout}"
@@ -141,7 +151,7 @@ fn postgresql_is_driven_where_it_is_installed() {
     let json = std::fs::read(out.path().join("compare.json")).expect("it was written");
     let json: Value = serde_json::from_slice(&json).expect("it is JSON");
     let cells = json["figures"].as_array().expect("a list");
-    assert_eq!(cells.len(), 6, "all but batches and locks: {json}");
+    assert_eq!(cells.len(), 7, "all single writes and reads: {json}");
     for cell in cells {
         let medians = &cell["medians"];
         for figure in ["per_second", "servers_us"] {

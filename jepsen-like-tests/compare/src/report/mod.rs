@@ -1,15 +1,17 @@
-//! Formats a run's results as terminal text, as Markdown for docs/PERFORMANCE.md, and as JSON.
+//! Formats a run's results as terminal text, as Markdown for docs/PERFORMANCE.md, as JSON and as a chart.
 
+mod chart;
 mod document;
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, Result};
+use quorate_bench::ReadBack;
 use serde::Serialize;
 
 use self::document::Document;
-use crate::figures::{Figures, Medians, Sample};
+use crate::figures::{Figures, Medians, Outages, Sample};
 use crate::machine::Machine;
 use crate::system_kind::SystemKind;
 use crate::targets::{Target, targets};
@@ -22,6 +24,8 @@ pub(crate) struct Settings {
     pub(crate) duration_s: f64,
     pub(crate) warm_up_s: f64,
     pub(crate) rooms: u64,
+    /// The number of rooms whose messages Quorate's feeds deliver.
+    pub(crate) feed_rooms: u64,
     pub(crate) threads: usize,
     pub(crate) sample: u64,
     pub(crate) value_bytes: usize,
@@ -37,7 +41,19 @@ pub(crate) struct Report<'a> {
     systems: Vec<SystemRow<'a>>,
     left_out: &'a [String],
     figures: Vec<Cell<'a>>,
+    silent_leader: Vec<OutageRow<'a>>,
     targets: Vec<Target>,
+    #[serde(skip)]
+    chart: String,
+}
+
+#[derive(Debug, Serialize)]
+struct OutageRow<'a> {
+    system: SystemKind,
+    median_ms: f64,
+    max_ms: f64,
+    #[serde(flatten)]
+    outages: &'a Outages,
 }
 
 #[derive(Debug, Serialize)]
@@ -89,6 +105,14 @@ impl<'a> Report<'a> {
                 rounds,
             })
         });
+        let silent_leader = SystemKind::ALL.into_iter().filter_map(|system| {
+            figures.outages(system).map(|outages| OutageRow {
+                system,
+                median_ms: outages.median_ms(),
+                max_ms: outages.max_ms(),
+                outages,
+            })
+        });
         Self {
             machine,
             load_after,
@@ -96,15 +120,22 @@ impl<'a> Report<'a> {
             systems: systems.collect(),
             left_out,
             figures: cells.collect(),
+            silent_leader: silent_leader.collect(),
             targets: targets(figures),
+            chart: chart::svg(figures),
             settings,
         }
     }
 
-    /// Writes `compare.json` and `compare.md` to this directory.
+    /// Writes `compare.json`, `compare.md` and `compare.svg` to this directory.
     pub(crate) fn write(&self, out: &Path) -> Result<()> {
         let json = serde_json::to_string_pretty(self).expect("all map keys are strings") + "\n";
-        for (name, content) in [("compare.json", json), ("compare.md", self.document().markdown())] {
+        let markdown = self.document().markdown();
+        for (name, content) in [
+            ("compare.json", &json),
+            ("compare.md", &markdown),
+            ("compare.svg", &self.chart),
+        ] {
             let path = out.join(name);
             std::fs::write(&path, content).with_context(|| format!("failed to write {}", path.display()))?;
         }
@@ -143,11 +174,31 @@ impl<'a> Report<'a> {
             "p99 ms",
             "CPU µs: servers",
             "generator",
+            "caught up after ms",
             "errors",
             "read back",
             "Quorate's rate ÷ this",
         ];
-        document.table(&header, self.figures.iter().map(Cell::row).collect());
+        if !self.figures.is_empty() {
+            document.table(&header, self.figures.iter().map(Cell::row).collect());
+        }
+        if !self.silent_leader.is_empty() {
+            let header = [
+                "a silent leader",
+                "ms without an acknowledged write: median",
+                "max",
+                "pauses",
+                "read back",
+                "client",
+            ];
+            let without_failover = [SystemKind::Bare, SystemKind::Postgres].map(|system| {
+                [system.title(), "–", "–", "–", "–", system.failover()]
+                    .map(str::to_owned)
+                    .to_vec()
+            });
+            let rows = self.silent_leader.iter().map(OutageRow::row);
+            document.table(&header, rows.chain(without_failover).collect());
+        }
         let header = ["what was to be reached", "asked", "found", ""];
         let rows = self.targets.iter().map(|target| {
             let verdict = target.verdict.title().to_owned();
@@ -173,7 +224,7 @@ impl<'a> Report<'a> {
             "{commit}{} cores ({}), {} MB of memory, Linux {}, {}; 4 KiB appended and synced (fdatasync) take {:.0} µs at the median, \
              {:.0} µs at p99; load average {} before and {} after. Servers and generator ({} thread{}) share the machine. {} \
              round{} of {} s after {} s of warm-up, medians; values of {} bytes, {} rooms; up to {} of what was acknowledged in each work and \
-             round read back.",
+             round read back. CPU time counts until every node has caught up. Quorate's feeds deliver the messages of {} room{}.",
             machine.cores,
             machine.processor,
             machine.memory_mb,
@@ -192,6 +243,8 @@ impl<'a> Report<'a> {
             settings.value_bytes,
             settings.rooms,
             settings.sample,
+            settings.feed_rooms,
+            plural(settings.feed_rooms),
         )
     }
 }
@@ -206,19 +259,12 @@ impl Cell<'_> {
             p99_ms,
             servers_us,
             generator_us,
+            catch_up_ms,
             errors,
             read_back,
             ..
         } = &self.medians;
         let errors: Vec<String> = errors.iter().map(|(code, count)| format!("{code} {count}")).collect();
-        let back = match (read_back.asked, read_back.is_good()) {
-            (0, true) => "–".to_owned(),
-            (asked, true) => format!("all {asked}"),
-            (asked, false) => format!(
-                "{} of {asked}; {} WRONG, {} unread",
-                read_back.held, read_back.lies, read_back.unread
-            ),
-        };
         vec![
             self.work.title().to_owned(),
             self.system.title().to_owned(),
@@ -227,15 +273,37 @@ impl Cell<'_> {
             format!("{p99_ms:.2}"),
             format!("{servers_us:.0}"),
             format!("{generator_us:.0}"),
+            format!("{catch_up_ms:.0}"),
             if errors.is_empty() {
                 "none".to_owned()
             } else {
                 errors.join(", ")
             },
-            back,
+            describe_read_back(read_back),
             self.quorate_ratio
                 .map_or_else(String::new, |ratio| format!("{ratio:.2}")),
         ]
+    }
+}
+
+impl OutageRow<'_> {
+    fn row(&self) -> Vec<String> {
+        vec![
+            self.system.title().to_owned(),
+            format!("{:.0}", self.median_ms),
+            format!("{:.0}", self.max_ms),
+            self.outages.gaps_ms.len().to_string(),
+            describe_read_back(&self.outages.read_back),
+            self.system.failover().to_owned(),
+        ]
+    }
+}
+
+fn describe_read_back(back: &ReadBack) -> String {
+    match (back.asked, back.is_good()) {
+        (0, true) => "–".to_owned(),
+        (asked, true) => format!("all {asked}"),
+        (asked, false) => format!("{} of {asked}; {} WRONG, {} unread", back.held, back.lies, back.unread),
     }
 }
 
@@ -246,7 +314,7 @@ fn plural(count: u64) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::figures::tests::sample;
+    use crate::figures::tests::{outages, sample};
 
     fn machine() -> Machine {
         Machine {
@@ -266,6 +334,7 @@ mod tests {
         duration_s: 8.0,
         warm_up_s: 1.0,
         rooms: 10,
+        feed_rooms: 1,
         threads: 1,
         sample: 300,
         value_bytes: 256,
@@ -280,6 +349,8 @@ mod tests {
             other.errors.insert("unavailable".into(), 1);
             figures.add(SystemKind::Etcd, Workload::Write64, other);
         }
+        figures.add_outages(SystemKind::Etcd, &outages(&[1200.0, 1900.0]));
+        figures.add_outages(SystemKind::Etcd, &outages(&[1000.0]));
         let versions = [
             (SystemKind::Quorate, "0.1.0".to_owned()),
             (SystemKind::Etcd, "3.4.23".to_owned()),
@@ -292,7 +363,7 @@ mod tests {
         let report = Report::new(&machine, load, commit, &versions, &left_out, SETTINGS, &figures);
 
         let markdown = report.document().markdown();
-        let row = "| writes, 64 clients | etcd | 4500 (4000–5000) | 12.00 | 40.00 | 100 | 10 | unavailable 3 | all 9 | 2.22 |";
+        let row = "| writes, 64 clients | etcd | 4500 (4000–5000) | 12.00 | 40.00 | 100 | 10 | 7 | unavailable 3 | all 9 | 2.22 |";
         assert!(markdown.lines().any(|line| line == row), "{markdown}");
         let row = "| writes, 64 clients: rate, divided by etcd's | at least 2.20 (aim: 3.00) | 2.22 | reached |";
         assert!(markdown.lines().any(|line| line == row), "{markdown}");
@@ -310,6 +381,13 @@ mod tests {
             "{markdown}"
         );
 
+        for row in [
+            "\n| etcd | 1200 | 1900 | 3 |",
+            "\n| PostgreSQL | – | – | – | – | not measured: it has no failover of its own |",
+        ] {
+            assert!(markdown.contains(row), "{markdown}");
+        }
+
         let text = report.text();
         for words in ["10000 (9000–30000)", "not measured", "3 rounds of 8 s", "fdatasync"] {
             assert!(text.contains(words), "{words}: {text}");
@@ -323,8 +401,16 @@ mod tests {
         assert_eq!((&etcd["work"], &etcd["system"]), (&"write-64".into(), &"etcd".into()));
         assert_eq!(etcd["medians"]["per_second"], 4500.0);
         assert_eq!(etcd["rounds"].as_array().expect("a list").len(), 3);
-        assert_eq!(json["targets"].as_array().expect("a list").len(), 16);
+        assert_eq!(json["targets"].as_array().expect("a list").len(), 24);
+        assert_eq!(json["silent_leader"][0]["median_ms"], 1200.0);
         assert_eq!(json["settings"]["value_bytes"], 256);
         assert_eq!(json["left_out"][0], left_out[0]);
+
+        let chart = std::fs::read_to_string(out.path().join("compare.svg")).expect("it is there");
+        // The bar of etcd's 4,500 writes has 0.45 of the length of Quorate's.
+        for part in ["width='470'", "width='212'", ">4500<", "a silent leader"] {
+            assert!(chart.contains(part), "{part}: {chart}");
+        }
+        assert!(!chart.contains("256 clients"), "{chart}");
     }
 }

@@ -54,6 +54,8 @@ impl Bare {
 impl System for Bare {
     async fn run_workload(&mut self, work: Workload, how: &RunSettings) -> Result<Sample> {
         let http = http(&self.url, work.clients())?;
-        over_http(work, how, http, self.stage.clone(), &self.servers).await
+        // The handler has finished a write when it answers.
+        let catch_up = async { Ok(()) };
+        over_http(work, how, http, self.stage.clone(), &self.servers, catch_up).await
     }
 }

@@ -1,5 +1,7 @@
 //! Starts three etcd nodes with default settings, and drives the leader's key-value store over gRPC.
 
+use std::time::Duration;
+
 use anyhow::{Context, Result, bail};
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -12,8 +14,10 @@ use tonic::{Code, Status};
 
 use super::etcd_locks::Locks;
 use super::etcd_wire::{Put, Range, member_status, put, range};
-use super::{Program, RunSettings, System, measure};
-use crate::figures::Sample;
+use super::measure::{CATCH_UP_WITHIN, measure};
+use super::silent_leader::{REQUEST_TIMEOUT, pause_leader};
+use super::{Program, RunSettings, System};
+use crate::figures::{Outages, Sample};
 use crate::servers::{READY_WITHIN, Servers, free_ports};
 use crate::workload::{PAGE, SOCKETS, VALUE_BYTES, Workload};
 
@@ -24,6 +28,8 @@ const CHECKED: u64 = 16;
 
 pub(crate) struct Etcd {
     servers: Servers,
+    /// One connection to each member.
+    members: Vec<Channel>,
     leader: Endpoint,
     /// The number of workloads started so far. It gives each workload its own keys.
     works: u64,
@@ -53,13 +59,20 @@ impl Etcd {
             let args = args.map(|(flag, value)| format!("--{flag}={value}"));
             servers.start(&name, program.binary(), args.into())?;
         }
-        let leader = wait_leader(&servers, &ids.map(client)).await?;
+        let mut endpoints = Vec::new();
+        for id in ids {
+            endpoints.push(Endpoint::from_shared(client(id))?.connect_timeout(Duration::from_secs(1)));
+        }
+        let members: Vec<Channel> = endpoints.iter().map(Endpoint::connect_lazy).collect();
+        let leader = endpoints.swap_remove(wait_leader(&servers, &members).await?);
         let this = Self {
             servers,
+            members,
             leader,
             works: 0,
         };
         this.fill(rooms).await?;
+        this.catch_up().await?;
         Ok(this)
     }
 
@@ -67,6 +80,29 @@ impl Etcd {
         // Open all connections at once. Handshakes are short, and the workload uses this many connections anyway.
         let connections = (0..clients.min(SOCKETS)).map(|_| self.leader.connect());
         try_join_all(connections).await.context("failed to connect to etcd")
+    }
+
+    /// Waits until every member has applied all writes. A member does that before it answers a linearizable read.
+    async fn catch_up(&self) -> Result<()> {
+        let request = Range {
+            key: read_key(0, 0),
+            end: Bytes::new(),
+            limit: 1,
+        };
+        let deadline = Deadline::new("all members of etcd have caught up", CATCH_UP_WITHIN);
+        while let Err(status) = try_join_all(self.members.iter().map(|member| range(member, &request))).await {
+            deadline.wait_or_fail(status).await?;
+        }
+        Ok(())
+    }
+
+    fn puts(&self, channels: Vec<Channel>, how: &RunSettings) -> Puts {
+        Puts {
+            channels,
+            texts: Texts::new(VALUE_BYTES),
+            rooms: how.rooms as u64,
+            work: self.works,
+        }
     }
 
     async fn fill(&self, rooms: usize) -> Result<()> {
@@ -91,33 +127,33 @@ impl Etcd {
 impl System for Etcd {
     async fn run_workload(&mut self, work: Workload, how: &RunSettings) -> Result<Sample> {
         let channels = self.connect(work.clients()).await?;
-        let texts = Texts::new(VALUE_BYTES);
-        let rooms = how.rooms as u64;
         self.works += 1;
+        let (servers, catch_up) = (&self.servers, self.catch_up());
         match work {
-            Workload::Write1 | Workload::Write64 | Workload::Write256 | Workload::Write1024 => {
-                let puts = Puts {
-                    channels,
-                    texts,
-                    rooms,
-                    work: self.works,
-                };
-                measure(puts, work, how, &self.servers).await
-            }
+            _ if work.is_single_write() => measure(self.puts(channels, how), work, how, servers, catch_up).await,
             Workload::ReadOne | Workload::ReadPage => {
                 let gets = Gets {
                     channels,
-                    texts,
-                    rooms,
+                    texts: Texts::new(VALUE_BYTES),
+                    rooms: how.rooms as u64,
                     count: if work == Workload::ReadOne { 1 } else { u64::from(PAGE) },
                 };
-                measure(gets, work, how, &self.servers).await
+                measure(gets, work, how, servers, catch_up).await
             }
-            Workload::Lock200 => measure(Locks::new(channels, work.clients()).await?, work, how, &self.servers).await,
-            Workload::Batch8 | Workload::Batch16 | Workload::BatchWs16 => {
-                bail!("etcd does not support {}", work.title())
+            Workload::Lock200 => {
+                let locks = Locks::new(channels, work.clients()).await?;
+                measure(locks, work, how, servers, catch_up).await
             }
+            _ => bail!("etcd does not support {}", work.title()),
         }
+    }
+
+    async fn pause_leader(&mut self, how: &RunSettings) -> Result<Outages> {
+        self.works += 1;
+        // etcd's own client also sends its requests to each member in turn.
+        let puts = self.puts(self.members.clone(), how);
+        let leader = async || wait_leader(&self.servers, &self.members).await;
+        pause_leader(puts, REQUEST_TIMEOUT, how, &self.servers, leader).await
     }
 }
 
@@ -234,32 +270,31 @@ pub(super) fn fault(status: &Status) -> Fault {
     })
 }
 
-/// Waits until all members agree on a leader, and returns its endpoint.
-async fn wait_leader(servers: &Servers, urls: &[String; 3]) -> Result<Endpoint> {
+/// Waits until all members agree on a leader, and returns its index.
+async fn wait_leader(servers: &Servers, members: &[Channel]) -> Result<usize> {
     let deadline = Deadline::new("etcd has a leader", READY_WITHIN);
     loop {
         servers.check()?;
-        match leader(urls).await {
+        match leader(members).await {
             Ok(leader) => return Ok(leader),
             Err(error) => deadline.wait_or_fail(format!("{error:#}")).await?,
         }
     }
 }
 
-async fn leader(urls: &[String; 3]) -> Result<Endpoint> {
+async fn leader(members: &[Channel]) -> Result<usize> {
     let mut known = Vec::new();
     let mut found = None;
-    for url in urls {
-        let endpoint = Endpoint::from_shared(url.clone())?.connect_timeout(std::time::Duration::from_secs(1));
-        let answer = member_status(&endpoint.connect().await?).await?;
+    for (index, member) in members.iter().enumerate() {
+        let answer = member_status(member).await?;
         if answer.leader == answer.member {
-            found = Some(endpoint);
+            found = Some(index);
         }
         known.push(answer.leader);
     }
     known.dedup();
     match (&known[..], found) {
-        ([leader], Some(endpoint)) if *leader != 0 => Ok(endpoint),
+        ([leader], Some(index)) if *leader != 0 => Ok(index),
         _ => bail!("the etcd members do not agree on one leader yet; they report these leaders: {known:?}"),
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 use async_nats::jetstream::context::{PublishError, PublishErrorKind};
-use async_nats::jetstream::stream::{Config, StorageType};
+use async_nats::jetstream::stream::{Config, Info, StorageType};
 use async_nats::jetstream::{self, Context};
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -15,14 +15,21 @@ use quorate_bench::quorate::{Texts, scatter};
 use quorate_bench::{Call, Done, Fault, Target, VerifyError};
 use quorate_torture::wait::Deadline;
 
-use super::{Program, RunSettings, System, measure};
-use crate::figures::Sample;
+use super::measure::{CATCH_UP_WITHIN, measure};
+use super::silent_leader::{REQUEST_TIMEOUT, pause_leader};
+use super::{Program, RunSettings, System};
+use crate::figures::{Outages, Sample};
 use crate::servers::{READY_WITHIN, Servers, free_ports};
 use crate::workload::{SOCKETS, VALUE_BYTES, Workload};
 
 const STREAM: &str = "compare";
+const REPLICAS: usize = 3;
 /// The time-out of one attempt to create the stream. Attempts fail until the servers have found each other.
 const MAKE_WITHIN: Duration = Duration::from_secs(2);
+/// How often a new cluster is started, and how long each has to create the stream. About one new cluster of
+/// nats-server 2.10 in twenty keeps answering "no suitable peers for placement", although all its servers are connected.
+const START_ATTEMPTS: u32 = 3;
+const START_WITHIN: Duration = Duration::from_secs(20);
 
 /// When a server syncs its writes.
 #[derive(Debug, Clone, Copy)]
@@ -50,12 +57,23 @@ impl SyncMode {
 
 pub(crate) struct Nats {
     servers: Servers,
-    /// The address of the server that leads the stream.
-    leader: String,
+    addresses: Vec<String>,
+    /// The index of the server that leads the stream.
+    leader: usize,
 }
 
 impl Nats {
     pub(crate) async fn start(program: &Program, sync: SyncMode) -> Result<Self> {
+        for _ in 1..START_ATTEMPTS {
+            match Self::start_once(program, sync).await {
+                Ok(this) => return Ok(this),
+                Err(error) => eprintln!("starting a new NATS cluster, because this one failed: {error:#}"),
+            }
+        }
+        Self::start_once(program, sync).await
+    }
+
+    async fn start_once(program: &Program, sync: SyncMode) -> Result<Self> {
         let mut servers = program.servers("nats")?;
         let ports = free_ports(6)?;
         let routes: Vec<String> = ports[3..]
@@ -73,8 +91,9 @@ impl Nats {
         let addresses: Vec<String> = ports[..3].iter().map(|port| format!("127.0.0.1:{port}")).collect();
         let leader = make_stream(&servers, &addresses).await?;
         Ok(Self {
-            leader: addresses[leader].clone(),
             servers,
+            addresses,
+            leader,
         })
     }
 }
@@ -82,20 +101,22 @@ impl Nats {
 #[async_trait(?Send)]
 impl System for Nats {
     async fn run_workload(&mut self, work: Workload, how: &RunSettings) -> Result<Sample> {
-        if !matches!(
-            work,
-            Workload::Write1 | Workload::Write64 | Workload::Write256 | Workload::Write1024
-        ) {
+        if !work.is_single_write() {
             bail!("JetStream does not support {}", work.title());
         }
-        let connections = (0..work.clients().min(SOCKETS)).map(|_| async_nats::connect(&self.leader));
-        let clients = try_join_all(connections).await.context("failed to connect to NATS")?;
-        let publishes = Publishes {
-            streams: clients.into_iter().map(jetstream::new).collect(),
-            subjects: (0..how.rooms).map(|room| format!("{STREAM}.r{room}")).collect(),
-            texts: Texts::new(VALUE_BYTES),
-        };
-        measure(publishes, work, how, &self.servers).await
+        let addresses = std::iter::repeat_n(&self.addresses[self.leader], work.clients().min(SOCKETS));
+        let publishes = Publishes::connect(addresses, how.rooms).await?;
+        let stream = publishes.streams[0].clone();
+        let catch_up = async { wait_leader(&self.servers, &stream, CATCH_UP_WITHIN).await.map(drop) };
+        measure(publishes, work, how, &self.servers, catch_up).await
+    }
+
+    async fn pause_leader(&mut self, how: &RunSettings) -> Result<Outages> {
+        // A client with a single connection would wait at a paused server until its pings fail, which takes minutes.
+        let publishes = Publishes::connect(self.addresses.iter(), how.rooms).await?;
+        let stream = publishes.streams[0].clone();
+        let leader = async || wait_leader(&self.servers, &stream, READY_WITHIN).await;
+        pause_leader(publishes, REQUEST_TIMEOUT, how, &self.servers, leader).await
     }
 }
 
@@ -105,6 +126,19 @@ struct Publishes {
     streams: Vec<Context>,
     subjects: Vec<String>,
     texts: Texts,
+}
+
+impl Publishes {
+    /// Opens one connection for each item of `addresses`.
+    async fn connect(addresses: impl Iterator<Item = &String>, rooms: usize) -> Result<Self> {
+        let clients = try_join_all(addresses.map(async_nats::connect)).await;
+        let clients = clients.context("failed to connect to NATS")?;
+        Ok(Self {
+            streams: clients.into_iter().map(jetstream::new).collect(),
+            subjects: (0..rooms).map(|room| format!("{STREAM}.r{room}")).collect(),
+            texts: Texts::new(VALUE_BYTES),
+        })
+    }
 }
 
 impl Target for Publishes {
@@ -181,7 +215,7 @@ fn config(name: &str, client: u16, route: u16, routes: &[String], store: &Path, 
 
 /// Creates the stream, retrying until that succeeds. Returns the index of the server that leads it.
 async fn make_stream(servers: &Servers, addresses: &[String]) -> Result<usize> {
-    let deadline = Deadline::new("JetStream has a stream with three replicas", READY_WITHIN);
+    let deadline = Deadline::new("JetStream has a stream with three replicas", START_WITHIN);
     loop {
         servers.check()?;
         match tokio::time::timeout(MAKE_WITHIN, try_to_make_stream(addresses)).await {
@@ -198,18 +232,36 @@ async fn try_to_make_stream(addresses: &[String]) -> Result<usize> {
         name: STREAM.to_owned(),
         subjects: vec![format!("{STREAM}.>")],
         storage: StorageType::File,
-        num_replicas: addresses.len(),
+        num_replicas: REPLICAS,
         ..Config::default()
     };
     let stream = jetstream::new(client).get_or_create_stream(config).await?;
-    let info = stream.get_info().await?;
-    let cluster = info.cluster.context("the stream is in no cluster")?;
-    if cluster.replicas.len() + 1 != addresses.len() || cluster.replicas.iter().any(|replica| !replica.current) {
+    leader_if_current(&stream.get_info().await?)
+}
+
+/// Waits until all replicas have the leader's whole log, and returns the leader's index.
+async fn wait_leader(servers: &Servers, context: &Context, within: Duration) -> Result<usize> {
+    let deadline = Deadline::new("all replicas of the stream are up to date", within);
+    loop {
+        servers.check()?;
+        let stream = context.get_stream(STREAM).await.map_err(anyhow::Error::from);
+        match stream.and_then(|stream| leader_if_current(stream.cached_info())) {
+            Ok(leader) => return Ok(leader),
+            Err(error) => deadline.wait_or_fail(format!("{error:#}")).await?,
+        }
+    }
+}
+
+fn leader_if_current(info: &Info) -> Result<usize> {
+    let cluster = info.cluster.as_ref().context("the stream is in no cluster")?;
+    let replicas = cluster.replicas.iter();
+    let current = replicas.filter(|replica| replica.current && replica.lag.unwrap_or(0) == 0);
+    if current.count() + 1 != REPLICAS {
         bail!("not all replicas of the stream exist and are up to date yet");
     }
-    let leader = cluster.leader.context("the stream has no leader")?;
+    let leader = cluster.leader.as_ref().context("the stream has no leader")?;
     let id = leader.strip_prefix("nats-").and_then(|id| id.parse().ok());
-    id.filter(|id| *id < addresses.len())
+    id.filter(|id| *id < REPLICAS)
         .with_context(|| format!("the stream's leader has an unknown name: {leader}"))
 }
 

@@ -18,8 +18,9 @@ use quorate_bench::{Call, Done, Fault, Target, VerifyError};
 use quorate_torture::wait::Deadline;
 use tokio_postgres::{Client, Config, Error, NoTls, Row, Statement};
 
+use super::measure::{CATCH_UP_WITHIN, measure};
 use super::quorate::{MEMBERS, MESSAGES};
-use super::{Program, RunSettings, System, measure};
+use super::{Program, RunSettings, System};
 use crate::figures::Sample;
 use crate::servers::{READY_WITHIN, Servers, find, free_ports};
 use crate::workload::{PAGE, SOCKETS, VALUE_BYTES, Workload};
@@ -38,6 +39,8 @@ const TABLE: &str = "CREATE TABLE messages (room integer, seq bigint, sender tex
 const INSERT: &str = "INSERT INTO messages (room, seq, sender, text) VALUES ($1, $2, $3, $4)";
 const READ: &str = "SELECT room, seq, sender, text FROM messages WHERE room = $1";
 const STANDBYS: &str = "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND sync_state = 'quorum'";
+const FLUSHED: &str = "SELECT pg_current_wal_flush_lsn()::text";
+const REPLAYED: &str = "SELECT count(*) FROM pg_stat_replication WHERE replay_lsn >= $1::text::pg_lsn";
 
 pub(crate) struct Postgres {
     servers: Servers,
@@ -80,7 +83,21 @@ impl Postgres {
             works: 0,
         };
         this.fill(rooms).await?;
+        this.catch_up().await?;
         Ok(this)
+    }
+
+    /// Waits until both standbys have replayed all commits.
+    async fn catch_up(&self) -> Result<()> {
+        let client = &self.connections[0].client;
+        let flushed: String = client.query_one(FLUSHED, &[]).await?.try_get(0)?;
+        let deadline = Deadline::new("both standbys have replayed all commits", CATCH_UP_WITHIN);
+        loop {
+            match client.query_one(REPLAYED, &[&flushed]).await?.try_get::<_, i64>(0)? {
+                2 => return Ok(()),
+                count => deadline.wait_or_fail(format!("{count} of them have")).await?,
+            }
+        }
     }
 
     async fn fill(&self, rooms: usize) -> Result<()> {
@@ -111,8 +128,8 @@ impl System for Postgres {
     async fn run_workload(&mut self, work: Workload, how: &RunSettings) -> Result<Sample> {
         self.works += 1;
         match work {
-            Workload::Write1 | Workload::Write64 | Workload::Write256 | Workload::Write1024 => {
-                measure(self.inserts(how.rooms), work, how, &self.servers).await
+            _ if work.is_single_write() => {
+                measure(self.inserts(how.rooms), work, how, &self.servers, self.catch_up()).await
             }
             Workload::ReadOne | Workload::ReadPage => {
                 // Update the planner's statistics. PostgreSQL does that automatically too, but only once a minute.
@@ -123,9 +140,9 @@ impl System for Postgres {
                     rooms: how.rooms as u64,
                     count: if work == Workload::ReadOne { 1 } else { u64::from(PAGE) },
                 };
-                measure(selects, work, how, &self.servers).await
+                measure(selects, work, how, &self.servers, self.catch_up()).await
             }
-            Workload::Lock200 | Workload::Batch8 | Workload::Batch16 | Workload::BatchWs16 => {
+            _ => {
                 bail!("PostgreSQL does not support {}", work.title())
             }
         }

@@ -7,14 +7,19 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use async_trait::async_trait;
 use quorate_bench::quorate::{
-    Batches, Fixture, FixtureSpec, Http, HttpOptions, Locks, PageStart, Pages, Protocol, Reads, Sends, Sockets,
-    Transport,
+    Batches, Fixture, FixtureSpec, Http, HttpOptions, Locks, PageStart, Pages, Protocol, Reads, Sends, Sockets, Texts,
+    Transport, scatter,
 };
+use quorate_bench::{Call, Done, Fault, Target, VerifyError};
+use quorate_client::wire::NewMessage;
 use quorate_client::{Client, Level, Options};
 use quorate_torture::wait::Deadline;
 
-use super::{Program, RunSettings, System, measure};
-use crate::figures::Sample;
+use super::measure::{CATCH_UP_WITHIN, measure};
+use super::quorate_feeds::Feeds;
+use super::silent_leader::pause_leader;
+use super::{Program, RunSettings, System};
+use crate::figures::{Outages, Sample};
 use crate::servers::{READY_WITHIN, Servers, free_ports};
 use crate::workload::{BATCH, PAGE, SOCKETS, VALUE_BYTES, Workload};
 
@@ -31,14 +36,24 @@ const LOCK_WAIT: Duration = Duration::from_secs(9);
 /// The prefix of the tag that distinguishes one run's rooms and users from another's.
 const PREFIX: &str = "compare";
 
+/// Whether the nodes index messages for search.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Search {
+    /// They do, unless the environment has `QUORATE_SEARCH=off`.
+    Default,
+    Off,
+}
+
 pub(crate) struct Quorate {
     servers: Servers,
-    leader: String,
+    urls: [String; 3],
+    /// An index into `urls`.
+    leader: usize,
     stage: Arc<Fixture>,
 }
 
 impl Quorate {
-    pub(crate) async fn start(program: &Program, rooms: usize) -> Result<Self> {
+    pub(crate) async fn start(program: &Program, rooms: usize, feed_rooms: usize, search: Search) -> Result<Self> {
         let mut servers = program.servers("quorate")?;
         let ports = free_ports(6)?;
         let ids = [1_usize, 2, 3];
@@ -54,15 +69,23 @@ impl Quorate {
                 ("--peer-addr", peer_addr(id)),
                 ("--initial-cluster", cluster.join(",")),
             ];
-            let args = args.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]);
+            let search = (search == Search::Off).then(|| ("--search", "off".to_owned()));
+            let args = args
+                .into_iter()
+                .chain(search)
+                .flat_map(|(flag, value)| [flag.to_owned(), value]);
             let args = ["serve".to_owned()].into_iter().chain(args).collect();
             servers.start(&name, program.binary(), args)?;
         }
         let urls = ids.map(|id| format!("http://{}", client_addr(id)));
         let leader = wait_ready(&servers, &urls).await?;
         let stage = Fixture::build(&client(&urls)?, stage_spec(rooms), |_| ()).await?;
+        Feeds::create_reader(&stage, feed_rooms).await?;
+        // The first workload must not pay for indexing the messages that were just stored.
+        settle(&stage, &urls).await?;
         Ok(Self {
             servers,
+            urls,
             leader,
             stage: Arc::new(stage),
         })
@@ -70,7 +93,7 @@ impl Quorate {
 
     /// Returns the client URL of the node that was the leader when all nodes became ready.
     pub(crate) fn leader(&self) -> &str {
-        &self.leader
+        &self.urls[self.leader]
     }
 
     pub(crate) fn stage(&self) -> &Fixture {
@@ -81,30 +104,94 @@ impl Quorate {
 #[async_trait(?Send)]
 impl System for Quorate {
     async fn run_workload(&mut self, work: Workload, how: &RunSettings) -> Result<Sample> {
-        let http = http(&self.leader, work.clients())?;
+        let http = http(self.leader(), work.clients())?;
         let stage = self.stage.clone();
         let sockets = |count| Transport::Sockets(Arc::new(Sockets::new(&http, &stage, count)));
         let servers = &self.servers;
+        let catch_up = Feeds::open(&self.stage, &self.urls).await?.catch_up();
         match work {
             Workload::Write1024 => {
                 let sends = Sends::new(sockets(SOCKETS), stage.clone(), false);
-                measure(sends, work, how, servers).await
+                measure(sends, work, how, servers, catch_up).await
             }
             Workload::Batch8 | Workload::Batch16 => {
                 let batches = Batches::new(Transport::Http(http), stage.clone(), false, BATCH);
-                measure(batches, work, how, servers).await
+                measure(batches, work, how, servers, catch_up).await
             }
             Workload::Lock200 => {
                 let locks = Locks::new(http, &stage, 1, work.clients(), Duration::ZERO, LOCK_WAIT)?;
-                measure(locks, work, how, servers).await
+                measure(locks, work, how, servers, catch_up).await
             }
             Workload::BatchWs16 => {
                 let batches = Batches::new(sockets(BATCH_SOCKETS), stage.clone(), false, BATCH);
-                measure(batches, work, how, servers).await
+                measure(batches, work, how, servers, catch_up).await
             }
-            Workload::Write1 | Workload::Write64 | Workload::Write256 | Workload::ReadOne | Workload::ReadPage => {
-                over_http(work, how, http, stage, servers).await
-            }
+            _ => over_http(work, how, http, stage, servers, catch_up).await,
+        }
+    }
+
+    async fn pause_leader(&mut self, how: &RunSettings) -> Result<Outages> {
+        let sends = ClientSends {
+            client: Client::new(&self.urls, Options::default())?,
+            stage: self.stage.clone(),
+            texts: Texts::new(VALUE_BYTES),
+        };
+        let timeout = sends.client.options().deadline;
+        let leader = async || wait_ready(&self.servers, &self.urls).await;
+        let outages = pause_leader(sends, timeout, how, &self.servers, leader).await?;
+        self.leader = wait_ready(&self.servers, &self.urls).await?;
+        // The next workload must not pay for these writes.
+        settle(&self.stage, &self.urls).await?;
+        Ok(outages)
+    }
+}
+
+/// Waits until every node has applied and indexed all writes.
+async fn settle(stage: &Fixture, urls: &[String]) -> Result<()> {
+    let catch_up = async { Feeds::open(stage, urls).await?.catch_up().await };
+    let caught_up = tokio::time::timeout(CATCH_UP_WITHIN, Box::pin(catch_up)).await;
+    caught_up.with_context(|| format!("the nodes did not catch up within {CATCH_UP_WITHIN:?}"))?
+}
+
+/// A workload that sends messages through the client library, which fails over to another node by itself.
+struct ClientSends {
+    client: Client,
+    stage: Arc<Fixture>,
+    texts: Texts,
+}
+
+impl ClientSends {
+    fn room(&self, number: u64) -> String {
+        self.stage.room((scatter(number) % self.stage.rooms() as u64) as usize)
+    }
+}
+
+impl Target for ClientSends {
+    /// The number that identifies the text and the room, and the message's seq.
+    type Receipt = (u64, u64);
+
+    fn kinds(&self) -> &'static [&'static str] {
+        &["send"]
+    }
+
+    async fn perform(&self, call: Call) -> Result<Done<(u64, u64)>, Fault> {
+        let message = NewMessage {
+            text: self.texts.text(call.number),
+            ..NewMessage::default()
+        };
+        let sent = self.client.send(&self.room(call.number), &message).await;
+        let sent = sent.map_err(|error| Fault::code(error.code().unwrap_or("no_answer").to_owned()))?;
+        Ok(Done::one(Some((call.number, sent.seq))))
+    }
+
+    async fn read_back(&self, &(number, seq): &(u64, u64)) -> Result<(), VerifyError> {
+        let room = self.room(number);
+        match self.client.message(&room, seq, Level::Linearizable).await {
+            Ok(found) if found.text == Some(self.texts.text(number)) => Ok(()),
+            Err(error) if error.code() != Some("not_found") => Err(VerifyError::Unread(error.to_string())),
+            _ => Err(VerifyError::Lie(format!(
+                "message {seq} of {room} was acknowledged, but it is missing or has another text"
+            ))),
         }
     }
 }
@@ -116,17 +203,34 @@ pub(super) async fn over_http(
     http: Arc<Http>,
     stage: Arc<Fixture>,
     servers: &Servers,
+    catch_up: impl Future<Output = Result<()>>,
 ) -> Result<Sample> {
     match work {
-        Workload::Write1 | Workload::Write64 | Workload::Write256 => {
-            measure(Sends::new(Transport::Http(http), stage, false), work, how, servers).await
+        Workload::Write1 | Workload::WriteSteady | Workload::Write64 | Workload::Write256 => {
+            measure(
+                Sends::new(Transport::Http(http), stage, false),
+                work,
+                how,
+                servers,
+                catch_up,
+            )
+            .await
         }
-        Workload::ReadOne => measure(Reads::new(http, stage, Level::Linearizable), work, how, servers).await,
+        Workload::ReadOne => {
+            measure(
+                Reads::new(http, stage, Level::Linearizable),
+                work,
+                how,
+                servers,
+                catch_up,
+            )
+            .await
+        }
         Workload::ReadPage => {
             let pages = Pages::new(http, stage, Level::Linearizable, PageStart::Any, PAGE);
-            measure(pages, work, how, servers).await
+            measure(pages, work, how, servers, catch_up).await
         }
-        Workload::Write1024 | Workload::Lock200 | Workload::Batch8 | Workload::Batch16 | Workload::BatchWs16 => {
+        _ => {
             bail!("{} is not a plain HTTP workload", work.title())
         }
     }
@@ -163,8 +267,8 @@ pub(super) fn stage_spec(rooms: usize) -> FixtureSpec {
     }
 }
 
-/// Waits until every node is ready, and returns the leader's URL.
-async fn wait_ready(servers: &Servers, urls: &[String]) -> Result<String> {
+/// Waits until every node is ready and exactly one says that it leads, and returns that node's index.
+async fn wait_ready(servers: &Servers, urls: &[String]) -> Result<usize> {
     let deadline = Deadline::new("all nodes of Quorate are ready", READY_WITHIN);
     let probe = reqwest::Client::builder()
         .no_proxy()
@@ -172,8 +276,8 @@ async fn wait_ready(servers: &Servers, urls: &[String]) -> Result<String> {
         .build()?;
     'again: loop {
         servers.check()?;
-        let mut leader = None;
-        for url in urls {
+        let mut leaders = Vec::new();
+        for (index, url) in urls.iter().enumerate() {
             for (path, must) in [("readyz", true), ("leader", false)] {
                 let answer = probe.get(format!("{url}/{path}")).send().await;
                 let good = answer.as_ref().is_ok_and(|answer| answer.status().is_success());
@@ -182,14 +286,18 @@ async fn wait_ready(servers: &Servers, urls: &[String]) -> Result<String> {
                         deadline.wait_or_fail(format!("{url}/{path}: {answer:?}")).await?;
                         continue 'again;
                     }
-                    (false, true) => leader = Some(url.clone()),
+                    (false, true) => leaders.push(index),
                     _ => {}
                 }
             }
         }
-        match leader {
-            Some(leader) => return Ok(leader),
-            None => deadline.wait_or_fail("there is no leader").await?,
+        match leaders[..] {
+            [leader] => return Ok(leader),
+            _ => {
+                deadline
+                    .wait_or_fail(format!("there are {} leaders", leaders.len()))
+                    .await?
+            }
         }
     }
 }
