@@ -11,6 +11,7 @@ pub(crate) mod internal_command;
 pub(crate) mod large_commands;
 pub mod log_store;
 pub mod membership;
+pub(crate) mod pacing;
 pub mod proposer;
 pub mod quorum;
 pub mod read_index;

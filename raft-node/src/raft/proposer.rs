@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ClientWriteError, RaftError};
 use quorate_state_machine::engine::command::is_delayable;
@@ -22,6 +22,7 @@ use crate::clock::Clock;
 use crate::metrics::ProposalMetrics;
 use crate::raft::batching::Batching;
 use crate::raft::large_commands::{LargeCommands, LargePermit};
+use crate::raft::pacing::Pacing;
 use crate::raft::state_machine::{AppliedState, Raft};
 use crate::raft::types::Payload;
 use crate::tasks::spawn_critical;
@@ -114,7 +115,7 @@ impl Proposer {
         let pump = Batcher {
             raft,
             flow: flow.clone(),
-            head: None,
+            front: VecDeque::new(),
             applied: applied.clone(),
             metrics: metrics.clone(),
             waiting,
@@ -262,8 +263,9 @@ impl SharedFlow {
 struct Batcher<S: StateStore> {
     raft: Raft<S>,
     flow: SharedFlow,
-    /// The oldest waiting command, taken out of the channel so that its age is known.
-    head: Option<QueuedCommand>,
+    /// The oldest waiting commands, at most `BATCH_COMMANDS_MAX`. The first is taken out of the channel so that its age is
+    /// known. Others are taken out only while the next entry waits for them.
+    front: VecDeque<QueuedCommand>,
     applied: watch::Receiver<AppliedState>,
     metrics: ProposalMetrics,
     waiting: mpsc::Receiver<QueuedCommand>,
@@ -278,21 +280,28 @@ struct Batcher<S: StateStore> {
 impl<S: StateStore> Batcher<S> {
     async fn run(mut self) {
         let mut in_flight = FuturesUnordered::new();
-        let mut batching = Batching::default();
+        let (mut batching, mut pacing) = (Batching::default(), Pacing::default());
         loop {
-            let due = self.due;
-            let is_due = self.delayed.len() >= BATCH_COMMANDS_MAX || due.is_some_and(|due| due <= Instant::now());
-            let may_pack = (self.head.is_some() || is_due) && in_flight.len() < ENTRIES_IN_FLIGHT_MAX;
+            let (now, queued) = (Instant::now(), self.queued());
+            let is_due = self.delayed.len() >= BATCH_COMMANDS_MAX || self.due.is_some_and(|due| due <= now);
+            let has_room = in_flight.len() < ENTRIES_IN_FLIGHT_MAX;
+            let paced = pacing
+                .wait_until(queued, now)
+                .filter(|_| has_room && (1..BATCH_COMMANDS_MAX).contains(&queued));
+            let may_pack = (!self.front.is_empty() || is_due) && has_room && paced.is_none();
+            let wake_at = paced.or(self.due.filter(|_| !is_due));
             tokio::select! {
                 biased;
-                Some(committed) = in_flight.next() => {
+                Some((commands, committed)) = in_flight.next() => {
+                    pacing.on_result(commands, self.queued());
                     if committed {
                         self.flow.lock().last_commit = Some(Instant::now());
                     }
                 }
-                first = self.waiting.recv(), if self.head.is_none() => {
-                    let Some(first) = first else { break };
-                    self.set_head(Some(first));
+                next = self.waiting.recv(), if self.front.is_empty() || paced.is_some() => {
+                    let Some(next) = next else { break };
+                    self.front.push_back(next);
+                    self.publish_head();
                 }
                 Some(patient) = self.delayable.recv(), if self.delayed.len() < BATCH_COMMANDS_MAX => {
                     self.due = Some(self.due.map_or(patient.due, |due| due.min(patient.due)));
@@ -304,36 +313,44 @@ impl<S: StateStore> Batcher<S> {
                     }
                     batching = Batching::default();
                     if let Some(pack) = self.next_pack() {
-                        self.metrics.packed.observe(pack.answers.len() as f64);
-                        in_flight.push(propose(self.raft.clone(), pack));
+                        let commands = pack.answers.len();
+                        self.metrics.packed.observe(commands as f64);
+                        pacing.on_proposal(commands, Instant::now());
+                        in_flight.push(propose(self.raft.clone(), pack).map(move |committed| (commands, committed)));
                     }
                 }
-                () = tokio::time::sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() && !is_due => {}
+                () = tokio::time::sleep_until(wake_at.unwrap_or(now)), if wake_at.is_some() => {}
             }
         }
+    }
+
+    /// Returns the number of waiting commands that may not be delayed.
+    fn queued(&self) -> usize {
+        self.front.len() + self.waiting.len()
     }
 
     /// Builds the next entry. Returns `None` if all waiting commands have been cancelled.
     fn next_pack(&mut self) -> Option<Batch> {
         let pack = self.pack();
-        let next = self.waiting.try_recv().ok();
-        self.set_head(next);
+        if self.front.is_empty() {
+            self.front.extend(self.waiting.try_recv());
+        }
+        self.publish_head();
         (!pack.answers.is_empty()).then_some(pack)
     }
 
-    fn set_head(&mut self, head: Option<QueuedCommand>) {
-        self.flow.lock().head = head.as_ref().map(|waiting| waiting.since);
-        self.head = head;
+    fn publish_head(&self) {
+        self.flow.lock().head = self.front.front().map(|waiting| waiting.since);
     }
 
-    /// Builds one log entry from the commands that are queued now, without waiting for more. Commands that may be
+    /// Builds one log entry from the commands that are queued now. Commands that may be
     /// delayed (such as read receipts) are placed next to each other, because adjacent ones share a revision.
     fn pack(&mut self) -> Batch {
         let mut commands = Vec::new();
         let mut answers = Vec::new();
         let mut bytes = 0;
-        let mut next = self.head.take();
-        // If delayed commands are due, add them right after the oldest queued command (`head`), so that other queued
+        let mut next = self.front.pop_front();
+        // If delayed commands are due, add them right after the oldest queued command, so that other queued
         // commands cannot crowd them out.
         let is_due = self.due.is_some_and(|due| due <= Instant::now());
         loop {
@@ -344,6 +361,7 @@ impl<S: StateStore> Batcher<S> {
             let waiting = next
                 .take()
                 .or(gathered)
+                .or_else(|| self.front.pop_front())
                 .or_else(|| self.waiting.try_recv().ok())
                 .or_else(|| self.delayed.pop_front());
             let Some(waiting) = waiting else { break };
