@@ -27,7 +27,7 @@ const SPACE_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 const RESUME_QUARTERS: u64 = 5;
 /// While the disk is nearly full, a snapshot is taken and deleted data is compacted this often.
 const RECLAIM_INTERVAL: Duration = Duration::from_secs(5);
-/// How often the age of the oldest unsynced log write is checked.
+/// How often the age of the oldest unsynced log write is checked during and shortly after a hang.
 const HANG_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 fn low(was_low: bool, free: u64, min: u64) -> bool {
@@ -91,11 +91,9 @@ pub async fn watch_hangs<S: StateStore>(core: Arc<NodeCore<S>>, oldest: OldestUn
         heartbeat_pause: Duration::from_millis(core.raft.config().quorum_loss_probe_interval.unwrap_or(0)),
     };
     let mut history = History::default();
-    let mut ticks = tokio::time::interval(HANG_CHECK_INTERVAL);
-    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
-        ticks.tick().await;
-        let disk = match oldest().is_some_and(|age| age > election_max) {
+        let age = oldest().unwrap_or_default();
+        let disk = match age > election_max {
             false => Disk::Works,
             true if core.leads() && core.majority_of_followers_has_whole_log() => Disk::HangsBehindFollowers,
             true => Disk::Hangs,
@@ -114,6 +112,12 @@ pub async fn watch_hangs<S: StateStore>(core: Arc<NodeCore<S>>, oldest: OldestUn
                 return (core.on_fatal)(why.to_owned());
             }
         }
+        // No write can exceed the time-out sooner than the oldest one, or than one that begins now.
+        let until_possible_hang = match decision.may_campaign {
+            true => election_max.saturating_sub(age),
+            false => Duration::ZERO,
+        };
+        tokio::time::sleep(until_possible_hang.max(HANG_CHECK_INTERVAL)).await;
     }
 }
 

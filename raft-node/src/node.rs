@@ -127,6 +127,8 @@ pub struct NodeCore<S: StateStore> {
     pub incoming_dir: PathBuf,
     /// Cancelled when shutdown begins.
     pub stopping: CancellationToken,
+    /// Tests set this to make a leader send no periodic heartbeats. openraft's own switch has no effect on them.
+    pub are_heartbeats_paused: AtomicBool,
     /// Set when the node stops because the cluster refuses its id.
     pub(crate) is_id_refused: AtomicBool,
     /// The hook that ends the process after a fatal error, such as a damaged state.

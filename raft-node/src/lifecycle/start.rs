@@ -210,6 +210,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             incoming_dir: snapshot_dir,
             tls: config.tls.clone(),
             stopping: CancellationToken::new(),
+            are_heartbeats_paused: false.into(),
             is_id_refused: false.into(),
             on_fatal: on_fatal.clone(),
         }

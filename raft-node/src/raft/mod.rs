@@ -18,5 +18,6 @@ pub mod read_index;
 pub mod runtime;
 pub mod snapshots;
 pub mod state_machine;
+pub(crate) mod ticks;
 pub mod types;
 pub mod watchers;

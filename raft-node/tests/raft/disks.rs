@@ -127,14 +127,17 @@ async fn followers_start_no_election_until_their_disks_work_again() {
     }
     // Stop the leader's heartbeats. The connections stay open, so the followers see a silent leader, not one whose
     // process has exited.
-    cluster.nodes[leader].core.raft.runtime_config().heartbeat(false);
+    cluster.nodes[leader]
+        .core
+        .are_heartbeats_paused
+        .store(true, Ordering::Relaxed);
     // A second cluster with working disks shows that enough time has passed: its silent leaders are replaced twice.
     let healthy = Cluster::start(3).await;
     let first_leader = &healthy.nodes[healthy.leader().await];
     let healthy_term = || first_leader.core.raft.metrics().borrow_watched().current_term;
     let first_term = healthy_term();
     for node in &healthy.nodes {
-        node.core.raft.runtime_config().heartbeat(false);
+        node.core.are_heartbeats_paused.store(true, Ordering::Relaxed);
     }
     until("the healthy cluster has held two elections", || {
         (healthy_term() >= first_term + 2).then_some(())
