@@ -97,6 +97,8 @@ struct Inner {
     queue: VecDeque<Queued>,
     /// The size of the queued changes plus the batch that is being written.
     waiting_bytes: usize,
+    /// The number of appends that wait for space in the queue.
+    blocked_appends: usize,
     batch_since: Option<Instant>,
     committed_unsaved: bool,
     durable: Option<LogId>,
@@ -147,6 +149,7 @@ impl Queue {
                 removals: 0,
                 queue: VecDeque::new(),
                 waiting_bytes: 0,
+                blocked_appends: 0,
                 batch_since: None,
                 committed_unsaved: false,
                 durable: state.last,
@@ -215,9 +218,11 @@ impl Queue {
                     && inner.waiting_bytes + cost_bytes > self.queue_bytes_max
                     && inner.end_reason.is_none()
             };
+            inner.blocked_appends += 1;
             drop(inner);
             inner = block_in_place(|| self.has_space.wait_while(self.lock(), is_full))
                 .expect("no one panics while holding the log's lock");
+            inner.blocked_appends -= 1;
         }
         if inner.end_reason.is_none() && !inner.follows(&records) {
             let last = inner.state.last;
@@ -458,8 +463,10 @@ impl Queue {
         inner.stats.entries += batch.entries() as u64;
         self.flushed
             .send_if_modified(|value| std::mem::replace(value, inner.durable) != inner.durable);
-        drop(inner);
-        self.has_space.notify_all();
+        // A notification is a system call, even if no thread waits.
+        if inner.blocked_appends > 0 {
+            self.has_space.notify_all();
+        }
     }
 
     /// Marks the log as failed. All queued and future changes fail with `reason`.
