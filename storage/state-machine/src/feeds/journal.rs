@@ -170,16 +170,35 @@ pub fn after<V: View + ?Sized>(
     position: Position,
     limit: usize,
 ) -> Result<Option<Vec<Change>>, Fatal> {
-    let system = Reader { view, space }.system()?;
+    let read = Reader { view, space };
+    let system = read.system()?;
     let known = (position.epoch, position.space) == (system.epoch, space) && position.revision <= system.revision;
     if !known || start(view, space)?.is_none_or(|start| position.revision < start) {
         return Ok(None);
     }
     let rev = position.revision;
-    // The row that contains the position may start at an earlier revision.
-    let mut from = row_of(view, space, rev)?.unwrap_or(rev);
+    let (mut changes, mut from) = (Vec::<Change>::new(), Revision(rev.0 + 1));
+    // A reader that keeps up stands at the end of a row. It finds the next rows by their keys, without a scan.
+    let lookups = if position.index == Position::WHOLE {
+        LOOKUPS_MAX
+    } else {
+        0
+    };
+    for _ in 0..lookups {
+        if from > system.revision || changes.len() >= limit.max(1) {
+            return Ok(Some(changes));
+        }
+        let Some(row) = read.row(at::Journal { rev: from })? else {
+            break;
+        };
+        changes.extend(changes_after(from, &row, position));
+        from = changes.last().map_or(from, |last| Revision(last.rev.0 + 1));
+    }
+    if changes.is_empty() {
+        // The row that contains the position may start at an earlier revision.
+        from = row_of(view, space, rev)?.unwrap_or(rev);
+    }
     let end = KeyGroup::all::<at::Journal>().range(space).end;
-    let mut changes: Vec<Change> = Vec::new();
     while changes.len() < limit.max(1) {
         let start = at::Journal { rev: from }.encode(space);
         let wanted = (limit.max(1) - changes.len()).min(ROWS_PER_SCAN);
@@ -201,6 +220,8 @@ pub fn after<V: View + ?Sized>(
 
 /// The number of rows read per scan. Starting a scan costs as much as reading many rows.
 const ROWS_PER_SCAN: usize = 32;
+/// The number of rows that are looked up one by one before a scan begins.
+const LOOKUPS_MAX: usize = 4;
 
 /// Returns the changes in a row that a reader at `position` has not seen.
 fn changes_after(first: Revision, row: &JournalRow, position: Position) -> impl Iterator<Item = Change> {

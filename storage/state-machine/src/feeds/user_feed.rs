@@ -32,6 +32,8 @@ use crate::ids::{Position, Revision, RoomId, Seq, UserId};
 
 /// The maximum number of journal changes that one query reads.
 const CHANGES_MAX: usize = 4096;
+/// [`TryFollowJournal`] gives up at this number of changes.
+const QUICK_CHANGES_MAX: usize = 256;
 /// The maximum number of events in a page. A page also ends with the event that brings its size to `BYTES_MAX`.
 const EVENTS_MAX: usize = 256;
 const BYTES_MAX: usize = 256 << 10;
@@ -44,10 +46,6 @@ pub trait Audience: Sync {
     fn has_user(&self, user: UserId) -> bool;
     /// Returns the users who follow the room.
     fn in_room(&self, room: RoomId) -> Vec<UserId>;
-    /// Returns the number of users, or an upper bound.
-    fn user_count(&self) -> usize {
-        1
-    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -123,17 +121,43 @@ pub struct JournalSteps {
 impl TypedQuery for FollowJournal<'_> {
     type Answer = Option<JournalSteps>;
 
-    /// A node is usually up to date with the journal, so the query reads few changes. But one change can make it count
-    /// the unread messages of each user in the audience.
+    /// One change can make the query count the unread messages of each user in the audience.
     fn may_take_long(&self) -> bool {
-        self.audience.user_count() > QUICK_COUNTS_MAX
+        true
     }
 
     fn check(&self) -> Result<(), Rejection> {
         Ok(())
     }
 
-    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<Option<JournalSteps>, Stop> {
+    fn answer(&mut self, context: &QueryContext<'_>) -> Result<Option<JournalSteps>, Stop> {
+        self.read(context, false)
+    }
+}
+
+/// Like [`FollowJournal`], but the answer is also `None` if it would take long. So it can run on a thread that must not
+/// block.
+pub struct TryFollowJournal<'a>(pub FollowJournal<'a>);
+
+impl TypedQuery for TryFollowJournal<'_> {
+    type Answer = Option<JournalSteps>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, context: &QueryContext<'_>) -> Result<Option<JournalSteps>, Stop> {
+        self.0.read(context, true)
+    }
+}
+
+impl FollowJournal<'_> {
+    fn read(&self, context: &QueryContext<'_>, must_be_quick: bool) -> Result<Option<JournalSteps>, Stop> {
+        let QueryContext { read, who, system } = context;
         if !who.is_root() {
             return Err(PrivilegedAction::KeepPlace.into());
         }
@@ -143,6 +167,7 @@ impl TypedQuery for FollowJournal<'_> {
             after: self.after,
             through: system.revision,
             may_split_batch: false,
+            must_be_quick,
         };
         Ok(steps(read, system, page, self.audience)?)
     }
@@ -210,6 +235,7 @@ impl TypedQuery for GetFeed<'_> {
             after,
             through,
             may_split_batch: true,
+            must_be_quick: false,
         };
         let found = steps(read, system, page, &single_user)?;
         let JournalSteps { steps, next, more, .. } = found.ok_or(Refusal::PositionGone { position: after })?;
@@ -277,6 +303,8 @@ struct ReadRange {
     through: Revision,
     /// Whether the page may end in the middle of a batch of messages.
     may_split_batch: bool,
+    /// Whether to give up if the changes need much work.
+    must_be_quick: bool,
 }
 
 fn steps<V: View + ?Sized>(
@@ -289,6 +317,7 @@ fn steps<V: View + ?Sized>(
         after,
         through,
         may_split_batch: may_cut,
+        must_be_quick,
     } = page;
     // A position's index counts events, not journal items: a batch is one journal item but many events.
     let (from, seen) = match after.index {
@@ -298,10 +327,14 @@ fn steps<V: View + ?Sized>(
             (Position::after(after.epoch, after.space, before), seen)
         }
     };
-    let Some(changes) = journal::after(read.view, read.space, from, CHANGES_MAX)? else {
+    let limit = if must_be_quick { QUICK_CHANGES_MAX } else { CHANGES_MAX };
+    let Some(changes) = journal::after(read.view, read.space, from, limit)? else {
         return Ok(None);
     };
     let touched = changes.iter().flat_map(|change| &change.touched);
+    if must_be_quick && (changes.len() >= limit || recounts::may_take_long(touched.clone(), audience)) {
+        return Ok(None);
+    }
     let leaving: Vec<(RoomId, UserId)> = touched
         .filter_map(|touched| match *touched {
             Touched::Left { room, user } => Some((room, user)),

@@ -1,5 +1,6 @@
 //! Tests that the number of rows that an operation reads and writes does not grow with the size of the room.
 
+mod live_feed;
 mod unread;
 
 use std::cell::Cell;

@@ -130,10 +130,6 @@ impl Audience for Index {
     fn in_room(&self, room: RoomId) -> Vec<UserId> {
         self.listeners.get(&room).into_iter().flatten().copied().collect()
     }
-
-    fn user_count(&self) -> usize {
-        self.users.len()
-    }
 }
 
 impl Index {

@@ -17,6 +17,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use quorate_state_machine::feeds::user_feed::TryFollowJournal;
 use quorate_state_machine::{
     Activity, Caller, Code, FeedPage, FollowJournal, GetFeed, GetFeedByRooms, GetPosition, ListActivity,
     ListMemberships, Memberships, Position, Recipients, Rejection, Revision, RoomId, Topic, UserId,
@@ -352,11 +353,15 @@ enum Progress {
 impl LiveIndex {
     /// Applies the next page of the journal to the index.
     async fn step(&mut self, hub: &Hub, deadline: Instant) -> Result<Progress, ReplicaError> {
-        let question = FollowJournal {
+        let question = || FollowJournal {
             after: self.index.position,
             audience: &self.index,
         };
-        let answered = hub.replica.ask(Caller::Root, question, local(deadline)).await?;
+        let quick = TryFollowJournal(question());
+        let mut answered = hub.replica.ask(Caller::Root, quick, local(deadline)).await?;
+        if matches!(answered.answer, Ok(None)) {
+            answered = hub.replica.ask(Caller::Root, question(), local(deadline)).await?;
+        }
         let Ok(Some(found)) = answered.answer else {
             return Ok(Progress::Lost);
         };

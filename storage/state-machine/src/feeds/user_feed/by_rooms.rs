@@ -89,6 +89,7 @@ impl TypedQuery for GetFeedByRooms<'_> {
             after: if after.revision < next { before } else { after },
             through: next,
             may_split_batch: true,
+            must_be_quick: false,
         };
         let found = steps(read, system, page, &single_user)?;
         let JournalSteps { steps, next, .. } = found.ok_or(Refusal::PositionGone { position: after })?;

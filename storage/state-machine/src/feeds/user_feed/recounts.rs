@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Audience;
+use crate::chat::receipts::QUICK_COUNTS_MAX;
 use crate::chat::threads;
 use crate::engine::read::Reader;
 use crate::engine::rejection::Fatal;
@@ -13,6 +14,24 @@ use crate::ids::{Revision, UserId};
 
 /// A journal item, named by its revision and its index in that revision.
 pub(super) type Item = (Revision, usize);
+
+/// Returns whether building the events of these items may take long.
+pub(super) fn may_take_long<'a>(items: impl Iterator<Item = &'a Touched>, audience: &dyn Audience) -> bool {
+    let mut counts = 0;
+    for touched in items {
+        counts += match *touched {
+            Touched::Receipt { user, .. } | Touched::Joined { user, .. } => usize::from(audience.has_user(user)),
+            Touched::Unread { room, .. } | Touched::Thread { room, .. } => audience.in_room(room).len(),
+            // A profile goes to the members of all the user's rooms.
+            Touched::User { .. } => return true,
+            _ => 0,
+        };
+        if counts > QUICK_COUNTS_MAX {
+            return true;
+        }
+    }
+    false
+}
 
 #[derive(Default)]
 pub(super) struct Recounts {
