@@ -14,6 +14,7 @@ use quorate_state_machine::{Epoch, Revision};
 use crate::directory::IndexDirectory;
 use crate::handle::{IndexError, Shared, Status, catch_panic};
 use crate::index::Index;
+use crate::priority::at_low_priority;
 use crate::step::{Progress, step};
 use crate::writer::{Erasure, Writer};
 
@@ -27,6 +28,11 @@ const COMMIT_PAUSE_MAX: Duration = Duration::from_millis(400);
 const PROGRESS_SAVE_INTERVAL: Duration = Duration::from_secs(600);
 /// The free disk space that must be available before another batch of messages is indexed.
 const STEP_FREE_BYTES_MIN: u64 = 16 << 20;
+/// The number of changes from which a step runs with a low priority, unless a search waits for it.
+const LOW_PRIORITY_CHANGES_MIN: u64 = 1000;
+/// An index that is this many times further behind than its options allow gets the normal priority. The machine then has
+/// no idle time, and the index must not fall behind the journal.
+const OVERDUE_FACTOR: u32 = 3;
 /// The bounds of the backoff after a failure. It doubles each time.
 const BACKOFF_MIN: Duration = Duration::from_millis(250);
 const BACKOFF_MAX: Duration = Duration::from_secs(60);
@@ -100,9 +106,9 @@ fn run_indexer(
             ));
         }
         let behind = now.revision.0.saturating_sub(mark.revision);
-        let is_pressing = behind >= options.behind_changes_max
-            || current_at.elapsed() >= options.behind_max
-            || shared.wanted_revision.load(Ordering::Relaxed) > mark.revision;
+        let is_wanted = shared.wanted_revision.load(Ordering::Relaxed) > mark.revision;
+        let is_pressing =
+            is_wanted || behind >= options.behind_changes_max || current_at.elapsed() >= options.behind_max;
         let is_due = !mark.is_built() || (behind > 0 && is_pressing);
         // After a crash the state may be behind the index. Wait until it has caught up, or the initial build would skip
         // the messages that the state still lacks.
@@ -110,11 +116,21 @@ fn run_indexer(
         let (began, mut commits) = (Instant::now(), false);
         if steps {
             let was_built = mark.is_built();
-            step(shared, &mut writer, &mut mark, now.revision)?;
-            commits = writer.has_changes || (writer.messages() > 0 && stored_at.elapsed() >= PROGRESS_SAVE_INTERVAL);
-            if commits {
-                writer.commit(&serde_json::to_string(&mark).expect("a mark always serializes"))?;
-                stored_at = Instant::now();
+            let mut step_and_commit = || {
+                step(shared, &mut writer, &mut mark, now.revision)?;
+                commits =
+                    writer.has_changes || (writer.messages() > 0 && stored_at.elapsed() >= PROGRESS_SAVE_INTERVAL);
+                if commits {
+                    writer.commit(&serde_json::to_string(&mark).expect("a mark always serializes"))?;
+                    stored_at = Instant::now();
+                }
+                Ok(())
+            };
+            let is_overdue = behind / u64::from(OVERDUE_FACTOR) >= options.behind_changes_max
+                || current_at.elapsed() / OVERDUE_FACTOR >= options.behind_max;
+            match behind >= LOW_PRIORITY_CHANGES_MIN && !is_wanted && !is_overdue {
+                true => at_low_priority(step_and_commit)?,
+                false => step_and_commit()?,
             }
             if mark.is_built() && !was_built {
                 tracing::info!(messages = writer.messages(), "the search index is built");

@@ -19,6 +19,7 @@ mod index;
 mod indexer;
 mod names;
 mod prefix;
+mod priority;
 mod query;
 mod ranking;
 mod released;

@@ -128,6 +128,26 @@ async fn an_index_is_kept_over_a_restart_and_built_again_if_it_is_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_first_search_after_a_failover_is_complete() {
+    let cluster = begin(3, &[]).await;
+    let old = cluster.leader().await.unwrap();
+    let others = cluster.others(old);
+    for id in &others {
+        assert_eq!(found(&cluster, *id, "tea").await.len(), 0);
+    }
+    let send = Call::post(messages("hall"), &json!({"text": "green tea"}));
+    cluster.expect(old, send, 201).await.unwrap();
+    cluster.kill(old).await.unwrap();
+    cluster.leader_after(old).await.unwrap();
+    for id in others {
+        let answer = cluster.expect(id, Call::get("/v1/search?q=tea"), 200).await.unwrap();
+        let page = answer.json().unwrap();
+        assert_eq!(page["complete"], true, "{page}");
+        assert_eq!(page["results"][0]["message"]["text"], "green tea", "{page}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_serves_without_its_index_and_the_command_line_says_so() {
     let cluster = begin(1, &[]).await;
     cluster.kill(1).await.unwrap();
