@@ -1,5 +1,5 @@
 //! Stops openraft's ticker while it has nothing to do. The ticker wakes the node five times in each heartbeat interval,
-//! which would be most of the CPU time of an idle cluster.
+//! which would be a large part of the CPU time of an idle cluster.
 //!
 //! The ticker has two jobs. On a leader it sends heartbeats, which this task does instead. On the other nodes it starts
 //! an election after a time-out, so it is needed only once the leader has been quiet for that long.
