@@ -19,6 +19,7 @@ use tantivy::directory::{
 use tantivy::{Directory, HasLen};
 
 use crate::blocks::{BlockReader, BlockWriter};
+use crate::throttle::Throttle;
 
 /// The file in which tantivy lists the files that it may delete. tantivy rewrites it for every new file. All files here
 /// belong to tantivy, so the list is not stored but generated from the directory's contents.
@@ -41,6 +42,7 @@ struct Inner {
     /// Used only to lock, find and delete files.
     mmap_directory: MmapDirectory,
     cache: Cache<CacheKey, OwnedBytes, ByLength>,
+    throttle: Arc<Throttle>,
     is_closed: AtomicBool,
     ran_out_of_resources: AtomicBool,
 }
@@ -57,7 +59,7 @@ impl Weighter<CacheKey, OwnedBytes> for ByLength {
 }
 
 impl IndexDirectory {
-    pub(crate) fn open(dir: &Path) -> tantivy::Result<Self> {
+    pub(crate) fn open(dir: &Path, throttle: Arc<Throttle>) -> tantivy::Result<Self> {
         // Create only `dir` and not its parent directories, so that a deleted data directory is not created again.
         if !dir.is_dir() {
             fs::create_dir(dir)?;
@@ -66,6 +68,7 @@ impl IndexDirectory {
             dir: dir.to_owned(),
             mmap_directory: MmapDirectory::open(dir)?,
             cache: Cache::with_weighter(CACHE_ITEMS, CACHE_BYTES_MAX, ByLength),
+            throttle,
             is_closed: AtomicBool::new(false),
             ran_out_of_resources: AtomicBool::new(false),
         })))
@@ -81,6 +84,10 @@ impl IndexDirectory {
     /// mean that the index is damaged.
     pub(crate) fn ran_out_of_resources(&self) -> bool {
         self.0.ran_out_of_resources.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn throttle(&self) -> Arc<Throttle> {
+        self.0.throttle.clone()
     }
 
     pub(crate) fn clear_cache(&self) {
@@ -258,6 +265,8 @@ struct FileWriter {
 
 impl Write for FileWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        // This throttles merges, and the writing of a new segment.
+        self.folder.0.throttle.pause();
         self.folder.run_io(|| self.file.append(bytes))?;
         Ok(bytes.len())
     }

@@ -16,6 +16,7 @@ use tokio::time::timeout_at;
 use crate::index::Index;
 use crate::indexer;
 use crate::ranking::{Request, Suggestions, rank};
+use crate::throttle::Throttle;
 
 /// The maximum number of searches that read the index at once. Others wait, and fail with [`Busy`] after a time-out.
 const RUNNING_MAX: usize = 2;
@@ -96,7 +97,7 @@ impl SearchIndexer {
             options,
             source: RwLock::new(Some(Box::new(source))),
             published: watch::Sender::new(Published::default()),
-            wanted_revision: AtomicU64::new(0),
+            throttle: Arc::default(),
             erase_through: AtomicU64::new(0),
             wake,
             all: Queue::new(ADMITTED_MAX, RUNNING_MAX),
@@ -125,7 +126,7 @@ impl Drop for SearchIndexer {
 }
 
 #[derive(Clone)]
-pub struct Search(Arc<Shared>);
+pub struct Search(pub(crate) Arc<Shared>);
 
 impl Search {
     pub fn status(&self) -> Status {
@@ -136,7 +137,7 @@ impl Search {
     /// stops while the disk is nearly full.
     pub async fn erase_deleted(&self, revision: Revision) {
         let mut shown = self.0.published.subscribe();
-        self.0.wanted_revision.fetch_max(revision.0, Ordering::Relaxed);
+        self.0.throttle.want(revision.0);
         self.0.erase_through.fetch_max(revision.0, Ordering::Relaxed);
         self.0.wake();
         // This cannot fail, because `self` owns the sender.
@@ -156,7 +157,7 @@ impl Search {
 
         let mut shown = shared.published.subscribe();
         if !shown.borrow().has_reached(position) {
-            shared.wanted_revision.fetch_max(position.revision.0, Ordering::Relaxed);
+            shared.throttle.want(position.revision.0);
             shared.wake();
             let caught_up = shown.wait_for(|shown| shown.is_lagging || shown.has_reached(position));
             drop(timeout_at(stage_end().into(), caught_up).await);
@@ -202,8 +203,7 @@ pub(crate) struct Shared {
     /// exits.
     source: RwLock<Option<Box<dyn Source>>>,
     pub(crate) published: watch::Sender<Published>,
-    /// The highest revision that a search has waited for.
-    pub(crate) wanted_revision: AtomicU64,
+    pub(crate) throttle: Arc<Throttle>,
     /// The revision up to which deleted words must leave the files now.
     pub(crate) erase_through: AtomicU64,
     wake: SyncSender<()>,

@@ -8,6 +8,7 @@ use tantivy::schema::{FAST, Field, IndexRecordOption, NumericOptions, Schema, Te
 use tantivy::{IndexSettings, ReloadPolicy, Searcher, TantivyDocument};
 
 use crate::directory::IndexDirectory;
+use crate::throttle::Throttled;
 use crate::words::WordTokenizer;
 
 pub(crate) const WORDS: Field = Field::from_field_id(0);
@@ -42,7 +43,8 @@ impl Index {
         };
         let builder = tantivy::Index::builder().schema(schema()).settings(settings);
         let inner = builder.open_or_create(folder.clone())?;
-        inner.tokenizers().register(TOKENIZER, WordTokenizer::default());
+        let tokenizer = Throttled(WordTokenizer::default(), folder.throttle());
+        inner.tokenizers().register(TOKENIZER, tokenizer);
         let index = Self {
             inner,
             folder,

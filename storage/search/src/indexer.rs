@@ -14,7 +14,6 @@ use quorate_state_machine::{Epoch, Revision};
 use crate::directory::IndexDirectory;
 use crate::handle::{IndexError, Shared, Status, catch_panic};
 use crate::index::Index;
-use crate::priority::at_low_priority;
 use crate::step::{Progress, step};
 use crate::writer::{Erasure, Writer};
 
@@ -28,10 +27,10 @@ const COMMIT_PAUSE_MAX: Duration = Duration::from_millis(400);
 const PROGRESS_SAVE_INTERVAL: Duration = Duration::from_secs(600);
 /// The free disk space that must be available before another batch of messages is indexed.
 const STEP_FREE_BYTES_MIN: u64 = 16 << 20;
-/// The number of changes from which a step runs with a low priority, unless a search waits for it.
-const LOW_PRIORITY_CHANGES_MIN: u64 = 1000;
-/// An index that is this many times further behind than its options allow gets the normal priority. The machine then has
-/// no idle time, and the index must not fall behind the journal.
+/// With this many changes waiting for the index, the node counts as busy, and indexing and merging are throttled.
+const THROTTLE_CHANGES_MIN: u64 = 1000;
+/// An index that is this many times further behind than its options allow is no longer throttled, because it must not
+/// fall behind the journal.
 const OVERDUE_FACTOR: u32 = 3;
 /// The bounds of the backoff after a failure. It doubles each time.
 const BACKOFF_MIN: Duration = Duration::from_millis(250);
@@ -49,7 +48,8 @@ pub(crate) fn run(shared: &Shared, woken: &Receiver<()>) {
             while current_status(shared)?.version < JOURNAL {
                 let _ = woken.recv_timeout(POLL_INTERVAL);
             }
-            run_indexer(shared, woken, folder.insert(IndexDirectory::open(dir)?).clone())
+            let opened = IndexDirectory::open(dir, shared.throttle.clone())?;
+            run_indexer(shared, woken, folder.insert(opened).clone())
         });
         folder.iter().for_each(IndexDirectory::close);
         shared.published.send_modify(|shown| {
@@ -106,31 +106,25 @@ fn run_indexer(
             ));
         }
         let behind = now.revision.0.saturating_sub(mark.revision);
-        let is_wanted = shared.wanted_revision.load(Ordering::Relaxed) > mark.revision;
+        let is_wanted = shared.throttle.wanted() > mark.revision;
         let is_pressing =
             is_wanted || behind >= options.behind_changes_max || current_at.elapsed() >= options.behind_max;
         let is_due = !mark.is_built() || (behind > 0 && is_pressing);
         // After a crash the state may be behind the index. Wait until it has caught up, or the initial build would skip
         // the messages that the state still lacks.
         let steps = is_due && now.revision.0 >= mark.revision && shared.has_space_for(STEP_FREE_BYTES_MIN);
+        let is_overdue = behind / u64::from(OVERDUE_FACTOR) >= options.behind_changes_max
+            || current_at.elapsed() / OVERDUE_FACTOR >= options.behind_max;
+        let is_throttled = behind >= THROTTLE_CHANGES_MIN && mark.is_built() && !is_overdue && erasing.is_none();
+        shared.throttle.set(is_throttled.then_some(mark.revision));
         let (began, mut commits) = (Instant::now(), false);
         if steps {
             let was_built = mark.is_built();
-            let mut step_and_commit = || {
-                step(shared, &mut writer, &mut mark, now.revision)?;
-                commits =
-                    writer.has_changes || (writer.messages() > 0 && stored_at.elapsed() >= PROGRESS_SAVE_INTERVAL);
-                if commits {
-                    writer.commit(&serde_json::to_string(&mark).expect("a mark always serializes"))?;
-                    stored_at = Instant::now();
-                }
-                Ok(())
-            };
-            let is_overdue = behind / u64::from(OVERDUE_FACTOR) >= options.behind_changes_max
-                || current_at.elapsed() / OVERDUE_FACTOR >= options.behind_max;
-            match behind >= LOW_PRIORITY_CHANGES_MIN && !is_wanted && !is_overdue {
-                true => at_low_priority(step_and_commit)?,
-                false => step_and_commit()?,
+            step(shared, &mut writer, &mut mark, now.revision)?;
+            commits = writer.has_changes || (writer.messages() > 0 && stored_at.elapsed() >= PROGRESS_SAVE_INTERVAL);
+            if commits {
+                writer.commit(&serde_json::to_string(&mark).expect("a mark always serializes"))?;
+                stored_at = Instant::now();
             }
             if mark.is_built() && !was_built {
                 tracing::info!(messages = writer.messages(), "the search index is built");
@@ -180,18 +174,23 @@ fn current_status(shared: &Shared) -> Result<StateProgress, IndexError> {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Mutex;
+
     use quorate_state_machine::chat::search::Scope;
+    use quorate_state_machine::feeds::journal;
     use quorate_state_machine::{
         Caller, Command, Conditions, CreateRoom, EntryMeta, Envelope, Memory, NewMessage, Overlay, Position,
         RaiseVersion, RoomKind, SendMessages, SpaceId, UserId, View, apply,
     };
 
     use super::*;
-    use crate::{Options, Order, Request, SearchIndexer, SearchQuery, Source};
+    use crate::{Options, Order, Request, Search, SearchIndexer, SearchQuery, Source};
 
-    impl Source for Memory {
+    type State = Arc<Mutex<Memory>>;
+
+    impl Source for State {
         fn read(&self, look: &mut dyn FnMut(&dyn View)) {
-            look(self);
+            look(&*self.lock().unwrap());
         }
 
         fn has_room_for(&self, _: u64) -> bool {
@@ -199,14 +198,7 @@ mod tests {
         }
     }
 
-    fn state_with_message(text: &str) -> Memory {
-        let room = CreateRoom {
-            room: "hall".to_owned(),
-            kind: RoomKind::Public,
-            title: None,
-            members: Vec::new(),
-            attributes: None,
-        };
+    fn send(text: &str) -> Command {
         let send = SendMessages {
             room: "hall".to_owned(),
             messages: vec![NewMessage {
@@ -215,9 +207,12 @@ mod tests {
             }],
             batch: false,
         };
-        let commands: [Command; 3] = [room.into(), send.into(), RaiseVersion { to: JOURNAL }.into()];
-        let mut memory = Memory::new();
-        let mut state = Overlay::new(memory.snapshot());
+        send.into()
+    }
+
+    fn apply_all(state: &State, commands: impl IntoIterator<Item = Command>) {
+        let mut memory = state.lock().unwrap();
+        let mut overlay = Overlay::new(memory.snapshot());
         for command in commands {
             let envelope = Envelope {
                 space: SpaceId::MAIN,
@@ -227,29 +222,69 @@ mod tests {
                 conditions: Conditions::default(),
                 command,
             };
-            let outcome = apply(&mut state, EntryMeta::default(), envelope).unwrap();
+            let outcome = apply(&mut overlay, EntryMeta::default(), envelope).unwrap();
+            journal::record(&mut overlay, SpaceId::MAIN, std::slice::from_ref(&outcome)).unwrap();
             outcome.response.unwrap();
         }
-        memory.write(state.into_changes());
-        memory
+        memory.write(overlay.into_changes());
+    }
+
+    fn state_with_message(text: &str) -> State {
+        let room = CreateRoom {
+            room: "hall".to_owned(),
+            kind: RoomKind::Public,
+            title: None,
+            members: Vec::new(),
+            attributes: None,
+        };
+        let state = Arc::new(Mutex::new(Memory::new()));
+        apply_all(&state, [room.into(), send(text), RaiseVersion { to: JOURNAL }.into()]);
+        state
+    }
+
+    async fn wait_for_messages(search: &Search, messages: u64) {
+        let deadline = Instant::now() + Duration::from_secs(60);
+        while search.status().messages < messages {
+            assert!(Instant::now() < deadline, "{:?}", search.status());
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    }
+
+    #[tokio::test]
+    async fn indexing_is_throttled_only_while_many_changes_wait_and_it_is_not_overdue() {
+        let (dir, state) = (tempfile::tempdir().unwrap(), state_with_message("first"));
+        let mut options = Options::new(dir.path().to_owned(), "o".to_owned());
+        options.behind_changes_max = THROTTLE_CHANGES_MIN / 2;
+        options.behind_max = Duration::from_secs(3600);
+        let overdue = options.behind_changes_max * u64::from(OVERDUE_FACTOR);
+        let indexer = SearchIndexer::start(options, state.clone()).unwrap();
+        let (search, mut messages) = (indexer.search(), 1);
+        wait_for_messages(&search, messages).await;
+        for (count, is_throttled) in [(THROTTLE_CHANGES_MIN - 1, false), (overdue, false), (overdue - 1, true)] {
+            apply_all(
+                &state,
+                (0..count).map(|n| send(&format!("some words and the number {n}"))),
+            );
+            messages += count;
+            wait_for_messages(&search, messages).await;
+            let sleeps = search.0.throttle.sleeps.load(Ordering::Relaxed);
+            assert_eq!(sleeps > 0, is_throttled, "{count} changes");
+        }
     }
 
     #[tokio::test]
     async fn an_index_of_the_first_format_is_rebuilt() {
         let (dir, state) = (tempfile::tempdir().unwrap(), state_with_message("at six ⏰"));
-        let now = progress(&state, SpaceId::MAIN).unwrap();
+        let now = progress(&*state.lock().unwrap(), SpaceId::MAIN).unwrap();
         // The old index claims to be complete, and does not have the emoji.
         let (epoch, revision) = (now.epoch.0, now.revision.0);
         let mark = serde_json::json!({"format": 1, "owner": "o", "epoch": epoch, "revision": revision, "unread": null});
-        let old = Arc::new(Index::open(IndexDirectory::open(dir.path()).unwrap()).unwrap());
+        let old = Arc::new(Index::open(IndexDirectory::open(dir.path(), Arc::default()).unwrap()).unwrap());
         Writer::new(old).unwrap().commit(&mark.to_string()).unwrap();
 
         let indexer = SearchIndexer::start(Options::new(dir.path().to_owned(), "o".to_owned()), state).unwrap();
         let (search, deadline) = (indexer.search(), Instant::now() + Duration::from_secs(60));
-        while !search.status().is_built {
-            assert!(Instant::now() < deadline, "the index was not built");
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
+        wait_for_messages(&search, 1).await;
         let request = Request {
             wanted: SearchQuery::parse("⏰"),
             scope: Scope {

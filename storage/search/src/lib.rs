@@ -19,11 +19,11 @@ mod index;
 mod indexer;
 mod names;
 mod prefix;
-mod priority;
 mod query;
 mod ranking;
 mod released;
 mod step;
+mod throttle;
 mod words;
 mod writer;
 

@@ -94,7 +94,7 @@ mod tests {
         let text = |number: usize| [1, 5, 25, 125].map(|step| vocabulary[number / step % 5]).join(" ");
         let texts: Vec<String> = (0..625).map(text).collect();
         let dir = tempfile::tempdir().unwrap();
-        let index = Arc::new(Index::open(IndexDirectory::open(dir.path()).unwrap()).unwrap());
+        let index = Arc::new(Index::open(IndexDirectory::open(dir.path(), Arc::default()).unwrap()).unwrap());
         let (mut writer, mut batch) = (Writer::new(index.clone()).unwrap(), Batch::default());
         for (seq, text) in (1..).zip(&texts) {
             batch.add(Text {

@@ -127,6 +127,7 @@ impl Copier<'_> {
         while left > 0 {
             let limit = left.min(READ_BATCH_MESSAGES);
             left -= limit;
+            shared.throttle.pause();
             let next = shared.read(|view| {
                 texts(view, shared.options.space, range.clone(), limit as usize, &mut |text| {
                     if text.created <= through {
