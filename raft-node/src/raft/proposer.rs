@@ -15,7 +15,7 @@ use quorate_state_machine::engine::command::is_delayable;
 use quorate_state_machine::{EntryMeta, Outcome, PackedEntry};
 use quorate_storage::FatalHook;
 use quorate_storage::state::StateStore;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 use tokio::time::Instant;
 
 use crate::clock::Clock;
@@ -94,6 +94,7 @@ pub struct Proposer {
     queue: mpsc::Sender<QueuedCommand>,
     /// Commands that may be delayed to share an entry with others.
     delayable: mpsc::Sender<QueuedCommand>,
+    arrived: Arc<Notify>,
     bytes: Arc<Semaphore>,
     large: LargeCommands,
     flow: SharedFlow,
@@ -111,11 +112,12 @@ impl Proposer {
     ) -> Self {
         let (queue, waiting) = mpsc::channel(QUEUE_COMMANDS_MAX);
         let (patient, may_wait) = mpsc::channel(QUEUE_COMMANDS_MAX);
-        let flow = SharedFlow::default();
+        let (flow, arrived) = (SharedFlow::default(), Arc::new(Notify::new()));
         let pump = Batcher {
             raft,
             flow: flow.clone(),
-            front: VecDeque::new(),
+            front: None,
+            arrived: arrived.clone(),
             applied: applied.clone(),
             metrics: metrics.clone(),
             waiting,
@@ -129,6 +131,7 @@ impl Proposer {
         Self {
             queue,
             delayable: patient,
+            arrived,
             bytes,
             large: LargeCommands::new(),
             flow,
@@ -176,7 +179,7 @@ impl Proposer {
             large,
         };
         match queue.try_send(waiting) {
-            Ok(()) => {}
+            Ok(()) => self.arrived.notify_one(),
             Err(mpsc::error::TrySendError::Full(_)) => return self.failed(ProposeError::Overloaded),
             Err(mpsc::error::TrySendError::Closed(_)) => return self.failed(ProposeError::Stopped),
         }
@@ -263,9 +266,10 @@ impl SharedFlow {
 struct Batcher<S: StateStore> {
     raft: Raft<S>,
     flow: SharedFlow,
-    /// The oldest waiting commands, at most `BATCH_COMMANDS_MAX`. The first is taken out of the channel so that its age is
-    /// known. Others are taken out only while the next entry waits for them.
-    front: VecDeque<QueuedCommand>,
+    /// The oldest waiting command. It is taken out of the channel so that its age is known.
+    front: Option<QueuedCommand>,
+    /// Announces each new command. So an entry can wait for commands while they stay in the channel, which bounds them.
+    arrived: Arc<Notify>,
     applied: watch::Receiver<AppliedState>,
     metrics: ProposalMetrics,
     waiting: mpsc::Receiver<QueuedCommand>,
@@ -288,7 +292,7 @@ impl<S: StateStore> Batcher<S> {
             let paced = pacing
                 .wait_until(queued, now)
                 .filter(|_| has_room && (1..BATCH_COMMANDS_MAX).contains(&queued));
-            let may_pack = (!self.front.is_empty() || is_due) && has_room && paced.is_none();
+            let may_pack = (self.front.is_some() || is_due) && has_room && paced.is_none();
             let wake_at = paced.or(self.due.filter(|_| !is_due));
             tokio::select! {
                 biased;
@@ -298,11 +302,12 @@ impl<S: StateStore> Batcher<S> {
                         self.flow.lock().last_commit = Some(Instant::now());
                     }
                 }
-                next = self.waiting.recv(), if self.front.is_empty() || paced.is_some() => {
+                next = self.waiting.recv(), if self.front.is_none() => {
                     let Some(next) = next else { break };
-                    self.front.push_back(next);
+                    self.front = Some(next);
                     self.publish_head();
                 }
+                () = self.arrived.notified(), if paced.is_some() => {}
                 Some(patient) = self.delayable.recv(), if self.delayed.len() < BATCH_COMMANDS_MAX => {
                     self.due = Some(self.due.map_or(patient.due, |due| due.min(patient.due)));
                     self.delayed.push_back(patient);
@@ -326,21 +331,19 @@ impl<S: StateStore> Batcher<S> {
 
     /// Returns the number of waiting commands that may not be delayed.
     fn queued(&self) -> usize {
-        self.front.len() + self.waiting.len()
+        usize::from(self.front.is_some()) + self.waiting.len()
     }
 
     /// Builds the next entry. Returns `None` if all waiting commands have been cancelled.
     fn next_pack(&mut self) -> Option<Batch> {
         let pack = self.pack();
-        if self.front.is_empty() {
-            self.front.extend(self.waiting.try_recv());
-        }
+        self.front = self.waiting.try_recv().ok();
         self.publish_head();
         (!pack.answers.is_empty()).then_some(pack)
     }
 
     fn publish_head(&self) {
-        self.flow.lock().head = self.front.front().map(|waiting| waiting.since);
+        self.flow.lock().head = self.front.as_ref().map(|waiting| waiting.since);
     }
 
     /// Builds one log entry from the commands that are queued now. Commands that may be
@@ -349,7 +352,7 @@ impl<S: StateStore> Batcher<S> {
         let mut commands = Vec::new();
         let mut answers = Vec::new();
         let mut bytes = 0;
-        let mut next = self.front.pop_front();
+        let mut next = self.front.take();
         // If delayed commands are due, add them right after the oldest queued command, so that other queued
         // commands cannot crowd them out.
         let is_due = self.due.is_some_and(|due| due <= Instant::now());
@@ -361,7 +364,6 @@ impl<S: StateStore> Batcher<S> {
             let waiting = next
                 .take()
                 .or(gathered)
-                .or_else(|| self.front.pop_front())
                 .or_else(|| self.waiting.try_recv().ok())
                 .or_else(|| self.delayed.pop_front());
             let Some(waiting) = waiting else { break };
