@@ -137,7 +137,14 @@ impl TypedQuery for FollowJournal<'_> {
 
 /// Like [`FollowJournal`], but the answer is also `None` if it would take long. So it can run on a thread that must not
 /// block.
-pub struct TryFollowJournal<'a>(pub FollowJournal<'a>);
+#[non_exhaustive]
+pub struct TryFollowJournal<'a>(FollowJournal<'a>);
+
+impl<'a> From<FollowJournal<'a>> for TryFollowJournal<'a> {
+    fn from(question: FollowJournal<'a>) -> Self {
+        Self(question)
+    }
+}
 
 impl TypedQuery for TryFollowJournal<'_> {
     type Answer = Option<JournalSteps>;

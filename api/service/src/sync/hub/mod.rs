@@ -357,7 +357,7 @@ impl LiveIndex {
             after: self.index.position,
             audience: &self.index,
         };
-        let quick = TryFollowJournal(question());
+        let quick = TryFollowJournal::from(question());
         let mut answered = hub.replica.ask(Caller::Root, quick, local(deadline)).await?;
         if matches!(answered.answer, Ok(None)) {
             answered = hub.replica.ask(Caller::Root, question(), local(deadline)).await?;

@@ -34,7 +34,7 @@ fn scans_of_quick_query(lines: &[&str], listeners: u64) -> Option<usize> {
     let mut asked = Query {
         space: SpaceId::MAIN,
         caller: Caller::Root,
-        question: TryFollowJournal(FollowJournal { after, audience }),
+        question: TryFollowJournal::from(FollowJournal { after, audience }),
     };
     let quick = query(&counting, &mut asked).unwrap().answer.unwrap()?;
     let whole = world.query(Caller::Root, FollowJournal { after, audience });
