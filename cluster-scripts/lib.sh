@@ -75,16 +75,19 @@ show_test_report() {
     if [[ $skipped == *SKIPPED* ]]; then printf '\nthese tests could not run here:\n%s\n' "$(grep . <<<"$skipped")"; fi
 }
 
-# use_profile dev|release: chooses the quick or the optimised build, also for the scripts that this one runs.
+# use_profile dev|release|pgo: chooses the build, also for the scripts that this one runs.
 use_profile() {
     case $1 in
     dev) build_dir=$CARGO_TARGET_DIR/debug ;;
-    release) build_dir=$CARGO_TARGET_DIR/release ;;
-    *) die "QUORATE_PROFILE is '$1': it must be dev (the quick build) or release (the optimised one)" ;;
+    release | pgo) build_dir=$CARGO_TARGET_DIR/$1 ;;
+    *) die "QUORATE_PROFILE is '$1': it must be dev (the quick build), release (optimised) or pgo (as in the package)" ;;
     esac
     export QUORATE_PROFILE=$1
 }
 use_profile "${QUORATE_PROFILE:-dev}"
+
+# Chooses the build that is shipped, unless the caller has chosen the optimised build without PGO.
+use_shipped_profile() { [[ $QUORATE_PROFILE == release ]] || use_profile pgo; }
 
 # CPU seconds of a first build, measured on the same virtual machine as the figures in README.md.
 ROCKSDB_CPU_SECONDS=430
@@ -122,6 +125,10 @@ build() {
 # Builds $build_dir/quorate. Before a first build, prints how long it will take.
 build_binary() {
     local minutes progress='' status=0
+    if [[ $QUORATE_PROFILE == pgo ]]; then
+        "$repo/cluster-scripts/build-pgo"
+        return
+    fi
     if ! compgen -G "$build_dir/deps/librocksdb-*.rlib" >/dev/null; then
         minutes=$(first_build_minutes)
         echo "The first build takes about $minutes min, less with a fast processor. Its result stays in $CARGO_TARGET_DIR." >&2
