@@ -87,7 +87,9 @@ use_profile() {
 use_profile "${QUORATE_PROFILE:-dev}"
 
 # Chooses the build that is shipped, unless the caller has chosen the optimised build without PGO.
-use_shipped_profile() { [[ $QUORATE_PROFILE == release ]] || use_profile pgo; }
+use_shipped_profile() {
+    if [[ $QUORATE_PROFILE == release ]]; then echo 'QUORATE_PROFILE is release: building without PGO' >&2; else use_profile pgo; fi
+}
 
 # CPU seconds of a first build, measured on the same virtual machine as the figures in README.md.
 ROCKSDB_CPU_SECONDS=430

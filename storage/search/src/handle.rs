@@ -264,6 +264,10 @@ impl Shared {
         self.source().as_ref().is_some_and(|source| source.has_room_for(bytes))
     }
 
+    pub(crate) fn is_erasure_pending(&self) -> bool {
+        self.erase_through.load(Ordering::Relaxed) > self.published.borrow().erased_through
+    }
+
     pub(crate) fn is_stopped(&self) -> bool {
         self.source().is_none()
     }

@@ -15,6 +15,7 @@ use crate::directory::IndexDirectory;
 use crate::handle::{IndexError, Shared, Status, catch_panic};
 use crate::index::Index;
 use crate::step::{Progress, step};
+use crate::throttle::Period;
 use crate::writer::{Erasure, Writer};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -95,6 +96,7 @@ fn run_indexer(
     let (mut current_at, mut stored_at) = (Instant::now(), Instant::now());
     // The revision that the running erasure covers.
     let mut erasing = None;
+    let mut is_busy = false;
     loop {
         if let Some(fault) = index.fault.get() {
             return Err(IndexError::Unusable(fault.clone()));
@@ -113,10 +115,16 @@ fn run_indexer(
         // After a crash the state may be behind the index. Wait until it has caught up, or the initial build would skip
         // the messages that the state still lacks.
         let steps = is_due && now.revision.0 >= mark.revision && shared.has_space_for(STEP_FREE_BYTES_MIN);
-        let is_overdue = behind / u64::from(OVERDUE_FACTOR) >= options.behind_changes_max
-            || current_at.elapsed() / OVERDUE_FACTOR >= options.behind_max;
-        let is_throttled = behind >= THROTTLE_CHANGES_MIN && mark.is_built() && !is_overdue && erasing.is_none();
-        shared.throttle.set(is_throttled.then_some(mark.revision));
+        // Merges start right after a step, when few changes wait.
+        is_busy = behind >= THROTTLE_CHANGES_MIN || (is_busy && writer.has_merges());
+        let is_overdue = behind / u64::from(OVERDUE_FACTOR) >= options.behind_changes_max;
+        let may_throttle = is_busy && mark.is_built() && !is_overdue && !shared.is_erasure_pending();
+        shared.throttle.set(may_throttle.then_some(Period {
+            indexed: mark.revision,
+            since: current_at,
+            max: options.behind_max.saturating_mul(OVERDUE_FACTOR),
+        }));
+        let is_throttled = shared.throttle.applies();
         let (began, mut commits) = (Instant::now(), false);
         if steps {
             let was_built = mark.is_built();
@@ -132,7 +140,7 @@ fn run_indexer(
         }
         let is_current = mark.is_built() && mark.revision >= now.revision.0;
         if is_current {
-            current_at = Instant::now();
+            current_at = began;
         }
         shared.published.send_modify(|shown| {
             shown.index = Some(index.clone());
@@ -160,7 +168,9 @@ fn run_indexer(
         }
         index.release_if_idle();
         if is_current && commits {
-            std::thread::sleep((began.elapsed() * 4).clamp(COMMIT_PAUSE_MIN, COMMIT_PAUSE_MAX));
+            // A throttled step has had its pauses, and a search may be waiting by now.
+            let worked = if is_throttled { Duration::ZERO } else { began.elapsed() };
+            std::thread::sleep((worked * 4).clamp(COMMIT_PAUSE_MIN, COMMIT_PAUSE_MAX));
         } else if is_current || !steps {
             // Check the state again after a wake-up or a time-out alike.
             let _ = woken.recv_timeout(POLL_INTERVAL);

@@ -4,8 +4,8 @@
 //! threads sleep most of the time. A low CPU priority would not do: it could not be raised again for a search that waits.
 
 use std::cell::Cell;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use tantivy::tokenizer::Tokenizer;
@@ -18,12 +18,20 @@ thread_local! {
     static WORKING_SINCE: Cell<Instant> = Cell::new(Instant::now());
 }
 
+/// Throttling that lasts until somebody wants a revision after `indexed`, or for the time `max` after `since`.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Period {
+    pub(crate) indexed: u64,
+    pub(crate) since: Instant,
+    pub(crate) max: Duration,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Throttle {
     /// The highest revision that a search or an erasure has waited for.
     wanted: AtomicU64,
-    /// Threads sleep only while `wanted` is below this. So a search ends the sleeping without the indexing thread's help.
-    applies_below: AtomicU64,
+    /// Each thread checks this itself, so the sleeping also ends in the middle of a step.
+    period: Mutex<Option<Period>>,
     #[cfg(test)]
     pub(crate) sleeps: AtomicU64,
 }
@@ -38,24 +46,27 @@ impl Throttle {
         self.wanted.load(Ordering::Relaxed)
     }
 
-    /// Throttles the work until somebody wants a revision after `indexed`. `None` ends the throttling.
-    pub(crate) fn set(&self, indexed: Option<u64>) {
-        let below = indexed.map_or(0, |revision| revision + 1);
-        self.applies_below.store(below, Ordering::Relaxed);
+    /// Starts a period of throttling, or ends it with `None`.
+    pub(crate) fn set(&self, period: Option<Period>) {
+        *self.period.lock().unwrap_or_else(PoisonError::into_inner) = period;
     }
 
-    fn applies(&self) -> bool {
-        self.wanted() < self.applies_below.load(Ordering::Relaxed)
+    pub(crate) fn applies(&self) -> bool {
+        let period = *self.period.lock().unwrap_or_else(PoisonError::into_inner);
+        period.is_some_and(|period| self.wanted() <= period.indexed && period.since.elapsed() < period.max)
     }
 
     /// Sleeps if the calling thread has worked long enough. Call it often, and without a lock that requests need.
     pub(crate) fn pause(&self) {
-        if self.applies() && WORKING_SINCE.get().elapsed() >= WORK {
+        if WORKING_SINCE.get().elapsed() < WORK {
+            return;
+        }
+        if self.applies() {
             #[cfg(test)]
             self.sleeps.fetch_add(1, Ordering::Relaxed);
             std::thread::sleep(SLEEP);
-            WORKING_SINCE.set(Instant::now());
         }
+        WORKING_SINCE.set(Instant::now());
     }
 }
 
@@ -77,20 +88,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_thread_sleeps_after_its_work_unless_somebody_waits() {
+    fn a_thread_sleeps_after_its_work_unless_somebody_waits_or_the_period_is_over() {
         let throttle = Throttle::default();
         let sleeps_after_work = || {
             WORKING_SINCE.set(Instant::now().checked_sub(WORK).unwrap());
             throttle.pause();
             throttle.sleeps.swap(0, Ordering::Relaxed) == 1
         };
+        let (since, hour) = (Instant::now(), Duration::from_secs(3600));
+        let set = |indexed, max| throttle.set(Some(Period { indexed, since, max }));
         assert!(!sleeps_after_work());
         throttle.want(7);
-        throttle.set(Some(7));
+        set(7, hour);
         assert!(sleeps_after_work(), "the index has what was wanted");
         throttle.want(8);
         assert!(!sleeps_after_work());
-        throttle.set(Some(8));
+        set(8, Duration::ZERO);
+        assert!(!sleeps_after_work(), "the index is overdue");
+        set(8, hour);
         assert!(sleeps_after_work());
         throttle.set(None);
         assert!(!sleeps_after_work());

@@ -202,6 +202,10 @@ impl Writer {
         alike.chain(stained.map(|id| vec![id])).collect()
     }
 
+    pub(crate) fn has_merges(&self) -> bool {
+        !self.merges.is_empty()
+    }
+
     fn is_merging(&self, id: SegmentId) -> bool {
         self.merges.iter().any(|merge| merge.segments.contains(&id))
     }
