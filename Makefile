@@ -24,14 +24,14 @@ test-long: ## run the long tests on the optimised build: every fault, simulation
 
 torture: test-long ## the same as test-long
 
-compare: ## benchmark Quorate against etcd, JetStream, PostgreSQL and a bare handler (half an hour; FLAGS='--rounds 1')
+compare: ## benchmark Quorate against etcd, JetStream, PostgreSQL and a bare handler (half an hour after three builds; FLAGS='--rounds 1')
 	@bash cluster-scripts/compare $(FLAGS)
 
 install: ## install the optimised program into ~/.cargo/bin, or $CARGO_HOME/bin
 	@bash cluster-scripts/install-deps
 	@bash -c 'source cluster-scripts/lib.sh && use_profile release && build_binary && cargo install --locked --path raft-node'
 
-package: ## build a Debian package and a tarball of the optimised program, in dist/
+package: ## build a Debian package and a tarball of the optimised, profile-guided program, in dist/
 	@bash cluster-scripts/package
 
 build: ## build the program and the tests with the quick profile
