@@ -283,6 +283,9 @@ impl Client {
                 ..Retry::no_response(format!("no response within {} ms", budget.as_millis()), true)
             }),
             detail = unable => Verdict::Retry(Retry::no_response(detail, true)),
+            detail = self.await_replacement(node, url), if !request.wait.is_zero() || request.upload.is_some() => {
+                Verdict::Retry(Retry::no_response(detail, true))
+            }
         }
     }
 

@@ -199,6 +199,11 @@ impl Route {
         self.nodes[index].is_balancer
     }
 
+    /// Returns whether the URL with this index leads to one node, and there are other URLs to use instead.
+    pub(crate) fn has_alternative_to(&self, index: usize) -> bool {
+        self.nodes.len() > 1 && !self.is_balancer(index)
+    }
+
     pub(crate) fn nodes(&self) -> usize {
         self.nodes.len()
     }

@@ -69,6 +69,7 @@ struct Connection {
     response: reqwest::Response,
     decoder: Decoder,
     node: usize,
+    url: String,
     has_delivered: bool,
 }
 
@@ -146,7 +147,12 @@ impl RoomStream {
                 continue;
             }
             let idle = self.client.options.stream_idle;
-            match tokio::time::timeout(idle, connection.response.chunk()).await {
+            let received = tokio::select! {
+                biased;
+                chunk = tokio::time::timeout(idle, connection.response.chunk()) => chunk,
+                _ = self.client.await_replacement(connection.node, &connection.url) => Ok(Ok(None)),
+            };
+            match received {
                 Ok(Ok(Some(bytes))) => connection.decoder.push(&bytes),
                 // The connection ended, failed or went silent. A partial frame is discarded, and the next connection
                 // sends it again.
@@ -187,6 +193,7 @@ impl RoomStream {
             self.position = began.and_then(|value| value.to_str().ok()).map(str::to_owned);
         }
         Ok(Connection {
+            url: self.client.shared.route().urls().swap_remove(opened.node),
             response: opened.response,
             decoder: Decoder::default(),
             node: opened.node,

@@ -800,11 +800,12 @@ function timeOf(time) {
 // ../sdk/typescript/src/client/leader.ts
 var SILENCE_MS2 = 400;
 var PAUSE_MIN_MS2 = 50;
+var PAUSE_MAX_MS3 = 1e3;
 function recordRole(node, headers) {
   const id = headers.get("x-quorate-node");
   node.leaderId = id !== null && id === headers.get("x-quorate-leader") ? id : void 0;
 }
-async function watchLeader(leaderId, others, signal, onReplaced) {
+async function watchLeader(leaderId, others, isLongPoll, signal, onReplaced) {
   const ask = async ({ url }) => {
     const response = await fetch(`${url}/livez`, { cache: "no-store", credentials: "omit", signal });
     await response.text();
@@ -814,10 +815,10 @@ async function watchLeader(leaderId, others, signal, onReplaced) {
     }
   };
   try {
-    await sleep(SILENCE_MS2, signal);
-    for (let pauseMs = PAUSE_MIN_MS2; others.length > 0; pauseMs *= 2) {
+    await sleep(isLongPoll ? PAUSE_MAX_MS3 : SILENCE_MS2, signal);
+    for (let pauseMs = isLongPoll ? PAUSE_MAX_MS3 : PAUSE_MIN_MS2; others.length > 0; pauseMs *= 2) {
       void Promise.allSettled(others.map(ask));
-      await sleep(pauseMs, signal);
+      await sleep(Math.min(pauseMs, PAUSE_MAX_MS3), signal);
     }
   } catch {
   }
@@ -832,6 +833,8 @@ var TRANSFERS_MAX = 5;
 var Transport = class {
   #nodes;
   #random;
+  /** The function that closes each open stream, and the stream's node. */
+  #streams = /* @__PURE__ */ new Map();
   constructor(nodes, random) {
     this.#nodes = nodes;
     this.#random = random;
@@ -855,14 +858,23 @@ var Transport = class {
       }
       signal.addEventListener("abort", abort, { once: true });
       const close = () => {
+        this.#streams.delete(close);
         signal.removeEventListener("abort", abort);
         abort();
       };
+      this.#streams.set(close, node);
       const lost = () => {
         this.#nodes.failed(node, performance.now(), 0, this.#random());
       };
       return { chunks: response.body.getReader(), close, lost };
     });
+  }
+  #closeStreamsAt(node) {
+    for (const [close, at] of this.#streams) {
+      if (at === node) {
+        close();
+      }
+    }
   }
   async #perform(request, { deadlineMs, attemptMs, waitMs: pollMs = 0, attemptMaxMs = Infinity }, signal, read2) {
     let deadline = performance.now() + deadlineMs;
@@ -943,11 +955,12 @@ var Transport = class {
     };
     const answered = new AbortController();
     let silence = `no answer within ${Math.round(budgetMs)} ms`;
-    if (node.leaderId !== void 0 && !request.isOnce && !request.transfer && pollMs === 0) {
-      void watchLeader(node.leaderId, this.#nodes.except(node), answered.signal, () => {
+    if (node.leaderId !== void 0 && !request.isOnce && !request.transfer) {
+      void watchLeader(node.leaderId, this.#nodes.except(node), pollMs > 0, answered.signal, () => {
         silence = "the leader did not answer, and another node has replaced it";
         node.leaderId = void 0;
         stop();
+        this.#closeStreamsAt(node);
       });
     }
     try {
@@ -3026,7 +3039,7 @@ var Rooms = class {
 var OVERVIEW_PAGE = 200;
 var WATCHED_MAX = 500;
 var WATCHED_LENGTH_MAX = 24e3;
-var PAUSE_MAX_MS3 = 1e4;
+var PAUSE_MAX_MS4 = 1e4;
 var Chat = class extends Store {
   /** The underlying client, for all other calls of docs/API.md. */
   quorate;
@@ -3265,7 +3278,7 @@ var Chat = class extends Store {
         if (hasCode(error, "position_expired")) {
           this.#feed = void 0;
         }
-        const pauseMs = backoffMs(this.#failures++, Math.random(), PAUSE_MAX_MS3);
+        const pauseMs = backoffMs(this.#failures++, Math.random(), PAUSE_MAX_MS4);
         await sleep(pauseMs, signal).catch(() => void 0);
       }
     }

@@ -10,7 +10,7 @@ use tokio::time::{sleep, timeout};
 use super::{Request, hints};
 use crate::client::Client;
 use crate::error::Error;
-use crate::route::Choice;
+use crate::route::{Choice, Hints};
 
 /// The health checks sent to a node during a slow request. If they fail, the request moves to another node.
 pub(super) struct Probes {
@@ -47,8 +47,33 @@ pub(super) const LIVENESS_PROBES: Probes = Probes {
 
 /// How often the other nodes are asked who leads, once the leader has failed a health check.
 const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The pause between two health checks during a long wait. It is short enough for the waiter of a lock to ask the new
+/// leader before that drops the waiters of the old one.
+const WAIT_PROBE_PAUSE: Duration = Duration::from_secs(1);
 
 impl Client {
+    /// Watches a node during a wait that may rightly be long, as in a stream. Returns the reason once the node has failed
+    /// a health check as the leader, and has been replaced. A node that is only slow is never left.
+    pub(crate) async fn await_replacement(&self, index: usize, url: &str) -> String {
+        let time = LIVENESS_PROBES.time.max(self.probe_time_min);
+        let mut leader = self.shared.route().leader_id_at(index);
+        loop {
+            sleep(WAIT_PROBE_PAUSE).await;
+            if !self.shared.route().has_alternative_to(index) {
+                continue;
+            }
+            if let Ok(Some(hints)) = timeout(time, Box::pin(self.ask_for_hints(url))).await {
+                let mut route = self.shared.route();
+                route.record_hints(index, hints);
+                leader = route.leader_id_at(index);
+            } else if let Some(leader) = leader
+                && let Ok(reason) = timeout(WAIT_PROBE_PAUSE, Box::pin(self.await_successor(url, leader))).await
+            {
+                return reason;
+            }
+        }
+    }
+
     /// Sends health checks to a node, and returns the reason once they keep failing. One probe without any response is
     /// enough for a leader that has been replaced.
     pub(super) async fn probe_until_failure(&self, node: &Choice, probes: &Probes) -> String {
@@ -59,8 +84,8 @@ impl Client {
             match leader.filter(|_| failures > 0 && probes.any_answer) {
                 None => sleep(probes.pause).await,
                 Some(leader) => {
-                    if let Ok(successor) = timeout(probes.pause, Box::pin(self.await_successor(node, leader))).await {
-                        return format!("the leader did not respond, and node {successor} has replaced it");
+                    if let Ok(reason) = timeout(probes.pause, Box::pin(self.await_successor(&node.url, leader))).await {
+                        return reason;
                     }
                 }
             }
@@ -74,14 +99,12 @@ impl Client {
         }
     }
 
-    /// Asks all other nodes until one of them follows a leader other than `leader`, and returns that leader. A node that
-    /// names itself does not count, because it may be an earlier leader that was cut off.
-    async fn await_successor(&self, silent: &Choice, leader: u64) -> u64 {
+    /// Asks all other nodes until one of them follows a leader other than `leader`, and returns the reason to leave
+    /// it. A node that names itself does not count, because it may be an earlier leader that was cut off.
+    async fn await_successor(&self, silent_url: &str, leader: u64) -> String {
         let ask = |(index, url): (usize, String)| async move {
             loop {
-                let request = self.shared.http.get(format!("{url}{}", LIVENESS_PROBES.path));
-                if let Ok(response) = request.send().await {
-                    let hints = hints(response.headers());
+                if let Some(hints) = self.ask_for_hints(&url).await {
                     let is_successor = |id: &u64| *id != leader && Some(*id) != hints.node;
                     if let Some(successor) = hints.leader.flatten().filter(is_successor) {
                         self.shared.route().record_hints(index, hints);
@@ -92,11 +115,17 @@ impl Client {
             }
         };
         let urls = self.shared.route().urls();
-        let others = urls.into_iter().enumerate().filter(|(_, url)| *url != silent.url);
+        let others = urls.into_iter().enumerate().filter(|(_, url)| url != silent_url);
         match others.map(ask).collect::<FuturesUnordered<_>>().next().await {
-            Some(successor) => successor,
+            Some(successor) => format!("the leader did not respond, and node {successor} has replaced it"),
             None => std::future::pending().await,
         }
+    }
+
+    async fn ask_for_hints(&self, url: &str) -> Option<Hints> {
+        let request = self.shared.http.get(format!("{url}{}", LIVENESS_PROBES.path));
+        let response = request.send().await.ok()?;
+        Some(hints(response.headers()))
     }
 }
 

@@ -227,6 +227,42 @@ async fn a_silent_leader_is_left_after_one_probe_only_if_it_was_replaced() {
     }
 }
 
+/// Without the successor, the long poll would go on to fail its readiness checks, and the stream would wait for an hour.
+#[tokio::test]
+async fn a_long_poll_and_a_stream_leave_a_silent_leader_that_was_replaced() {
+    let hour = Duration::from_secs(3600);
+    for is_stream in [false, true] {
+        let old = FakeNode::start(|request, n| match n {
+            0 => from_node(sent(), 1, "1"),
+            1 if request.path.ends_with("/stream") => Reply::Open(Vec::new()),
+            _ => Reply::Silence,
+        })
+        .await;
+        let other = FakeNode::start(|request, _| match request.path.ends_with("/stream") {
+            true => Reply::Open(vec!["event: bookmark\ndata: {}\n\n".to_owned()]),
+            false => from_node(sent(), 2, "3"),
+        })
+        .await;
+        let options = Options {
+            stream_idle: hour,
+            ..Options::default()
+        };
+        let client = Client::new(&[&old.url, &other.url], options).unwrap();
+        client.send("r", &hello()).await.unwrap();
+        if is_stream {
+            let mut feed = client.feed(None).unwrap();
+            let next = tokio::time::timeout(Duration::from_secs(30), feed.next()).await;
+            next.expect("the stream has moved").unwrap();
+        } else {
+            let mut poll = super::Request::read("/v1/changes".to_owned());
+            poll.wait = hour;
+            client.execute(&poll).await.unwrap();
+            let received = old.received();
+            assert!(received.iter().filter(|asked| asked.path == "/readyz").count() < 3);
+        }
+    }
+}
+
 #[tokio::test]
 async fn a_busy_node_that_answers_probes_gets_the_full_attempt_time() {
     let busy = FakeNode::start(|request, _| match request.path.as_str() {

@@ -3,6 +3,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::time::{Duration, Instant};
 
 use serde::Deserialize;
@@ -81,7 +82,7 @@ impl Driver {
                 node,
                 url,
             } = reached;
-            match self.exchange_frames(&mut connection, node).await {
+            match self.exchange_frames(&mut connection, node, &url).await {
                 Some(why) => {
                     tracing::debug!(url, why, pending = self.pending.len(), "lost a WebSocket connection");
                     let words = format!("{url}: {why}");
@@ -181,7 +182,9 @@ impl Driver {
 
     /// Exchanges frames until the connection is lost, and returns the reason. Returns `None` once all handles are
     /// dropped and all sends have finished.
-    async fn exchange_frames(&mut self, connection: &mut Connection, node: usize) -> Option<String> {
+    async fn exchange_frames(&mut self, connection: &mut Connection, node: usize, url: &str) -> Option<String> {
+        let client = self.client.clone();
+        let mut replaced = pin!(client.await_replacement(node, url));
         let timeout = self.client.options.attempt + GRACE;
         let idle = self.client.options.stream_idle;
         let mut heard = Instant::now();
@@ -216,6 +219,7 @@ impl Driver {
                     }
                     None => self.is_closed = true,
                 },
+                why = &mut replaced, if !self.pending.is_empty() => return Some(why),
                 () = tokio::time::sleep_until(due.into()) => {
                     let now = Instant::now();
                     self.expire(now);

@@ -7,13 +7,15 @@ import { Transport } from "../dist/client/transport.js";
 
 const TIMEOUTS = { deadlineMs: 60_000, attemptMs: 60_000 };
 const READ = { method: "GET", path: "/v1/me", headers: {} };
+const STREAM = { ...READ, path: "/v1/stream" };
 
 /** Starts a node that answers with its id, unless `leaderFor` returns nothing for the request. */
 async function startNode(t, id, leaderFor) {
   const server = createServer(async (request, response) => {
     const leader = await leaderFor(request);
     if (leader) {
-      response.writeHead(200, { "x-quorate-node": id, "x-quorate-leader": leader }).end(id);
+      response.writeHead(200, { "x-quorate-node": id, "x-quorate-leader": leader });
+      response[request.url === STREAM.path ? "write" : "end"](id);
     }
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -27,6 +29,17 @@ test("a request leaves a silent leader once another node has replaced it", { tim
   const transport = new Transport(new Nodes(urls, 0), () => 0);
   assert.equal((await transport.call(READ, TIMEOUTS)).text, "1");
   assert.equal((await transport.call(READ, TIMEOUTS)).text, "2");
+});
+
+test("a long poll leaves a replaced leader, and the streams at that node end", { timeout: 20_000 }, async (t) => {
+  const leaders = ["1"];
+  const urls = [await startNode(t, "1", () => leaders.pop()), await startNode(t, "2", () => "3")];
+  const transport = new Transport(new Nodes(urls, 0), () => 0);
+  const stream = await transport.open(STREAM, TIMEOUTS, new AbortController().signal);
+  await stream.chunks.read();
+  const ended = assert.rejects(stream.chunks.read(), { name: "AbortError" });
+  assert.equal((await transport.call(READ, { ...TIMEOUTS, waitMs: 30_000 })).text, "2");
+  await ended;
 });
 
 test("a request waits for a slow leader that the others still name", { timeout: 20_000 }, async (t) => {

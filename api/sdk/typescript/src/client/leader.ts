@@ -5,6 +5,8 @@ import { sleep } from "../util/time.js";
 const SILENCE_MS = 400;
 /** The first pause between two rounds of asking the other nodes. Each later pause is twice as long. */
 const PAUSE_MIN_MS = 50;
+/** The longest pause. It lets the waiter of a lock ask the new leader before that drops the waiters of the old one. */
+const PAUSE_MAX_MS = 1000;
 
 /** Records whether the node that sent this response leads the cluster. */
 export function recordRole(node: Node, headers: Headers): void {
@@ -15,10 +17,12 @@ export function recordRole(node: Node, headers: Headers): void {
 /**
  * Calls `onReplaced` if another node names a new leader while a request waits for the old one. A machine that has lost
  * its power closes no connection, so the request would otherwise wait for its time-out. Ends when `signal` aborts.
+ * A long poll is expected to wait, so the other nodes are asked less often.
  */
 export async function watchLeader(
   leaderId: string,
   others: readonly Node[],
+  isLongPoll: boolean,
   signal: AbortSignal,
   onReplaced: () => void,
 ): Promise<void> {
@@ -32,10 +36,10 @@ export async function watchLeader(
     }
   };
   try {
-    await sleep(SILENCE_MS, signal);
-    for (let pauseMs = PAUSE_MIN_MS; others.length > 0; pauseMs *= 2) {
+    await sleep(isLongPoll ? PAUSE_MAX_MS : SILENCE_MS, signal);
+    for (let pauseMs = isLongPoll ? PAUSE_MAX_MS : PAUSE_MIN_MS; others.length > 0; pauseMs *= 2) {
       void Promise.allSettled(others.map(ask));
-      await sleep(pauseMs, signal);
+      await sleep(Math.min(pauseMs, PAUSE_MAX_MS), signal);
     }
   } catch {
     // The request has ended.

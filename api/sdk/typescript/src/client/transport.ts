@@ -68,6 +68,8 @@ interface Retry {
 export class Transport {
   readonly #nodes: Nodes;
   readonly #random: () => number;
+  /** The function that closes each open stream, and the stream's node. */
+  readonly #streams = new Map<() => void, Node>();
 
   constructor(nodes: Nodes, random: () => number) {
     this.#nodes = nodes;
@@ -95,14 +97,24 @@ export class Transport {
       }
       signal.addEventListener("abort", abort, { once: true });
       const close = () => {
+        this.#streams.delete(close);
         signal.removeEventListener("abort", abort);
         abort();
       };
+      this.#streams.set(close, node);
       const lost = () => {
         this.#nodes.failed(node, performance.now(), 0, this.#random());
       };
       return { chunks: response.body.getReader(), close, lost };
     });
+  }
+
+  #closeStreamsAt(node: Node): void {
+    for (const [close, at] of this.#streams) {
+      if (at === node) {
+        close();
+      }
+    }
   }
 
   async #perform<T>(
@@ -202,12 +214,13 @@ export class Transport {
     };
     const answered = new AbortController();
     let silence = `no answer within ${Math.round(budgetMs)} ms`;
-    // Only a request that is safe to repeat, and should be quick, may be given up early.
-    if (node.leaderId !== undefined && !request.isOnce && !request.transfer && pollMs === 0) {
-      void watchLeader(node.leaderId, this.#nodes.except(node), answered.signal, () => {
+    // Only a request that is safe and cheap to repeat may be given up early.
+    if (node.leaderId !== undefined && !request.isOnce && !request.transfer) {
+      void watchLeader(node.leaderId, this.#nodes.except(node), pollMs > 0, answered.signal, () => {
         silence = "the leader did not answer, and another node has replaced it";
         node.leaderId = undefined;
         stop();
+        this.#closeStreamsAt(node);
       });
     }
     try {
