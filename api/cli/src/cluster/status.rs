@@ -1,7 +1,8 @@
-//! `quorate status`: shows the cluster, as reported by the first node that responds.
+//! `quorate status`: shows the cluster, as reported by the first node that knows a leader.
 
 use std::time::{Duration, Instant};
 
+use futures::future::select_ok;
 use quorate_client::Client;
 use quorate_client::wire::{ChangeStep, Cluster, ClusterNode};
 
@@ -36,7 +37,11 @@ impl Status {
         if self.verify {
             verify::run(client, timeout, output).await
         } else {
-            show(&cluster_status(&client).await?, output)
+            let mut cluster = cluster_status(&client).await?;
+            if cluster.leader.is_none() {
+                cluster = view_with_leader(&client).await.unwrap_or(cluster);
+            }
+            show(&cluster, output)
         }
     }
 }
@@ -53,6 +58,19 @@ pub(crate) async fn cluster_status(client: &Client) -> Result<Cluster, Failure> 
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }
+}
+
+/// Asks all nodes for their view of the cluster, because the node that knows no leader may be cut off from the others.
+async fn view_with_leader(client: &Client) -> Option<Cluster> {
+    let ask = |url: String| {
+        Box::pin(async move {
+            let cluster = client.cluster_at(&url).await.ok();
+            cluster.filter(|cluster| cluster.leader.is_some()).ok_or(())
+        })
+    };
+    let first = select_ok(client.endpoints().into_iter().map(ask));
+    let (cluster, _others) = tokio::time::timeout(LEADER_WAIT_MAX, first).await.ok()?.ok()?;
+    Some(cluster)
 }
 
 /// Prints the cluster. Fails if it has no leader, so that scripts can wait for one.
