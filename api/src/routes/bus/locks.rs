@@ -249,7 +249,7 @@ async fn propose_acquire(
 
 /// Returns the error for a wait that ended without the lock being granted.
 async fn wait_ended_problem(call: &Call, lock: &str, position: Position, replayed: bool, deadline: Instant) -> Problem {
-    let detail = format!("the lock \"{lock}\" is still held, and the wait for it has timed out");
+    let detail = format!("the lock \"{lock}\" is still held, and the wait for it has ended");
     let problem =
         Problem::refused(Rejection::new(Code::LockHeld, detail)).with_header(X_POSITION, position_header(position));
     let problem = if replayed {

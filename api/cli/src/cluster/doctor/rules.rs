@@ -64,7 +64,8 @@ fn check_voters(Examination { cluster, .. }: &Examination, found: &mut Findings)
         found.add(
             "no_leader",
             "there is no leader, so nobody can write",
-            "Start enough nodes for a majority. If they are lost permanently, see `quorate recover --help`.",
+            "Start enough nodes for a majority. If they run, check the network between them, and that their election \
+             time-outs are not too short. If they are lost permanently, see `quorate recover --help`.",
         );
     }
     let voters = cluster.nodes.iter().filter(|node| node.role == "voter").count();

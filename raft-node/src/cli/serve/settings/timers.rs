@@ -19,7 +19,8 @@ pub(crate) struct TimerSettings {
     pub(crate) election_timeout_min_ms: Option<u64>,
     /// Maximum time without a heartbeat before a node starts to elect a new leader. It must be above the minimum, and
     /// at most 60000. It is also the length of the leader's lease, during which the other nodes refuse to vote for a
-    /// new leader. A leader that sends and answers nothing at all is replaced up to 200 ms sooner [default: 600]
+    /// new leader, so such an election ends after about twice this time. A leader that sends and answers nothing at all is
+    /// replaced after 200 ms less than this time, but lower values do not bring that below 400 ms [default: 600]
     #[arg(long, env = "QUORATE_ELECTION_TIMEOUT_MAX_MS", value_name = "MS")]
     pub(crate) election_timeout_max_ms: Option<u64>,
 }
