@@ -53,14 +53,18 @@ pub async fn attack(node: SocketAddr, crowd: ClientCounts, within: Duration) -> 
     let body = b"POST /v1/users HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n\
                  Content-Length: 4000000\r\n\r\n{"
         .to_vec();
+    // Start the requests before the floods. Those keep this task so busy that the node could close a connection before
+    // it has got the first byte.
+    let heads = start_requests(node, crowd.slow_headers, &head).await?;
+    let bodies = start_requests(node, crowd.slow_bodies, &body).await?;
     let rest = async {
         let silent = async {
             let silent = open(node, crowd.silent).await?;
             join_all(silent.into_iter().map(read_until_closed)).await;
             anyhow::Ok(())
         };
-        let heads = try_join_all((0..crowd.slow_headers).map(|_| drip(node, &head)));
-        let bodies = try_join_all((0..crowd.slow_bodies).map(|_| drip(node, &body)));
+        let heads = try_join_all(heads.into_iter().map(drip));
+        let bodies = try_join_all(bodies.into_iter().map(drip));
         tokio::try_join!(silent, heads, bodies)
     };
     let ((), heads, bodies) = tokio::select! {
@@ -105,10 +109,17 @@ async fn read_until_closed(mut socket: TcpStream) -> Vec<u8> {
     answer
 }
 
-/// Sends the start of a request and then one byte at a time, until the node closes the connection.
-async fn drip(node: SocketAddr, begun: &[u8]) -> Result<Vec<u8>> {
-    let mut socket = TcpStream::connect(node).await?;
-    socket.write_all(begun).await?;
+/// Opens `count` connections, and sends the start of a request on each.
+async fn start_requests(node: SocketAddr, count: usize, start: &[u8]) -> Result<Vec<TcpStream>> {
+    let mut sockets = open(node, count).await?;
+    for socket in &mut sockets {
+        socket.write_all(start).await?;
+    }
+    Ok(sockets)
+}
+
+/// Sends one byte at a time, until the node closes the connection.
+async fn drip(mut socket: TcpStream) -> Result<Vec<u8>> {
     let (mut from_node, mut to_node) = socket.split();
     let mut answer = Vec::new();
     let read = async { while from_node.read_buf(&mut answer).await.is_ok_and(|read| read > 0) {} };

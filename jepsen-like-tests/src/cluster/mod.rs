@@ -91,6 +91,7 @@ pub struct Options {
     isolation: Option<Isolation>,
     preloads: bool,
     named_peers: bool,
+    unreachable_client_urls: bool,
     binary: Option<PathBuf>,
     data: Option<PathBuf>,
     tls: bool,
@@ -133,6 +134,12 @@ impl Options {
     /// Has no effect with TLS, because the certificates contain only IP addresses.
     pub fn named_peers(mut self) -> Self {
         self.named_peers = true;
+        self
+    }
+
+    /// Makes the first nodes advertise a port on which they do not listen, so that clients reach only their endpoints.
+    pub fn unreachable_client_urls(mut self) -> Self {
+        self.unreachable_client_urls = true;
         self
     }
 
@@ -271,11 +278,11 @@ impl Options {
         let listed: Vec<String> = ids
             .iter()
             .map(|id| {
-                format!(
-                    "{id}={}={}",
-                    cluster.peer_address(*id),
-                    cluster.url_at(block.client(*id))
-                )
+                let mut advertised = block.client(*id);
+                if self.unreachable_client_urls {
+                    advertised.set_port(1);
+                }
+                format!("{id}={}={}", cluster.peer_address(*id), cluster.url_at(advertised))
             })
             .collect();
         for id in &ids {
@@ -383,6 +390,7 @@ impl Cluster {
             isolation: None,
             preloads: false,
             named_peers: false,
+            unreachable_client_urls: false,
             binary: None,
             data: None,
             tls: false,

@@ -30,7 +30,9 @@ const SECOND: &str =
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_first_command_is_dead_before_the_second_starts() {
     let pairs: usize = std::env::var("QUORATE_TEST_LOCK_RUNS").map_or(PAIRS, |text| text.parse().unwrap());
-    let cluster = Arc::new(Cluster::options().breakable_links().start().await.unwrap());
+    // A runner that learnt of the other nodes before the fault would keep its lock through them.
+    let options = Cluster::options().unreachable_client_urls();
+    let cluster = Arc::new(options.breakable_links().start().await.unwrap());
     let mut done = 0;
     for fault in 0.. {
         if done >= pairs {
