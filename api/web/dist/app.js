@@ -914,7 +914,8 @@ var Admin = class {
 
 // ../sdk/typescript/src/client/export.ts
 async function exportUser(quorate, user, { signal = new AbortController().signal }) {
-  const stream = await quorate.openStream(pathOf("/v1/users/{user}/export", { user }), signal);
+  const path = pathOf("/v1/users/{user}/export", { user });
+  const stream = await quorate.openStream(path, signal, { canResume: false });
   return new ReadableStream({
     async pull(zip) {
       const { value } = await stream.chunks.read().catch((error) => {
@@ -1271,7 +1272,7 @@ var TRANSFERS_MAX = 5;
 var Transport = class {
   #nodes;
   #random;
-  /** The function that closes each open stream, and the stream's node. */
+  /** The function that closes each open stream that can resume at another node, and the stream's node. */
   #streams = /* @__PURE__ */ new Map();
   constructor(nodes, random2) {
     this.#nodes = nodes;
@@ -1288,8 +1289,11 @@ var Transport = class {
   async blob(request, timeouts, signal) {
     return this.#perform(request, timeouts, signal, (response) => response.blob());
   }
-  /** Opens a streaming response. The time limits apply only until its headers arrive. */
-  async open(request, timeouts, signal) {
+  /**
+   * Opens a streaming response. The time limits apply only until its headers arrive. A stream that `canResume` is closed
+   * when its node is a leader that was replaced. Any other stream stays, because the node may still complete it.
+   */
+  async open(request, timeouts, signal, canResume) {
     return this.#perform(request, timeouts, signal, (response, abort, node) => {
       if (!response.body) {
         throw new TypeError("this runtime cannot read the body of an answer as a stream");
@@ -1300,7 +1304,9 @@ var Transport = class {
         signal.removeEventListener("abort", abort);
         abort();
       };
-      this.#streams.set(close2, node);
+      if (canResume) {
+        this.#streams.set(close2, node);
+      }
       const lost = () => {
         this.#nodes.failed(node, performance.now(), 0, this.#random());
       };
@@ -1608,9 +1614,9 @@ var Quorate = class extends Store {
     return this.#withSession((token) => this.#transport.blob(withToken(request, token), timeouts, input.signal));
   }
   /** @internal Opens a streaming response. */
-  openStream(path, signal) {
+  openStream(path, signal, { canResume = true } = {}) {
     return this.#withSession(
-      (token) => this.#transport.open(this.#request("get", path, {}, token), this.#timeouts, signal)
+      (token) => this.#transport.open(this.#request("get", path, {}, token), this.#timeouts, signal, canResume)
     );
   }
   async #signIn(credentials) {

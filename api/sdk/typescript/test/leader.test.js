@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { test } from "node:test";
 import { Nodes } from "../dist/client/nodes.js";
+import { Quorate } from "../dist/index.js";
 import { Transport } from "../dist/client/transport.js";
 
 const TIMEOUTS = { deadlineMs: 60_000, attemptMs: 60_000 };
@@ -35,11 +36,29 @@ test("a long poll leaves a replaced leader, and the streams at that node end", {
   const leaders = ["1"];
   const urls = [await startNode(t, "1", () => leaders.pop()), await startNode(t, "2", () => "3")];
   const transport = new Transport(new Nodes(urls, 0), () => 0);
-  const stream = await transport.open(STREAM, TIMEOUTS, new AbortController().signal);
+  const stream = await transport.open(STREAM, TIMEOUTS, new AbortController().signal, true);
   await stream.chunks.read();
   const ended = assert.rejects(stream.chunks.read(), { name: "AbortError" });
   assert.equal((await transport.call(READ, { ...TIMEOUTS, waitMs: 30_000 })).text, "2");
   await ended;
+});
+
+test("an export goes on at a leader that was replaced", { timeout: 20_000 }, async (t) => {
+  let zip;
+  const leader = createServer((request, response) => {
+    if (request.url.endsWith("/export")) {
+      zip = response.writeHead(200, { "x-quorate-node": "1", "x-quorate-leader": "1" });
+      zip.write("first");
+    }
+  });
+  await once(leader.listen(0, "127.0.0.1"), "listening");
+  t.after(() => leader.close().closeAllConnections());
+  const nodes = [`http://127.0.0.1:${leader.address().port}`, await startNode(t, "2", () => "3")];
+  const quorate = new Quorate({ nodes, token: "t", random: () => 0 });
+  const exported = new Response(await quorate.exportUser("ada")).text();
+  assert.equal(await quorate.get("/v1/me"), 2);
+  zip.end(" and last");
+  assert.equal(await exported, "first and last");
 });
 
 test("a request waits for a slow leader that the others still name", { timeout: 20_000 }, async (t) => {

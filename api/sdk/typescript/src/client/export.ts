@@ -15,7 +15,8 @@ export async function exportUser(
   user: string,
   { signal = new AbortController().signal }: ExportOptions,
 ): Promise<ReadableStream<Uint8Array>> {
-  const stream = await quorate.openStream(pathOf("/v1/users/{user}/export", { user }), signal);
+  const path = pathOf("/v1/users/{user}/export", { user });
+  const stream = await quorate.openStream(path, signal, { canResume: false });
   return new ReadableStream<Uint8Array>({
     async pull(zip) {
       const { value } = await stream.chunks.read().catch((error: unknown) => {

@@ -197,9 +197,9 @@ export class Quorate extends Store {
   }
 
   /** @internal Opens a streaming response. */
-  openStream(path: string, signal: AbortSignal): Promise<Stream> {
+  openStream(path: string, signal: AbortSignal, { canResume = true } = {}): Promise<Stream> {
     return this.#withSession((token) =>
-      this.#transport.open(this.#request("get", path, {}, token), this.#timeouts, signal),
+      this.#transport.open(this.#request("get", path, {}, token), this.#timeouts, signal, canResume),
     );
   }
 

@@ -68,7 +68,7 @@ interface Retry {
 export class Transport {
   readonly #nodes: Nodes;
   readonly #random: () => number;
-  /** The function that closes each open stream, and the stream's node. */
+  /** The function that closes each open stream that can resume at another node, and the stream's node. */
   readonly #streams = new Map<() => void, Node>();
 
   constructor(nodes: Nodes, random: () => number) {
@@ -89,8 +89,11 @@ export class Transport {
     return this.#perform(request, timeouts, signal, (response) => response.blob());
   }
 
-  /** Opens a streaming response. The time limits apply only until its headers arrive. */
-  async open(request: Request, timeouts: Timeouts, signal: AbortSignal): Promise<Stream> {
+  /**
+   * Opens a streaming response. The time limits apply only until its headers arrive. A stream that `canResume` is closed
+   * when its node is a leader that was replaced. Any other stream stays, because the node may still complete it.
+   */
+  async open(request: Request, timeouts: Timeouts, signal: AbortSignal, canResume: boolean): Promise<Stream> {
     return this.#perform(request, timeouts, signal, (response, abort, node) => {
       if (!response.body) {
         throw new TypeError("this runtime cannot read the body of an answer as a stream");
@@ -101,7 +104,9 @@ export class Transport {
         signal.removeEventListener("abort", abort);
         abort();
       };
-      this.#streams.set(close, node);
+      if (canResume) {
+        this.#streams.set(close, node);
+      }
       const lost = () => {
         this.#nodes.failed(node, performance.now(), 0, this.#random());
       };
