@@ -29,9 +29,8 @@ pub struct ServiceOptions {
 /// Limits on time, memory and concurrency.
 #[derive(Debug, Clone)]
 pub struct Limits {
-    /// Maximum open connections. A connection with an event stream takes 26 kB. Further connections get a bare 503 and
-    /// are closed, so that a client with several endpoints tries the next one immediately. Pausing `accept` instead
-    /// would leave that client hanging.
+    /// Maximum open connections. Further connections get a bare 503 and are closed, so that a client with several
+    /// endpoints tries the next one immediately. Pausing `accept` instead would leave that client hanging.
     pub connections_max: usize,
     /// Maximum concurrent reads. It is below the replica's own limit on linearizable reads that wait together. Beyond
     /// this limit and each of the next five, requests get 429 `overloaded`.
@@ -42,9 +41,8 @@ pub struct Limits {
     pub admin_max: usize,
     /// Maximum long polls, which wait for a lock or for new events. Each takes a few KiB.
     pub waits_max: usize,
-    /// Maximum open event streams. The default allows 12,000 clients, with headroom for those that reconnect before
-    /// their old stream is detected as closed. It is below the connection limit, so that streams leave connections for
-    /// other requests.
+    /// Maximum open event streams. It may exceed the connection limit, because HTTP/2 carries many streams on one
+    /// connection.
     pub streams_max: usize,
     /// Maximum open WebSockets; further ones get 429 `overloaded`. Equal to the connection limit, as each is a
     /// connection.
@@ -116,10 +114,23 @@ pub struct Limits {
 }
 
 impl Limits {
+    /// Returns the default limits for a node that takes this many connections.
+    pub fn for_connections(connections_max: usize) -> Self {
+        Self {
+            connections_max,
+            waits_max: connections_max * 5 / 8,
+            streams_max: connections_max * 7 / 8,
+            sockets_max: connections_max,
+            bodies_max: connections_max,
+            ..Self::default()
+        }
+    }
+
     /// Returns the maximum number of outgoing connections for notifications and hooks, including idle ones. It scales
-    /// with the limit on client connections, because both use file descriptors. Further requests wait.
+    /// with the limit on client connections, because both use file descriptors. The upper bound is the number of
+    /// notifications and hooks that are sent at once. Further requests wait.
     pub fn outgoing_max(&self) -> usize {
-        (self.connections_max / 8).max(8)
+        (self.connections_max / 8).clamp(8, 1024)
     }
 }
 
@@ -130,6 +141,8 @@ pub const WRITTEN_BYTES_MIN: usize = 30 << 10;
 /// The largest time-out that a request may ask for.
 pub const REQUEST_TIMEOUT_MAX_MS: u64 = 60_000;
 
+/// The default of [`Limits::connections_max`].
+pub const CONNECTIONS_MAX: usize = 16_000;
 /// The default of [`Limits::file_bytes_max`].
 pub const FILE_BYTES_MAX: u64 = 100 << 20;
 /// The default of [`Limits::file_quota_bytes`].
@@ -138,7 +151,7 @@ pub const FILE_QUOTA_BYTES: u64 = 10 << 30;
 impl Default for Limits {
     fn default() -> Self {
         Self {
-            connections_max: 16_000,
+            connections_max: CONNECTIONS_MAX,
             reads_max: 4096,
             writes_max: 4096,
             admin_max: 64,

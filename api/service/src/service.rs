@@ -129,13 +129,7 @@ impl Service {
     /// presence events until it is dropped.
     pub fn add_hub(&self, encoding: Encoding) -> Arc<Hub> {
         let (replica, long_work) = (Arc::clone(&self.replica), Arc::clone(&self.long_work));
-        let hub = Hub::new(
-            replica,
-            long_work,
-            self.limits.request_timeout,
-            self.closing.clone(),
-            encoding,
-        );
+        let hub = Hub::new(replica, long_work, &self.limits, self.closing.clone(), encoding);
         let mut hubs = self.hubs.lock().expect("nothing panics while it holds the lock");
         hubs.push(Arc::downgrade(&hub));
         hub

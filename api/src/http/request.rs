@@ -24,6 +24,8 @@ use crate::http::params::{Params, number};
 use crate::http::problem::Problem;
 use crate::http::txn_step::Step;
 use crate::http::{body, checks, credentials, fingerprint, headers, json, percent};
+use crate::server::ReservedConnection;
+use quorate_service::error::{Error, Kind};
 
 /// The maximum time reserved for sending the response. A tenth of the request's time-out is reserved, up to this limit.
 const RESPONSE_MARGIN: Duration = Duration::from_millis(50);
@@ -76,6 +78,26 @@ impl Call {
         }
         *self.permit.lock().expect("nothing panics while it holds the lock") = Some(waiting);
         Ok(())
+    }
+
+    /// Exchanges the request's permit for that of an event stream, and waits for the stream's turn to start. So the
+    /// clients of a dead node neither use up the permits for reads nor keep other tasks from running.
+    pub(crate) async fn begin_stream(&self) -> Result<Permit, Problem> {
+        self.check_connection_may_stay()?;
+        let permit = credentials::acquire_permit(&self.app, Class::Stream, &self.parts.headers).await?;
+        *self.permit.lock().expect("nothing panics while it holds the lock") = None;
+        self.app.long_work.pace().await;
+        Ok(permit)
+    }
+
+    /// Refuses a stream or a WebSocket that would occupy one of the node's last connections.
+    pub(crate) fn check_connection_may_stay(&self) -> Result<(), Problem> {
+        if self.parts.extensions.get::<ReservedConnection>().is_none() {
+            return Ok(());
+        }
+        let mut error = Error::new(Kind::Overloaded, "too many connections on this node");
+        error.closes_connection = true;
+        Err(error.into())
     }
 
     pub(crate) fn json<T: DeserializeOwned>(&self) -> Result<T, Problem> {

@@ -3,17 +3,21 @@
 
 mod connection;
 pub(crate) mod cors;
+mod event_stream;
 mod stall;
 pub mod tls;
 
 use std::io;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::task::Poll;
 use std::time::Duration;
 
 use axum::Router;
 use axum::body::Body;
 use futures::future::BoxFuture;
+use futures::{FutureExt, TryFutureExt};
+use http::Version;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
@@ -24,7 +28,7 @@ use quorate_service::metrics::GaugeGuard;
 use quorate_service::replica::SharedReplica;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use tokio_util::either::Either;
 use tokio_util::sync::CancellationToken;
@@ -34,12 +38,19 @@ use tower::Service as _;
 use crate::app::App;
 use crate::routes;
 use crate::server::connection::{Activity, WatchedBody, WatchedStream};
+use crate::server::event_stream::SharedSocket;
 use crate::server::stall::StallTimeout;
 use crate::server::tls::ServerTls;
+use crate::server::tls::acceptor::ClientStream;
 
 /// The delay before accepting again when the process has run out of file descriptors. Nothing signals when a descriptor
 /// becomes free, so the server has to poll.
 const ACCEPT_RETRY_AFTER: Duration = Duration::from_millis(50);
+/// The connections that are accepted before other tasks get a turn. When another node dies, its clients wait in the
+/// kernel's backlog, so that their handshakes do not delay Raft's heartbeats.
+const ACCEPTS_PER_TURN: usize = 4;
+/// An eighth of the connections, up to this number, is reserved for requests that are not streams or WebSockets.
+const RESERVED_CONNECTIONS_MAX: usize = 256;
 
 /// The maximum number of concurrent requests on one HTTP/2 connection. Further requests wait at the client. The limit
 /// is high because a proxy carries the event streams of many users over one connection.
@@ -115,16 +126,19 @@ pub async fn serve_with(
     shutdown: impl Future<Output = ()>,
 ) -> io::Result<()> {
     let app = App::new(service);
-    let server = Server {
+    let server = Arc::new(Server {
         router: routes::build(Arc::clone(&app)).merge(other_routes),
         permits: Arc::new(Semaphore::new(app.limits.connections_max)),
         connections: TaskTracker::new(),
         force_close: CancellationToken::new(),
-        tls: tls.map(Arc::new),
+        tls,
         app,
-    };
+    });
     let mut shutdown = std::pin::pin!(shutdown);
-    loop {
+    for turn in (1..=ACCEPTS_PER_TURN).cycle() {
+        if turn == ACCEPTS_PER_TURN {
+            tokio::task::yield_now().await;
+        }
         tokio::select! {
             biased;
             () = &mut shutdown => break,
@@ -170,13 +184,13 @@ struct Server {
     connections: TaskTracker,
     /// Closes the connections that are still open after the shutdown grace period.
     force_close: CancellationToken,
-    tls: Option<Arc<ServerTls>>,
+    tls: Option<ServerTls>,
 }
 
 impl Server {
-    fn accept(&self, socket: TcpStream, peer: SocketAddr) {
+    fn accept(self: &Arc<Self>, socket: TcpStream, peer: SocketAddr) {
         let Ok(permit) = Arc::clone(&self.permits).try_acquire_owned() else {
-            self.app.metrics.connections_cut.with_label_values(&["too_many"]).inc();
+            self.count_cut("too_many");
             // Best effort, without waiting: the response fits into the empty socket buffer. A TLS client could not read
             // it, so skip it if TLS is required.
             if self.tls.as_ref().is_none_or(|tls| tls.is_optional()) {
@@ -192,19 +206,24 @@ impl Server {
         if let Err(error) = socket.set_nodelay(true) {
             tracing::debug!(%error, %peer, "failed to set TCP_NODELAY");
         }
-        let connection = run(
-            Arc::clone(&self.app.service),
-            self.router.clone(),
-            self.tls.clone(),
-            socket,
-            peer,
-            self.force_close.clone(),
-            permit,
-        );
-        self.connections.spawn(connection);
+        let server = Arc::clone(self);
+        self.connections.spawn(async move {
+            let _held = (permit, GaugeGuard::new(&server.app.metrics.connections));
+            let served = async {
+                // Boxed, so that this large state is freed when a WebSocket or an event stream takes over.
+                if let Some(rest) = Box::pin(server.serve_http(socket, peer)).await {
+                    rest.await;
+                }
+            };
+            tokio::select! {
+                biased;
+                () = served => {}
+                () = server.force_close.cancelled() => {}
+            }
+        });
     }
 
-    async fn close(self) {
+    async fn close(&self) {
         self.app.closing.cancel();
         self.connections.close();
         if tokio::time::timeout(self.app.limits.shutdown_grace, self.connections.wait())
@@ -220,98 +239,100 @@ impl Server {
         }
         tokio::join!(self.app.finish(), self.app.bus.finish());
     }
+
+    fn count_cut(&self, reason: &str) {
+        self.app.metrics.connections_cut.with_label_values(&[reason]).inc();
+    }
+
+    /// Runs the TLS handshake, if there is one. Returns `None` if the connection must be closed.
+    async fn secure(&self, socket: StallTimeout<TcpStream>) -> Option<ClientStream> {
+        let Some(tls) = &self.tls else {
+            return Some(Either::Left(socket));
+        };
+        let handshake = tokio::time::timeout(self.app.limits.header_read_timeout, tls.accept(socket));
+        let reason = match self.app.closing.run_until_cancelled(handshake).await? {
+            Ok(Ok(stream)) => return Some(stream),
+            Ok(Err(refused)) => refused.0,
+            Err(_) => "tls_timeout",
+        };
+        self.count_cut(reason);
+        None
+    }
+
+    /// Serves the requests on a connection. Returns the future that goes on to serve it as a WebSocket or an event
+    /// stream, if there is one.
+    async fn serve_http(self: &Arc<Self>, socket: TcpStream, peer: SocketAddr) -> Option<BoxFuture<'static, ()>> {
+        let limits = &self.app.limits;
+        let mut socket = StallTimeout::new(socket, limits.write_stall_timeout);
+        let socket_setup = socket.callback();
+        let socket = SharedSocket::new(self.secure(socket).await?);
+        let (activity, upgrade) = (Activity::new(), Upgrade::default());
+        let handler = {
+            let (server, socket) = (Arc::clone(self), socket.clone());
+            let (activity, upgrade) = (Arc::clone(&activity), upgrade.clone());
+            let reserved = (limits.connections_max / 8).min(RESERVED_CONNECTIONS_MAX);
+            service_fn(move |request: http::Request<hyper::body::Incoming>| {
+                let active = activity.request();
+                if request.uri().path() == "/v1/stream" {
+                    socket_setup.get_or_init(|| set_user_timeout);
+                }
+                let mut request = request.map(Body::new);
+                request.extensions_mut().insert(RemoteAddr(peer));
+                request.extensions_mut().insert(upgrade.clone());
+                if request.version() < Version::HTTP_2 && server.permits.available_permits() < reserved {
+                    request.extensions_mut().insert(ReservedConnection);
+                }
+                let socket = (request.version() == Version::HTTP_11).then(|| socket.clone());
+                // A router is always ready, so there is no need to call `poll_ready`.
+                server.router.clone().call(request).map_ok(|answer| {
+                    let answer = match socket {
+                        Some(socket) => socket.divert_events(answer),
+                        None => answer,
+                    };
+                    answer.map(|body| WatchedBody { body, _active: active })
+                })
+            })
+        };
+        let builder = protocols(limits);
+        let io = TokioIo::new(WatchedStream::new(socket.clone(), Arc::clone(&activity)));
+        let mut connection = std::pin::pin!(builder.serve_connection_with_upgrades(io, handler));
+        let mut is_closing = false;
+        loop {
+            let served = std::future::poll_fn(|cx| match connection.as_mut().poll(cx) {
+                Poll::Ready(ended) => Poll::Ready(ended.map(|()| None)),
+                Poll::Pending => socket
+                    .take_events()
+                    .map_or(Poll::Pending, |events| Poll::Ready(Ok(Some(events)))),
+            });
+            tokio::select! {
+                served = served => return match served {
+                    Ok(None) => upgrade.take(),
+                    Ok(Some(events)) => Some(socket.clone().write_events(events).map(drop).boxed()),
+                    Err(error) => {
+                        if let Some(reason) = activity.flooded() {
+                            self.count_cut(reason);
+                        }
+                        tracing::debug!(%error, %peer, "a connection failed");
+                        None
+                    }
+                },
+                () = self.app.closing.cancelled(), if !is_closing => {
+                    is_closing = true;
+                    connection.as_mut().graceful_shutdown();
+                }
+                reason = wait_for_timeout(&activity, limits) => {
+                    self.count_cut(reason);
+                    return None;
+                }
+            }
+        }
+    }
 }
 
-async fn run(
-    service: Arc<Service>,
-    router: Router,
-    tls: Option<Arc<ServerTls>>,
-    socket: TcpStream,
-    peer: SocketAddr,
-    force_close: CancellationToken,
-    _permit: OwnedSemaphorePermit,
-) {
-    let _counted = GaugeGuard::new(&service.metrics.connections);
-    let mut socket = StallTimeout::new(socket, service.limits.write_stall_timeout);
-    let socket_setup = socket.callback();
-    let stream = match tls {
-        None => Either::Left(socket),
-        Some(tls) => {
-            let received = tokio::select! {
-                received = tokio::time::timeout(service.limits.header_read_timeout, tls.accept(socket)) => received,
-                () = service.closing.cancelled() => return,
-            };
-            let refused = match received {
-                Ok(Ok(stream)) => Ok(stream),
-                Ok(Err(refused)) => Err(refused.0),
-                Err(_) => Err("tls_timeout"),
-            };
-            match refused {
-                Ok(stream) => stream,
-                Err(reason) => {
-                    service.metrics.connections_cut.with_label_values(&[reason]).inc();
-                    return;
-                }
-            }
-        }
-    };
-    let activity = Activity::new();
-    let upgrade = Upgrade::default();
-    let io = WatchedStream::new(stream, Arc::clone(&activity));
-    let handler = {
-        let (activity, upgrade) = (Arc::clone(&activity), upgrade.clone());
-        service_fn(move |request: http::Request<hyper::body::Incoming>| {
-            let active = activity.request();
-            if request.uri().path() == "/v1/stream" {
-                socket_setup.get_or_init(|| set_user_timeout);
-            }
-            // A router is always ready, so there is no need to call `poll_ready`.
-            let mut request = request.map(Body::new);
-            request.extensions_mut().insert(RemoteAddr(peer));
-            request.extensions_mut().insert(upgrade.clone());
-            let answered = router.clone().call(request);
-            async move {
-                answered
-                    .await
-                    .map(|answer| answer.map(|body| WatchedBody { body, _active: active }))
-            }
-        })
-    };
-    let builder = protocols(&service.limits);
-    let mut connection = std::pin::pin!(builder.serve_connection_with_upgrades(TokioIo::new(io), handler));
-    let mut is_closing = false;
-    loop {
-        tokio::select! {
-            ended = connection.as_mut() => {
-                if let Err(error) = ended {
-                    if let Some(reason) = activity.flooded() {
-                        service.metrics.connections_cut.with_label_values(&[reason]).inc();
-                    }
-                    tracing::debug!(%error, %peer, "a connection failed");
-                    return;
-                }
-                break;
-            }
-            () = service.closing.cancelled(), if !is_closing => {
-                is_closing = true;
-                connection.as_mut().graceful_shutdown();
-            }
-            () = force_close.cancelled() => return,
-            reason = wait_for_timeout(&activity, &service.limits) => {
-                service.metrics.connections_cut.with_label_values(&[reason]).inc();
-                return;
-            }
-        }
-    }
-    // Run an upgraded WebSocket in this task, so that it keeps the connection's permit and shuts down like any other
-    // connection.
-    if let Some(socket) = upgrade.take() {
-        tokio::select! {
-            () = socket => {}
-            () = force_close.cancelled() => {}
-        }
-    }
-}
+/// Marks a request that occupies one of the last free connections. It may not become a stream or a WebSocket, so that
+/// other requests still get through.
+#[derive(Clone)]
+pub(crate) struct ReservedConnection;
 
 /// A slot in which a request that upgrades to a WebSocket leaves the future that serves the connection afterwards.
 #[derive(Clone, Default)]

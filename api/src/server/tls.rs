@@ -7,7 +7,7 @@
 //! | `reload` | reloads a value when its files change |
 //! | `acceptor` | performs the handshake with a client |
 
-mod acceptor;
+pub(super) mod acceptor;
 mod certificate;
 mod reload;
 

@@ -9,13 +9,11 @@ use std::time::Duration;
 use axum::response::Response;
 use futures::future::BoxFuture;
 use quorate_service::Service;
-use quorate_service::admission::concurrency::Class;
 use quorate_service::replica::{Level, ReadOptions, ReplicaError, position_of};
 use quorate_state_machine::{Caller, Code, Position, Topic, TypedQuery};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::http::credentials;
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::{Call, ReadIntent, deadline_within};
@@ -86,7 +84,7 @@ where
     Q::Answer: Send,
 {
     let (service, caller, level) = (Arc::clone(&call.app.service), intent.caller()?, intent.options.level);
-    let permit = credentials::acquire_permit(&service, Class::Stream, &call.parts.headers).await?;
+    let permit = call.begin_stream().await?;
     let watch = Watch::new(&service, &caller, subject.topic);
     let (first, position) = match call.read(intent, subject.query.clone()).await {
         Ok(read) => (Some(read.answer), read.position),

@@ -34,16 +34,25 @@ pub(crate) fn required_limit(limits: &Limits) -> u64 {
     (limits.connections_max + limits.uploads_max + limits.downloads_max + 2 * limits.outgoing_max()) as u64 + RESERVE
 }
 
-/// Scales all client limits down by the same factor, so that they fit into the open-file limit `limit`. At most three
-/// quarters of `limit` are set aside for the node's own files (`RESERVE`).
+/// Scales the client limits down by the same factor, so that they fit into the open-file limit `limit`. At most three
+/// quarters of `limit` are set aside for the node's own files (`RESERVE`). The limit on streams stays, because a stream
+/// over HTTP/2 needs no descriptor.
 fn shrink(limits: &mut Limits, limit: u64) {
-    let (available, needed) = (limit - RESERVE.min(limit / 4 * 3), required_limit(limits) - RESERVE);
-    let scaled = |bound: usize| usize::try_from(bound as u64 * available / needed).unwrap_or(bound);
-    limits.connections_max = scaled(limits.connections_max);
-    limits.streams_max = scaled(limits.streams_max);
-    limits.waits_max = scaled(limits.waits_max);
-    limits.uploads_max = scaled(limits.uploads_max).max(TRANSFERS_MIN);
-    limits.downloads_max = scaled(limits.downloads_max).max(TRANSFERS_MIN);
+    let available = limit - RESERVE.min(limit / 4 * 3);
+    let with_connections = |connections_max: usize| {
+        let scaled = |bound: usize| bound * connections_max / limits.connections_max;
+        Limits {
+            connections_max,
+            sockets_max: scaled(limits.sockets_max),
+            waits_max: scaled(limits.waits_max),
+            uploads_max: scaled(limits.uploads_max).max(TRANSFERS_MIN),
+            downloads_max: scaled(limits.downloads_max).max(TRANSFERS_MIN),
+            ..limits.clone()
+        }
+    };
+    let mut candidates = (1..=limits.connections_max).rev().map(with_connections);
+    let fitting = candidates.find(|candidate| required_limit(candidate) - RESERVE <= available);
+    *limits = fitting.unwrap_or_else(|| with_connections(1));
 }
 
 /// Raises the soft limit on open files to the hard limit. Warns if that is less than `connections_max` plus the
@@ -98,8 +107,13 @@ mod tests {
 
     #[test]
     fn shrunk_limits_keep_the_reserve() {
-        for (limit, reserve) in [(1024, 760), (4096, RESERVE), (16_384, RESERVE)] {
-            let mut limits = Limits::default();
+        for (asked, limit, reserve) in [
+            (16_000, 1024, 760),
+            (16_000, 4096, RESERVE),
+            (16_000, 16_384, RESERVE),
+            (200_000, 20_000, RESERVE),
+        ] {
+            let mut limits = Limits::for_connections(asked);
             shrink(&mut limits, limit);
             let of_clients = limits.connections_max + limits.uploads_max + limits.downloads_max;
             let taken = (of_clients + 2 * limits.outgoing_max()) as u64;
@@ -107,7 +121,7 @@ mod tests {
                 (limit - reserve - 16..=limit - reserve).contains(&taken),
                 "{taken} of {limit}"
             );
-            assert!(limits.streams_max < limits.connections_max && limits.uploads_max >= TRANSFERS_MIN);
+            assert!(limits.streams_max == asked * 7 / 8 && limits.uploads_max >= TRANSFERS_MIN);
         }
     }
 }

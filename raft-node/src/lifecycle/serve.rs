@@ -12,7 +12,7 @@ use prometheus::Registry;
 use quorate_api::server::tls::{ServerTls, TlsMetrics};
 use quorate_api::{ApiConfig, Limits};
 use quorate_service::Service;
-use quorate_service::config::ServiceOptions;
+use quorate_service::config::{CONNECTIONS_MAX, ServiceOptions};
 use quorate_state_machine::{RunId, WaiterNode};
 use quorate_storage::files::FileDir;
 use quorate_storage::log::{DiskLog, LogOptions};
@@ -72,6 +72,8 @@ pub struct RunOptions {
     pub replace_if_empty: bool,
     /// The time after which deleted data is gone from the disks.
     pub erase_within: Duration,
+    /// The maximum number of client connections. The limit of open files may lower it.
+    pub connections_max: usize,
     pub service: ServiceOptions,
 }
 
@@ -80,6 +82,7 @@ impl Default for RunOptions {
         Self {
             replace_if_empty: false,
             erase_within: Duration::from_hours(48),
+            connections_max: CONNECTIONS_MAX,
             service: ServiceOptions::default(),
         }
     }
@@ -145,7 +148,7 @@ async fn run_as(
         user_requests_burst: config.user_rate_burst,
         file_bytes_max: config.file_bytes_max,
         file_quota_bytes: config.file_quota,
-        ..Limits::default()
+        ..Limits::for_connections(options.connections_max)
     };
     // Raise the open-file limit before opening the stores, because they use that limit to decide how many files to keep
     // open.

@@ -31,7 +31,7 @@ pub(crate) fn register(config: &Config, options: &RunOptions, registry: &Registr
         (
             "quorate_fds_wanted",
             "The open file limit that the node needs. With a lower limit it admits fewer connections.",
-            descriptors::required_limit(&Limits::default()),
+            descriptors::required_limit(&Limits::for_connections(options.connections_max)),
         ),
     ] {
         let gauge = IntGauge::new(name, help)?;

@@ -112,3 +112,15 @@ test("messages that reached no node are resent before the next one, and a refuse
   outbox.end();
   assert.equal(await state("the room is over"), "failed");
 });
+
+test("the clients of a dead node spread over all other nodes", () => {
+  const moved = { "http://b": 0, "http://c": 0, "http://d": 0 };
+  for (let client = 0.5; client < 120; client++) {
+    const nodes = new Nodes(["http://a", ...Object.keys(moved)], client / 120);
+    if (nodes.preferred === "http://a") {
+      nodes.failed(nodes.choose(0).node, 0, 0, 0);
+      moved[nodes.choose(0).node.url]++;
+    }
+  }
+  assert.deepEqual(Object.values(moved), [10, 10, 10]);
+});

@@ -94,6 +94,8 @@ struct Pool {
     /// The number of permits to which per-caller limits apply. The limits take effect once at most this many permits
     /// are free.
     shared: usize,
+    /// The number of these permits that one caller may hold.
+    caller_max: usize,
     counts: Counts,
 }
 
@@ -152,6 +154,11 @@ impl ConcurrencyLimiter {
                 Class::Upload => limits.uploads_max,
                 Class::Download => limits.downloads_max,
             };
+            // Over HTTP/1.1 each stream needs a connection, so the connections may run out before these permits.
+            let usable = match class {
+                Class::Stream => pool.min(limits.connections_max),
+                _ => pool,
+            };
             Pool {
                 free: Arc::new(Semaphore::new(pool)),
                 taken: match class {
@@ -163,8 +170,9 @@ impl ConcurrencyLimiter {
                 shared: match class {
                     // File transfers have no per-caller limit here, because `files::transfer_slots` applies one.
                     Class::Upload | Class::Download => 0,
-                    _ => pool / 2,
+                    _ => pool - usable.div_ceil(2),
                 },
+                caller_max: (usable / 2).div_ceil(CALLERS_MIN).max(1),
                 counts: Counts::default(),
             }
         });
@@ -191,7 +199,7 @@ impl ConcurrencyLimiter {
         if let Some(caller) = caller {
             let mut counts = seats.counts.lock().expect("nothing panics while it holds the lock");
             let count = counts.entry(caller.clone()).or_default();
-            if *count >= seats.shared.div_ceil(CALLERS_MIN) {
+            if *count >= seats.caller_max {
                 seats.refused.inc();
                 let detail = format!("this caller has too many {} on this node", class.plural());
                 // Close the connection. Otherwise this caller's refused requests could use up the node's connection

@@ -113,9 +113,9 @@ impl WorkPermits {
         permit
     }
 
-    /// Waits before a lagging event stream makes a small read. Thousands of such reads can be due at once, and other
-    /// tasks must run between them. The waiting happens in a spawned task, so that a stream that is not being polled
-    /// does not block the other streams.
+    /// Waits before an event stream starts, or makes a small read to catch up. Thousands of these can be due at once,
+    /// and other tasks must run between them. The waiting happens in a spawned task, so that a stream that is not being
+    /// polled does not block the other streams.
     pub async fn pace(&self) {
         let paced = Arc::clone(&self.paced);
         let waiting = tokio::spawn(async move {

@@ -45,6 +45,7 @@ pub(super) async fn open(mut call: Call) -> Result<Response, Problem> {
     // After the authentication above, this node's state contains the caller's session, if there is one.
     let rate_key = credentials::rate_key(&call.app, &call.parts.headers).await;
     let limited_caller = credentials::limited_caller(&call.app, &call.parts.headers).await;
+    call.check_connection_may_stay()?;
     let permit = call
         .app
         .concurrency

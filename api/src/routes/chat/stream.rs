@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 use axum::response::Response;
 use http::HeaderValue;
 use quorate_client::wire;
-use quorate_service::admission::concurrency::Class;
 use quorate_service::replica::Level;
 use quorate_state_machine::planted::{Bug, is_planted};
 use quorate_state_machine::{GetChanges, GetPosition, GetRoom, Position, RoomChanges, RoomCursor, RoomId, Seq};
@@ -54,7 +53,7 @@ pub(super) async fn open(call: Call) -> Result<Response, Problem> {
         (None, Some(seq)) => RoomCursor::AfterSeq(seq),
         (None, None) => RoomCursor::Now,
     };
-    let permit = credentials::acquire_permit(&call.app, Class::Stream, &call.parts.headers).await?;
+    let permit = call.begin_stream().await?;
     let (
         FirstPage {
             room_id,

@@ -7,7 +7,6 @@ use std::time::Duration;
 use axum::response::Response;
 use http::{HeaderValue, StatusCode};
 use quorate_client::wire;
-use quorate_service::admission::concurrency::Class;
 use quorate_service::replica::Level;
 use quorate_service::sync::hub::{EncodedEvent, FRAME_BYTES, Reader, bytes_of, recent};
 use quorate_service::sync::presence::find;
@@ -27,7 +26,7 @@ use crate::http::params::{Params, number};
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
-use crate::http::{checks, credentials, headers, response_budget};
+use crate::http::{checks, headers, response_budget};
 use crate::render::views;
 use crate::routes::{Table, with_next_link};
 use crate::streams::user_feed::subscription::{Batch, Start, Subscription};
@@ -212,6 +211,7 @@ pub(super) async fn stream(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
     let given = params.position(POSITION.name)?;
     let resumed = headers::position(&call.parts.headers, &LAST_EVENT_ID)?;
+    let permit = call.begin_stream().await?;
     let Subscriber {
         caller,
         user,
@@ -220,7 +220,6 @@ pub(super) async fn stream(call: Call) -> Result<Response, Problem> {
         level,
         watches,
     } = subscriber(&call, &params, resumed.or(given)).await?;
-    let permit = credentials::acquire_permit(&call.app, Class::Stream, &call.parts.headers).await?;
     let start = Start {
         caller,
         user,

@@ -111,6 +111,7 @@ impl SocketSession {
         position: Option<Position>,
         watches: Vec<String>,
     ) -> Result<(Position, Subscription, Batch), Problem> {
+        self.app.long_work.pace().await;
         let options = ReadOptions {
             deadline: deadline_within(self.app.limits.request_timeout),
             // A feed that resumes from a given position can start with a local read, so it works even without a Raft

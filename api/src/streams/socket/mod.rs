@@ -8,11 +8,12 @@
 //!
 //! - `handshake`: the upgrade from HTTP.
 //! - `frame`: the parsing of requests.
-//! - `transport`: reading and writing frames, with time-outs.
+//! - `transport`: reading and writing frames, with time-outs. `counting` and `framing` watch the bytes below it.
 //! - `feed`: the events that a client follows alongside its requests.
 //! - `close_reason`: the reasons for closing a socket.
 
 mod close_reason;
+mod counting;
 mod feed;
 mod frame;
 mod framing;
@@ -69,7 +70,8 @@ impl SocketSession {
         if end == CloseReason::SlowConsumer {
             app.metrics.slow_consumers.inc();
         }
-        transport.close(&end).await;
+        // Boxed, so that an open socket does not carry this future's memory.
+        Box::pin(transport.close(&end)).await;
     }
 
     async fn run(self: Arc<Self>, transport: &mut Transport, withdrawn: Option<BoxFuture<'static, ()>>) -> CloseReason {

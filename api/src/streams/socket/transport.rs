@@ -3,7 +3,6 @@
 //! Only responses that the client has not yet read are buffered. While the client does not read, the node stops reading
 //! its requests. TCP backpressure then blocks the client, and after a time-out the socket is closed.
 
-use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -17,18 +16,18 @@ use quorate_service::Service;
 use quorate_service::admission::budget::Share;
 use quorate_service::admission::rate_key::RateKey;
 use quorate_service::config::Limits;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{Instant, Sleep};
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Role, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Bytes, Error, Message, Utf8Bytes};
 
 use super::close_reason::CloseReason;
-use super::framing::Framing;
+use super::counting::CountingSocket;
 use crate::http::body::Pace;
 
-/// The size of the read buffer. It holds about 50 small frames, and adds up to 256 MiB for 16,000 sockets.
-const READ_BYTES: usize = 16 << 10;
+/// The size of the read buffer, which an idle socket keeps.
+const READ_BYTES: usize = 512;
 /// The size of the write buffer. Responses are flushed when it is full or the socket has nothing else to do.
 const WRITE_BYTES: usize = 16 << 10;
 /// The limit for unflushed response bytes. Above it, no more frames are read and no more responses are queued. A single
@@ -55,8 +54,8 @@ pub(super) struct Transport {
     unflushed_bytes: usize,
     /// The memory reserved in the response budget for large event batches whose frames are not flushed yet.
     shares: Vec<Arc<Share>>,
-    /// Whether the write buffer has grown for a long frame.
-    has_written_long: bool,
+    /// Whether to free the buffers, because a long frame was written or the client is idle.
+    should_shrink: bool,
     /// The time since which a flush has been blocked, because the client does not read.
     stalled_since: Option<Instant>,
     /// The time at which data was last received from the client. `pinged_at` is the time of the ping sent since then.
@@ -99,7 +98,7 @@ impl Transport {
             buffer: None,
             unflushed_bytes: 0,
             shares: Vec::new(),
-            has_written_long: false,
+            should_shrink: false,
             stalled_since: None,
             received_at: now,
             pinged_at: None,
@@ -131,7 +130,7 @@ impl Transport {
     /// Queues a frame that is already encoded. The memory reservation `share` is held until the frame has been flushed.
     pub(super) fn send_text(&mut self, text: String, share: Option<Arc<Share>>) {
         self.shares.extend(share);
-        self.has_written_long |= text.len() > UNFLUSHED_BYTES_MAX;
+        self.should_shrink |= text.len() > UNFLUSHED_BYTES_MAX;
         self.enqueue(Message::Text(text.into()));
     }
 
@@ -244,13 +243,13 @@ impl Transport {
     /// Must be called only after a read that returned no frame.
     fn replace_buffer(&mut self) -> bool {
         let old = self.stream.get_mut();
-        let is_long = self.buffer.is_some() || self.has_written_long;
+        let is_long = self.buffer.is_some() || self.should_shrink;
         if !is_long || self.unflushed_bytes > 0 || !old.framing.is_between_messages() {
             return false;
         }
         let socket = old.socket.take().expect("only a replaced stream has no socket");
         self.stream = stream_over(socket, &self.service.limits);
-        (self.buffer, self.has_written_long, self.partial) = (None, false, PartialFrame::default());
+        (self.buffer, self.should_shrink, self.partial) = (None, false, PartialFrame::default());
         true
     }
 
@@ -292,7 +291,7 @@ impl Transport {
         } else if self.pinged_at.is_some_and(|at| now >= at + interval) {
             return Poll::Ready(Err(CloseReason::PingTimeout));
         } else if self.pinged_at.is_none() && now >= self.received_at + interval {
-            self.pinged_at = Some(now);
+            (self.pinged_at, self.should_shrink) = (Some(now), true);
             self.enqueue(Message::Ping(Bytes::new()));
             if let Some(end) = self.failure.take() {
                 return Poll::Ready(Err(end));
@@ -391,49 +390,7 @@ fn stream_over(socket: TokioIo<Upgraded>, limits: &Limits) -> WebSocketStream<Co
         .max_write_buffer_size(WRITE_BYTES_MAX)
         .max_message_size(Some(limits.body_bytes_max))
         .max_frame_size(Some(limits.body_bytes_max));
-    let socket = CountingSocket {
-        socket: Some(socket),
-        received: 0,
-        framing: Framing::default(),
-    };
-    WebSocketStream::from_raw_socket(socket, Role::Server, Some(config))
+    WebSocketStream::from_raw_socket(CountingSocket::new(socket), Role::Server, Some(config))
         .now_or_never()
         .expect("without a handshake there is nothing to wait for")
-}
-
-/// A socket that counts the bytes that it reads.
-struct CountingSocket {
-    socket: Option<TokioIo<Upgraded>>,
-    received: u64,
-    framing: Framing,
-}
-
-impl CountingSocket {
-    fn socket(&mut self) -> Pin<&mut TokioIo<Upgraded>> {
-        Pin::new(self.socket.as_mut().expect("only a replaced stream has no socket"))
-    }
-}
-
-impl AsyncRead for CountingSocket {
-    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        let before = buf.filled().len();
-        let polled = self.socket().poll_read(cx, buf);
-        self.received += (buf.filled().len() - before) as u64;
-        self.framing.advance(&buf.filled()[before..]);
-        polled
-    }
-}
-
-impl AsyncWrite for CountingSocket {
-    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
-        self.socket().poll_write(cx, buf)
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.socket().poll_flush(cx)
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.socket().poll_shutdown(cx)
-    }
 }

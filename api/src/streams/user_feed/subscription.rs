@@ -160,7 +160,8 @@ impl Subscription {
     /// Waits for the next batch, which may be empty. Cancel safe.
     pub(crate) async fn next(&mut self) -> Result<Batch, End> {
         let Some(receiver) = &mut self.receiver else {
-            return match self.catch_up().await {
+            // Boxed, because this large future would otherwise be part of every idle feed.
+            return match Box::pin(self.catch_up()).await {
                 Ok(mut missed) => {
                     // If the reader has caught up, add the current presence, because it got no presence events while
                     // catching up.

@@ -32,6 +32,13 @@ impl Settings {
             options.erase_within = duration::parse_with_unit(text, duration::SECOND * 10..=duration::DAY * 365)
                 .map_err(|why| InvalidConfig(format!("erase-within: {text:?} is invalid: {why}")))?;
         }
+        options.connections_max = self.node.connections_max.unwrap_or(options.connections_max);
+        if !(100..=10_000_000).contains(&options.connections_max) {
+            return Err(InvalidConfig(format!(
+                "connections-max: {} is not between 100 and 10000000",
+                options.connections_max
+            )));
+        }
         options.service.outgoing_proxy = self.web.proxy()?;
         Ok(options)
     }

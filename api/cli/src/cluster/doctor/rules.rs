@@ -239,7 +239,7 @@ fn check_machine(Node { metrics, .. }: &Node, found: &mut Findings) {
         found.add(
             "open_files",
             format!("it may open only {limit} files, so it admits fewer connections"),
-            format!("Raise the limit to at least {wanted} (LimitNOFILE=, ulimit -n), and restart the node."),
+            format!("Raise the limit to at least {wanted} (LimitNOFILE=, ulimit -n) or lower --connections-max, and restart the node."),
         );
     }
     if value("quorate_disk_low") > 0.0 {

@@ -19,10 +19,10 @@ export class Nodes {
   readonly #nodes: readonly Node[];
   #preferred: Node;
 
-  /** Starts with a random node, so that clients do not all use the first one. */
+  /** Puts the nodes in a random order, so that clients spread evenly, at first and when their node dies. */
   constructor(urls: readonly string[], random: number) {
-    const nodes = [...new Set(urls.map(parse))].map((url) => ({ url, failures: 0, notBefore: 0 }));
-    const preferred = nodes[Math.min(Math.floor(random * nodes.length), nodes.length - 1)];
+    const nodes = shuffled([...new Set(urls.map(parse))], random).map((url) => ({ url, failures: 0, notBefore: 0 }));
+    const [preferred] = nodes;
     if (!preferred) {
       throw new TypeError("nodes: name the URL of at least one node");
     }
@@ -65,6 +65,16 @@ export class Nodes {
 /** Returns an exponential back-off. Jitter shortens it by up to half, so that clients do not all retry at once. */
 export function backoffMs(failures: number, random: number, maxMs = PAUSE_MAX_MS): number {
   return Math.min(PAUSE_MIN_MS * PAUSE_GROWTH ** failures, maxMs) * (0.5 + random / 2);
+}
+
+/** Orders the items by one random number from 0 to 1. Each draw uses up its leading digits, and 0 keeps the order. */
+function shuffled<T>(items: T[], random: number): T[] {
+  const drawn: T[] = [];
+  for (let rest = random; items.length > 0; rest %= 1) {
+    rest *= items.length;
+    drawn.push(...items.splice(Math.min(Math.floor(rest), items.length - 1), 1));
+  }
+  return drawn;
 }
 
 function parse(text: string): string {

@@ -27,10 +27,11 @@ const QUEUE_BYTES_MAX: usize = 256 << 10;
 /// The maximum size of the events of one store change that is queued for listeners. If a change is larger, the
 /// listeners query the state for its events, in pages. The largest single event is within this limit.
 const STEP_BYTES_MAX: usize = 1 << 20;
-/// The maximum number of users and memberships in the index, at 20 to 100 bytes each. Beyond it, users who are not
-/// listening are evicted.
+/// The index holds this many users and memberships, at 20 to 100 bytes each, or `FEED_WEIGHT` for each feed that the
+/// node admits if that is more. Beyond it, users who are not listening are evicted.
 const WEIGHT_MAX: usize = 1 << 20;
-/// The weight of a user towards `WEIGHT_MAX`, in addition to the user's memberships.
+const FEED_WEIGHT: usize = 64;
+/// The weight of a user, in addition to the user's memberships.
 const USER_WEIGHT: usize = 8;
 
 pub(crate) struct LiveIndex {
@@ -99,6 +100,7 @@ pub(crate) struct Index {
     /// The members of each room who are listening.
     listeners: HashMap<RoomId, BTreeSet<UserId>>,
     weight: usize,
+    weight_max: usize,
     encode: fn(FeedEvent) -> Option<EncodedEvent>,
 }
 
@@ -148,8 +150,15 @@ impl Index {
             users: HashMap::new(),
             listeners: HashMap::new(),
             weight: 0,
+            weight_max: WEIGHT_MAX,
             encode,
         }
+    }
+
+    /// Makes space for the users of this many feeds.
+    pub(super) fn for_feeds(self, feeds_max: usize) -> Self {
+        let weight_max = WEIGHT_MAX.max(feeds_max.saturating_mul(FEED_WEIGHT));
+        Self { weight_max, ..self }
     }
 
     pub(super) fn rooms(&self, user: UserId) -> Option<Arc<Vec<RoomId>>> {
@@ -173,14 +182,14 @@ impl Index {
     pub(super) fn add_user(&mut self, user: UserId, seen: Revision, mut rooms: Vec<RoomId>) -> bool {
         rooms.sort_unstable();
         let counts = rooms.len() + USER_WEIGHT;
-        if self.weight + counts > WEIGHT_MAX {
+        if self.weight + counts > self.weight_max {
             self.sweep();
             let idle = self.users.iter().filter(|(_, known)| known.senders.is_empty());
             for user in idle.map(|(user, _)| *user).collect::<Vec<_>>() {
                 self.remove_user(user);
             }
         }
-        if self.weight + counts > WEIGHT_MAX {
+        if self.weight + counts > self.weight_max {
             return false;
         }
         self.weight += counts;
@@ -669,6 +678,8 @@ mod tests {
         assert!(index.add_user(UserId(3), Revision(40), many(10, 5)));
         assert!(index.rooms(UserId(2)).is_none() && index.rooms(USER).is_some());
         assert!(!index.add_user(UserId(4), Revision(40), many(10, WEIGHT_MAX)));
+        let mut larger = Index::new(at(40), [], encode).for_feeds(20_000);
+        assert!(larger.add_user(UserId(4), Revision(40), many(10, WEIGHT_MAX)));
     }
 
     #[test]

@@ -30,6 +30,7 @@ use self::index::{Index, LiveIndex};
 use crate::admission::budget::LARGE_BYTES;
 use crate::admission::metered::query_limited;
 use crate::admission::offload::{WorkPermits, block_in_place_if};
+use crate::config::Limits;
 use crate::replica::{Level, ReadOptions, ReplicaError, SharedReplica, position_of};
 
 /// The number of rooms per query while the index is first built.
@@ -65,6 +66,7 @@ pub struct Hub {
     replica: SharedReplica,
     long_work: Arc<WorkPermits>,
     request_timeout: Duration,
+    feeds_max: usize,
     closing: CancellationToken,
     pub(super) encoding: Encoding,
     /// The index of listeners. It is `None` until a feed is requested, and again after a long time without use. The
@@ -76,7 +78,7 @@ impl Hub {
     pub(crate) fn new(
         replica: SharedReplica,
         long_work: Arc<WorkPermits>,
-        request_timeout: Duration,
+        limits: &Limits,
         closing: CancellationToken,
         encoding: Encoding,
     ) -> Arc<Self> {
@@ -84,7 +86,8 @@ impl Hub {
         Arc::new(Self {
             replica,
             long_work,
-            request_timeout,
+            request_timeout: limits.request_timeout,
+            feeds_max: limits.streams_max.max(limits.sockets_max),
             closing,
             encoding,
             live,
@@ -422,7 +425,7 @@ async fn read_all(hub: &Hub) -> Result<Index, ReplicaError> {
         let is_last = part.len() < ROOMS_AT_ONCE;
         rooms.extend(part);
         if is_last {
-            return Ok(Index::new(position, rooms, hub.encoding.event));
+            return Ok(Index::new(position, rooms, hub.encoding.event).for_feeds(hub.feeds_max));
         }
     }
 }

@@ -46,6 +46,10 @@ pub(crate) struct NodeSettings {
     #[arg(long, env = "QUORATE_REPLACE_IF_EMPTY", value_name = "BOOL", num_args = 0..=1, require_equals = true,
           default_missing_value = "true")]
     pub(crate) replace_if_empty: Option<bool>,
+    /// Maximum number of client connections, from 100 to 10000000. The node takes as many WebSockets, and seven eighths
+    /// as many event streams. It admits fewer connections if its limit of open files is too low [default: 16000]
+    #[arg(long, env = "QUORATE_CONNECTIONS_MAX", value_name = "N")]
+    pub(crate) connections_max: Option<usize>,
     /// Number of threads that handle requests and replication, from 1 to 255
     /// [default: the number of cores minus 1, at least 1] [example: 4]
     #[arg(long, env = "QUORATE_WORKER_THREADS", value_name = "N")]
