@@ -35,6 +35,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::backup::checkpoints::Backups;
 use crate::clock::{Clock, WallClock};
+use crate::cluster::admin::unexpected;
 use crate::cluster::failover::Failover;
 use crate::cluster::leadership::contact::LeaderContact;
 use crate::cluster::reconfiguration::progress::Changes;
@@ -562,12 +563,34 @@ impl<S: StateStore> Replica for NodeCore<S> {
             peer_addr: node.peer_addr,
             replaces: node.replaces,
         };
-        Box::pin(async move {
-            match self.admin(request, Instant::from_std(deadline)).await? {
-                AdminReply::Begun(change) => Ok(change.into_api()),
-                other => Err(unexpected(&other)),
-            }
-        })
+        Box::pin(self.begin_change(request, deadline))
+    }
+
+    fn is_read_replica(&self, id: u64) -> bool {
+        self.book.is_replica(id)
+    }
+
+    fn add_read_replica(
+        &self,
+        node: NewNode,
+        deadline: std::time::Instant,
+    ) -> BoxFuture<'_, Result<MembershipChange, AdminError>> {
+        let request = AdminRequest::AddReplica {
+            id: node.id,
+            client_url: node.client_url,
+            peer_addr: node.peer_addr,
+            replaces: node.replaces,
+        };
+        Box::pin(self.begin_change(request, deadline))
+    }
+
+    fn promote(
+        &self,
+        id: u64,
+        replaces: Option<u64>,
+        deadline: std::time::Instant,
+    ) -> BoxFuture<'_, Result<MembershipChange, AdminError>> {
+        Box::pin(self.begin_change(AdminRequest::Promote { id, replaces }, deadline))
     }
 
     fn remove_node(&self, id: u64, deadline: std::time::Instant) -> BoxFuture<'_, Result<(), AdminError>> {
@@ -630,6 +653,10 @@ impl<S: StateStore> Replica for NodeCore<S> {
         self.whispers.send(payload);
     }
 
+    fn whisper_to(&self, node: u64, payload: Bytes) {
+        self.whispers.send_to(Some(node), payload);
+    }
+
     fn whispers(&self) -> broadcast::Receiver<Bytes> {
         self.whispers.subscribe()
     }
@@ -637,8 +664,4 @@ impl<S: StateStore> Replica for NodeCore<S> {
     fn shutting_down(&self) -> BoxFuture<'static, ()> {
         Box::pin(self.stopping.clone().cancelled_owned())
     }
-}
-
-fn unexpected(reply: &AdminReply) -> AdminError {
-    ReplicaError::CommitUnknown(format!("unexpected reply {reply:?} to an administration request")).into()
 }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use crate::wire::Cluster;
 
 /// The maximum number of nodes that a client learns about. It is larger than any cluster.
-const NODES_MAX: usize = 32;
+const NODES_MAX: usize = 128;
 /// The first backoff after a node fails. It grows by only 50 % with each failure, so that a client resumes soon after
 /// the cluster has replaced its leader.
 const BACKOFF_MIN: Duration = Duration::from_millis(10);
@@ -270,6 +270,7 @@ mod tests {
                 applied: 0,
                 lag: 0,
                 problem: None,
+                replica: false,
             })
             .collect();
         Cluster {

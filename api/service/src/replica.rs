@@ -88,6 +88,30 @@ pub trait Replica: Send + Sync + 'static {
     /// change.
     fn add_node(&self, node: NewNode, deadline: Instant) -> BoxFuture<'_, Result<MembershipChange, AdminError>>;
 
+    /// Returns whether the member with this id is a read replica. The default is false.
+    fn is_read_replica(&self, _id: u64) -> bool {
+        false
+    }
+
+    /// Like [`Self::add_node`], for a node that never votes. By default it is refused.
+    fn add_read_replica(
+        &self,
+        _node: NewNode,
+        _deadline: Instant,
+    ) -> BoxFuture<'_, Result<MembershipChange, AdminError>> {
+        Box::pin(async { Err(AdminError::Conflict("this store has no read replicas".to_owned())) })
+    }
+
+    /// Starts making a read replica a voter, in place of the voter that it `replaces`. By default it is refused.
+    fn promote(
+        &self,
+        id: u64,
+        _replaces: Option<u64>,
+        _deadline: Instant,
+    ) -> BoxFuture<'_, Result<MembershipChange, AdminError>> {
+        Box::pin(async move { Err(AdminError::NotFound(format!("node {id} is not a read replica"))) })
+    }
+
     /// Removes a node, and returns when the removal is committed.
     fn remove_node(&self, id: u64, deadline: Instant) -> BoxFuture<'_, Result<(), AdminError>>;
 
@@ -120,6 +144,11 @@ pub trait Replica: Send + Sync + 'static {
 
     /// Sends short-lived gossip to all other nodes. It is not stored and may be lost.
     fn whisper(&self, _news: Bytes) {}
+
+    /// Sends gossip that only one node needs. By default all nodes get it.
+    fn whisper_to(&self, _node: u64, news: Bytes) {
+        self.whisper(news);
+    }
 
     /// Subscribes to the gossip of other nodes. By default none arrives.
     fn whispers(&self) -> broadcast::Receiver<Bytes> {

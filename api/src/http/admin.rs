@@ -115,7 +115,7 @@ impl Call {
             self.check_admin(intent, node).await?;
             self.check_redirect(intent).await?;
             // A joining node repeats its request many times, so audit it only once, after it has succeeded.
-            let is_repeated = event.0 == AuditAction::AddNode;
+            let is_repeated = matches!(event.0, AuditAction::AddNode | AuditAction::AddReplica);
             if !is_repeated {
                 self.app
                     .audit

@@ -439,6 +439,29 @@ impl Replica for MemoryReplica {
         .boxed()
     }
 
+    fn add_read_replica(
+        &self,
+        node: NewNode,
+        deadline: Instant,
+    ) -> BoxFuture<'_, Result<MembershipChange, AdminError>> {
+        self.add_node(node, deadline)
+    }
+
+    fn promote(
+        &self,
+        id: u64,
+        replaces: Option<u64>,
+        deadline: Instant,
+    ) -> BoxFuture<'_, Result<MembershipChange, AdminError>> {
+        let node = NewNode {
+            id,
+            client_url: String::new(),
+            peer_addr: String::new(),
+            replaces,
+        };
+        self.add_node(node, deadline)
+    }
+
     fn remove_node(&self, id: u64, deadline: Instant) -> BoxFuture<'_, Result<(), AdminError>> {
         self.administer(AdminCall::Remove(id), Some(deadline)).boxed()
     }

@@ -17,9 +17,10 @@ const SLOW_SYNC_MS: std::ops::Range<u64> = 20..400;
 /// The range from which a slow network's highest latency is drawn. A healthy network takes up to [`LATENCY_MS_MAX`].
 const SLOW_LATENCY_MS: std::ops::Range<u64> = 20..200;
 pub(crate) const LATENCY_MS_MAX: u64 = 5;
-/// The limits of the cluster's size when nodes are added and removed.
+/// The limits of the number of voters when nodes are added and removed.
 const MEMBERS_MIN: usize = 3;
 const MEMBERS_MAX: usize = 6;
+const REPLICAS_MAX: usize = 2;
 const JUMP_MS: std::ops::Range<i64> = -7_200_000..7_200_000;
 
 /// How a link is broken.
@@ -76,6 +77,12 @@ pub(crate) enum Fault {
     ReplaceNode {
         node: u64,
     },
+    AddReplica,
+    /// A read replica becomes a voter, optionally in place of a voter that is lost permanently.
+    Promote {
+        node: u64,
+        replaces: Option<u64>,
+    },
 }
 
 impl Fault {
@@ -100,6 +107,8 @@ impl Fault {
             Self::AddNode => "node added",
             Self::RemoveNode { .. } => "node removed",
             Self::ReplaceNode { .. } => "node replaced",
+            Self::AddReplica => "replica added",
+            Self::Promote { .. } => "replica promoted",
         }
     }
 }
@@ -114,6 +123,8 @@ impl fmt::Display for Fault {
 pub(crate) struct ClusterState {
     /// The members that are not permanently lost.
     pub(crate) members: BTreeSet<u64>,
+    /// The members that are read replicas.
+    pub(crate) replicas: Vec<u64>,
     pub(crate) running: BTreeSet<u64>,
     /// The links that are already broken, keyed by their two node ids, the smaller first.
     pub(crate) broken: BTreeMap<(u64, u64), CutKind>,
@@ -153,7 +164,9 @@ fn draw_fault(rng: &mut ChaCha8Rng, situation: &ClusterState) -> Option<Fault> {
         nodes.truncate(if all { nodes.len() } else { nodes.len().div_ceil(2) });
         nodes
     };
-    Some(match rng.random_range(0..100) {
+    let (replicas, is_replica) = (&situation.replicas, situation.replicas.contains(&node));
+    let voters = members.len() - replicas.len();
+    Some(match rng.random_range(0..112) {
         0..16 => Fault::Crash { nodes: vec![node] },
         16..20 => Fault::Crash { nodes: several(rng) },
         20..28 => Fault::PowerLoss { nodes: vec![node] },
@@ -173,9 +186,17 @@ fn draw_fault(rng: &mut ChaCha8Rng, situation: &ClusterState) -> Option<Fault> {
         68..73 if situation.running.contains(&node) => Fault::CopyDisk { node },
         73..84 => Fault::Snapshot { node },
         84..88 => Fault::Transfer,
-        88..92 if situation.may_change && members.len() < MEMBERS_MAX => Fault::AddNode,
-        92..96 if situation.may_change && members.len() > MEMBERS_MIN => Fault::RemoveNode { node },
-        96..100 if situation.may_change => Fault::ReplaceNode { node },
+        88..92 if situation.may_change && voters < MEMBERS_MAX => Fault::AddNode,
+        92..96 if situation.may_change && (is_replica || voters > MEMBERS_MIN) => Fault::RemoveNode { node },
+        96..100 if situation.may_change && !is_replica => Fault::ReplaceNode { node },
+        100..107 if situation.may_change && replicas.len() < REPLICAS_MAX => Fault::AddReplica,
+        107..110 if situation.may_change && !is_replica => Fault::Promote {
+            node: *replicas.choose(rng)?,
+            replaces: (voters >= MEMBERS_MAX || rng.random_bool(0.5)).then_some(node),
+        },
+        110..112 => Fault::RemoveNode {
+            node: *replicas.choose(rng).filter(|_| situation.may_change)?,
+        },
         _ => return None,
     })
 }

@@ -42,11 +42,13 @@ const ELECTION_MIN_MS: u64 = 500;
 const ELECTION_MAX_MS: u64 = 1000;
 
 /// An operator's request to a node.
-#[derive(Debug)]
+#[derive(Debug, Clone, Copy)]
 pub(crate) enum AdminRequest {
     Snapshot,
     Transfer,
     Add { id: u64, replaces: Option<u64> },
+    AddReplica { id: u64 },
+    Promote { id: u64, replaces: Option<u64> },
     Remove { id: u64 },
 }
 
@@ -275,24 +277,27 @@ async fn execute(core: Core, order: AdminRequest) {
     let done = match order {
         AdminRequest::Snapshot => core.take_snapshot().await,
         AdminRequest::Transfer => core.transfer(None, deadline).await.map(|_| ()),
-        AdminRequest::Add { id, replaces } => {
-            let InitialMember {
-                id,
-                peer_addr,
-                client_url,
-            } = member(id);
-            let node = NewNode {
-                id,
-                client_url,
-                peer_addr,
-                replaces,
-            };
-            core.add_node(node, deadline).await.map(|_| ())
-        }
+        AdminRequest::Add { id, replaces } => core.add_node(new_node(id, replaces), deadline).await.map(drop),
+        AdminRequest::AddReplica { id } => core.add_read_replica(new_node(id, None), deadline).await.map(drop),
+        AdminRequest::Promote { id, replaces } => core.promote(id, replaces, deadline).await.map(drop),
         AdminRequest::Remove { id } => core.remove_node(id, deadline).await,
     };
     if let Err(error) = done {
         tracing::debug!(%error, "an operator request failed");
+    }
+}
+
+fn new_node(id: u64, replaces: Option<u64>) -> NewNode {
+    let InitialMember {
+        id,
+        peer_addr,
+        client_url,
+    } = member(id);
+    NewNode {
+        id,
+        client_url,
+        peer_addr,
+        replaces,
     }
 }
 

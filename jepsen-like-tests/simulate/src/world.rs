@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use quorate_service::replica::Replica;
 use quorate_storage::log::LogStore;
 use quorate_storage::state::{MemoryState, StateStore};
 use quorate_torture::checker::{self, streams};
@@ -25,7 +26,7 @@ use crate::clients::{ClientState, ROOMS, STREAM_ROOM, all_messages};
 use crate::disk::{Disk, SYNC_MS_MAX};
 use crate::faults::{ClusterState, CutKind, Fault, LATENCY_MS_MAX, NextFault, link, next_fault};
 use crate::invariants::{InvariantChecker, NodeView};
-use crate::node::{AdminRequest, Node, host, member, round_trip_ms};
+use crate::node::{AdminRequest, Core, Node, host, member, round_trip_ms};
 use crate::outcome::{Counts, Outcome};
 use crate::transport::Connections;
 
@@ -144,8 +145,8 @@ struct World {
     running: BTreeSet<u64>,
     /// Nodes that are lost permanently or were removed from the cluster.
     retired: BTreeSet<u64>,
-    /// The node that is being added, and the node that it replaces, if any.
-    pending_add: Option<(u64, Option<u64>)>,
+    /// The request to add or promote a node, until it has taken effect.
+    pending_add: Option<AdminRequest>,
     /// The node that runs on an older copy of its disk, and its deadline for exiting. No new fault starts meanwhile.
     on_copy: Option<(u64, Duration)>,
     broken: BTreeMap<(u64, u64), CutKind>,
@@ -365,6 +366,7 @@ impl World {
             running: self.running.intersection(&members).copied().collect(),
             // An operator makes one membership change at a time, and none while a node is down.
             may_change: self.pending_add.is_none() && members.is_subset(&self.running),
+            replicas: members.iter().copied().filter(|id| self.is_replica(*id)).collect(),
             members: members.difference(&self.retired).copied().collect(),
             broken: self.broken.clone(),
             leader: self.leader(),
@@ -390,6 +392,12 @@ impl World {
         };
         let leader = self.leader().and_then(|id| of(&self.nodes[&id]));
         leader.or_else(|| self.nodes.values().find_map(of)).unwrap_or_default()
+    }
+
+    /// Returns whether any running node knows this one as a read replica.
+    fn is_replica(&self, id: u64) -> bool {
+        let mut cores = self.nodes.values().filter_map(|node| node.core());
+        !self.retired.contains(&id) && cores.any(|core| core.is_read_replica(id))
     }
 
     fn inject(&mut self, fault: Fault, lasts: Duration) {
@@ -437,7 +445,16 @@ impl World {
                     self.nodes[&leader].request(AdminRequest::Transfer);
                 }
             }
-            Fault::AddNode => self.add_node(None),
+            Fault::AddNode => self.add_node(|id| AdminRequest::Add { id, replaces: None }),
+            Fault::AddReplica => self.add_node(|id| AdminRequest::AddReplica { id }),
+            Fault::Promote { node, replaces } => {
+                if let Some(old) = replaces {
+                    self.crash(old, None);
+                    self.retired.insert(old);
+                }
+                self.pending_add = Some(AdminRequest::Promote { id: node, replaces });
+                self.request_pending_add();
+            }
             Fault::RemoveNode { node } => {
                 if let Some(leader) = self.leader() {
                     self.nodes[&leader].request(AdminRequest::Remove { id: node });
@@ -446,31 +463,43 @@ impl World {
             Fault::ReplaceNode { node } => {
                 self.crash(node, None);
                 self.retired.insert(node);
-                self.add_node(Some(node));
+                let replaces = Some(node);
+                self.add_node(|id| AdminRequest::Add { id, replaces });
             }
         }
     }
 
     /// Starts a new node and asks the leader to add it.
-    fn add_node(&mut self, replaces: Option<u64>) {
+    fn add_node(&mut self, request: impl FnOnce(u64) -> AdminRequest) {
         let id = self.nodes.last_key_value().map_or(1, |(id, _)| id + 1);
         let mut listed: Vec<u64> = self.members().into_iter().collect();
         listed.push(id);
         self.add_host(id, &listed);
-        self.pending_add = Some((id, replaces));
+        self.pending_add = Some(request(id));
         self.request_pending_add();
     }
 
     /// Asks the leader for the pending membership change, and schedules retries until it has taken effect.
     fn request_pending_add(&mut self) {
-        let Some((id, replaces)) = self.pending_add else { return };
+        let Some(request) = self.pending_add else { return };
         if let Some(leader) = self.leader() {
             let members = self.members();
-            if members.contains(&id) && replaces.is_none_or(|old| !members.contains(&old)) {
+            let is_done = match request {
+                AdminRequest::AddReplica { id } => members.contains(&id),
+                // An earlier request may have removed the replica meanwhile.
+                AdminRequest::Promote { id, replaces } if self.retired.contains(&id) => {
+                    return self.add_node(|id| AdminRequest::Add { id, replaces });
+                }
+                AdminRequest::Add { id, replaces } | AdminRequest::Promote { id, replaces } => {
+                    members.contains(&id) && !self.is_replica(id) && replaces.is_none_or(|old| !members.contains(&old))
+                }
+                AdminRequest::Snapshot | AdminRequest::Transfer | AdminRequest::Remove { .. } => true,
+            };
+            if is_done {
                 self.pending_add = None;
                 return;
             }
-            self.nodes[&leader].request(AdminRequest::Add { id, replaces });
+            self.nodes[&leader].request(request);
         }
         self.schedule(RETRY_INTERVAL, ScheduledAction::RequestPendingAdd);
     }
@@ -613,8 +642,7 @@ impl World {
             return false;
         };
         let log_end = self.nodes[&leader].disk().log.durable_state().last;
-        let voters: BTreeSet<u64> = core.raft.voter_ids().collect();
-        voters.iter().all(|id| {
+        serving_nodes(&core).iter().all(|id| {
             let applied = self.nodes[id].core().and_then(|core| core.applied.borrow().log_id);
             applied.is_some() && applied == log_end
         })
@@ -623,10 +651,10 @@ impl World {
     fn check_history(&mut self) -> Result<(), Violation> {
         let leader = self.leader().expect("a leader was waited for");
         let core = self.nodes[&leader].core().expect("it runs");
-        let voters: BTreeSet<u64> = core.raft.voter_ids().collect();
+        let nodes = serving_nodes(&core);
         drop(core);
         let mut hashes = BTreeMap::new();
-        for id in &voters {
+        for id in &nodes {
             let state = self.nodes[id].disk().state;
             hashes.insert(*id, state.state_hash().map_err(|error| split(error.to_string()))?);
             self.drain(*id, &state);
@@ -674,6 +702,12 @@ impl World {
             });
         }
     }
+}
+
+/// Returns the voters and the read replicas.
+fn serving_nodes(core: &Core) -> BTreeSet<u64> {
+    let replicas = core.book.members().into_keys().filter(|id| core.is_read_replica(*id));
+    core.raft.voter_ids().chain(replicas).collect()
 }
 
 /// Splits a message of the form `name: description` into a violation.

@@ -73,6 +73,12 @@ impl Cluster {
         self.wait_ready(&[id]).await
     }
 
+    /// Starts a new node with `--join --replica` and waits until it is ready.
+    pub async fn add_replica(&self, id: u64) -> Result<()> {
+        self.start_new(&NewNode::new(id).serve_args(&["--replica"])).await?;
+        self.wait_ready(&[id]).await
+    }
+
     /// Starts a new node that joins the cluster. Does not wait for it.
     pub async fn start_new(&self, newcomer: &NewNode) -> Result<()> {
         self.prepare_new(newcomer).await?;
@@ -105,7 +111,7 @@ impl Cluster {
 
     /// Prepares a node with a new id and free addresses. [`Cluster::restart`] starts it. This works even if no node
     /// responds.
-    pub(crate) async fn prepare_another(&self) -> Result<NewNode> {
+    pub(crate) async fn prepare_another(&self, args: &[&str]) -> Result<NewNode> {
         let (id, slot) = {
             let roster = self.roster();
             let ids = roster.all().into_iter().map(|(id, _)| id);
@@ -115,7 +121,7 @@ impl Cluster {
         };
         let newcomer = NewNode {
             slot: Slot::Free(slot),
-            ..NewNode::new(id)
+            ..NewNode::new(id).serve_args(args)
         };
         self.prepare_joining(&newcomer, self.endpoints()).await?;
         Ok(newcomer)

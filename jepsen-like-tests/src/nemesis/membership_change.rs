@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, bail};
 use futures::future::join_all;
 use reqwest::Method;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::heal::check_for_exit;
 use super::registry::{Claim, ExitPolicy, MembershipGuard};
@@ -24,39 +24,56 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// A desired membership change: add a node, remove a node, or both.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct MembershipChange {
-    add: bool,
+    add: Option<Addition>,
     remove: Option<u64>,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Addition {
+    Voter,
+    Replica,
+    /// This read replica becomes a voter.
+    Promotion(u64),
+}
+
 impl MembershipChange {
+    const fn new(add: Option<Addition>, remove: Option<u64>) -> Self {
+        Self { add, remove }
+    }
+
     /// Returns a change that replaces `old` with a new node. `old` must have exited, or be safe to kill.
     pub(super) fn replace(old: u64) -> Self {
-        Self {
-            add: true,
-            remove: Some(old),
-        }
+        Self::new(Some(Addition::Voter), Some(old))
     }
 
     pub(super) fn add() -> Self {
-        Self {
-            add: true,
-            remove: None,
-        }
+        Self::new(Some(Addition::Voter), None)
+    }
+
+    pub(super) fn add_replica() -> Self {
+        Self::new(Some(Addition::Replica), None)
+    }
+
+    /// Returns a change that replaces the voter `old` with a read replica.
+    pub(super) fn promote(replica: u64, old: u64) -> Self {
+        Self::new(Some(Addition::Promotion(replica)), Some(old))
     }
 
     pub(super) fn remove(old: u64) -> Self {
-        Self {
-            add: false,
-            remove: Some(old),
-        }
+        Self::new(None, Some(old))
     }
 
     /// Performs the change and returns the id of the new node, if there is one. The caller must hold the lock for
     /// membership changes, and keep the old node reserved (its `Claim`) until this returns.
     pub(super) async fn perform(self, cluster: &Arc<Cluster>, _change: &MembershipGuard) -> Result<Option<u64>> {
+        let args: &[&str] = if self.add == Some(Addition::Replica) {
+            &["--replica"]
+        } else {
+            &[]
+        };
         let mut new = match self.add {
-            true => Some(newcomer(cluster).await?),
-            false => None,
+            Some(Addition::Voter | Addition::Replica) => Some(newcomer(cluster, args).await?),
+            Some(Addition::Promotion(_)) | None => None,
         };
         let end = Instant::now() + CHANGE_TIMEOUT;
         let mut seen = "no node was asked yet".to_owned();
@@ -69,7 +86,7 @@ impl MembershipChange {
                 Step::Done => break,
                 Step::Again => {}
                 Step::Stranded => {
-                    if let Some((stranded, _)) = new.replace(newcomer(cluster).await?) {
+                    if let Some((stranded, _)) = new.replace(newcomer(cluster, args).await?) {
                         clean_up_removed(cluster, stranded.id()).await;
                     }
                 }
@@ -123,7 +140,7 @@ impl MembershipChange {
             return Ok(Step::Again);
         };
         let via = *via;
-        let entered = new.is_none_or(|new| is_voter(members, new.id()));
+        let entered = self.has_entered(members, new);
         let busy = members["changes"].as_array().is_some_and(|changes| {
             let mut steps = changes.iter().filter_map(|change| change["step"].as_str());
             steps.any(|step| !matches!(step, "done" | "failed"))
@@ -147,7 +164,15 @@ impl MembershipChange {
         let call = match (new, self.remove) {
             (Some(new), old) if !entered => {
                 let old = old.filter(|old| node_of(members, *old).is_some());
-                Call::post("/v1/cluster/nodes", &cluster.registration(new, old))
+                let list = if self.add == Some(Addition::Replica) {
+                    "replicas"
+                } else {
+                    "nodes"
+                };
+                Call::post(format!("/v1/cluster/{list}"), &cluster.registration(new, old))
+            }
+            (None, old) if let Some(Addition::Promotion(id)) = self.add => {
+                Call::post(format!("/v1/cluster/nodes/{id}/promote"), &json!({ "replaces": old }))
             }
             (_, Some(old)) => Call::new(Method::DELETE, format!("/v1/cluster/nodes/{old}")),
             (_, None) => return Ok(Step::Again),
@@ -161,9 +186,18 @@ impl MembershipChange {
 
     /// Returns whether this `/v1/cluster` response shows the change as complete.
     fn is_complete(self, members: &Value, new: Option<&NewNode>) -> bool {
-        let entered = new.is_none_or(|new| is_voter(members, new.id()));
-        let left = self.remove.is_none_or(|old| node_of(members, old).is_none());
-        entered && left
+        self.has_entered(members, new) && self.remove.is_none_or(|old| node_of(members, old).is_none())
+    }
+
+    /// Returns whether the node that is added or promoted has its role, or there is no such node.
+    fn has_entered(self, members: &Value, new: Option<&NewNode>) -> bool {
+        match (self.add, new) {
+            (Some(Addition::Promotion(id)), _) => is_voter(members, id),
+            (Some(Addition::Replica), Some(new)) => {
+                node_of(members, new.id()).is_some_and(|node| node["replica"] == true)
+            }
+            (_, new) => new.is_none_or(|new| is_voter(members, new.id())),
+        }
     }
 }
 
@@ -176,8 +210,8 @@ enum Step {
 }
 
 /// Prepares a new node and reserves it, so that no other fault starts or kills it.
-async fn newcomer(cluster: &Arc<Cluster>) -> Result<(NewNode, Option<Claim>)> {
-    let newcomer = cluster.prepare_another().await?;
+async fn newcomer(cluster: &Arc<Cluster>, args: &[&str]) -> Result<(NewNode, Option<Claim>)> {
+    let newcomer = cluster.prepare_another(args).await?;
     let claim = cluster.active_faults.claim(&[newcomer.id()], ExitPolicy::Forbidden);
     Ok((newcomer, claim))
 }

@@ -20,6 +20,7 @@ mod pause;
 mod pick;
 mod power;
 mod registry;
+mod replicas;
 mod requests;
 mod rollback;
 mod slow_names;
@@ -108,6 +109,7 @@ pub fn all() -> Vec<Box<dyn Fault>> {
         Box::new(damage::Truncate),
         Box::new(rollback::Rollback),
         Box::new(membership::Membership),
+        Box::new(replicas::Replicas),
         Box::new(requests::Snapshot),
         Box::new(requests::Transfer),
     ]

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use quorate_service::address::is_encrypted;
-use quorate_service::replica::{AdminError, ReplicaError};
-use quorate_state_machine::engine::version::ENCRYPTED_URLS;
+use quorate_service::replica::{AdminError, MembershipChange, ReplicaError};
+use quorate_state_machine::engine::version::{ENCRYPTED_URLS, READ_REPLICAS};
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 
@@ -26,6 +26,10 @@ const REPORT_ADDRESS_ROUND_TRIPS: u32 = 10;
 impl<S: StateStore> NodeCore<S> {
     /// Executes the request on the leader. Retries only while it is certain that the request was not started.
     pub(crate) async fn admin(&self, request: AdminRequest, deadline: Instant) -> Result<AdminReply, AdminError> {
+        if let AdminRequest::AddReplica { .. } | AdminRequest::Promote { .. } = request {
+            let allowed = self.await_version_for(READ_REPLICAS, "a read replica", deadline).await;
+            allowed.map_err(AdminError::Conflict)?;
+        }
         if let AdminRequest::AddNode { client_url, .. } | AdminRequest::Moved { client_url, .. } = &request
             && is_encrypted(client_url)
         {
@@ -60,6 +64,18 @@ impl<S: StateStore> NodeCore<S> {
             {
                 return Err(ReplicaError::NoLeader.into());
             }
+        }
+    }
+
+    /// Executes a request that starts a membership change, and returns the change.
+    pub(crate) async fn begin_change(
+        &self,
+        request: AdminRequest,
+        deadline: std::time::Instant,
+    ) -> Result<MembershipChange, AdminError> {
+        match self.admin(request, Instant::from_std(deadline)).await? {
+            AdminReply::Begun(change) => Ok(change.into_api()),
+            other => Err(unexpected(&other)),
         }
     }
 
@@ -102,8 +118,22 @@ impl<S: StateStore> NodeCore<S> {
                     peer_addr,
                     client_url,
                 };
-                self.add_node_as_leader(node, replaces).await
+                self.add_node_as_leader(node, replaces).await.map(AdminReply::Begun)
             }
+            AdminRequest::AddReplica {
+                id,
+                client_url,
+                peer_addr,
+                replaces,
+            } => {
+                let node = InitialMember {
+                    id,
+                    peer_addr,
+                    client_url,
+                };
+                self.add_replica_as_leader(node, replaces).await.map(AdminReply::Begun)
+            }
+            AdminRequest::Promote { id, replaces } => self.promote_as_leader(id, replaces).await.map(AdminReply::Begun),
             AdminRequest::RemoveNode { id } => self.remove_node_as_leader(id).await,
             AdminRequest::Transfer { to } => self.transfer_as_leader(to).await.map(AdminReply::Transferred),
             AdminRequest::Verify => self.verify_as_leader(deadline).await.map(AdminReply::Verified),
@@ -132,4 +162,8 @@ impl<S: StateStore> NodeCore<S> {
             Err(error) => tracing::warn!(%error, "failed to report this node's new addresses to the cluster"),
         }
     }
+}
+
+pub(crate) fn unexpected(reply: &AdminReply) -> AdminError {
+    ReplicaError::CommitUnknown(format!("unexpected reply {reply:?} to an administration request")).into()
 }

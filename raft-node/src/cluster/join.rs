@@ -47,6 +47,8 @@ pub(crate) enum JoinMode {
     Added,
     /// Let this node replace the member that has the same address (see [`crate::lifecycle::self_replacement`]).
     AtOwnAddress,
+    /// Add this node as a read replica.
+    Replica,
 }
 
 pub(crate) async fn join_as<S: StateStore>(
@@ -162,7 +164,7 @@ async fn request_join<S: StateStore>(
         .collect();
     core.book.set_hints(&members);
     let replaces = match (joining, predecessors(&cluster, own.id, &own.peer_addr)) {
-        (JoinMode::Added, _) => None,
+        (JoinMode::Added | JoinMode::Replica, _) => None,
         (JoinMode::AtOwnAddress, (voter, None)) => voter,
         (JoinMode::AtOwnAddress, (_, Some(learner))) => {
             return Ok(JoinStatus::Retry(match client.remove_node(learner).await {
@@ -177,7 +179,11 @@ async fn request_join<S: StateStore>(
         peer_addr: own.peer_addr.clone(),
         replaces,
     };
-    match client.add_node(&node).await {
+    let asked = match joining {
+        JoinMode::Replica => client.add_replica(&node).await,
+        JoinMode::Added | JoinMode::AtOwnAddress => client.add_node(&node).await,
+    };
+    match asked {
         Ok(change) => Ok(JoinStatus::InProgress(format!("{:?}: {}", change.step, change.detail))),
         // Retrying would not help: for example, a removed id stays removed.
         Err(error) if matches!(error.code(), Some("invalid" | "forbidden")) => {

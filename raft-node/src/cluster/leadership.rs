@@ -102,7 +102,7 @@ impl<S: StateStore> NodeCore<S> {
         match self.transfer_as_leader(None).await {
             Ok(leader) => tracing::info!(leader, "leadership was handed over"),
             Err(AdminRefusal::NotLeader) => {}
-            Err(_) if self.book.members().len() == 1 => {}
+            Err(_) if self.book.voting_ids().len() == 1 => {}
             Err(refusal) => tracing::warn!(?refusal, "leadership was not handed over"),
         }
     }

@@ -5,12 +5,13 @@
 //! empty. Then it makes the node a learner and, once it has caught up, a voter. If the node replaces another, one joint
 //! change adds the new voter and removes the old one (Raft paper, section 6).
 //!
-//! From the second step on, the progress is in the log, and every learner is meant to become a voter. So a new leader
-//! continues where the old one stopped.
+//! From the second step on, the progress is in the log, so a new leader continues where the old one stopped. A read
+//! replica stops after the second step (see `replicas`).
 
 mod decisions;
 mod driver;
 pub(crate) mod progress;
+mod replicas;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -23,7 +24,7 @@ use quorate_storage::state::StateStore;
 use tokio::time::{Instant, timeout};
 
 pub(crate) use self::decisions::MemberSet;
-use self::decisions::{check_quorum_with, is_joint};
+use self::decisions::{being_added, check_quorum_with, is_joint};
 pub use self::driver::drive_membership_changes;
 pub use self::progress::Changes;
 use self::progress::{Pending, RemovalGuard, change, removal};
@@ -36,9 +37,6 @@ use crate::raft::types::{Member, TypeConfig};
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long to wait for a membership entry to commit. The entry may still commit after this time-out.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(10);
-/// The maximum number of members; 3 and 5 are usual. Every write waits for a majority of the voters, and each node
-/// keeps connections to all others.
-const MEMBERS_MAX: usize = 9;
 
 impl<S: StateStore> NodeCore<S> {
     /// Returns the membership, or a conflict if it is uncommitted or joint.
@@ -83,15 +81,15 @@ impl<S: StateStore> NodeCore<S> {
         let shown = self.changes.progress();
         let mut changes: Vec<Change> = shown.ended.iter().cloned().collect();
         let current = MemberSet::of(&membership);
-        for (id, member) in current.nodes.iter().filter(|(id, _)| !current.voters.contains(id)) {
-            let matched = replication.get(id).copied().flatten().map_or(0, |log_id| log_id.index);
+        if let Some((id, member)) = current.learner() {
+            let matched = replication.get(&id).copied().flatten().map_or(0, |log_id| log_id.index);
             let files = if self.newest_file().is_some() {
                 "; it must also copy all files before it votes"
             } else {
                 ""
             };
             let behind = format!("{} entries behind{files}", last.saturating_sub(matched));
-            changes.push(change(*id, member.replaces, ChangeStep::CatchingUp, behind));
+            changes.push(change(id, member.replaces, ChangeStep::CatchingUp, behind));
         }
         if is_joint(&membership) {
             let configs = membership.membership().get_joint_config();
@@ -138,13 +136,19 @@ impl<S: StateStore> NodeCore<S> {
         &self,
         node: InitialMember,
         replaces: Option<u64>,
-    ) -> Result<AdminReply, AdminRefusal> {
+    ) -> Result<Change, AdminRefusal> {
         self.catch_up_as_leader().await?;
-        let begun = |change| Ok(AdminReply::Begun(change));
         let id = node.id;
         let _guard = self.changes.membership_lock.lock().await;
         let pending = self.changes.progress().pending.clone();
-        if let Some(mut pending) = pending {
+        if pending
+            .as_ref()
+            .is_some_and(|pending| pending.is_replica && pending.node.id == id)
+        {
+            return Err(replicas::is_replica(id));
+        }
+        // A read replica that has not been reached yet gives way.
+        if let Some(mut pending) = pending.filter(|pending| !pending.is_replica) {
             // A joining node asks to be added by itself, without `replaces`. The operator's request may arrive later,
             // so add its `replaces` to the pending change.
             if pending.node == node && pending.replaces.is_none() && replaces.is_some() {
@@ -154,31 +158,22 @@ impl<S: StateStore> NodeCore<S> {
                 self.changes.progress().pending = Some(pending.clone());
             }
             return if pending.node == node && (replaces.is_none() || pending.replaces == replaces) {
-                begun(pending.change(ChangeStep::Contacting, pending.detail.clone()))
+                Ok(pending.change(ChangeStep::Contacting, pending.detail.clone()))
             } else {
-                Err(AdminRefusal::Conflict(format!(
-                    "node {} is being added: one change at a time, so try again when it has joined",
-                    pending.node.id
-                )))
+                Err(being_added(pending.node.id))
             };
         }
-        if self.book.was_removed(id) {
-            return Err(AdminRefusal::Invalid(format!(
-                "node {id} was removed from this cluster, and an id is never used again: choose a new id"
-            )));
-        }
+        self.check_never_removed(id)?;
         let current = self.stable_membership()?;
+        current.check_addresses(&node, replaces)?;
         let known = current.nodes.get(&id);
         if let Some(known) = known {
-            if (&known.client_url, &known.peer_addr) != (&node.client_url, &node.peer_addr) {
-                return Err(AdminRefusal::AlreadyExists(format!(
-                    "node {id} is a member at {} and {} already, which are not the addresses in this request",
-                    known.client_url, known.peer_addr
-                )));
+            if known.is_replica {
+                return Err(replicas::is_replica(id));
             }
             if !current.voters.contains(&id) {
                 return if replaces.is_none() || known.replaces == replaces {
-                    begun(change(id, known.replaces, ChangeStep::CatchingUp, String::new()))
+                    Ok(change(id, known.replaces, ChangeStep::CatchingUp, String::new()))
                 } else if known.replaces.is_none() {
                     self.check_replaced(&current, id, replaces).await?;
                     let updated = Member {
@@ -187,60 +182,62 @@ impl<S: StateStore> NodeCore<S> {
                     };
                     self.commit_change(ChangeMembers::SetNodes([(id, updated)].into()))
                         .await?;
-                    begun(change(id, replaces, ChangeStep::CatchingUp, String::new()))
+                    Ok(change(id, replaces, ChangeStep::CatchingUp, String::new()))
                 } else {
                     Err(AdminRefusal::Conflict(format!("node {id} is being added already")))
                 };
             }
             if replaces.is_none_or(|old| !current.nodes.contains_key(&old)) {
-                return begun(change(id, replaces, ChangeStep::Done, "the node is a voter".to_owned()));
+                return Ok(change(id, replaces, ChangeStep::Done, "the node is a voter".to_owned()));
             }
         }
         if let (Some(old), Some(_)) = (replaces, known) {
             // The new node is already a voter, so only the removal of the old one remains.
             drop(_guard);
             self.remove_node_as_leader(old).await?;
-            return begun(change(
+            return Ok(change(
                 id,
                 replaces,
                 ChangeStep::Done,
                 format!("node {old} was removed"),
             ));
         }
-        for (other, member) in &current.nodes {
-            let same = member.client_url == node.client_url || member.peer_addr == node.peer_addr;
-            if same && Some(*other) != replaces {
-                return Err(AdminRefusal::AlreadyExists(format!(
-                    "an address is already in use: node {other} is a member at {} and {}",
-                    member.client_url, member.peer_addr
-                )));
-            }
-        }
-        if let Some((other, _)) = current.learner() {
-            return Err(AdminRefusal::Conflict(format!(
-                "node {other} is being added: one change at a time, so try again when it has joined"
-            )));
-        }
-        if current.nodes.len() >= MEMBERS_MAX + usize::from(replaces.is_some()) {
-            return Err(AdminRefusal::Conflict(format!(
-                "the cluster has {} nodes; the maximum is {MEMBERS_MAX}",
-                current.nodes.len()
-            )));
-        }
+        current.check_no_learner()?;
+        current.check_room_for_voter(replaces)?;
         self.check_replaced(&current, id, replaces).await?;
         self.await_live_quorum(&current, Some(id), replaces).await?;
+        Ok(self.begin_contacting(node, replaces, false))
+    }
+
+    fn check_never_removed(&self, id: u64) -> Result<(), AdminRefusal> {
+        match self.book.was_removed(id) {
+            true => Err(AdminRefusal::Invalid(format!(
+                "node {id} was removed from this cluster, and an id is never used again: choose a new id"
+            ))),
+            false => Ok(()),
+        }
+    }
+
+    /// Makes `node` the one that the leader tries to reach, in place of any other. Call it with the membership lock.
+    fn begin_contacting(&self, node: InitialMember, replaces: Option<u64>, is_replica: bool) -> Change {
+        tracing::info!(node = node.id, ?replaces, is_replica, "adding a node");
+        self.book.set_candidate(Some(node.clone()));
         let pending = Pending {
             node,
             replaces,
+            is_replica,
             since: Instant::now(),
             detail: "it has not been reached yet".to_owned(),
         };
-        self.book.set_candidate(Some(pending.node.clone()));
-        let begun_change = pending.change(ChangeStep::Contacting, pending.detail.clone());
-        tracing::info!(node = id, ?replaces, "adding a node");
-        self.changes.progress().pending = Some(pending);
+        let begun = pending.change(ChangeStep::Contacting, pending.detail.clone());
+        let displaced = self.changes.progress().pending.replace(pending);
+        if let Some(displaced) = displaced {
+            let reason = format!("{}, and node {} is being added instead", displaced.detail, begun.node);
+            self.changes
+                .record_finished(displaced.change(ChangeStep::Failed, reason));
+        }
         self.changes.wake.notify_one();
-        begun(begun_change)
+        begun
     }
 
     /// Checks that node `id` may replace the node `replaces` in one change.
@@ -302,11 +299,7 @@ impl<S: StateStore> NodeCore<S> {
             if current.voters.len() == 1 {
                 return Err(AdminRefusal::Conflict("cannot remove the only voter".to_owned()));
             }
-            if let Some((other, _)) = current.learner() {
-                return Err(AdminRefusal::Conflict(format!(
-                    "node {other} is being added: one change at a time, so try again when it has joined"
-                )));
-            }
+            current.check_no_learner()?;
             self.await_live_quorum(&current, None, Some(id)).await?;
             if !self.have_all_files(&(&current.voters - &[id].into())).await {
                 return Err(AdminRefusal::Conflict(

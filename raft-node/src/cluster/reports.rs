@@ -1,6 +1,7 @@
-//! Twice a second, every node asks every other member for a report: its clock, its last applied entry, and the votes
+//! Twice a second, every node asks every other voter for a report: its clock, its last applied entry, and the votes
 //! and log entries that the members have confirmed as synced. From the reports, a node learns whether its clock is
-//! wrong, whether it lags behind, or whether it has lost data that it had confirmed.
+//! wrong, whether it lags behind, or whether it has lost data that it had confirmed. Read replicas are asked only when
+//! somebody looks at the cluster's status.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -126,9 +127,9 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// Asks all other members for their reports, concurrently.
-    pub(crate) async fn collect_reports(&self, within: Duration) {
-        let peers = self.book.members().into_keys().filter(|id| *id != self.book.id);
+    /// Asks these members for their reports, concurrently.
+    pub(crate) async fn collect_reports(&self, members: Vec<u64>, within: Duration) {
+        let peers = members.into_iter().filter(|id| *id != self.book.id);
         let asked = peers.map(|peer| async move {
             let asked = Instant::now();
             let report = self.ask_for_report(peer, within).await;
@@ -159,7 +160,9 @@ impl<S: StateStore> NodeCore<S> {
             .await
         {
             Ok(Reply::Report(report)) => {
-                self.time.record_reading(peer, report.wall_ms, sent);
+                if !self.book.is_replica(peer) {
+                    self.time.record_reading(peer, report.wall_ms, sent);
+                }
                 Some(report)
             }
             // Close a silent connection between followers, so that the next election does not use a dead one.
@@ -183,7 +186,7 @@ pub(crate) async fn collect_reports_regularly<S: StateStore>(core: Arc<NodeCore<
         removals.borrow_and_update();
         let members = core.book.members();
         if !members.is_empty() {
-            core.collect_reports(core.poll_timeout()).await;
+            core.collect_reports(core.book.voting_ids(), core.poll_timeout()).await;
             core.pool.first_reports.cancel();
             let is_member = |id| members.contains_key(&id);
             core.reports.retain(is_member);

@@ -92,7 +92,8 @@ impl<S: StateStore> NodeCore<S> {
         let voters: Vec<u64> = membership.voter_ids().collect();
         let members = self.book.members();
         let within = deadline.saturating_duration_since(Instant::now()).min(STATUS_TIMEOUT);
-        let (mut answers, ()) = tokio::join!(self.poll_members_within(within), self.collect_reports(within));
+        let reports = self.collect_reports(members.keys().copied().collect(), within);
+        let (mut answers, ()) = tokio::join!(self.poll_members_within(within), reports);
         let leader = self.live_leader();
         let changes = answers
             .values()

@@ -10,7 +10,7 @@ use quorate_storage::log::LogStore;
 use tokio::time::sleep;
 
 use super::Eraser;
-use crate::raft::compaction::take_snapshot;
+use crate::raft::compaction::{purge, take_snapshot};
 
 /// How often a step checks a condition that it waits for.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
@@ -98,12 +98,7 @@ impl Eraser {
         while snapshot < last {
             snapshot = take_snapshot(&self.core, &self.core.snapshots).await?;
         }
-        self.core
-            .raft
-            .trigger()
-            .purge_log(last)
-            .await
-            .map_err(io::Error::other)?;
+        purge(&self.core, last).await?;
         // A leader postpones the purge while it sends these entries to a follower. If it stops leading meanwhile, only a
         // newer snapshot makes openraft try again.
         let is_left = || self.log.state().purged.is_none_or(|id| id.index < last);

@@ -115,7 +115,12 @@ impl<S: StateStore> Files<S> {
             while let Some(block) = blocks.next().await {
                 match block {
                     Ok(block) => piece.extend_from_slice(&block),
-                    Err(missing) if is_local || missing.lacking.len() >= self.core.book.members().len() => {
+                    Err(missing)
+                        if is_local
+                            || missing
+                                .lacking
+                                .is_superset(&self.core.book.voting_ids().into_iter().collect()) =>
+                    {
                         tracing::warn!(digest = %content.digest, "the backup omits an uploaded file, because no node has a copy of it");
                         piece.resize(filled, 0);
                         break;

@@ -123,8 +123,7 @@ impl<S: StateStore> Files<S> {
             let lacking: Vec<_> = self
                 .on_disk(|dir| Ok(contents.into_iter().filter(|content| !dir.has(*content)).collect()))
                 .await?;
-            // Ask the leader first, because it is the only node known to be reachable.
-            let from = self.core.leader_hint().unwrap_or(self.core.book.id);
+            let from = self.first_source().unwrap_or(self.core.book.id);
             let copies: Vec<_> = lacking
                 .into_iter()
                 .map(|content| self.copy(content, from).boxed())
@@ -139,6 +138,16 @@ impl<S: StateStore> Files<S> {
         }
     }
 
+    /// Returns the node to ask first for a content. That is the leader, which is known to be reachable. Read replicas
+    /// spread over the voters instead, because there may be many of them.
+    fn first_source(&self) -> Option<u64> {
+        let (book, pool) = (&self.core.book, &self.core.pool);
+        let mut voters = book.voting_ids();
+        voters.retain(|id| book.is_replica(book.id) && pool.is_connected(*id, Purpose::Control));
+        let turn = book.id.checked_rem(voters.len() as u64);
+        turn.map(|turn| voters[turn as usize]).or(self.core.leader_hint())
+    }
+
     /// Records a failed copy. A file content that a majority of the voters lacks counts as lost. Later scans still try
     /// to fetch it, but it does not make this node incomplete, because that would prevent dead nodes from being
     /// replaced.
@@ -149,7 +158,7 @@ impl<S: StateStore> Files<S> {
             CopyError::Missing(Missing { lacking })
                 if each_has_quorum(&self.voters(), |node| lacking.contains(&node)) =>
             {
-                let members = self.core.book.members().into_keys();
+                let members = self.core.book.voting_ids().into_iter();
                 walk.silent.extend(members.filter(|node| !lacking.contains(node)));
             }
             _ => walk.is_behind = true,

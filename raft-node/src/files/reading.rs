@@ -68,7 +68,9 @@ impl<S: StateStore> Files<S> {
     /// Fetches one block. Asks the node in `source` first, and sets `source` to the node that returned the block.
     async fn block(&self, content: Content, block: u64, source: &AtomicU64) -> Result<Bytes, Missing> {
         let first = source.load(Ordering::Relaxed);
-        let others = self.core.book.members().into_keys().filter(|node| *node != first);
+        let book = &self.core.book;
+        let others = book.voting_ids().into_iter().chain(book.replica_ids());
+        let others = others.filter(|node| *node != first);
         let mut nodes = [first].into_iter().chain(others).collect::<Vec<_>>().into_iter();
         let mut asked = FuturesUnordered::new();
         let mut lacking = BTreeSet::new();

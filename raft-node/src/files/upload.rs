@@ -95,7 +95,8 @@ impl<S: StateStore> Files<S> {
     async fn replicate(&self, content: Content) -> Result<(), ReplicaError> {
         let own = self.core.book.id;
         let mut asked = FuturesUnordered::new();
-        for node in self.core.book.members().into_keys() {
+        // Read replicas fetch the content by themselves once the state references it.
+        for node in self.core.book.voting_ids() {
             if node != own {
                 asked.push(async move { (node, self.request_copy(node, content).await) });
             }

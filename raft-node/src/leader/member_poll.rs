@@ -45,7 +45,8 @@ impl<S: StateStore> NodeCore<S> {
             let begun = Instant::now();
             match self.pool.call(id, Purpose::Control, Request::Status, within).await {
                 Ok(Reply::Status(answer)) => {
-                    if connected {
+                    // A read replica may be far away, because no election depends on it.
+                    if connected && !self.book.is_replica(id) {
                         self.round_trips.measured(id, begun.elapsed());
                     }
                     (id, Some(answer))

@@ -24,6 +24,10 @@ const RAISE_TIMEOUT: Duration = Duration::from_secs(10);
 /// it can raise the version.
 const VERSION_UPGRADE_WAIT: Duration = Duration::from_secs(2);
 
+/// A read replica that has not answered for this long no longer holds the version back. If it returns with a build that
+/// is too old, it stops and says so.
+const REPLICA_SILENCE_MAX: Duration = Duration::from_secs(5);
+
 /// The versions that each member's build supports, by node id. `None` if the member did not reply.
 type Builds = BTreeMap<u64, Option<Supported>>;
 
@@ -65,18 +69,34 @@ pub(crate) struct VersionUpgrade {
     in_flight: Option<JoinHandle<()>>,
     /// The last logged description of the members that keep the cluster version from being raised.
     last_logged: String,
+    /// The read replicas that do not answer, each with the time of its first missed poll.
+    silent_replicas: BTreeMap<u64, Instant>,
 }
 
 impl VersionUpgrade {
+    /// Returns the builds that decide the version: all except those of read replicas that have been silent for long.
+    fn deciding(&mut self, mut builds: Builds, replicas: &[u64], now: Instant) -> Builds {
+        let silent = replicas.iter().filter(|id| builds.get(id) == Some(&None));
+        let since = |id: &u64| (*id, self.silent_replicas.get(id).copied().unwrap_or(now));
+        self.silent_replicas = silent.map(since).collect();
+        let silence_of = |id: &u64| self.silent_replicas.get(id).map(|since| now - *since);
+        builds.retain(|id, _| silence_of(id).is_none_or(|silence| silence < REPLICA_SILENCE_MAX));
+        builds
+    }
+
     /// Processes the members' status replies. Starts raising the cluster version if that is possible, and otherwise
     /// logs which members prevent it.
     pub(crate) fn on_poll<S: StateStore>(&mut self, core: &Arc<NodeCore<S>>, member_poll: &MemberPoll) {
         let version = core.applied.borrow().version;
-        let builds = builds(member_poll);
+        let builds = self.deciding(builds(member_poll), &core.book.replica_ids(), Instant::now());
         if let Some(to) = upgrade_target(version, &builds) {
             // Run one upgrade at a time. Its task ends when the outcome is known or the proposal has timed out.
             if self.in_flight.as_ref().is_none_or(JoinHandle::is_finished) {
-                self.in_flight = Some(tokio::spawn(raise(core.clone(), builds, to)));
+                self.in_flight = Some(tokio::spawn(raise(
+                    core.clone(),
+                    member_poll.keys().copied().collect(),
+                    to,
+                )));
             }
             return;
         }
@@ -93,7 +113,7 @@ impl VersionUpgrade {
     }
 }
 
-async fn raise<S: StateStore>(core: Arc<NodeCore<S>>, builds: Builds, to: u32) {
+async fn raise<S: StateStore>(core: Arc<NodeCore<S>>, polled: Vec<u64>, to: u32) {
     // Hold the membership lock, so that no node that might not support the new version is added meanwhile. If the lock
     // is taken, give up: the leader tries again after its next poll of the members.
     let Some(_guard) = core.changes.try_lock_membership() else {
@@ -104,7 +124,7 @@ async fn raise<S: StateStore>(core: Arc<NodeCore<S>>, builds: Builds, to: u32) {
         .with_raft_state(|state| state.membership_state.effective().clone())
         .await;
     let Ok(effective) = effective else { return };
-    if !effective.nodes().map(|(id, _)| id).eq(builds.keys()) {
+    if !effective.nodes().map(|(id, _)| id).eq(&polled) {
         return;
     }
     let command = internal_command(Command::RaiseVersion(RaiseVersion { to }), CLUSTER_VERSION).encode();
@@ -130,6 +150,12 @@ impl<S: StateStore> NodeCore<S> {
     /// Waits briefly for the cluster version that a command needs. A new cluster, or one whose last node was just
     /// upgraded, reaches it soon. The command must not be proposed earlier, because an older build could not read it.
     pub(crate) async fn await_version(&self, needed: u32, deadline: Instant) -> Result<(), ReplicaError> {
+        let awaited = self.await_version_for(needed, "this request", deadline).await;
+        awaited.map_err(ReplicaError::NotReady)
+    }
+
+    /// Like [`Self::await_version`]. The error says that `what` needs the version.
+    pub(crate) async fn await_version_for(&self, needed: u32, what: &str, deadline: Instant) -> Result<(), String> {
         if self.applied.borrow().version >= needed {
             return Ok(());
         }
@@ -140,8 +166,7 @@ impl<S: StateStore> NodeCore<S> {
         if in_time {
             return Ok(());
         }
-        let refused = self.require_version(needed, "this request").await;
-        refused.map_err(ReplicaError::NotReady)
+        self.require_version(needed, what).await
     }
 
     /// Returns an error if the cluster version is below `needed`. The error names the members that hold it back.
@@ -196,5 +221,21 @@ mod tests {
             "node 2 (its build supports 1 to 1), node 3 (it does not answer)"
         );
         assert_eq!(describe_blockers(2, &builds_of(&[Some(2), Some(3)])), "");
+    }
+
+    #[test]
+    fn only_a_read_replica_that_stays_silent_is_left_out() {
+        let build = |max| Some(Supported { min: 1, max });
+        let (mut upgrade, start) = (VersionUpgrade::default(), Instant::now());
+        let mut target = |second: Option<Supported>, replicas: &[u64], at_s| {
+            let now = start + Duration::from_secs(at_s);
+            upgrade_target(5, &upgrade.deciding([(1, build(6)), (2, second)].into(), replicas, now))
+        };
+        assert_eq!(target(None, &[], 0), None);
+        assert_eq!(target(None, &[], 10), None, "a silent voter");
+        assert_eq!(target(None, &[2], 20), None, "it may be restarting");
+        assert_eq!(target(None, &[2], 30), Some(6));
+        assert_eq!(target(build(5), &[2], 40), None, "it serves people with an older build");
+        assert_eq!(target(None, &[2], 50), None, "its silence begins again");
     }
 }

@@ -177,7 +177,7 @@ async fn initialise<S: StateStore>(
                     peer_addr,
                     client_url,
                     store_id,
-                    replaces: None,
+                    ..Member::default()
                 },
             )
         })

@@ -136,7 +136,7 @@ pub(crate) async fn bootstrap_with_progress<L: LogStore, S: StateStore>(
                 peer_addr: member.peer_addr.clone(),
                 client_url: member.client_url.clone(),
                 store_id: stores[&member.id],
-                replaces: None,
+                ..Member::default()
             };
             (member.id, known)
         })
@@ -341,7 +341,7 @@ mod tests {
                 peer_addr: "127.0.0.1:1".to_owned(),
                 client_url: "http://127.0.0.1:2".to_owned(),
                 store_id: 7,
-                replaces: None,
+                ..Member::default()
             };
             let membership = Membership::new(vec![BTreeSet::from([1])], BTreeMap::from([(1, member)])).unwrap();
             write_first_membership(1, membership, &state, &log).await.unwrap();

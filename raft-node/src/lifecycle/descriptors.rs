@@ -4,9 +4,9 @@
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use quorate_api::Limits;
 
-/// Descriptors reserved for the node itself: up to 256 peer connections, 784 RocksDB files, a snapshot transfer, DNS
+/// Descriptors reserved for the node itself: some 800 connections from and to peers, 784 RocksDB files, a snapshot transfer, DNS
 /// look-ups, a few hundred files of the search index, and sockets that are being refused.
-const RESERVE: u64 = 1536;
+const RESERVE: u64 = 2048;
 /// The lowest value to which the limits on concurrent uploads and downloads are scaled down. One user may use a quarter
 /// of each limit, and that quarter must be at least one transfer.
 const TRANSFERS_MIN: usize = 4;

@@ -70,6 +70,8 @@ type Core = NodeCore<RocksState>;
 pub struct RunOptions {
     /// Whether a node whose directory is empty replaces the member at its own address (see [`self_replacement`]).
     pub replace_if_empty: bool,
+    /// Whether a node that joins a cluster asks to be a read replica.
+    pub replica: bool,
     /// The time after which deleted data is gone from the disks.
     pub erase_within: Duration,
     /// The maximum number of client connections. The limit of open files may lower it.
@@ -81,6 +83,7 @@ impl Default for RunOptions {
     fn default() -> Self {
         Self {
             replace_if_empty: false,
+            replica: false,
             erase_within: Duration::from_hours(48),
             connections_max: CONNECTIONS_MAX,
             service: ServiceOptions::default(),
@@ -112,6 +115,9 @@ pub async fn run_with(
     options: RunOptions,
     lines_dropped: impl Fn() -> u64 + Send + Sync + 'static,
 ) -> anyhow::Result<()> {
+    if options.replica {
+        return run_as(JoinMode::Replica, config, options, lines_dropped).await;
+    }
     if !options.replace_if_empty {
         return run_as(JoinMode::Added, config, options, lines_dropped).await;
     }

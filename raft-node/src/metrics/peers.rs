@@ -10,6 +10,7 @@ pub(crate) struct PeerGauges {
     refused: IntGaugeVec,
     clock_offset: Gauge,
     unresolved: IntGauge,
+    is_replica: IntGauge,
     /// The ids of the peers for which the `refused` gauge currently has a series.
     peers: Vec<u64>,
 }
@@ -30,11 +31,13 @@ impl PeerGauges {
                 "quorate_peer_names_unresolved",
                 "Number of peer host names whose last look-up failed.",
             )?,
+            is_replica: IntGauge::new("quorate_server_is_replica", "1 if this node is a read replica.")?,
             peers: Vec::new(),
         };
         registry.register(Box::new(gauges.refused.clone()))?;
         registry.register(Box::new(gauges.clock_offset.clone()))?;
         registry.register(Box::new(gauges.unresolved.clone()))?;
+        registry.register(Box::new(gauges.is_replica.clone()))?;
         Ok(gauges)
     }
 
@@ -54,6 +57,7 @@ impl PeerGauges {
             let gauge = self.refused.with_label_values(&[peer.to_string()]);
             gauge.set(i64::from(refused.contains_key(peer)));
         }
+        self.is_replica.set(core.book.is_replica(core.book.id).into());
         self.clock_offset.set(core.time.offset_ms() as f64 / 1000.0);
         let unresolved = core.unresolved_names().len();
         self.unresolved.set(i64::try_from(unresolved).unwrap_or(i64::MAX));

@@ -26,6 +26,17 @@ pub enum AdminRequest {
         client_url: String,
         peer_addr: String,
     },
+    /// Used from cluster version 5 on, like `Promote`.
+    AddReplica {
+        id: u64,
+        client_url: String,
+        peer_addr: String,
+        replaces: Option<u64>,
+    },
+    Promote {
+        id: u64,
+        replaces: Option<u64>,
+    },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

@@ -26,9 +26,12 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 /// The first cluster version in which all nodes understand gossip.
 const CLUSTER_VERSION_MIN: u32 = 4;
 
+/// A message, with its recipient unless it is for all other nodes.
+type Addressed = (Option<u64>, Bytes);
+
 pub struct Gossip {
-    queue: mpsc::Sender<Bytes>,
-    waiting: Mutex<Option<mpsc::Receiver<Bytes>>>,
+    queue: mpsc::Sender<Addressed>,
+    waiting: Mutex<Option<mpsc::Receiver<Addressed>>>,
     received: broadcast::Sender<Bytes>,
 }
 
@@ -45,7 +48,11 @@ impl Default for Gossip {
 
 impl Gossip {
     pub fn send(&self, message: Bytes) {
-        let _ = self.queue.try_send(message);
+        self.send_to(None, message);
+    }
+
+    pub(crate) fn send_to(&self, node: Option<u64>, message: Bytes) {
+        let _ = self.queue.try_send((node, message));
     }
 
     /// Passes messages from another node to the local subscribers.
@@ -74,18 +81,23 @@ pub(crate) async fn send_gossip<S: StateStore>(core: Arc<NodeCore<S>>) {
     while let Some(first) = waiting.recv().await {
         tokio::time::sleep(BATCH_DELAY).await;
         let rest = std::iter::from_fn(|| waiting.try_recv().ok()).take(BATCH_MAX - 1);
-        let messages: Vec<Bytes> = std::iter::once(first).chain(rest).collect();
+        let messages: Vec<Addressed> = std::iter::once(first).chain(rest).collect();
         if core.applied.borrow().version < CLUSTER_VERSION_MIN {
             continue;
         }
         for to in core.book.members().into_keys().filter(|id| *id != core.book.id) {
+            let own = messages.iter().filter(|(node, _)| node.is_none_or(|node| node == to));
+            let messages: Vec<Blob> = own.map(|(_, message)| Blob(message.clone())).collect();
+            if messages.is_empty() {
+                continue;
+            }
             let semaphore = semaphores
                 .entry(to)
                 .or_insert_with(|| Arc::new(Semaphore::new(IN_FLIGHT_MAX)));
             let Ok(permit) = Arc::clone(semaphore).try_acquire_owned() else {
                 continue;
             };
-            let (pool, messages) = (Arc::clone(&core.pool), messages.iter().cloned().map(Blob).collect());
+            let pool = Arc::clone(&core.pool);
             tokio::spawn(async move {
                 // A failed batch is not sent again.
                 let _ = pool

@@ -123,6 +123,25 @@ impl MemberList {
         self.read().members.clone()
     }
 
+    /// Returns the ids of the members that vote or are about to, which are all except the read replicas.
+    pub(crate) fn voting_ids(&self) -> Vec<u64> {
+        self.ids_where(|member| !member.is_replica)
+    }
+
+    pub(crate) fn replica_ids(&self) -> Vec<u64> {
+        self.ids_where(|member| member.is_replica)
+    }
+
+    fn ids_where(&self, is_wanted: impl Fn(&Member) -> bool) -> Vec<u64> {
+        let known = self.read();
+        let wanted = known.members.iter().filter(|(_, member)| is_wanted(member));
+        wanted.map(|(id, _)| *id).collect()
+    }
+
+    pub(crate) fn is_replica(&self, id: u64) -> bool {
+        self.read().members.get(&id).is_some_and(|member| member.is_replica)
+    }
+
     /// Returns whether this node knows a membership: it was initialised, or was contacted by a node that is.
     pub fn has_members(&self) -> bool {
         !self.read().members.is_empty()
@@ -246,7 +265,7 @@ mod tests {
             peer_addr: "old".into(),
             client_url: "old".into(),
             store_id: u128::from(id) * 11,
-            replaces: None,
+            ..Member::default()
         };
         let nodes: BTreeMap<_, _> = [1, 2, 4].map(|id| (id, member(id))).into();
         member_list.set_members(&Membership::new(vec![[1, 2, 4].into()], nodes).unwrap());

@@ -351,6 +351,17 @@ impl Pool {
         reached
     }
 
+    /// Breaks the stream of appends to a peer, so that openraft starts a new one.
+    pub(crate) fn close_appends(&self, to: u64) {
+        let hang_up = self
+            .slots()
+            .get_mut(&(to, Purpose::Append))
+            .and_then(|slot| slot.hang_up.take());
+        if let Some(hang_up) = hang_up {
+            hang_up.cancel();
+        }
+    }
+
     /// Closes all connections to a peer, so that the next use dials it again.
     fn close_all(&self, to: u64) {
         for (_, slot) in self.slots().iter_mut().filter(|((peer, _), _)| *peer == to) {

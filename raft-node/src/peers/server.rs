@@ -28,10 +28,10 @@ use crate::cluster::failover::Cause;
 use crate::node::NodeCore;
 use crate::raft::types::{TypeConfig, to_raft_log_id, to_raft_vote};
 
-/// The maximum number of open peer connections. Beyond it, new ones are closed at once. It allows for about ten nodes,
-/// each with one connection for each of the seven kinds of traffic (`Purpose`) and one that watches the leader, plus
-/// connections that are being replaced.
-const CONNECTIONS_MAX: usize = 256;
+/// The maximum number of open peer connections. Beyond it, new ones are closed at once. It allows for all voters and
+/// read replicas, each with one connection for each of the seven kinds of traffic (`Purpose`) and one that watches the
+/// leader, plus connections that are being replaced.
+const CONNECTIONS_MAX: usize = 640;
 /// The maximum number of requests in progress on one connection. Beyond it, reading pauses and the peer waits.
 const REQUESTS_MAX: usize = 4096;
 /// The maximum number of replies that wait for the socket. Beyond it, the handlers wait.

@@ -69,6 +69,9 @@ impl From<CallError> for SendError {
 
 /// Sends a snapshot and waits until it is installed. Returns the receiver's vote.
 pub async fn send(pool: &Arc<Pool>, to: u64, vote: Vote, snapshot: Snapshot) -> Result<Vote, SendError> {
+    // Connect first, so that attempts to reach a dead node do not postpone the purge of the log.
+    let connection = pool.connection(to, Purpose::Snapshot, CHUNK_TIMEOUT).await;
+    let protocol = connection.map_err(CallError::from)?.greeted.protocol;
     let transfers = &pool.transfers;
     transfers.sending.fetch_add(1, Ordering::Relaxed);
     let _sending = SendingGuard(transfers);
@@ -87,8 +90,7 @@ pub async fn send(pool: &Arc<Pool>, to: u64, vote: Vote, snapshot: Snapshot) -> 
     };
     let bytes = reader.manifest().total_bytes();
     tracing::info!(peer = to, bytes, last_log_id = ?meta.last_log_id, "sending a snapshot");
-    let connection = pool.connection(to, Purpose::Snapshot, CHUNK_TIMEOUT).await;
-    if connection.map_err(CallError::from)?.greeted.protocol >= PROTOCOL_REPORTS {
+    if protocol >= PROTOCOL_REPORTS {
         let entries = pool.book.confirmations.leader_changes.all();
         send_part(pool, to, Request::LeaderChanges { vote, entries }).await?;
     }

@@ -56,11 +56,17 @@ pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
     // The log size that triggers the next snapshot. It is random, and is drawn only when needed. An unnecessary draw
     // would change all later random numbers in a seeded simulation.
     let mut too_much = None::<u64>;
+    let mut purge_due = 0;
     loop {
         tokio::select! {
             () = core.compaction.wake.notified() => {}
             () = tokio::time::sleep(CHECK_INTERVAL) => {}
         }
+        // A replica has had one pass of this loop to fetch the entries.
+        if log.state().purged.map_or(0, |id| id.index) < purge_due {
+            stop_streams_to_replicas(&core, purge_due);
+        }
+        purge_due = core.compaction.purge_upto.load(Ordering::Relaxed);
         let asked = core.compaction.requested.swap(false, Ordering::Relaxed);
         let room_needed = core.compaction.space_needed.swap(false, Ordering::Relaxed);
         let paused = last.is_some_and(|last| last.elapsed() < PAUSE_MIN);
@@ -135,9 +141,25 @@ async fn compact<S: StateStore>(
         "took a snapshot"
     );
     if let Some(upto) = purge_upto.filter(|upto| *upto > 0) {
-        core.raft.trigger().purge_log(upto).await.map_err(io::Error::other)?;
+        purge(core, upto).await?;
     }
     Ok(())
+}
+
+/// Asks the Raft core to purge the log up to this index. A leader postpones that while it sends those entries to a
+/// voter.
+pub(crate) async fn purge<S: StateStore>(core: &NodeCore<S>, upto: u64) -> io::Result<()> {
+    core.compaction.purge_upto.fetch_max(upto, Ordering::Relaxed);
+    core.raft.trigger().purge_log(upto).await.map_err(io::Error::other)
+}
+
+/// Stops sending entries to the read replicas that hold up a purge. They get a snapshot instead.
+fn stop_streams_to_replicas<S: StateStore>(core: &NodeCore<S>, purge_upto: u64) {
+    for id in core.book.replica_ids() {
+        if core.leads() && core.replicated_to(id) < Some(purge_upto) {
+            core.pool.close_appends(id);
+        }
+    }
 }
 
 /// Takes a snapshot and gives it to the Raft core. Returns the index of the last entry that it covers.

@@ -2,6 +2,7 @@
 //! openraft upgrade is a code change and not a migration.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::convert::identity;
 use std::io;
 
 use bincode::{Decode, Encode};
@@ -18,6 +19,8 @@ use crate::raft::types::{
 const VERSION_1: u8 = 1;
 /// The encoding with `replaces` and removed nodes. No entry uses `replaces` before the cluster version permits it.
 const VERSION_2: u8 = 2;
+/// The encoding with read replicas. It is written only while there is one.
+const VERSION_3: u8 = 3;
 
 #[derive(Debug, Encode, Decode)]
 struct MemberV1 {
@@ -27,75 +30,73 @@ struct MemberV1 {
 }
 
 #[derive(Debug, Encode, Decode)]
-struct MembershipV1 {
-    configs: Vec<BTreeSet<u64>>,
-    nodes: BTreeMap<u64, MemberV1>,
+struct MemberV2 {
+    v1: MemberV1,
+    replaces: Option<u64>,
 }
 
+/// A membership whose members have the encoding `M`.
 #[derive(Debug, Encode, Decode)]
-struct RecordV1 {
-    log_id: Option<log::LogId>,
-    membership: MembershipV1,
-}
-
-#[derive(Debug, Encode, Decode)]
-struct MembershipV2 {
+struct Encoded<M> {
     /// The sets of voters. There is more than one during a change (joint consensus, Raft paper section 6).
     configs: Vec<BTreeSet<u64>>,
-    nodes: BTreeMap<u64, Member>,
+    nodes: BTreeMap<u64, M>,
 }
 
+/// A [`MembershipRecord`]. Version 1 has no removed nodes, so its `R` is `()`.
 #[derive(Debug, Encode, Decode)]
-struct RecordV2 {
+struct Record<M, R> {
     log_id: Option<log::LogId>,
-    membership: MembershipV2,
-    removed: BTreeMap<u64, u128>,
+    membership: Encoded<M>,
+    removed: R,
 }
 
-impl From<MembershipV1> for MembershipV2 {
-    fn from(old: MembershipV1) -> Self {
-        let member = |old: MemberV1| Member {
-            peer_addr: old.peer_addr,
-            client_url: old.client_url,
-            store_id: old.store_id,
-            replaces: None,
-        };
+type Removed = BTreeMap<u64, u128>;
+
+impl From<Member> for MemberV1 {
+    fn from(member: Member) -> Self {
         Self {
-            configs: old.configs,
-            nodes: old.nodes.into_iter().map(|(id, old)| (id, member(old))).collect(),
+            peer_addr: member.peer_addr,
+            client_url: member.client_url,
+            store_id: member.store_id,
         }
     }
 }
 
-impl MembershipV1 {
-    /// Returns `None` if version 1 cannot represent the membership.
-    fn from_raft(membership: &Membership) -> Option<Self> {
-        let member = |(id, member): (&u64, &Member)| {
-            let Member {
-                peer_addr,
-                client_url,
-                store_id,
-                replaces,
-            } = member.clone();
-            let old = MemberV1 {
-                peer_addr,
-                client_url,
-                store_id,
-            };
-            replaces.is_none().then_some((*id, old))
-        };
-        Some(Self {
-            configs: membership.get_joint_config().clone(),
-            nodes: membership.nodes().map(member).collect::<Option<_>>()?,
-        })
+impl From<MemberV1> for Member {
+    fn from(old: MemberV1) -> Self {
+        Self {
+            peer_addr: old.peer_addr,
+            client_url: old.client_url,
+            store_id: old.store_id,
+            ..Self::default()
+        }
     }
 }
 
-impl MembershipV2 {
+impl From<Member> for MemberV2 {
+    fn from(member: Member) -> Self {
+        Self {
+            replaces: member.replaces,
+            v1: member.into(),
+        }
+    }
+}
+
+impl From<MemberV2> for Member {
+    fn from(MemberV2 { v1, replaces }: MemberV2) -> Self {
+        Self { replaces, ..v1.into() }
+    }
+}
+
+impl<M: From<Member> + Into<Member>> Encoded<M> {
     fn from_raft(membership: &Membership) -> Self {
         Self {
             configs: membership.get_joint_config().clone(),
-            nodes: membership.nodes().map(|(id, node)| (*id, node.clone())).collect(),
+            nodes: membership
+                .nodes()
+                .map(|(id, node)| (*id, node.clone().into()))
+                .collect(),
         }
     }
 
@@ -103,8 +104,24 @@ impl MembershipV2 {
         if self.configs.is_empty() {
             return Ok(Membership::default());
         }
-        Membership::new(self.configs, self.nodes).map_err(invalid)
+        let nodes: BTreeMap<u64, Member> = self.nodes.into_iter().map(|(id, node)| (id, node.into())).collect();
+        Membership::new(self.configs, nodes).map_err(invalid)
     }
+}
+
+/// Returns the oldest encoding that can represent the membership.
+fn version_for(membership: &Membership) -> u8 {
+    let needed = |member: &Member| match member {
+        Member { is_replica: true, .. } => VERSION_3,
+        Member { replaces: Some(_), .. } => VERSION_2,
+        Member { .. } => VERSION_1,
+    };
+    let versions = membership.nodes().map(|(_, member)| needed(member));
+    versions.max().unwrap_or(VERSION_1)
+}
+
+fn decode<T: Decode<()>>(version: u8, bytes: &[u8]) -> io::Result<T> {
+    codec::decode(Kind::MEMBERSHIP, version, bytes).map_err(invalid)
 }
 
 /// The applied membership and the removed nodes, as stored with the applied state.
@@ -126,44 +143,38 @@ impl MembershipRecord {
     }
 
     pub fn encode(&self) -> Vec<u8> {
-        let log_id = self.stored.log_id().map(to_stored_log_id);
-        if self.removed.is_empty()
-            && let Some(membership) = MembershipV1::from_raft(self.stored.membership())
-        {
-            return codec::encode(Kind::MEMBERSHIP, VERSION_1, &RecordV1 { log_id, membership });
+        match version_for(self.stored.membership()) {
+            VERSION_1 if self.removed.is_empty() => self.encode_as::<MemberV1>(VERSION_1, ()),
+            VERSION_1 | VERSION_2 => self.encode_as::<MemberV2>(VERSION_2, &self.removed),
+            _ => self.encode_as::<Member>(VERSION_3, &self.removed),
         }
-        let value = RecordV2 {
-            log_id,
-            membership: MembershipV2::from_raft(self.stored.membership()),
-            removed: self.removed.clone(),
+    }
+
+    fn encode_as<M: From<Member> + Into<Member> + Encode>(&self, version: u8, removed: impl Encode) -> Vec<u8> {
+        let record = Record {
+            log_id: self.stored.log_id().map(to_stored_log_id),
+            membership: Encoded::<M>::from_raft(self.stored.membership()),
+            removed,
         };
-        codec::encode(Kind::MEMBERSHIP, VERSION_2, &value)
+        codec::encode(Kind::MEMBERSHIP, version, &record)
     }
 
     /// Decodes a record. Empty input means that the store has not applied any membership.
     pub fn decode(bytes: &[u8]) -> io::Result<Self> {
-        if bytes.is_empty() {
-            return Ok(Self::default());
+        match *bytes {
+            [] => Ok(Self::default()),
+            [_, VERSION_1, ..] => Self::of::<MemberV1, ()>(decode(VERSION_1, bytes)?, |()| Removed::new()),
+            [_, VERSION_2, ..] => Self::of::<MemberV2, Removed>(decode(VERSION_2, bytes)?, identity),
+            _ => Self::of::<Member, Removed>(decode(VERSION_3, bytes)?, identity),
         }
-        let value: RecordV2 = if is_version_1(bytes) {
-            let old: RecordV1 = codec::decode(Kind::MEMBERSHIP, VERSION_1, bytes).map_err(invalid)?;
-            RecordV2 {
-                log_id: old.log_id,
-                membership: old.membership.into(),
-                removed: BTreeMap::new(),
-            }
-        } else {
-            codec::decode(Kind::MEMBERSHIP, VERSION_2, bytes).map_err(invalid)?
-        };
+    }
+
+    fn of<M: From<Member> + Into<Member>, R>(record: Record<M, R>, removed: fn(R) -> Removed) -> io::Result<Self> {
         Ok(Self {
-            stored: StoredMembership::new(value.log_id.map(to_raft_log_id), value.membership.into_raft()?),
-            removed: value.removed,
+            stored: StoredMembership::new(record.log_id.map(to_raft_log_id), record.membership.into_raft()?),
+            removed: removed(record.removed),
         })
     }
-}
-
-fn is_version_1(bytes: &[u8]) -> bool {
-    bytes.get(1) == Some(&VERSION_1)
 }
 
 /// Encodes an entry's payload. A blank entry is empty. Any other payload holds packed commands or a membership, and its
@@ -172,10 +183,11 @@ pub fn encode_payload(payload: &EntryPayload) -> Bytes {
     match payload {
         EntryPayload::Blank => Bytes::new(),
         EntryPayload::Normal(payload) => payload.0.clone(),
-        EntryPayload::Membership(membership) => match MembershipV1::from_raft(membership) {
-            Some(value) => codec::encode(Kind::MEMBERSHIP, VERSION_1, &value).into(),
-            None => codec::encode(Kind::MEMBERSHIP, VERSION_2, &MembershipV2::from_raft(membership)).into(),
-        },
+        EntryPayload::Membership(membership) => Bytes::from(match version_for(membership) {
+            VERSION_1 => codec::encode(Kind::MEMBERSHIP, VERSION_1, &Encoded::<MemberV1>::from_raft(membership)),
+            VERSION_2 => codec::encode(Kind::MEMBERSHIP, VERSION_2, &Encoded::<MemberV2>::from_raft(membership)),
+            _ => codec::encode(Kind::MEMBERSHIP, VERSION_3, &Encoded::<Member>::from_raft(membership)),
+        }),
     }
 }
 
@@ -184,13 +196,12 @@ pub fn decode_payload(bytes: Bytes) -> io::Result<EntryPayload> {
         None => Ok(EntryPayload::Blank),
         Some(kind) if *kind == Kind::PACKED_ENTRY.tag => Ok(EntryPayload::Normal(Payload(bytes))),
         Some(kind) if *kind == Kind::MEMBERSHIP.tag => {
-            let value: MembershipV2 = if is_version_1(&bytes) {
-                let old: MembershipV1 = codec::decode(Kind::MEMBERSHIP, VERSION_1, &bytes).map_err(invalid)?;
-                old.into()
-            } else {
-                codec::decode(Kind::MEMBERSHIP, VERSION_2, &bytes).map_err(invalid)?
+            let membership = match bytes.get(1) {
+                Some(&VERSION_1) => decode::<Encoded<MemberV1>>(VERSION_1, &bytes)?.into_raft(),
+                Some(&VERSION_2) => decode::<Encoded<MemberV2>>(VERSION_2, &bytes)?.into_raft(),
+                _ => decode::<Encoded<Member>>(VERSION_3, &bytes)?.into_raft(),
             };
-            Ok(EntryPayload::Membership(value.into_raft()?))
+            Ok(EntryPayload::Membership(membership?))
         }
         Some(kind) => Err(invalid(format!("a Raft log entry has the unknown kind {kind}"))),
     }
@@ -223,7 +234,7 @@ mod tests {
             peer_addr: format!("p{n}"),
             client_url: format!("u{n}"),
             store_id: u128::from(n),
-            replaces: None,
+            ..Member::default()
         }
     }
 
@@ -304,6 +315,26 @@ mod tests {
             assert_eq!(encode_payload(&entry(replaces)).as_ref(), bytes);
             assert_eq!(decode_payload(Bytes::copy_from_slice(bytes)).unwrap(), entry(replaces));
         }
+    }
+
+    #[test]
+    fn a_read_replica_stays_one_in_entries_and_records() {
+        let replica = Member {
+            is_replica: true,
+            ..member(2)
+        };
+        let membership = Membership::new(vec![[1].into()], BTreeMap::from([(1, member(1)), (2, replica)])).unwrap();
+        let entry = EntryPayload::Membership(membership.clone());
+        let bytes = [
+            69, 3, 1, 1, 1, 2, 1, 2, 112, 49, 2, 117, 49, 1, 0, 0, 2, 2, 112, 50, 2, 117, 50, 2, 0, 1,
+        ];
+        assert_eq!(encode_payload(&entry).as_ref(), bytes);
+        assert_eq!(decode_payload(Bytes::copy_from_slice(&bytes)).unwrap(), entry);
+        let record = MembershipRecord {
+            stored: StoredMembership::new(None, membership),
+            removed: [(7, 77)].into(),
+        };
+        assert_eq!(MembershipRecord::decode(&record.encode()).unwrap(), record);
     }
 
     #[test]

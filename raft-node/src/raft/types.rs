@@ -56,9 +56,11 @@ pub struct Member {
     pub client_url: String,
     /// The id of the node's data directory. A wiped or swapped disk has another store id and is refused.
     pub store_id: u128,
-    /// For a learner, the voter that it replaces once it has caught up. Every learner is meant to become a voter, so
-    /// any later leader can tell from the log how to finish the change.
+    /// For a learner, the voter that it replaces once it has caught up. Any later leader can then tell from the log how
+    /// to finish the change.
     pub replaces: Option<u64>,
+    /// Whether the node is a read replica, which stays a learner. Every other learner is meant to become a voter.
+    pub is_replica: bool,
 }
 
 pub fn to_stored_log_id(id: LogId) -> log::LogId {

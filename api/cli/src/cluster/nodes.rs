@@ -29,7 +29,7 @@ pub(crate) fn table<T: Serialize>(document: &T, nodes: &[ClusterNode], output: &
         let row = |node: &ClusterNode| {
             vec![
                 node.id.to_string(),
-                node.role.clone(),
+                if node.replica { "replica" } else { &node.role }.to_owned(),
                 node.state.clone(),
                 node.client_url.clone(),
                 node.peer_addr.clone(),

@@ -52,6 +52,9 @@ pub struct ClusterNode {
     /// behind or its peers refuse it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
+    /// Whether the node is a read replica: a learner that serves every request and never votes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub replica: bool,
 }
 
 /// A node to add to the cluster, optionally replacing another.
@@ -66,6 +69,17 @@ pub struct NewNode {
     /// The node's address for other nodes: `host:port`.
     #[schemars(with = "schema::PeerAddr")]
     pub peer_addr: String,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::NodeId")]
+    pub replaces: Option<u64>,
+}
+
+/// A request to make a read replica a voter.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Promotion {
+    /// The voter whose place the replica takes. If absent, the cluster gets one more voter.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::NodeId")]
     pub replaces: Option<u64>,
@@ -152,6 +166,20 @@ impl Client {
     /// finished is harmless.
     pub async fn add_node(&self, node: &NewNode) -> Result<Change, Error> {
         let request = Request::idempotent(Method::POST, path(&["cluster", "nodes"])?, Some(json(node)));
+        decode(&self.execute(&request).await?, true)
+    }
+
+    /// Like [`Client::add_node`], for a read replica. `replaces` may name another read replica.
+    pub async fn add_replica(&self, node: &NewNode) -> Result<Change, Error> {
+        let request = Request::idempotent(Method::POST, path(&["cluster", "replicas"])?, Some(json(node)));
+        decode(&self.execute(&request).await?, true)
+    }
+
+    /// Starts making a read replica a voter, in place of the voter that it `replaces`, and returns the progress.
+    /// Repeating the call is harmless.
+    pub async fn promote(&self, id: u64, replaces: Option<u64>) -> Result<Change, Error> {
+        let path = path(&["cluster", "nodes", &id.to_string(), "promote"])?;
+        let request = Request::idempotent(Method::POST, path, Some(json(&Promotion { replaces })));
         decode(&self.execute(&request).await?, true)
     }
 

@@ -35,6 +35,9 @@ const USERS_MAX: usize = 100_000;
 pub(crate) struct FeedQuery {
     nonce: u64,
     users: Vec<u64>,
+    /// The node that asks. Older builds do not say it, so all nodes get the reply to their queries.
+    #[serde(default)]
+    pub(crate) from: Option<u64>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -121,8 +124,7 @@ impl Feeds {
         if let Some(answering) = self.answering().as_mut() {
             answering.insert(answer.node);
         }
-        // The send usually fails, which is harmless: the reply is to another node's query, so no task here is waiting
-        // for it.
+        // The send fails if no task waits for the reply any more.
         let _ = self.answers.send(answer);
     }
 
@@ -142,10 +144,12 @@ impl Feeds {
 pub(super) async fn undelivered(push: &Push, due: &[Due]) -> Vec<Due> {
     let users: BTreeSet<u64> = due.iter().map(|due| due.mark.user.0).collect();
     let (nonce, users) = (rand::random(), users.into_iter().collect());
-    let question = FeedQuery { nonce, users };
+    let node = push.replica.status().node;
+    let from = Some(node);
+    let question = FeedQuery { nonce, users, from };
     let mut untold = due.to_vec();
     let feeds = &push.feeds;
-    remove_delivered(&mut untold, feeds.reply(push.replica.status().node, &question));
+    remove_delivered(&mut untold, feeds.reply(node, &question));
     let others = push.replica.client_urls().len().saturating_sub(1);
     if others == 0 || untold.is_empty() {
         return untold;

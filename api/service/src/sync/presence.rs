@@ -28,7 +28,7 @@ const PRESENCE_TTL: Duration = Duration::from_secs(60);
 /// How often expired users are removed.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(5);
 /// The maximum number of users tracked as present, at about 100 bytes each. Further users are shown as offline.
-const USERS_MAX: usize = 1 << 20;
+const USERS_MAX: usize = 1 << 21;
 /// The maximum number of users in one gossip message, which keeps it below 64 KiB.
 const USERS_PER_MESSAGE_MAX: usize = 1000;
 /// The capacity of the queue through which a node receives its own gossip.
@@ -401,7 +401,11 @@ impl Service {
             }
             Gossip::WhoFollows(question) => {
                 let answer = self.push.feeds.reply(self.replica.status().node, &question);
-                self.replica.whisper(Gossip::Follow(answer).bytes());
+                let answer = Gossip::Follow(answer).bytes();
+                match question.from {
+                    Some(node) => self.replica.whisper_to(node, answer),
+                    None => self.replica.whisper(answer),
+                }
             }
             Gossip::Follow(answer) => self.push.feeds.handle_reply(answer),
             Gossip::Here(people) => {

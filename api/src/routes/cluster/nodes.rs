@@ -24,6 +24,30 @@ pub(super) fn routes(table: Table) -> Table {
             add,
         )
         .add(
+            Operation::post(
+                "/v1/cluster/replicas",
+                "addReplica",
+                "Start adding or replacing a read replica",
+            )
+            .description("A read replica serves every request, but never votes. `replaces` names another replica.")
+            .json::<wire::NewNode>()
+            .admin()
+            .responds::<wire::Change>(202),
+            add_replica,
+        )
+        .add(
+            Operation::post(
+                "/v1/cluster/nodes/{id}/promote",
+                "promoteReplica",
+                "Start making a read replica a voter",
+            )
+            .description("Refused unless the replica is up to date, has all files and is near the leader.")
+            .optional_json::<wire::Promotion>()
+            .admin()
+            .responds::<wire::Change>(202),
+            promote,
+        )
+        .add(
             Operation::delete("/v1/cluster/nodes/{id}", "removeNode", "Remove a node")
                 .admin()
                 .no_content(),
@@ -34,16 +58,40 @@ pub(super) fn routes(table: Table) -> Table {
 /// Starts adding a node and returns 202, because the new node still has to catch up. `GET /v1/cluster` shows the
 /// progress.
 pub(super) async fn add(call: Call) -> Result<Response, Problem> {
+    add_as(call, AuditAction::AddNode).await
+}
+
+async fn add_replica(call: Call) -> Result<Response, Problem> {
+    add_as(call, AuditAction::AddReplica).await
+}
+
+async fn add_as(call: Call, action: AuditAction) -> Result<Response, Problem> {
     let node: wire::NewNode = call.json()?;
     checks::new_node(&node)?;
     let intent = call.admin_intent(&call.params()?)?;
-    let mut about = vec![AuditDetail::Node(node.id)];
-    about.extend(node.replaces.map(AuditDetail::Replaces));
-    let asked = call.app.replica.add_node(new_node(node), intent.deadline);
-    let change = call
-        .change_cluster(&intent, None, (AuditAction::AddNode, about), asked)
-        .await?;
+    let event = (action, audit_details(node.id, node.replaces));
+    let asked = match action {
+        AuditAction::AddReplica => call.app.replica.add_read_replica(new_node(node), intent.deadline),
+        _ => call.app.replica.add_node(new_node(node), intent.deadline),
+    };
+    let change = call.change_cluster(&intent, None, event, asked).await?;
     reply::json(StatusCode::ACCEPTED, &super::status::render_change(change))
+}
+
+async fn promote(call: Call) -> Result<Response, Problem> {
+    let wire::Promotion { replaces, .. } = call.json_or_default()?;
+    replaces.map_or(Ok(()), |old| checks::node_id("replaces", old))?;
+    let intent = call.admin_intent(&call.params()?)?;
+    let id = call.node("id")?;
+    let event = (AuditAction::PromoteReplica, audit_details(id, replaces));
+    let asked = call.app.replica.promote(id, replaces, intent.deadline);
+    let change = call.change_cluster(&intent, Some(id), event, asked).await?;
+    reply::json(StatusCode::ACCEPTED, &super::status::render_change(change))
+}
+
+fn audit_details(id: u64, replaces: Option<u64>) -> Vec<AuditDetail> {
+    let replaces = replaces.map(AuditDetail::Replaces);
+    [AuditDetail::Node(id)].into_iter().chain(replaces).collect()
 }
 
 pub(super) async fn remove(call: Call) -> Result<Response, Problem> {

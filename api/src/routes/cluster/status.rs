@@ -133,7 +133,7 @@ pub(super) async fn verify(call: Call) -> Result<Response, Problem> {
 }
 
 fn render_cluster(cluster: ClusterStatus, replica: &dyn Replica) -> wire::Cluster {
-    let node = |node: ClusterNode| cluster_node(replica.node_problem(node.id), node);
+    let node = |node: ClusterNode| cluster_node(replica, node);
     wire::Cluster {
         cluster_id: cluster.cluster_id,
         version: cluster.version,
@@ -145,7 +145,7 @@ fn render_cluster(cluster: ClusterStatus, replica: &dyn Replica) -> wire::Cluste
     }
 }
 
-fn cluster_node(problem: Option<String>, node: ClusterNode) -> wire::ClusterNode {
+fn cluster_node(replica: &dyn Replica, node: ClusterNode) -> wire::ClusterNode {
     wire::ClusterNode {
         id: node.id,
         client_url: node.client_url,
@@ -155,7 +155,8 @@ fn cluster_node(problem: Option<String>, node: ClusterNode) -> wire::ClusterNode
         last_log: node.last_log,
         applied: node.applied,
         lag: node.lag,
-        problem,
+        problem: replica.node_problem(node.id),
+        replica: replica.is_read_replica(node.id),
     }
 }
 

@@ -425,6 +425,13 @@ fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
             Some(json!({"id": 4, "client_url": "http://127.0.0.1:7104", "peer_addr": "127.0.0.1:7204"})),
             202,
         ),
+        (
+            "POST",
+            "/v1/cluster/replicas",
+            Some(json!({"id": 5, "client_url": "http://127.0.0.1:7105", "peer_addr": "127.0.0.1:7205"})),
+            202,
+        ),
+        ("POST", "/v1/cluster/nodes/2/promote", Some(json!({"replaces": 1})), 202),
         ("DELETE", "/v1/cluster/nodes/2", None, 204),
         ("POST", "/v1/cluster/transfer", None, 200),
         ("POST", "/v1/cluster/snapshot", Some(json!({})), 202),

@@ -21,7 +21,7 @@ const LASTS_MAX: Duration = Duration::from_millis(1500);
 const POSSIBLE_WITHIN: Duration = Duration::from_secs(90);
 const SEED: u64 = 5;
 /// The kinds of faults that need no special support from the machine, and so must never be skipped.
-const ALWAYS_PERMITTED: [&str; 10] = [
+const ALWAYS_PERMITTED: [&str; 11] = [
     "kill",
     "kill-all",
     "pause",
@@ -30,6 +30,7 @@ const ALWAYS_PERMITTED: [&str; 10] = [
     "rollback",
     "slow-names",
     "membership",
+    "replicas",
     "snapshot",
     "transfer",
 ];

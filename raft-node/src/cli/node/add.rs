@@ -19,6 +19,8 @@ The new node copies the cluster's data, and becomes a voter once it has caught u
 for that for up to 10 minutes (--timeout), even across leader changes. If it is interrupted or times
 out, it exits with 3 and the cluster continues the change. Repeat the command to resume waiting.
 
+For a read replica, which serves requests but never votes, give --replica to both commands.
+
 To start the change and check on it later:
   quorate node add 4 --client-url http://127.0.0.1:7104 --peer-addr 127.0.0.1:7204 --no-wait
   quorate status";

@@ -1,4 +1,4 @@
-//! The code shared by `node add` and `node replace`: the new node's flags, and waiting until it is a voter.
+//! The code shared by `node add`, `node replace` and `node promote`: the new node's flags, and waiting for the change.
 //!
 //! The leader carries out the change, and only the leader knows its progress. A new leader may not know about the
 //! change, so the request is then sent again. Repeating a change that is in progress or done has no effect.
@@ -22,6 +22,8 @@ const POLL_TIMEOUT: Duration = Duration::from_secs(10);
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The delay between two polls.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// A read replica that lacks at most this many entries is up to date.
+const LAG_MAX: u64 = 1024;
 
 /// The addresses of the new node, and whether to wait for it.
 #[derive(Debug, clap::Args)]
@@ -32,6 +34,9 @@ pub(super) struct Join {
     /// Address at which the other nodes reach the new node
     #[arg(long, value_name = "HOST:PORT", value_parser = peer_addr)]
     peer_addr: String,
+    /// The new node is a read replica, and was started with --replica. It can replace only another replica
+    #[arg(long)]
+    replica: bool,
     /// Exit as soon as the change has started, without waiting for the new node to catch up and become a voting member
     #[arg(long)]
     no_wait: bool,
@@ -46,8 +51,8 @@ fn peer_addr(text: &str) -> Result<String, String> {
 }
 
 impl Join {
-    /// Adds the node, and waits until it is a voter and any replaced node is removed. With `--no-wait`, returns as soon
-    /// as the change has started.
+    /// Adds the node, and waits until it has caught up and any replaced node is removed. With `--no-wait`, returns as
+    /// soon as the change has started.
     pub(super) async fn run(
         self,
         id: u64,
@@ -62,31 +67,75 @@ impl Join {
             peer_addr: self.peer_addr,
             replaces,
         };
-        let change = if self.no_wait {
-            client.add_node(&node).await?
-        } else {
-            let deadline = Instant::now() + timeout.unwrap_or(TIMEOUT);
-            let mut progress = Progress::new(output.format());
-            tokio::select! {
-                change = wait(client, &node, deadline, &mut progress) => change?,
-                interrupted = tokio::signal::ctrl_c() => {
-                    interrupted.map_err(Failure::local)?;
-                    return Err(Failure::OutcomeUnknown(format!("interrupted; {}", resume_hint(&node))));
-                }
-            }
+        let wanted = match self.replica {
+            true => Wanted::Replica(node),
+            false => Wanted::Voter(node),
         };
-        output.value(&change, || match (change.step, replaces) {
-            (ChangeStep::Done, None) => format!("node {id} is a voter"),
-            (ChangeStep::Done, Some(old)) => format!("node {id} is a voter in the place of node {old}"),
-            _ => describe_change(&change),
-        })
+        carry_out(&wanted, self.no_wait, client, timeout, output).await
     }
 }
 
-/// Requests the change, and polls until the node is a voter.
+/// The membership change that the operator asks for.
+pub(super) enum Wanted {
+    Voter(NewNode),
+    Replica(NewNode),
+    Promotion { id: u64, replaces: Option<u64> },
+}
+
+impl Wanted {
+    /// Returns the ids of the node and of the node that it replaces.
+    fn ids(&self) -> (u64, Option<u64>) {
+        match self {
+            Self::Voter(node) | Self::Replica(node) => (node.id, node.replaces),
+            Self::Promotion { id, replaces } => (*id, *replaces),
+        }
+    }
+
+    async fn request(&self, client: &Client) -> Result<Change, Error> {
+        match self {
+            Self::Voter(node) => client.add_node(node).await,
+            Self::Replica(node) => client.add_replica(node).await,
+            Self::Promotion { id, replaces } => client.promote(*id, *replaces).await,
+        }
+    }
+}
+
+/// Requests the change, waits for it unless `no_wait` is set, and prints the result.
+pub(super) async fn carry_out(
+    wanted: &Wanted,
+    no_wait: bool,
+    client: &Client,
+    timeout: Option<Duration>,
+    output: &Output,
+) -> Result<(), Failure> {
+    let change = if no_wait {
+        wanted.request(client).await?
+    } else {
+        let deadline = Instant::now() + timeout.unwrap_or(TIMEOUT);
+        let mut progress = Progress::new(output.format());
+        tokio::select! {
+            change = wait(client, wanted, deadline, &mut progress) => change?,
+            interrupted = tokio::signal::ctrl_c() => {
+                interrupted.map_err(Failure::local)?;
+                return Err(Failure::OutcomeUnknown(format!("interrupted; {}", resume_hint(wanted))));
+            }
+        }
+    };
+    let role = match wanted {
+        Wanted::Replica(_) => "read replica",
+        Wanted::Voter(_) | Wanted::Promotion { .. } => "voter",
+    };
+    output.value(&change, || match (change.step, wanted.ids()) {
+        (ChangeStep::Done, (id, None)) => format!("node {id} is a {role}"),
+        (ChangeStep::Done, (id, Some(old))) => format!("node {id} is a {role} in the place of node {old}"),
+        _ => describe_change(&change),
+    })
+}
+
+/// Requests the change, and polls until it is done.
 pub(super) async fn wait(
     client: &Client,
-    node: &NewNode,
+    node: &Wanted,
     deadline: Instant,
     progress: &mut Progress,
 ) -> Result<Change, Failure> {
@@ -97,12 +146,15 @@ pub(super) async fn wait(
     loop {
         let heard = match shown.take() {
             Some(change) => Ok(change),
-            None => client_with_deadline(client, deadline).add_node(node).await,
+            None => node.request(&client_with_deadline(client, deadline)).await,
         };
         // `begun` says whether a leader has confirmed that the membership change started. `late` is the error to return
         // if there is no time left for another poll.
         let (begun, late) = match heard {
-            Ok(change) => {
+            Ok(mut change) => {
+                if matches!(node, Wanted::Replica(_)) && change.step == ChangeStep::Done {
+                    show_lag(&client_with_deadline(client, deadline), &mut change).await;
+                }
                 let words = describe_change(&change);
                 progress.report(&words);
                 match change.step {
@@ -140,6 +192,18 @@ pub(super) async fn wait(
     }
 }
 
+/// Reports an added read replica as catching up until it is up to date. The cluster does not wait for that.
+async fn show_lag(client: &Client, change: &mut Change) {
+    let nodes = client.cluster().await.map(|cluster| cluster.nodes).unwrap_or_default();
+    let node = nodes.into_iter().find(|node| node.id == change.node);
+    change.detail = match node.filter(|node| node.state != "unreachable") {
+        Some(node) if node.applied > 0 && node.lag <= LAG_MAX && node.problem.is_none() => return,
+        Some(node) => format!("{} entries behind", node.lag),
+        None => "it does not answer".to_owned(),
+    };
+    change.step = ChangeStep::CatchingUp;
+}
+
 /// Returns a client whose requests time out no later than `deadline`.
 fn client_with_deadline(client: &Client, deadline: Instant) -> Client {
     let left = deadline.saturating_duration_since(Instant::now());
@@ -148,12 +212,12 @@ fn client_with_deadline(client: &Client, deadline: Instant) -> Client {
 
 /// Finds the change that adds `node`. Earlier attempts may be listed too, so a change in progress is preferred to a
 /// finished one, and a finished one to a failed one.
-fn find(changes: Vec<Change>, node: &NewNode) -> Option<Change> {
+fn find(changes: Vec<Change>, node: &Wanted) -> Option<Change> {
     changes
         .into_iter()
-        .filter(|change| {
-            change.kind != ChangeKind::Remove && change.node == node.id && change.replaces == node.replaces
-        })
+        .filter(|change| change.kind != ChangeKind::Remove && (change.node, change.replaces) == node.ids())
+        // The addition of a replica looks like its promotion, so only a repeated request shows that this one is done.
+        .filter(|change| change.step != ChangeStep::Done || !matches!(node, Wanted::Promotion { .. }))
         .min_by_key(|change| match change.step {
             ChangeStep::Contacting | ChangeStep::CatchingUp | ChangeStep::Promoting => 0,
             ChangeStep::Done => 1,
@@ -161,10 +225,10 @@ fn find(changes: Vec<Change>, node: &NewNode) -> Option<Change> {
         })
 }
 
-fn resume_hint(node: &NewNode) -> String {
+fn resume_hint(node: &Wanted) -> String {
     format!(
         "a change that has started continues in the cluster: see `quorate status`, or repeat this command to wait for \
          node {} again",
-        node.id
+        node.ids().0
     )
 }

@@ -3,6 +3,7 @@
 mod add;
 mod join;
 pub(super) mod progress;
+mod promote;
 mod remove;
 mod replace;
 mod snapshot;
@@ -21,6 +22,8 @@ Examples:
   quorate node list
   quorate node add 4 --client-url http://127.0.0.1:7104 --peer-addr 127.0.0.1:7204
   quorate node replace 1 5 --client-url http://127.0.0.1:7105 --peer-addr 127.0.0.1:7205
+  quorate node add 6 --replica --client-url http://127.0.0.1:7106 --peer-addr 127.0.0.1:7206
+  quorate node promote 6 --replace 2
   quorate node remove 4
   quorate node transfer --to 2
   quorate node snapshot
@@ -32,10 +35,12 @@ The id of a removed node can never be used again. All node commands are safe to 
 pub(crate) enum Node {
     /// List the nodes with their role, state and replication progress
     List,
-    /// Add a node, and wait until it has caught up and is a voting member
+    /// Add a voting member or a read replica, and wait until it has caught up
     Add(add::Add),
     /// Replace a node, which may be down, with a new one, and wait until the new node is a voting member
     Replace(replace::Replace),
+    /// Make a read replica a voting member, also in the place of one that is down
+    Promote(promote::Promote),
     /// Remove a node from the cluster
     Remove(remove::Remove),
     /// Transfer leadership to another node
@@ -45,12 +50,13 @@ pub(crate) enum Node {
 }
 
 impl Node {
-    /// Runs the subcommand. `timeout` is the value of `--timeout`; `add` and `replace` have their own, longer default.
+    /// Runs the subcommand. `timeout` is the value of `--timeout`; membership changes have a longer default.
     pub(crate) async fn run(self, client: Client, timeout: Option<Duration>, output: &Output) -> Result<(), Failure> {
         match self {
             Node::List => nodes::list(&client, output).await,
             Node::Add(add) => add.run(&client, timeout, output).await,
             Node::Replace(replace) => replace.run(&client, timeout, output).await,
+            Node::Promote(promote) => promote.run(&client, timeout, output).await,
             Node::Remove(remove) => remove.run(&client, output).await,
             Node::Transfer(transfer) => transfer.run(&client, output).await,
             Node::Snapshot(snapshot) => snapshot.run(&client, output).await,

@@ -28,6 +28,13 @@ impl Settings {
     pub(super) fn run_options(&self) -> Result<RunOptions, InvalidConfig> {
         let mut options = RunOptions::default();
         options.replace_if_empty = self.node.replace_if_empty.unwrap_or(false);
+        options.replica = self.node.replica.unwrap_or(false);
+        if options.replica && (self.node.join.is_none() || options.replace_if_empty) {
+            return Err(InvalidConfig(
+                "replica: a read replica joins a running cluster, so it needs --join, and no --replace-if-empty"
+                    .to_owned(),
+            ));
+        }
         if let Some(text) = &self.storage.erase_within {
             options.erase_within = duration::parse_with_unit(text, duration::SECOND * 10..=duration::DAY * 365)
                 .map_err(|why| InvalidConfig(format!("erase-within: {text:?} is invalid: {why}")))?;

@@ -11,12 +11,12 @@ use crate::node::NodeCore;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Keeps three connections open to each member: for control requests, for appends and for forwarded writes.
+/// Keeps three connections open to each voter: for control requests, for appends and for forwarded writes.
 pub async fn keep_connections_open<S: StateStore>(core: Arc<NodeCore<S>>) {
     loop {
-        let members = core.book.members();
-        core.pool.keep_ready_only(|id| members.contains_key(&id));
-        let others = members.into_keys().filter(|id| *id != core.book.id);
+        let members = core.book.voting_ids();
+        core.pool.keep_ready_only(|id| members.contains(&id));
+        let others = members.into_iter().filter(|id| *id != core.book.id);
         join_all(others.map(|id| core.pool.prepare(id))).await;
         tokio::time::sleep(CHECK_INTERVAL).await;
     }

@@ -11,6 +11,7 @@ use tokio::time::{Instant, timeout};
 
 use super::decisions::{MemberSet, check_quorum_with, is_joint};
 use super::progress::{Pending, change};
+use super::replicas::IS_REPLICA;
 use super::{COMMIT_TIMEOUT, POLL_INTERVAL};
 use crate::config::InitialMember;
 use crate::node::NodeCore;
@@ -57,28 +58,33 @@ impl<S: StateStore> NodeCore<S> {
         if self.changes.clear_pending_if_member(&current) {
             self.book.set_candidate(None);
         }
-        if let Some((id, member)) = current.learner() {
-            self.promote(&current, id, member.replaces).await;
-            return;
+        let learner = current.learner();
+        if let Some((id, member)) = learner {
+            self.make_voter(&current, id, member.replaces).await;
         }
         let pending = self.changes.progress().pending.clone();
-        if let Some(pending) = pending {
+        if let Some(pending) = pending.filter(|pending| pending.is_replica || learner.is_none()) {
             self.contact_node(pending).await;
         }
     }
 
-    async fn promote(&self, current: &MemberSet, id: u64, replaces: Option<u64>) {
+    /// Returns the index of the last entry that node `id` has synced, as far as this leader knows.
+    pub(crate) fn replicated_to(&self, id: u64) -> Option<u64> {
+        let metrics = self.raft.metrics();
+        let matched = *metrics.borrow_watched().replication.as_ref()?.get(&id)?;
+        matched.map(|log_id| log_id.index)
+    }
+
+    pub(super) fn has_caught_up(&self, id: u64) -> bool {
+        let last = self.raft.metrics().borrow_watched().last_log_index.unwrap_or(0);
+        self.replicated_to(id)
+            .is_some_and(|matched| matched + CAUGHT_UP_ENTRIES >= last)
+    }
+
+    async fn make_voter(&self, current: &MemberSet, id: u64, replaces: Option<u64>) {
         let replaces = replaces.filter(|old| current.voters.contains(old));
-        let caught_up = {
-            let metrics = self.raft.metrics();
-            let metrics = metrics.borrow_watched();
-            let matched = metrics.replication.iter().flatten().find(|(of, _)| **of == id);
-            let matched = matched.and_then(|(_, matched)| matched.map(|log_id| log_id.index));
-            let last = metrics.last_log_index.unwrap_or(0);
-            matched.is_some_and(|matched| matched + CAUGHT_UP_ENTRIES >= last)
-        };
         // The new voter must have all uploaded files, so that no file has fewer copies after the change.
-        if !caught_up || !self.have_all_files(&[id].into()).await {
+        if !self.has_caught_up(id) || !self.have_all_files(&[id].into()).await {
             return;
         }
         let alive = self.answered_within(self.contact.lease());
@@ -123,7 +129,7 @@ impl<S: StateStore> NodeCore<S> {
             Ok(member) => match timeout(COMMIT_TIMEOUT, self.raft.add_learner(id, member, false)).await {
                 Ok(Ok(_)) => {
                     tracing::info!(node = id, "a node was made a learner");
-                    None
+                    pending.is_replica.then(|| (ChangeStep::Done, IS_REPLICA.to_owned()))
                 }
                 Ok(Err(error)) => Some((
                     ChangeStep::Contacting,
@@ -207,7 +213,8 @@ impl<S: StateStore> NodeCore<S> {
             peer_addr,
             client_url,
             store_id: greeted.store_id,
-            replaces: pending.replaces,
+            replaces: pending.replaces.filter(|_| !pending.is_replica),
+            is_replica: pending.is_replica,
         })
     }
 
@@ -235,7 +242,7 @@ pub async fn drive_membership_changes<S: StateStore>(core: Arc<NodeCore<S>>, own
         let (leads, has_work) = {
             let now = metrics.borrow_and_update();
             let membership = &now.membership_config;
-            let learners = membership.membership().learner_ids().next().is_some();
+            let learners = MemberSet::of(membership).learner().is_some();
             (
                 now.current_leader == Some(core.book.id),
                 learners || is_joint(membership),

@@ -34,6 +34,7 @@ pub(super) struct ChangeProgress {
 pub(super) struct Pending {
     pub(super) node: InitialMember,
     pub(super) replaces: Option<u64>,
+    pub(super) is_replica: bool,
     pub(super) since: Instant,
     pub(super) detail: String,
 }

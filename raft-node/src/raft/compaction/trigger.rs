@@ -1,6 +1,6 @@
 //! Requests for a snapshot outside the regular schedule.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use tokio::sync::Notify;
 
@@ -9,6 +9,8 @@ use tokio::sync::Notify;
 pub struct CompactionTrigger {
     pub(super) requested: AtomicBool,
     pub(super) space_needed: AtomicBool,
+    /// The index up to which a purge was last requested from the Raft core.
+    pub(super) purge_upto: AtomicU64,
     pub(super) wake: Notify,
 }
 

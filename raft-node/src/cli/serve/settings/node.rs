@@ -33,6 +33,11 @@ pub(crate) struct NodeSettings {
     /// cluster [example: `http://10.0.0.2:7101,http://10.0.0.3:7101`]
     #[arg(long, env = "QUORATE_JOIN", value_name = "URL,…")]
     pub(crate) join: Option<String>,
+    /// Join as a read replica, which holds connections and serves every request, but never votes and delays no write.
+    /// Requires `--join`. It has no effect once the node is a member [default: false]
+    #[arg(long, env = "QUORATE_REPLICA", value_name = "BOOL", num_args = 0..=1, require_equals = true,
+          default_missing_value = "true")]
+    pub(crate) replica: Option<bool>,
     /// URL at which clients reach this node [default: from `--initial-cluster`, else from `--client-addr`]
     /// [example: `http://10.0.0.1:7101`]
     #[arg(long, env = "QUORATE_ADVERTISE_CLIENT_URL", value_name = "URL")]

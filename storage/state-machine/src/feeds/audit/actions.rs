@@ -91,6 +91,8 @@ actions! {
     DeleteFile = "file.delete";
     ExportUser = "user.export";
     EraseDisks = "cluster.erase";
+    AddReplica = "replica.add";
+    PromoteReplica = "replica.promote";
 }
 
 impl AuditAction {

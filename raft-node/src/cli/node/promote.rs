@@ -1,0 +1,42 @@
+//! `quorate node promote ID`: makes a read replica a voter.
+
+use std::time::Duration;
+
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
+use quorate_client::Client;
+
+use super::join::{Wanted, carry_out};
+use super::parse_id;
+
+const EXAMPLES: &str = "\
+Examples:
+  quorate node promote 4
+  quorate node promote 4 --replace 2
+
+With --replace, the replica takes the vote of another node in one step, and that node is removed.
+This is the quickest way to replace a dead voter, because a replica already has the data.
+
+The replica must be running, up to date, and as near to the other voters as they are to each other.
+It needs no restart, and its --replica setting has no effect any more.";
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Promote {
+    /// Id of the read replica
+    #[arg(value_parser = parse_id)]
+    id: u64,
+    /// Id of the voter to remove in the same step; it may be down
+    #[arg(long, value_name = "ID", value_parser = parse_id)]
+    replace: Option<u64>,
+}
+
+impl Promote {
+    pub(crate) async fn run(self, client: &Client, timeout: Option<Duration>, output: &Output) -> Result<(), Failure> {
+        let wanted = Wanted::Promotion {
+            id: self.id,
+            replaces: self.replace,
+        };
+        carry_out(&wanted, false, client, timeout, output).await
+    }
+}
