@@ -25,6 +25,8 @@ pub mod node;
 pub mod peers;
 pub mod raft;
 mod released;
+#[doc(hidden)]
+pub mod s3;
 mod search;
 pub mod tasks;
 

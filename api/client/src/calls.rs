@@ -7,6 +7,7 @@ mod bus;
 mod chat;
 mod cluster;
 mod disk_erasure;
+mod file_store;
 
 use std::time::Duration;
 
@@ -21,6 +22,7 @@ pub use self::bus::*;
 pub use self::chat::*;
 pub use self::cluster::*;
 pub use self::disk_erasure::*;
+pub use self::file_store::*;
 use crate::attempt::{Request, decode};
 use crate::client::Client;
 use crate::error::Error;

@@ -7,7 +7,7 @@ use quorate_cli::terminal::output::Output;
 use quorate_client::Client;
 use quorate_client::wire::NodeErasure;
 
-use super::node::progress::Progress;
+use quorate_cli::terminal::status_line::StatusLine;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -39,7 +39,7 @@ impl Erase {
         // Do not wait for requests that are made later.
         let request = erasure.requested;
         let is_done = |node: &NodeErasure| node.finished >= Some(request);
-        let mut progress = Progress::new(output.format());
+        let mut progress = StatusLine::new(output.format());
         while !self.status && timeout.is_none_or(|timeout| began.elapsed() < timeout) {
             let working = describe(&erasure.nodes, |node| !is_done(node) && node.state == "working");
             if working.is_empty() {

@@ -27,8 +27,13 @@ impl Eraser {
             self.step("removing files", || files.erase_unreferenced()).await?;
         }
         self.step("rewriting the search index", || self.erase_search()).await?;
-        // The log comes last, because one in the old format blocks its step until the node is restarted.
-        self.step("purging the log", || self.erase_log()).await
+        // These come last, because they can be blocked for long: by a log in the old format, and by the bucket.
+        self.step("purging the log", || self.erase_log()).await?;
+        let (Some(files), Some(request)) = (self.core.file_storage(), self.core.disk_erasure()) else {
+            return Ok(());
+        };
+        let bucket = "waiting for the leader to delete files from the bucket";
+        self.step(bucket, || files.await_deletions(request.prepared_in)).await
     }
 
     /// Repeats `work` until it succeeds or fails with `Interrupted`.

@@ -126,7 +126,7 @@ impl<S: StateStore> Files<S> {
                         break;
                     }
                     Err(missing) => {
-                        let advice = "start the other nodes, or use --local to back up without this file";
+                        let advice = "start the other nodes and check the bucket, if there is one, or use --local to back up without this file";
                         return Err(io::Error::other(format!(
                             "failed to back up the uploaded file with digest {}: {missing}; {advice}",
                             content.digest

@@ -4,13 +4,14 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::stream::{self, FuturesUnordered};
 use futures::{FutureExt, StreamExt};
 use quorate_state_machine::Revision;
+use quorate_state_machine::chat::contents::Content;
 use quorate_storage::state::StateStore;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
@@ -42,12 +43,18 @@ pub(super) struct Completeness {
     /// Set when a read found that the content of an uploaded file is missing on this node.
     needs_rescan: AtomicBool,
     wake: Notify,
+    /// Why the current scan has failed to copy a content. The lock is held only to copy the text.
+    last_error: Mutex<Option<String>>,
 }
 
 impl Completeness {
     /// Requests a new scan of all uploaded files, to fetch those that this node lacks.
     pub(super) fn request_rescan(&self) {
         self.needs_rescan.store(true, Ordering::Relaxed);
+    }
+
+    pub(super) fn last_error(&self) -> Option<String> {
+        self.last_error.lock().expect("no panic while the lock is held").clone()
     }
 
     pub(super) async fn wait_until_complete(&self, revision: Revision) -> FileReply {
@@ -64,6 +71,8 @@ impl Completeness {
 /// files are added.
 #[derive(Default)]
 struct Scan {
+    /// The revision that chose the place of files. A new place needs a new scan.
+    place_since: Revision,
     after: Revision,
     missing: u32,
     /// The error of the last copy that failed.
@@ -79,16 +88,22 @@ struct Scan {
 impl<S: StateStore> Files<S> {
     pub(super) async fn run_backfill(self: Arc<Self>) {
         let completeness = &self.completeness;
-        let (mut walk, mut rested) = (Scan::default(), Instant::now());
+        let (mut walk, mut rested, mut trimmed) = (Scan::default(), Instant::now(), Instant::now());
         loop {
             let began = Instant::now();
-            let is_again = self.any_answers(&walk.silent).await
+            // Read the revision first, so that the place is at least as new.
+            let revision = self.core.applied.borrow().revision;
+            let place_since = self.place().since;
+            let is_again = walk.place_since != place_since
+                || self.any_answers(&walk.silent).await
                 || began >= rested && (completeness.needs_rescan.swap(false, Ordering::Relaxed) || walk.missing > 0);
             if is_again {
-                walk = Scan::default();
+                walk = Scan {
+                    place_since,
+                    ..Scan::default()
+                };
                 completeness.through.send_replace(Revision(0));
             }
-            let revision = self.core.applied.borrow().revision;
             if revision > *completeness.through.borrow() {
                 match self.continue_scan(&mut walk).await {
                     Ok(()) if walk.is_behind => {}
@@ -106,6 +121,15 @@ impl<S: StateStore> Files<S> {
                 );
             }
             self.missing.set(walk.missing.into());
+            *completeness.last_error.lock().expect("no panic while the lock is held") =
+                walk.is_behind.then(|| walk.reason.clone());
+            if Instant::now() >= trimmed {
+                let began = Instant::now();
+                if let Err(error) = self.trim_cache().await {
+                    tracing::warn!(%error, "failed to trim the cache of files");
+                }
+                trimmed = Instant::now() + began.elapsed() * RESCAN_PAUSE_FACTOR;
+            }
             if is_again {
                 rested =
                     Instant::now() + (began.elapsed() * RESCAN_PAUSE_FACTOR).clamp(RESCAN_PAUSE_MIN, RESCAN_PAUSE_MAX);
@@ -117,21 +141,21 @@ impl<S: StateStore> Files<S> {
 
     async fn continue_scan(self: &Arc<Self>, walk: &mut Scan) -> io::Result<()> {
         loop {
-            let page = self.referenced_after(walk.after).await?;
-            let Some(&(last, _)) = page.last() else { return Ok(()) };
-            let contents = page.into_iter().map(|(_, content)| content).collect::<Vec<_>>();
+            let Some((last, contents)) = self.outside_bucket_after(walk.after).await? else {
+                return Ok(());
+            };
             let lacking: Vec<_> = self
                 .on_disk(|dir| Ok(contents.into_iter().filter(|content| !dir.has(*content)).collect()))
                 .await?;
             let from = self.first_source().unwrap_or(self.core.book.id);
             let copies: Vec<_> = lacking
                 .into_iter()
-                .map(|content| self.copy(content, from).boxed())
+                .map(|content| self.copy(content, from).map(move |copied| (content, copied)).boxed())
                 .collect();
             let mut copies = stream::iter(copies).buffer_unordered(COPIES_AT_ONCE);
-            while let Some(copied) = copies.next().await {
+            while let Some((content, copied)) = copies.next().await {
                 if let Err(error) = copied {
-                    self.record_failure(walk, &error);
+                    self.record_failure(walk, content, &error);
                 }
             }
             walk.after = last;
@@ -151,12 +175,18 @@ impl<S: StateStore> Files<S> {
     /// Records a failed copy. A file content that a majority of the voters lacks counts as lost. Later scans still try
     /// to fetch it, but it does not make this node incomplete, because that would prevent dead nodes from being
     /// replaced.
-    fn record_failure(&self, walk: &mut Scan, error: &CopyError) {
+    fn record_failure(&self, walk: &mut Scan, content: Content, error: &CopyError) {
+        // The bucket was not asked, so the content is in that of the cluster from which this one was recovered.
+        if matches!(error, CopyError::Missing(missing) if missing.bucket.is_none() && self.is_lost(missing))
+            && self.readable_object(content.digest).is_some()
+        {
+            return;
+        }
         walk.missing = walk.missing.saturating_add(1);
         walk.reason = error.to_string();
         match error {
-            CopyError::Missing(Missing { lacking })
-                if each_has_quorum(&self.voters(), |node| lacking.contains(&node)) =>
+            CopyError::Missing(missing @ Missing { lacking, .. })
+                if each_has_quorum(&self.voters(), |node| lacking.contains(&node)) && !missing.may_be_in_bucket() =>
             {
                 let members = self.core.book.voting_ids().into_iter();
                 walk.silent.extend(members.filter(|node| !lacking.contains(node)));
@@ -179,26 +209,16 @@ impl<S: StateStore> Files<S> {
         }
         false
     }
-}
 
-impl<S: StateStore> NodeCore<S> {
-    /// Returns whether a majority of `voters` has all files.
-    pub(crate) async fn have_all_files(&self, voters: &BTreeSet<u64>) -> bool {
-        let Some(revision) = self.newest_file() else {
+    /// Returns whether a majority of `voters` has all files, as of the place that was chosen at `place_since`.
+    pub(super) async fn majority_has_files(self: &Arc<Self>, voters: &BTreeSet<u64>, place_since: Revision) -> bool {
+        let Some(newest) = self.core.newest_file() else {
             return true;
         };
-        let Some(files) = &self.file_storage() else {
-            return false;
-        };
-        let request = FileRequest::HasAll { revision };
+        let revision = newest.max(place_since);
         let mut asked = FuturesUnordered::new();
         for &node in voters {
-            asked.push(async move {
-                match node == self.book.id {
-                    true => (node, files.answer(request).await),
-                    false => (node, files.ask(node, request).await),
-                }
-            });
+            asked.push(async move { (node, self.ask_any(node, FileRequest::HasAll { revision }).await) });
         }
         let mut complete = BTreeSet::new();
         while let Ok(Some((node, reply))) = timeout(2 * REPLY_TIMEOUT, asked.next()).await {
@@ -208,5 +228,15 @@ impl<S: StateStore> NodeCore<S> {
             }
         }
         false
+    }
+}
+
+impl<S: StateStore> NodeCore<S> {
+    /// Returns whether a majority of `voters` has all files that are not in the bucket.
+    pub(crate) async fn have_all_files(&self, voters: &BTreeSet<u64>) -> bool {
+        match self.file_storage() {
+            Some(files) => files.majority_has_files(voters, files.place().since).await,
+            None => self.newest_file().is_none(),
+        }
     }
 }

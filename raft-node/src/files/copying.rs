@@ -12,7 +12,7 @@ use quorate_storage::state::StateStore;
 use tokio::sync::watch;
 
 use super::Files;
-use super::reading::Missing;
+use super::reading::{Missing, Sources};
 use crate::peers::files::FileReply;
 use crate::tasks::spawn_critical;
 
@@ -100,7 +100,13 @@ impl<S: StateStore> Files<S> {
             return Err(CopyError::DiskFull);
         }
         let mut writer = self.on_disk(|dir| dir.begin()).await?;
-        let mut blocks = self.read_from(from, content, 0..content.bytes, BLOCKS_AT_ONCE);
+        // A recovered cluster leaves files in its predecessor's bucket until it is told to fetch them.
+        let place = self.place();
+        let sources = match place.is_moving || place.bucket.is_some() {
+            true => Sources::All,
+            false => Sources::Nodes,
+        };
+        let mut blocks = self.read_from(from, sources, content, 0..content.bytes, BLOCKS_AT_ONCE);
         while let Some(block) = blocks.try_next().await? {
             (writer, _) = self.write(writer, block).await?;
         }

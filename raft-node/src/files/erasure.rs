@@ -32,6 +32,17 @@ struct Pending {
     last_began: Instant,
     /// The time at which all of them have failed, unless they were recorded.
     until: Instant,
+    /// Whether one of them went to the bucket instead of to the other nodes.
+    went_to_bucket: bool,
+}
+
+/// What is known about the copies of a recorded upload.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Copies {
+    /// The upload was so fast that no node can have removed its copy.
+    OnNodes,
+    InBucket,
+    Unknown,
 }
 
 impl PendingUploads {
@@ -43,18 +54,33 @@ impl PendingUploads {
             first_began: now,
             last_began: now,
             until: now,
+            went_to_bucket: false,
         });
         (pending.count, pending.last_began, pending.until) = (pending.count + 1, now, now + time);
     }
 
-    /// Ends a recorded upload. Returns whether it was so fast that no node can have removed its copy.
-    pub(super) fn end(&self, digest: Digest) -> bool {
-        let mut all = self.unexpired();
-        let Some(pending) = all.get_mut(&digest) else {
-            return false;
-        };
-        pending.count -= 1;
-        pending.first_began.elapsed() < RECORDED_IN_TIME
+    pub(super) fn goes_to_bucket(&self, digest: Digest) {
+        self.unexpired()
+            .entry(digest)
+            .and_modify(|pending| pending.went_to_bucket = true);
+    }
+
+    pub(super) fn digests(&self) -> BTreeSet<Digest> {
+        self.unexpired().keys().copied().collect()
+    }
+
+    /// Returns where the copies of a recorded upload are.
+    pub(super) fn copies(&self, digest: Digest) -> Copies {
+        match self.unexpired().get(&digest) {
+            Some(pending) if pending.went_to_bucket => Copies::InBucket,
+            Some(pending) if pending.first_began.elapsed() < RECORDED_IN_TIME => Copies::OnNodes,
+            _ => Copies::Unknown,
+        }
+    }
+
+    /// Ends an upload.
+    pub(super) fn end(&self, digest: Digest) {
+        self.unexpired().entry(digest).and_modify(|pending| pending.count -= 1);
     }
 
     fn unexpired(&self) -> MutexGuard<'_, BTreeMap<Digest, Pending>> {

@@ -46,9 +46,10 @@ impl<S: StateStore> Files<S> {
     async fn check(&self) -> io::Result<()> {
         let mut after = Revision(0);
         loop {
-            let page = self.referenced_after(after).await?;
-            let Some(&(last, _)) = page.last() else { return Ok(()) };
-            for (_, content) in page {
+            let Some((last, page)) = self.outside_bucket_after(after).await? else {
+                return Ok(());
+            };
+            for content in page {
                 for block in 0..blocks(content) {
                     sleep(CHECK_PAUSE).await;
                     if self.read_here(content, block).await == FileReply::Lacking {

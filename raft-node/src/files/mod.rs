@@ -9,10 +9,12 @@
 //! | `backfill` | copies all contents that the state references; membership changes wait for that |
 //! | `maintenance` | finds damage, and removes unreferenced contents |
 //! | `erasure` | removes unreferenced contents at once |
+//! | `bucket` | keeps the contents in a bucket instead, with a cache on this node |
 //! | [`archive`] | serves all contents as one byte stream, for backups |
 
 pub mod archive;
 mod backfill;
+mod bucket;
 mod copying;
 mod erasure;
 mod maintenance;
@@ -28,15 +30,19 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt, stream};
 use openraft::async_runtime::WatchReceiver;
-use prometheus::{IntGauge, Registry};
+use prometheus::{IntCounter, IntGauge, Registry};
 use quorate_service::files::store::{FileStore, Pieces, PutError};
 use quorate_service::replica::ReplicaError;
+use quorate_state_machine::bucket_files::Bucket;
 use quorate_state_machine::chat::contents::{self, Content};
+use quorate_state_machine::engine::version::BUCKET_FILES;
 use quorate_state_machine::{Fatal, Revision, SpaceId, View};
 use quorate_storage::files::FileDir;
 use quorate_storage::state::StateStore;
 
 use self::backfill::Completeness;
+use self::bucket::BucketState;
+use self::bucket::client::BucketClient;
 use self::copying::Copies;
 use self::erasure::PendingUploads;
 use crate::metrics::Metrics;
@@ -59,6 +65,7 @@ pub(crate) struct Files<S: StateStore> {
     copies: Copies,
     pending: PendingUploads,
     completeness: Completeness,
+    bucket: BucketState,
     missing: IntGauge,
     disk_bytes: IntGauge,
 }
@@ -68,6 +75,7 @@ impl<S: StateStore> Files<S> {
     pub(crate) fn start(
         core: &Arc<NodeCore<S>>,
         dir: FileDir,
+        cache_bytes: u64,
         registry: &Registry,
         metrics: &Metrics,
     ) -> prometheus::Result<()> {
@@ -76,12 +84,18 @@ impl<S: StateStore> Files<S> {
             "Files that this node lacks and has failed to get from the others.",
         )?;
         registry.register(Box::new(missing.clone()))?;
+        let errors = IntCounter::new(
+            "quorate_files_bucket_errors_total",
+            "Requests to the bucket of files that have failed.",
+        )?;
+        registry.register(Box::new(errors.clone()))?;
         let files = Arc::new(Self {
             core: core.clone(),
             dir,
             copies: Copies::default(),
             pending: PendingUploads::default(),
             completeness: Completeness::default(),
+            bucket: BucketState::new(BucketClient::new(errors), cache_bytes),
             missing,
             disk_bytes: metrics.disk_bytes.with_label_values(&["files"]),
         });
@@ -90,6 +104,12 @@ impl<S: StateStore> Files<S> {
         let on_fatal = || core.on_fatal.clone();
         spawn_critical("getting missing files", on_fatal(), files.clone().run_backfill());
         spawn_critical("checking files", on_fatal(), files.clone().keep_checking());
+        spawn_critical("moving files", on_fatal(), files.clone().keep_moving());
+        spawn_critical(
+            "deleting files from the bucket",
+            on_fatal(),
+            files.clone().keep_deleting(),
+        );
         spawn_critical("removing unreferenced files", on_fatal(), files.keep_sweeping());
         Ok(())
     }
@@ -100,11 +120,12 @@ impl<S: StateStore> Files<S> {
                 FileRequest::Read { content, block } => self.read_here(content, block).await,
                 FileRequest::Hold { content, from } => self.store_copy(content, from).await,
                 FileRequest::HasAll { revision } => self.completeness.wait_until_complete(revision).await,
+                FileRequest::MoveProgress => FileReply::Progress(self.own_progress()),
             }
         };
         let within = match request {
             FileRequest::Read { .. } => CALL_TIMEOUT,
-            FileRequest::Hold { .. } | FileRequest::HasAll { .. } => REPLY_TIMEOUT,
+            FileRequest::Hold { .. } | FileRequest::HasAll { .. } | FileRequest::MoveProgress => REPLY_TIMEOUT,
         };
         tokio::time::timeout(within, work).await.unwrap_or(FileReply::NotYet)
     }
@@ -116,6 +137,14 @@ impl<S: StateStore> Files<S> {
             Ok(Reply::File(reply)) => reply,
             Ok(other) => FileReply::Failed(format!("unexpected reply {other:?}")),
             Err(error) => FileReply::Failed(error.to_string()),
+        }
+    }
+
+    /// Like [`Self::ask`], but the node may be this one.
+    async fn ask_any(self: &Arc<Self>, node: u64, request: FileRequest) -> FileReply {
+        match node == self.core.book.id {
+            true => self.answer(request).await,
+            false => self.ask(node, request).await,
         }
     }
 
@@ -133,11 +162,20 @@ impl<S: StateStore> Files<S> {
         tokio::task::spawn_blocking(move || work(&dir)).await?
     }
 
-    /// Returns the next batch of file contents that the state references, starting after revision `after`.
-    async fn referenced_after(&self, after: Revision) -> io::Result<Vec<(Revision, Content)>> {
+    /// Goes through the next batch of contents that the state references, starting after revision `after`. Returns the
+    /// batch's last revision, and those of its contents that are not in the bucket. Returns `None` at the end.
+    async fn outside_bucket_after(&self, after: Revision) -> io::Result<Option<(Revision, Vec<Content>)>> {
         let state = self.core.state.clone();
-        let read = move |view: &dyn View| contents::after(view, SpaceId::MAIN, after, PAGE).map_err(io::Error::other);
-        self.on_disk(move |_| state.read_once(read)).await
+        let read = move |view: &dyn View| {
+            let (mut last, mut outside) = (None, Vec::new());
+            for (revision, content) in contents::after(view, SpaceId::MAIN, after, PAGE)? {
+                last = Some(revision);
+                outside.extend((!bucket::is_in_bucket(view, content.digest)?).then_some(content));
+            }
+            Ok::<_, Fatal>(last.map(|last| (last, outside)))
+        };
+        self.on_disk(move |_| state.read_once(read).map_err(io::Error::other))
+            .await
     }
 }
 
@@ -180,8 +218,20 @@ impl<S: StateStore> FileStore for Store<S> {
         Box::pin(self.0.confirm(content))
     }
 
+    fn check_bucket<'a>(&'a self, url: &'a str) -> BoxFuture<'a, Result<Bucket, String>> {
+        Box::pin(async move {
+            self.0.core.require_version(BUCKET_FILES, "a bucket for files").await?;
+            self.0.check_bucket_everywhere(url).await
+        })
+    }
+
+    fn move_progress(&self) -> BoxFuture<'_, Option<String>> {
+        Box::pin(self.0.move_progress())
+    }
+
     fn get(&self, content: Content, range: Range<u64>) -> BoxFuture<'_, Result<Pieces<'static>, ReplicaError>> {
         Box::pin(async move {
+            self.0.fill_cache(content).await;
             let mut rest = self.0.read(content, range);
             // Read the first block before the response starts, so that the client gets an error instead of a broken
             // connection.

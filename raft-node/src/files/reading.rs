@@ -15,6 +15,7 @@ use quorate_storage::files::BLOCK_BYTES;
 use quorate_storage::state::StateStore;
 
 use super::Files;
+use super::bucket::client::BucketError;
 use crate::peers::files::{FileReply, FileRequest};
 
 /// If a node has not answered within this time, the next node is asked in parallel.
@@ -22,20 +23,38 @@ const ASK_NEXT_AFTER: Duration = Duration::from_millis(500);
 
 /// The error when no node returned a block.
 #[derive(Debug, Clone, thiserror::Error)]
-#[error("no reachable node has an intact copy of this file")]
+#[error("{}", bucket.as_ref().map_or("no reachable node has an intact copy of this file".into(), ToString::to_string))]
 pub(super) struct Missing {
     /// The nodes that reported that they lack the block. The other nodes may have it.
     pub(super) lacking: BTreeSet<u64>,
+    /// Why a bucket that should have the block did not return it.
+    pub(super) bucket: Option<BucketError>,
+}
+
+impl Missing {
+    /// Returns whether a bucket may still have the block.
+    pub(super) fn may_be_in_bucket(&self) -> bool {
+        matches!(self.bucket, Some(BucketError::Unavailable(_)))
+    }
+}
+
+/// Where a read may look for a block.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Sources {
+    All,
+    Nodes,
 }
 
 impl<S: StateStore> Files<S> {
-    /// Streams a byte range of an uploaded file, with one block in memory at a time.
+    /// Streams a byte range of an uploaded file, with at most two blocks in memory.
     pub(super) fn read(
         self: &Arc<Self>,
         content: Content,
         range: Range<u64>,
     ) -> BoxStream<'static, Result<Bytes, Missing>> {
-        self.read_from(self.core.book.id, content, range, 1)
+        // Reading ahead hides a part of the bucket's delay.
+        let at_once = 1 + usize::from(self.is_in_bucket(content.digest));
+        self.read_from(self.core.book.id, Sources::All, content, range, at_once)
     }
 
     /// Streams a byte range of an uploaded file, with up to `at_once` blocks in flight. Node `first` is asked before
@@ -43,6 +62,7 @@ impl<S: StateStore> Files<S> {
     pub(super) fn read_from(
         self: &Arc<Self>,
         first: u64,
+        sources: Sources,
         content: Content,
         range: Range<u64>,
         at_once: usize,
@@ -55,7 +75,7 @@ impl<S: StateStore> Files<S> {
         let part = move |block: u64| {
             let (files, source) = (files.clone(), source.clone());
             async move {
-                let bytes = files.block(content, block, &source).await?;
+                let bytes = files.block(content, block, sources, &source).await?;
                 let within = |at: u64| at.saturating_sub(block * BLOCK_BYTES).min(bytes.len() as u64) as usize;
                 Ok(bytes.slice(within(start)..within(end)))
             }
@@ -65,8 +85,46 @@ impl<S: StateStore> Files<S> {
         stream::iter(blocks).map(part).buffered(at_once).boxed()
     }
 
-    /// Fetches one block. Asks the node in `source` first, and sets `source` to the node that returned the block.
-    async fn block(&self, content: Content, block: u64, source: &AtomicU64) -> Result<Bytes, Missing> {
+    /// Fetches one block. A content that belongs in the bucket comes from there, unless this node has it. Any other
+    /// comes from the nodes, or else from a bucket that it has not left yet.
+    async fn block(
+        &self,
+        content: Content,
+        block: u64,
+        sources: Sources,
+        source: &AtomicU64,
+    ) -> Result<Bytes, Missing> {
+        let read_object = async || {
+            let object = self
+                .readable_object(content.digest)
+                .filter(|_| sources == Sources::All)?;
+            Some(self.bucket.client.read_block(&object, block).await)
+        };
+        let mut from_bucket = None;
+        if self.is_in_bucket(content.digest) {
+            if let FileReply::Block(bytes) = self.read_here(content, block).await {
+                return Ok(bytes.into());
+            }
+            from_bucket = read_object().await;
+        }
+        if let Some(Ok(bytes)) = from_bucket {
+            return Ok(bytes);
+        }
+        let lacking = match self.block_from_nodes(content, block, source).await {
+            Ok(bytes) => return Ok(bytes),
+            Err(lacking) => lacking,
+        };
+        if from_bucket.is_none() {
+            from_bucket = read_object().await;
+        }
+        from_bucket
+            .map_or(Err(None), |read| read.map_err(Some))
+            .map_err(|bucket| Missing { lacking, bucket })
+    }
+
+    /// Asks the node in `source` first, and sets `source` to the node that returned the block. The error has the nodes
+    /// that lack it.
+    async fn block_from_nodes(&self, content: Content, block: u64, source: &AtomicU64) -> Result<Bytes, BTreeSet<u64>> {
         let first = source.load(Ordering::Relaxed);
         let book = &self.core.book;
         let others = book.voting_ids().into_iter().chain(book.replica_ids());
@@ -92,17 +150,25 @@ impl<S: StateStore> Files<S> {
                     lacking.insert(node);
                 }
                 Ok(Some((node, reply))) => tracing::debug!(node, ?reply, "failed to get a file block from a node"),
-                Ok(None) => return Err(Missing { lacking }),
+                Ok(None) => return Err(lacking),
                 Err(_) => {}
             }
         }
+    }
+
+    /// Returns whether all voters lack the block, and no bucket has it.
+    pub(super) fn is_lost(&self, missing: &Missing) -> bool {
+        let mut voters = self.core.book.voting_ids().into_iter();
+        voters.all(|node| missing.lacking.contains(&node)) && !missing.may_be_in_bucket()
     }
 
     pub(super) async fn read_here(&self, content: Content, block: u64) -> FileReply {
         match self.on_disk(move |dir| dir.read(content, block)).await {
             Ok(Some(bytes)) => FileReply::Block(bytes),
             Ok(None) => {
-                self.completeness.request_rescan();
+                if !self.is_in_bucket(content.digest) {
+                    self.completeness.request_rescan();
+                }
                 FileReply::Lacking
             }
             Err(error) => FileReply::Failed(error.to_string()),

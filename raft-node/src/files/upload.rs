@@ -9,13 +9,16 @@ use futures::stream::FuturesUnordered;
 use futures::{StreamExt, TryStreamExt};
 use quorate_service::files::store::{Pieces, PutError};
 use quorate_service::replica::ReplicaError;
-use quorate_state_machine::chat::contents::Content;
-use quorate_storage::files::BLOCK_BYTES;
+use quorate_state_machine::SpaceId;
+use quorate_state_machine::chat::contents::{self, Content};
+use quorate_storage::files::{BLOCK_BYTES, FileDir};
 use quorate_storage::state::StateStore;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::Files;
+use super::bucket::WriteError;
 use super::copying::CopyError;
+use super::erasure::Copies;
 use crate::peers::files::{FileReply, FileRequest};
 use crate::raft::quorum::each_has_quorum;
 
@@ -64,14 +67,57 @@ impl<S: StateStore> Files<S> {
         self.pending
             .begin(content.digest, replicate_timeout(content) + RECORD_TIMEOUT);
         self.finish(writer).await?;
+        if let Some(bucket) = self.place().bucket {
+            self.pending.goes_to_bucket(content.digest);
+            match self.write_object(content, bucket).await {
+                Ok(()) => return Ok(content),
+                // The nodes keep the content, and the leader brings it to the new place.
+                Err(WriteError::PlaceChanged) => {}
+                Err(error) => {
+                    tracing::warn!(%error, "failed to store an upload in the bucket");
+                    self.discard(content).await;
+                    return Err(ReplicaError::NotReady(error.to_string()).into());
+                }
+            }
+        }
         self.replicate_in_time(content).await?;
         Ok(content)
     }
 
+    /// Removes a failed upload at once, so that an outage of the bucket does not fill the disk.
+    async fn discard(&self, content: Content) {
+        let (state, digest) = (self.core.state.clone(), content.digest);
+        self.pending.end(digest);
+        if self.pending.digests().contains(&digest) {
+            return;
+        }
+        let remove = move |dir: &FileDir| match state.read(|view| contents::is_referenced(view, SpaceId::MAIN, digest))
+        {
+            Ok(false) => dir.evict(digest).map(|()| content.bytes),
+            _ => Ok(0),
+        };
+        self.disk_bytes
+            .sub(self.on_disk(remove).await.unwrap_or(0).cast_signed());
+    }
+
     /// Ends an upload that the state now references. After a slow one, an erasure may have removed the other copies.
+    /// An object does not count if the place of files has changed meanwhile.
     pub(super) async fn confirm(&self, content: Content) -> Result<(), ReplicaError> {
-        if self.pending.end(content.digest) {
-            return Ok(());
+        let confirmed = self.confirm_copies(content).await;
+        self.pending.end(content.digest);
+        confirmed
+    }
+
+    async fn confirm_copies(&self, content: Content) -> Result<(), ReplicaError> {
+        match self.pending.copies(content.digest) {
+            Copies::OnNodes => return Ok(()),
+            Copies::InBucket => {
+                self.core.catch_up().await?;
+                if self.is_in_bucket(content.digest) {
+                    return Ok(());
+                }
+            }
+            Copies::Unknown => {}
         }
         match self.on_disk(move |dir| dir.hold(content)).await {
             Ok(true) => self.replicate_in_time(content).await,

@@ -32,6 +32,7 @@ use crate::raft::snapshots::Snapshots;
 use crate::raft::state_machine::Machine;
 use crate::raft::types::{Entry, EntryPayload, StoredMembership};
 use crate::raft::watchers::Watchers;
+use quorate_state_machine::{SpaceId, bucket_files};
 
 /// The maximum bytes of the log that are read and applied at a time.
 const READ_BYTES_MAX: usize = 4 << 20;
@@ -202,7 +203,8 @@ fn adopt_files(all: &[Survivor], state: &RocksState, into: &Path) -> std::io::Re
                 Ok(false) | Err(_) => {}
             }
         }
-        lost += 1;
+        let object = state.read_once(|view| bucket_files::object(view, SpaceId::MAIN, content.digest));
+        lost += u64::from(object.map_err(std::io::Error::other)?.is_none());
         Ok(())
     };
     state.read_once(|view| for_each_referenced(view, adopt))?;

@@ -76,6 +76,8 @@ pub struct RunOptions {
     pub erase_within: Duration,
     /// The maximum number of client connections. The limit of open files may lower it.
     pub connections_max: usize,
+    /// The disk space for copies of files that are in a bucket.
+    pub files_cache_bytes: u64,
     pub service: ServiceOptions,
 }
 
@@ -86,6 +88,7 @@ impl Default for RunOptions {
             replica: false,
             erase_within: Duration::from_hours(48),
             connections_max: CONNECTIONS_MAX,
+            files_cache_bytes: 1 << 30,
             service: ServiceOptions::default(),
         }
     }
@@ -248,7 +251,8 @@ async fn run_as(
         stop_peers.clone(),
     )
     .await?;
-    Files::start(&core, file_dir, &registry, &metrics).context("failed to set up the metrics of files")?;
+    Files::start(&core, file_dir, options.files_cache_bytes, &registry, &metrics)
+        .context("failed to set up the metrics of files")?;
     let _hang_watch = DiskWatchdog::start(log.clone(), parts_fatal)?;
     let _search = crate::search::start(&config, &core, &node_dir, &registry, &metrics)?;
     let _eraser = Eraser::start(&core, log.clone(), node_dir.clone(), options.erase_within, &registry)

@@ -21,6 +21,8 @@ pub enum FileRequest {
     HasAll {
         revision: Revision,
     },
+    /// Asks the leader how far the files have moved to their place. Used from cluster version 5 on.
+    MoveProgress,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -32,4 +34,5 @@ pub enum FileReply {
     Lacking,
     DiskFull,
     Failed(String),
+    Progress(String),
 }

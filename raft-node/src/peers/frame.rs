@@ -13,6 +13,7 @@ use openraft::raft::{
     AppendEntriesResponse, StreamAppendError, StreamAppendResult, TransferLeaderRequest, VoteRequest, VoteResponse,
 };
 use quorate_service::replica::RaftState;
+use quorate_state_machine::bucket_files::Bucket;
 use quorate_state_machine::engine::codec::{self, Kind};
 use quorate_storage::log::{LogId, Vote};
 use quorate_storage::transfer::{Chunk, Manifest};
@@ -151,6 +152,8 @@ pub enum Request {
     },
     /// Asks how far the peer has erased deleted data from its disk. Used from cluster version 5 on.
     DiskErasure,
+    /// Asks whether the peer can keep files in this bucket, and is answered with `File`. Used from cluster version 5 on.
+    CheckBucket(Bucket),
 }
 
 #[derive(Debug, Encode, Decode)]

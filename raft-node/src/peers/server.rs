@@ -299,6 +299,10 @@ async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> 
             Some(files) => Box::pin(files.answer(request)).await,
             None => FileReply::NotYet,
         }),
+        Request::CheckBucket(bucket) => Reply::File(match core.file_storage() {
+            Some(files) => Box::pin(files.check_bucket(&bucket)).await,
+            None => FileReply::NotYet,
+        }),
         Request::Whisper { news: payloads } => {
             core.whispers.receive(payloads);
             Reply::Whispered

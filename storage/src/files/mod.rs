@@ -18,7 +18,7 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::time::Instant;
+use std::time::{Instant, SystemTime};
 
 use nix::errno::Errno;
 use quorate_state_machine::chat::contents::{Content, Digest};
@@ -28,7 +28,7 @@ use crate::small_file;
 
 /// The size of a block, the unit that is verified, read and sent to other nodes. Part of the stored format.
 pub const BLOCK_BYTES: u64 = 256 << 10;
-const SUM_BYTES: u64 = 4;
+pub const SUM_BYTES: u64 = 4;
 const INTACT_EXTENSION: &str = "file";
 const DAMAGED: &str = "damaged";
 /// The maximum number of unreferenced file contents that are tracked for deletion. Further ones are tracked after these
@@ -154,15 +154,32 @@ impl FileDir {
         Ok((digests, bytes))
     }
 
+    /// Returns when the content was stored or last [used](Self::touch), and its size on disk.
+    pub fn last_use(&self, digest: Digest) -> io::Result<(SystemTime, u64)> {
+        let file =
+            fs::metadata(self.path(digest, INTACT_EXTENSION)).or_else(|_| fs::metadata(self.path(digest, DAMAGED)))?;
+        Ok((file.modified()?, file.len()))
+    }
+
+    /// Records a use of the content. Returns whether it is stored.
+    pub fn touch(&self, content: Content) -> bool {
+        let file = File::open(self.path(content.digest, INTACT_EXTENSION));
+        file.and_then(|file| file.set_modified(SystemTime::now())).is_ok() && self.has(content)
+    }
+
+    /// Deletes this node's copy of a content that is safe elsewhere.
+    pub fn evict(&self, digest: Digest) -> io::Result<()> {
+        let remove = |ending| if_found(fs::remove_file(self.path(digest, ending))).map(drop);
+        [INTACT_EXTENSION, DAMAGED].into_iter().try_for_each(remove)
+    }
+
     /// Records that the state does not refer to the uploaded file with this digest. Deletes the file if `is_due`
     /// returns `true` for the time when that was first recorded. An upload of the same bytes resets that time.
     pub fn sweep(&self, digest: Digest, now: Instant, is_due: impl Fn(Instant) -> bool) -> io::Result<()> {
         let mut unnamed = self.unreferenced();
         match unnamed.get(&digest) {
             Some(since) if is_due(*since) => {
-                for ending in [INTACT_EXTENSION, DAMAGED] {
-                    if_found(fs::remove_file(self.path(digest, ending)))?;
-                }
+                self.evict(digest)?;
                 unnamed.remove(&digest);
             }
             None if unnamed.len() < UNREFERENCED_MAX => {
@@ -226,10 +243,15 @@ fn read_checked(file: &File, content: Content, block: u64) -> io::Result<Vec<u8>
     let mut stored = [0; SUM_BYTES as usize];
     file.read_exact_at(&mut bytes, begin)?;
     file.read_exact_at(&mut stored, content.bytes + block * SUM_BYTES)?;
-    match stored == stored_checksum(crc32c::crc32c(&bytes), content.digest) {
+    match stored == block_checksum(&bytes, content.digest) {
         true => Ok(bytes),
         false => Err(io::Error::new(ErrorKind::InvalidData, "the block's checksum is wrong")),
     }
+}
+
+/// Returns the checksum that is stored with a block of the content with this digest.
+pub fn block_checksum(block: &[u8], digest: Digest) -> [u8; SUM_BYTES as usize] {
+    stored_checksum(crc32c::crc32c(block), digest)
 }
 
 /// Returns the checksum to store for a block. It includes the digest, so that an intact file under the wrong name

@@ -9,6 +9,7 @@
 
 pub mod accounts;
 mod attributes;
+pub mod bucket_files;
 pub mod bus;
 pub mod chat;
 pub mod disk_erasure;

@@ -7,6 +7,7 @@ use quorate_client::{Client, Download, Upload, wire};
 use serde_json::json;
 use tokio::io::AsyncWriteExt;
 
+use crate::cluster::file_store;
 use crate::terminal::exit::Failure;
 use crate::terminal::output::format_size;
 use crate::terminal::output::{Output, escape_text};
@@ -60,11 +61,14 @@ pub enum File {
         /// The file's id, as printed by `file put` and `history`
         id: String,
     },
+    /// Move all files to a bucket or back to the nodes' disks (root only), or show where they are
+    Store(file_store::Store),
 }
 
 impl File {
     pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         match self {
+            File::Store(store) => store.run(&client, output).await,
             File::Put { path, name } => {
                 let mut source = source(&path).await?;
                 if name.is_some() {

@@ -1,6 +1,7 @@
 //! The commands that show a cluster's state and find its problems.
 
 pub mod doctor;
+pub mod file_store;
 pub mod nodes;
 pub mod status;
 pub(crate) mod verify;

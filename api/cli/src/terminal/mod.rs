@@ -7,3 +7,4 @@ pub(crate) mod password;
 pub(crate) mod printer;
 pub mod progress;
 pub(crate) mod signals;
+pub mod status_line;

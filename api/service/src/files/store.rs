@@ -7,6 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
+use quorate_state_machine::bucket_files::Bucket;
 use quorate_state_machine::chat::contents::Content;
 
 use crate::replica::ReplicaError;
@@ -17,7 +18,7 @@ pub type SharedFileStore = Arc<dyn FileStore>;
 pub type Pieces<'a> = BoxStream<'a, io::Result<Bytes>>;
 
 pub trait FileStore: Send + Sync + 'static {
-    /// Stores the bytes and returns once they are synced on a majority of the nodes. They are removed unless the state
+    /// Stores the bytes and returns once they are synced on a majority of the nodes, or in the bucket. They are removed unless the state
     /// refers to them soon: see [`Self::confirm`]. The caller limits the size and duration of `bytes` by ending the
     /// stream with an error.
     fn put<'a>(&'a self, bytes: Pieces<'a>) -> BoxFuture<'a, Result<Content, PutError>>;
@@ -26,6 +27,17 @@ pub trait FileStore: Send + Sync + 'static {
     /// may have erased them in between. The default does nothing.
     fn confirm(&self, _content: Content) -> BoxFuture<'_, Result<(), ReplicaError>> {
         Box::pin(async { Ok(()) })
+    }
+
+    /// Returns the cluster's part of the bucket at `url`, or why the nodes cannot keep files there. By default they
+    /// cannot.
+    fn check_bucket<'a>(&'a self, _url: &'a str) -> BoxFuture<'a, Result<Bucket, String>> {
+        Box::pin(async { Err("this store cannot keep files in a bucket".to_owned()) })
+    }
+
+    /// Returns how far the files have moved to their place, in words. By default that is unknown.
+    fn move_progress(&self) -> BoxFuture<'_, Option<String>> {
+        Box::pin(async { None })
     }
 
     /// Reads `range`, which must be in bounds, from the bytes of a file that the state refers to. Missing or damaged

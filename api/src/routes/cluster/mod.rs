@@ -2,6 +2,7 @@
 
 mod backup;
 mod disk_erasure;
+mod file_store;
 mod health;
 mod metrics;
 mod nodes;
@@ -13,6 +14,7 @@ pub(super) fn routes(mut table: Table) -> Table {
     table = status::routes(table);
     table = nodes::routes(table);
     table = disk_erasure::routes(table);
+    table = file_store::routes(table);
     table = backup::routes(table);
     table = health::routes(table);
     metrics::routes(table)

@@ -438,6 +438,8 @@ fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
         ("GET", "/v1/cluster/verify", None, 200),
         ("POST", "/v1/cluster/erase", Some(json!({})), 202),
         ("GET", "/v1/cluster/erase", None, 200),
+        ("PUT", "/v1/cluster/files", Some(json!({"store": "nodes"})), 202),
+        ("GET", "/v1/cluster/files", None, 200),
         ("GET", "/v1/backup", None, 200),
         ("GET", "/v1/backup/0198/1", None, 200),
         ("GET", "/livez", None, 200),

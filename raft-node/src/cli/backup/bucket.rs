@@ -11,10 +11,10 @@ use object_store::signer::Signer;
 use object_store::{Error, ListResult, ObjectStore, ObjectStoreExt};
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
+use raft_node::s3::{Settings, is_transient, reason};
 use reqwest::Method;
 
-use super::retry::{is_transient, reason, with_retries};
-use super::settings::Settings;
+use super::retry::with_retries;
 
 pub(super) struct Bucket {
     store: AmazonS3,
@@ -39,7 +39,7 @@ impl Bucket {
     /// Parses `BUCKET/PREFIX`. All other settings come from the standard `AWS_*` environment variables.
     pub(super) fn parse(text: &str, output: &Output) -> Result<Self, Failure> {
         let (name, prefix) = text.split_once('/').unwrap_or((text, ""));
-        let settings = Settings::read(name, std::env::vars_os())?;
+        let settings = Settings::read(name, std::env::vars_os()).map_err(|invalid| Failure::Usage(invalid.0))?;
         let prefix = Path::parse(prefix.trim_end_matches('/'))
             .map_err(|error| Failure::Usage(format!("s3://{text}: {error}")))?;
         Ok(Self {

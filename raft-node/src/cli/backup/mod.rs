@@ -15,14 +15,11 @@ mod folder;
 mod interrupt;
 mod list;
 mod manifest;
-mod response;
 mod restore;
 mod retention;
 mod retry;
 mod room;
 mod schedule;
-mod settings;
-mod transport;
 mod unschedule;
 mod verify;
 

@@ -3,15 +3,11 @@
 use std::time::Duration;
 
 use object_store::Error;
-use object_store::client::{HttpError, HttpErrorKind};
+use object_store::client::HttpErrorKind;
 use quorate_cli::terminal::output::Output;
 use quorate_client::secret::redact;
+use raft_node::s3::{is_transient, kind, reason};
 
-use super::response::s3_error_message;
-
-/// The maximum number of attempts per request, unless `AWS_MAX_ATTEMPTS` is set. The pauses between them add up to 65
-/// to 132 s.
-pub(super) const ATTEMPTS: u32 = 12;
 /// The maximum number of attempts that may time out. It is low because each of them takes minutes.
 const TIME_OUTS_MAX: u32 = 3;
 /// The first pause. Each later pause is twice as long, and each is shortened by a random amount of up to half.
@@ -44,28 +40,6 @@ pub(super) async fn with_retries<T, F: Future<Output = Result<T, Error>>>(
     }
 }
 
-/// Returns whether the error is transient, so that a retry may succeed. The `transport` and `response` modules assign
-/// the error kinds.
-pub(super) fn is_transient(error: &Error) -> bool {
-    use HttpErrorKind::{Connect, Interrupted, Request, Timeout};
-    matches!(kind(error), Some(Connect | Interrupted | Request | Timeout))
-}
-
-/// Returns the store's own error message if there is one, and otherwise the innermost cause. The full error of
-/// `object_store` repeats the whole response at each of its layers.
-pub(super) fn reason(error: &Error) -> String {
-    let text = causes(error).last().map(ToString::to_string).unwrap_or_default();
-    s3_error_message(&text).unwrap_or(text)
-}
-
-fn kind(error: &Error) -> Option<HttpErrorKind> {
-    causes(error).find_map(|cause| Some(cause.downcast_ref::<HttpError>()?.kind()))
-}
-
-fn causes(error: &Error) -> impl Iterator<Item = &(dyn std::error::Error + 'static)> {
-    std::iter::successors(Some(error as &dyn std::error::Error), |error| (*error).source())
-}
-
 #[cfg(test)]
 mod tests {
     use std::cell::Cell;
@@ -73,6 +47,9 @@ mod tests {
     use tokio::time::Instant;
 
     use quorate_cli::terminal::output::Format;
+
+    use object_store::client::HttpError;
+    use raft_node::s3::ATTEMPTS;
 
     use super::*;
 

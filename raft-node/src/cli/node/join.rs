@@ -12,7 +12,7 @@ use quorate_client::wire::{Change, ChangeKind, ChangeStep, NewNode};
 use quorate_client::{Client, Error};
 use quorate_service::address;
 
-use super::progress::Progress;
+use quorate_cli::terminal::status_line::StatusLine;
 
 /// The default time to wait. It is long, because the new node may need a whole snapshot.
 const TIMEOUT: Duration = Duration::from_secs(600);
@@ -112,7 +112,7 @@ pub(super) async fn carry_out(
         wanted.request(client).await?
     } else {
         let deadline = Instant::now() + timeout.unwrap_or(TIMEOUT);
-        let mut progress = Progress::new(output.format());
+        let mut progress = StatusLine::new(output.format());
         tokio::select! {
             change = wait(client, wanted, deadline, &mut progress) => change?,
             interrupted = tokio::signal::ctrl_c() => {
@@ -137,7 +137,7 @@ pub(super) async fn wait(
     client: &Client,
     node: &Wanted,
     deadline: Instant,
-    progress: &mut Progress,
+    progress: &mut StatusLine,
 ) -> Result<Change, Failure> {
     // The change as reported by the last poll. If it is `None`, the request is sent again.
     let mut shown = None;

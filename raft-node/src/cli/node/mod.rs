@@ -2,7 +2,6 @@
 
 mod add;
 mod join;
-pub(super) mod progress;
 mod promote;
 mod remove;
 mod replace;

@@ -13,8 +13,8 @@ use quorate_client::wire::{Change, ChangeStep, NewNode};
 use serde_json::{Value, json};
 
 use super::join;
-use super::progress::Progress;
 use crate::cli::{Cli, Command};
+use quorate_cli::terminal::status_line::StatusLine;
 
 /// The requests received so far, and the queued responses. The last response of each queue is repeated.
 #[derive(Default)]
@@ -63,7 +63,7 @@ impl Leader {
             replaces: Some(1),
         };
         let client = testing::client(&self.url);
-        join::wait(&client, &node, Instant::now() + within, &mut Progress::Nothing).await
+        join::wait(&client, &node, Instant::now() + within, &mut StatusLine::Nothing).await
     }
 
     fn asked(&self) -> Vec<String> {

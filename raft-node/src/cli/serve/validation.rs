@@ -46,6 +46,7 @@ impl Settings {
                 options.connections_max
             )));
         }
+        options.files_cache_bytes = self.storage.files_cache_bytes.unwrap_or(options.files_cache_bytes);
         options.service.outgoing_proxy = self.web.proxy()?;
         Ok(options)
     }

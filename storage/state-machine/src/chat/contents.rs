@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use bincode::{Decode, Encode};
 
+use crate::bucket_files;
 use crate::engine::apply::Context;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
@@ -81,7 +82,7 @@ pub(crate) fn add_reference<V: View>(context: &mut Context<'_, V>, content: Cont
     }
     row.files += 1;
     context.put(at::Content { digest }, &row);
-    Ok(())
+    bucket_files::content_referenced(context, digest)
 }
 
 /// Removes a file's reference to the content. Deletes the content's rows with the last reference.
@@ -93,6 +94,7 @@ pub(crate) fn release<V: View>(context: &mut Context<'_, V>, digest: Digest) -> 
     } else {
         context.delete(at::Content { digest });
         context.delete(at::Kept { since: row.since });
+        bucket_files::content_released(context, digest)?;
     }
     Ok(())
 }

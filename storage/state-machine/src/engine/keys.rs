@@ -14,6 +14,7 @@ use crate::accounts::grants::GrantedSessionRow;
 use crate::accounts::identities::{IdentityRow, UserIdentityRow};
 use crate::accounts::password_reset::PasswordTokenRow;
 use crate::accounts::user_data::{DataKeysRow, DataRow};
+use crate::bucket_files::{FilePlace as FilePlaceRow, Object as ObjectRow, UnusedObject as UnusedObjectRow};
 use crate::bus::consumers::{DeadRow, QueueRow, WindowRow};
 use crate::bus::elections::{CandidateRow, ElectionRow, ElectionsRow};
 use crate::bus::eviction::EvictionRow;
@@ -185,6 +186,8 @@ keys! {
     Policy {} = 0x07, PolicyRow = 215, Nothing;
     /// The latest request to erase deleted data from the disks.
     DiskErasure {} = 0x08, DiskErasureRow = 240, Nothing;
+    /// Where the contents of files are kept. The row is absent until root chooses a place.
+    FilePlace {} = 0x0a, FilePlaceRow = 242, Nothing;
 
     /// A user.
     User { user: UserId } = 0x10, UserRow = 17, Nothing;
@@ -352,6 +355,10 @@ keys! {
     Content { digest: Digest } = 0x70, ContentRow = 140, Nothing;
     /// An index of file contents, keyed by the revision that added the content.
     Kept { since: Revision } = 0x71, ContentByRevisionRow = 141, Nothing;
+    /// The copy of a content in a bucket.
+    Object { digest: Digest } = 0x78, ObjectRow = 243, Nothing;
+    /// An object in a bucket that is being uploaded, or waits to be deleted.
+    UnusedObject { digest: Digest, id: u64 } = 0x79, UnusedObjectRow = 244, Nothing;
     /// An uploaded file.
     File { file: FileId } = 0x72, FileRow = 142, Nothing;
     /// A room whose messages refer to the file.

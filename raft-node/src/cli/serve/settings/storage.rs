@@ -34,6 +34,10 @@ pub(crate) struct StorageSettings {
     /// [default: 50331648, which is 48 MiB]
     #[arg(long, env = "QUORATE_BLOCK_CACHE_BYTES", value_name = "BYTES")]
     pub(crate) block_cache_bytes: Option<u64>,
+    /// Disk space for copies of uploaded files while they are in a bucket; see `quorate file store`
+    /// [default: 1073741824, which is 1 GiB]
+    #[arg(long, env = "QUORATE_FILES_CACHE_BYTES", value_name = "BYTES")]
+    pub(crate) files_cache_bytes: Option<u64>,
     /// How often the leader verifies that all nodes have the same data; 0 means never
     /// [default: 600, which is 10 minutes]
     #[arg(long, env = "QUORATE_VERIFY_INTERVAL_S", value_name = "SECONDS")]

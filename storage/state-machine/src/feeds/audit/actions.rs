@@ -93,6 +93,7 @@ actions! {
     EraseDisks = "cluster.erase";
     AddReplica = "replica.add";
     PromoteReplica = "replica.promote";
+    SetFilePlace = "cluster.file_store";
 }
 
 impl AuditAction {
@@ -127,7 +128,7 @@ pub enum AuditDetail {
     /// The node that the added node replaces.
     Replaces(u64),
     Lock(String),
-    /// The name of a consumer group, a hook or a check, or the id of a file.
+    /// The name of a consumer group, a hook or a check, the id of a file, or the place of files.
     Name(String),
 }
 
@@ -288,6 +289,10 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
             )
         }
         Command::EraseDisks(_) => (AuditAction::EraseDisks, vec![]),
+        Command::SetFilePlace(it) => {
+            let place = it.bucket.as_ref().map_or("nodes", |bucket| &bucket.url);
+            (AuditAction::SetFilePlace, vec![AuditDetail::Name(place.to_owned())])
+        }
         Command::BreakLock(it) => (AuditAction::BreakLock, vec![AuditDetail::Lock(it.lock.clone())]),
         Command::PutGroup(it) => (AuditAction::PutGroup, named(&it.group, it.wanted.room.as_ref())),
         Command::PutHook(it) => (AuditAction::PutHook, named(&it.hook, it.wanted.room.as_ref())),
@@ -342,6 +347,8 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
         | Command::TrimRoom(_)
         | Command::SweepFiles(_)
         | Command::PrepareDiskErasure(_)
+        | Command::FinishFileMove(_)
+        | Command::RecordObject(_)
         | Command::EraseReactionKeys(_)
         | Command::AdvanceRedactions(_)
         | Command::ContinueCleanup(_)

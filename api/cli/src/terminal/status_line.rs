@@ -1,25 +1,25 @@
-//! Shows the progress of a membership change or an erasure on standard error: a spinner on a terminal, otherwise at
+//! Shows the progress of work that the cluster does, in words, on standard error: a spinner on a terminal, otherwise at
 //! most one line every few seconds. Shows nothing with `--output json`, because programs parse standard error for errors.
 
 use std::io::{IsTerminal, Write};
 use std::time::{Duration, Instant};
 
+use crate::terminal::output::{Format, escape_text};
 use indicatif::{ProgressBar, ProgressStyle};
-use quorate_cli::terminal::output::{Format, escape_text};
 
 /// The minimum time between two progress lines when standard error is not a terminal.
 const LINE_PAUSE: Duration = Duration::from_secs(3);
 /// The time between two frames of the spinner.
 const SPINNER_INTERVAL: Duration = Duration::from_millis(100);
 
-pub(crate) enum Progress {
+pub enum StatusLine {
     Nothing,
     Spinner(ProgressBar),
     Lines { last: Option<(Instant, String)> },
 }
 
-impl Progress {
-    pub(crate) fn new(format: Format) -> Self {
+impl StatusLine {
+    pub fn new(format: Format) -> Self {
         if format == Format::Json {
             return Self::Nothing;
         }
@@ -33,7 +33,7 @@ impl Progress {
         Self::Spinner(spinner)
     }
 
-    pub(crate) fn report(&mut self, words: &str) {
+    pub fn report(&mut self, words: &str) {
         let words = escape_text(words);
         match self {
             Self::Nothing => {}
@@ -51,7 +51,7 @@ impl Progress {
     }
 }
 
-impl Drop for Progress {
+impl Drop for StatusLine {
     fn drop(&mut self) {
         if let Self::Spinner(spinner) = self {
             spinner.finish_and_clear();

@@ -10,35 +10,41 @@ use std::time::Duration;
 
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey as Key};
 use object_store::{ClientConfigKey, RetryConfig};
-use quorate_cli::terminal::exit::Failure;
 use quorate_client::{Trust, secret};
 use quorate_names::duration::{self, DAY, MILLISECOND};
 use reqwest::{Certificate, Url};
 
-use super::retry::ATTEMPTS;
+use super::ATTEMPTS;
 use super::transport::Connector;
 
 /// How long a request may make no progress before it fails, unless `AWS_TIMEOUT` is set.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-pub(super) struct Settings {
-    pub(super) store: AmazonS3,
+/// Why the bucket's name or the variables cannot be used.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+#[non_exhaustive]
+pub struct InvalidSettings(pub String);
+
+#[non_exhaustive]
+pub struct Settings {
+    pub store: AmazonS3,
     /// The settings from which `store` was built, kept to build further clients. They contain the credentials.
-    pub(super) builder: AmazonS3Builder,
+    pub builder: AmazonS3Builder,
     /// The maximum number of attempts per request.
-    pub(super) attempts: u32,
+    pub attempts: u32,
 }
 
 impl Settings {
     /// Reads and checks the settings without sending a request. Values are trimmed, and an empty variable counts as
     /// unset.
-    pub(super) fn read(bucket: &str, variables: impl Iterator<Item = (OsString, OsString)>) -> Result<Self, Failure> {
+    pub fn read(bucket: &str, variables: impl Iterator<Item = (OsString, OsString)>) -> Result<Self, InvalidSettings> {
         let variables = variables.filter_map(|(name, value)| Some((name.into_string().ok()?, value)));
         let variables: BTreeMap<_, _> = variables.filter(|(name, _)| name.starts_with("AWS_")).collect();
         let (mut silence_max, mut attempts, mut authorities) = (STALL_TIMEOUT, ATTEMPTS, None);
         let mut values = Vec::new();
         for (name, value) in &variables {
-            let wrong = |why: &str| Failure::Usage(format!("{name}: {why}"));
+            let wrong = |why: &str| InvalidSettings(format!("{name}: {why}"));
             let value = value.to_str().map(str::trim).ok_or_else(|| wrong("expected UTF-8"));
             match (name.as_str(), name.to_ascii_lowercase().parse::<Key>()) {
                 _ if matches!(value, Ok("")) => {}
@@ -83,7 +89,7 @@ impl Settings {
                 builder.with_secret_access_key("any").build().is_ok()
             };
             let refused = (0..=values.len()).rfind(takes).and_then(|count| values.get(count));
-            Failure::Usage(match refused {
+            InvalidSettings(match refused {
                 Some((name, ..)) => {
                     format!("{name}: the S3 client does not accept the value of this environment variable")
                 }
@@ -145,11 +151,11 @@ fn endpoint(builder: &AmazonS3Builder) -> Option<String> {
     value(Key::S3Endpoint).or_else(|| value(Key::Endpoint))
 }
 
-fn check_bucket(bucket: &str, builder: &AmazonS3Builder) -> Result<(), Failure> {
+fn check_bucket(bucket: &str, builder: &AmazonS3Builder) -> Result<(), InvalidSettings> {
     // Allow a colon with a custom endpoint, because Ceph uses bucket names such as `tenant:bucket`.
     match fits_host(bucket) || (endpoint(builder).is_some() && is_name(bucket, "-_.:")) {
         true => Ok(()),
-        false => Err(Failure::Usage(
+        false => Err(InvalidSettings(
             "expected s3://BUCKET/PREFIX, with letters, digits, dots and hyphens in BUCKET".into(),
         )),
     }
@@ -158,7 +164,7 @@ fn check_bucket(bucket: &str, builder: &AmazonS3Builder) -> Result<(), Failure> 
 /// Checks that one source of credentials is fully configured. Otherwise `object_store` would contact the instance
 /// metadata address, which exists only on Amazon's machines. The sources are checked in the order in which the library
 /// tries them.
-fn check_credentials(builder: &AmazonS3Builder) -> Result<(), Failure> {
+fn check_credentials(builder: &AmazonS3Builder) -> Result<(), InvalidSettings> {
     let has = |key| builder.get_config_value(&key).is_some();
     let token_file = builder.get_config_value(&Key::ContainerAuthorizationTokenFile);
     let keys = "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
@@ -180,7 +186,7 @@ fn check_credentials(builder: &AmazonS3Builder) -> Result<(), Failure> {
         }
         _ => format!("{keys} (or, to use an EC2 instance's role, AWS_METADATA_ENDPOINT=http://169.254.169.254)"),
     };
-    Err(Failure::Usage(why))
+    Err(InvalidSettings(why))
 }
 
 #[cfg(test)]
@@ -191,16 +197,16 @@ mod tests {
 
     const KEYS: [(&str, &str); 2] = [("AWS_ACCESS_KEY_ID", "id"), ("AWS_SECRET_ACCESS_KEY", "key")];
 
-    fn read(bucket: &str, variables: &[(&str, &str)]) -> Result<Settings, Failure> {
+    fn read(bucket: &str, variables: &[(&str, &str)]) -> Result<Settings, InvalidSettings> {
         Settings::read(
             bucket,
             variables.iter().map(|(name, value)| (name.into(), value.into())),
         )
     }
 
-    fn refusal(settings: Result<Settings, Failure>) -> String {
+    fn refusal(settings: Result<Settings, InvalidSettings>) -> String {
         match settings.map(drop) {
-            Err(Failure::Usage(why)) => why,
+            Err(InvalidSettings(why)) => why,
             other => format!("no usage error: {other:?}"),
         }
     }

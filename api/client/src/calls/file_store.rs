@@ -1,0 +1,48 @@
+//! Where the contents of files are kept.
+
+use reqwest::Method;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::json;
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::path;
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct FileStore {
+    /// `nodes`, or `s3://BUCKET/PREFIX`.
+    pub store: String,
+    /// Whether older files are still on their way there.
+    pub moving: bool,
+    /// How far the move is, or what holds it up.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub detail: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct NewFileStore {
+    /// `nodes`, or `s3://BUCKET/PREFIX`.
+    #[schemars(
+        regex(pattern = r"^(nodes|s3:/(/[A-Za-z0-9][A-Za-z0-9_.:-]*)+/*)$"),
+        length(max = 512)
+    )]
+    pub store: String,
+}
+
+impl Client {
+    /// Chooses where files are kept: `nodes`, or `s3://BUCKET/PREFIX`. The files then move in the background. Root only.
+    pub async fn set_file_store(&self, store: &str) -> Result<(), Error> {
+        let (path, store) = (path(&["cluster", "files"])?, store.to_owned());
+        self.write_body_no_content(Method::PUT, path, json(&NewFileStore { store }))
+            .await
+    }
+
+    /// Returns where files are kept. Admins only.
+    pub async fn file_store(&self) -> Result<FileStore, Error> {
+        self.read(path(&["cluster", "files"])?).await
+    }
+}

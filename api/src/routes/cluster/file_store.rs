@@ -1,0 +1,75 @@
+//! Routes to choose where the contents of files are kept, and to follow their move.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_service::admission::concurrency::Class;
+use quorate_service::error::Kind;
+use quorate_state_machine::Code;
+use quorate_state_machine::bucket_files::{GetFilePlace, SetFilePlace, check_url};
+use serde_json::json;
+
+use crate::http::operation::Operation;
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::Call;
+use crate::routes::Table;
+
+const PATH: &str = "/v1/cluster/files";
+const NODES: &str = "nodes";
+
+pub(super) fn routes(table: Table) -> Table {
+    table
+        .add(
+            Operation::put(PATH, "setFileStore", "Choose where files are kept")
+                .description(
+                    "For root. Every node that answers must be able to use the bucket. The files then move in the \
+                     background, and `getFileStore` shows the progress.",
+                )
+                .json::<wire::NewFileStore>()
+                .class(Class::Admin)
+                .accepted()
+                .errors(&[Code::Forbidden, Code::Conflict]),
+            put,
+        )
+        .add(
+            Operation::read(PATH, "getFileStore", "Show where files are kept")
+                .description("For admins and root.")
+                .class(Class::Admin)
+                .responds::<wire::FileStore>(200)
+                .errors(&[Code::Forbidden]),
+            get,
+        )
+}
+
+async fn put(call: Call) -> Result<Response, Problem> {
+    let wire::NewFileStore { store, .. } = call.json()?;
+    let (intent, mut command) = (call.write_intent()?, SetFilePlace::default());
+    if store != NODES {
+        let url = store.trim_end_matches('/');
+        check_url(url).map_err(Problem::refused)?;
+        // The nodes must not contact a bucket for any other caller.
+        call.check_root(&call.admin_intent(&call.params()?)?).await?;
+        let checked = match call.app.replica.files() {
+            Some(files) => files.check_bucket(url).await,
+            None => Err("this node keeps no files".to_owned()),
+        };
+        command.bucket = Some(checked.map_err(|why| Problem::new(Kind::Refused(Code::Conflict), why))?);
+    }
+    let committed = call.write(intent, command).await?;
+    Ok(reply::empty(StatusCode::ACCEPTED).with_commit(&committed))
+}
+
+async fn get(call: Call) -> Result<Response, Problem> {
+    let intent = call.read_intent(&call.params()?)?;
+    let read = call.read(intent, GetFilePlace::default()).await?;
+    let place = read.answer;
+    let store = place.bucket.as_ref().map_or(NODES, |bucket| &bucket.url);
+    let mut body = json!({"store": store, "moving": place.is_moving});
+    if let Some(files) = call.app.replica.files().filter(|_| place.is_moving)
+        && let Some(detail) = files.move_progress().await
+    {
+        body["detail"] = detail.into();
+    }
+    Ok(reply::json(StatusCode::OK, &body)?.with_position(read.position))
+}

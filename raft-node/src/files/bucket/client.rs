@@ -1,0 +1,172 @@
+//! Writes, reads and deletes the objects of file contents in a bucket.
+//!
+//! An object is stored in parts, under the keys `PREFIX/CLUSTER_ID/DIGEST-ID.0`, `….1` and so on. A part holds up to
+//! [`PART_BLOCKS`] blocks, each followed by its checksum. So one request reads and checks a block.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Mutex;
+use std::time::Duration;
+
+use bytes::Bytes;
+use object_store::aws::AmazonS3;
+use object_store::path::Path;
+use object_store::{Error, ObjectStoreExt};
+use prometheus::IntCounter;
+use quorate_client::secret::redact;
+use quorate_state_machine::bucket_files::{Bucket, Object};
+use quorate_storage::files::{BLOCK_BYTES, SUM_BYTES, block_checksum, blocks};
+use tokio::sync::Semaphore;
+
+use crate::s3::{Settings, is_transient, reason};
+
+/// The number of blocks in a part, which makes 4 MiB. Part of the stored format.
+const PART_BLOCKS: u64 = 16;
+/// The maximum number of requests at once. Further ones wait within their time-out.
+const REQUESTS_MAX: usize = 64;
+/// The maximum number of buckets whose clients are kept. Beyond it, all clients are built again.
+const CLIENTS_MAX: usize = 8;
+/// The time-outs of a request with all its attempts.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
+const READ_TIMEOUT: Duration = Duration::from_secs(10);
+/// The pauses before the further attempts of a request. They are short, because a user waits.
+const RETRY_DELAYS: [Duration; 2] = [Duration::from_millis(100), Duration::from_millis(400)];
+
+#[derive(Debug, Clone, thiserror::Error)]
+pub(in crate::files) enum BucketError {
+    #[error("the file is missing or damaged in the bucket")]
+    Lost,
+    #[error("the bucket cannot be used: {0}")]
+    Unavailable(String),
+}
+
+pub(in crate::files) struct BucketClient {
+    /// The client for each bucket, by name. The lock is held only for a look-up, never across an await.
+    stores: Mutex<BTreeMap<String, AmazonS3>>,
+    requests: Semaphore,
+    errors: IntCounter,
+}
+
+/// Returns the blocks of each part of the object.
+pub(super) fn parts(object: &Object) -> impl Iterator<Item = Range<u64>> + use<> {
+    let blocks = blocks(object.content);
+    (0..blocks.div_ceil(PART_BLOCKS)).map(move |part| part * PART_BLOCKS..blocks.min((part + 1) * PART_BLOCKS))
+}
+
+fn name_of_part(object: &Object, block: u64) -> String {
+    format!("{}-{:016x}.{}", object.content.digest, object.id, block / PART_BLOCKS)
+}
+
+impl BucketClient {
+    pub(in crate::files) fn new(errors: IntCounter) -> Self {
+        Self {
+            stores: Mutex::default(),
+            requests: Semaphore::new(REQUESTS_MAX),
+            errors,
+        }
+    }
+
+    /// Writes the part that begins with block `first`. `part` holds its blocks with their checksums.
+    pub(super) async fn write_part(&self, object: &Object, first: u64, part: Bytes) -> Result<(), BucketError> {
+        self.put(&object.bucket, &name_of_part(object, first), part).await
+    }
+
+    pub(in crate::files) async fn read_block(&self, object: &Object, block: u64) -> Result<Bytes, BucketError> {
+        let start = block % PART_BLOCKS * (BLOCK_BYTES + SUM_BYTES);
+        let length = BLOCK_BYTES.min(object.content.bytes - block * BLOCK_BYTES);
+        let range = start..start + length + SUM_BYTES;
+        let mut bytes = self.get(&object.bucket, &name_of_part(object, block), range).await?;
+        let checksum = bytes.split_off(bytes.len().min(length as usize));
+        if *checksum != block_checksum(&bytes, object.content.digest) {
+            self.errors.inc();
+            return Err(BucketError::Lost);
+        }
+        Ok(bytes)
+    }
+
+    pub(super) async fn delete(&self, object: &Object) -> Result<(), BucketError> {
+        for part in parts(object) {
+            self.remove(&object.bucket, &name_of_part(object, part.start)).await?;
+        }
+        Ok(())
+    }
+
+    /// Checks that this node can write, read and delete in the bucket.
+    pub(super) async fn check(&self, bucket: &Bucket, node: u64) -> Result<(), BucketError> {
+        let (name, bytes) = (format!("check-{node}"), Bytes::from_static(b"quorate"));
+        self.put(bucket, &name, bytes.clone()).await?;
+        let read = self.get(bucket, &name, 1..bytes.len() as u64).await;
+        self.remove(bucket, &name).await?;
+        match read? == bytes[1..] {
+            true => Ok(()),
+            false => Err(BucketError::Unavailable(
+                "it returns other bytes than it got".to_owned(),
+            )),
+        }
+    }
+
+    async fn put(&self, bucket: &Bucket, name: &str, bytes: Bytes) -> Result<(), BucketError> {
+        let (store, key) = self.locate(bucket, name)?;
+        let put = self.request(WRITE_TIMEOUT, || store.put(&key, bytes.clone().into()));
+        match put.await? {
+            Some(_) => Ok(()),
+            None => Err(self.unavailable("it does not exist")),
+        }
+    }
+
+    async fn get(&self, bucket: &Bucket, name: &str, range: Range<u64>) -> Result<Bytes, BucketError> {
+        let (store, key) = self.locate(bucket, name)?;
+        let bytes = self.request(READ_TIMEOUT, || store.get_range(&key, range.clone()));
+        bytes.await?.ok_or(BucketError::Lost)
+    }
+
+    async fn remove(&self, bucket: &Bucket, name: &str) -> Result<(), BucketError> {
+        let (store, key) = self.locate(bucket, name)?;
+        self.request(READ_TIMEOUT, || store.delete(&key)).await.map(drop)
+    }
+
+    fn locate(&self, bucket: &Bucket, name: &str) -> Result<(AmazonS3, Path), BucketError> {
+        let path = bucket.url.trim_start_matches("s3://");
+        let (bucket_name, prefix) = path.split_once('/').unwrap_or((path, ""));
+        let key = Path::parse(format!("{prefix}/{}/{name}", bucket.cluster_id));
+        let key = key.map_err(|error| self.unavailable(&error.to_string()))?;
+        let mut stores = self.stores.lock().expect("no panic while the lock is held");
+        if !stores.contains_key(bucket_name) {
+            let settings = Settings::read(bucket_name, std::env::vars_os());
+            let settings = settings.map_err(|why| self.unavailable(&format!("in the node's environment, {why}")))?;
+            if stores.len() == CLIENTS_MAX {
+                stores.clear();
+            }
+            stores.insert(bucket_name.to_owned(), settings.store);
+        }
+        Ok((stores[bucket_name].clone(), key))
+    }
+
+    /// Makes a request, and repeats it after a transient failure. Returns `None` if the object does not exist.
+    async fn request<T, F>(&self, within: Duration, attempt: impl Fn() -> F) -> Result<Option<T>, BucketError>
+    where
+        F: Future<Output = Result<T, Error>>,
+    {
+        let attempts = async {
+            let _permit = self.requests.acquire().await;
+            for delay in RETRY_DELAYS {
+                match attempt().await {
+                    Err(error) if is_transient(&error) => tokio::time::sleep(delay).await,
+                    ended => return ended,
+                }
+            }
+            attempt().await
+        };
+        match tokio::time::timeout(within, Box::pin(attempts)).await {
+            Ok(Ok(answer)) => Ok(Some(answer)),
+            Ok(Err(error @ Error::NotFound { .. })) if !reason(&error).contains("NoSuchBucket") => Ok(None),
+            Ok(Err(error)) => Err(self.unavailable(&reason(&error))),
+            Err(_) => Err(self.unavailable(&format!("it has not answered within {within:?}"))),
+        }
+    }
+
+    fn unavailable(&self, why: &str) -> BucketError {
+        self.errors.inc();
+        BucketError::Unavailable(redact(why).to_string())
+    }
+}

@@ -1,0 +1,188 @@
+//! Keeps file contents in a bucket, if the state says so (docs/adr/0027-files-in-a-bucket.md).
+//!
+//! | file | purpose |
+//! |---|---|
+//! | this one | looking objects up, writing one, and checking a bucket before it is chosen |
+//! | `client` | the requests to the bucket, and the format of an object |
+//! | `cache` | bounds the contents that this node keeps beside the bucket |
+//! | `moving` | the leader brings all contents to their place |
+//! | `deleting` | the leader deletes the objects that the state has released |
+
+mod cache;
+pub(super) mod client;
+mod deleting;
+mod moving;
+
+use std::io;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use futures::TryStreamExt;
+use futures::future::join_all;
+use quorate_service::replica::{Replica, WriteOptions};
+use quorate_state_machine::bucket_files::{self, Bucket, FilePlace, Object, ObjectStep, RecordObject, UPLOAD_MS_MAX};
+use quorate_state_machine::chat::contents::{Content, Digest};
+use quorate_state_machine::{Fatal, SpaceId, View};
+use quorate_storage::files::{BLOCK_BYTES, block_checksum};
+use quorate_storage::state::StateStore;
+use tokio::sync::Semaphore;
+
+use self::client::{BucketClient, BucketError, parts};
+use super::Files;
+use super::reading::{Missing, Sources};
+use super::upload::REPLICATE_TIMEOUT_MAX;
+use crate::peers::files::FileReply;
+use crate::peers::frame::{Purpose, Reply, Request};
+use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
+
+/// The maximum number of parts of 4 MiB that this node holds in memory to write them. Further ones wait.
+const PARTS_MAX: usize = 16;
+/// The time-out for committing a step of an object.
+const RECORD_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time-out for all nodes to check a bucket.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(4);
+// The state must not give an upload up while a node still writes its object.
+const _: () = assert!(2 * REPLICATE_TIMEOUT_MAX.as_millis() <= UPLOAD_MS_MAX as u128);
+
+pub(super) struct BucketState {
+    pub(super) client: BucketClient,
+    parts: Semaphore,
+    /// The value of `--files-cache-bytes`.
+    cache_bytes: u64,
+    /// How far the move is, while this node leads. The lock is held only to copy the text.
+    progress: Mutex<String>,
+}
+
+impl BucketState {
+    pub(super) fn new(client: BucketClient, cache_bytes: u64) -> Self {
+        Self {
+            client,
+            parts: Semaphore::new(PARTS_MAX),
+            cache_bytes,
+            progress: Mutex::default(),
+        }
+    }
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum WriteError {
+    #[error(transparent)]
+    Missing(#[from] Missing),
+    #[error(transparent)]
+    Bucket(#[from] BucketError),
+    #[error("the place of files has changed")]
+    PlaceChanged,
+    #[error("{0}")]
+    NotRecorded(String),
+}
+
+impl<S: StateStore> Files<S> {
+    /// Reads a few rows of the state. If that fails, it stops the node.
+    fn look_up<T>(&self, read: impl FnOnce(&dyn View) -> Result<T, Fatal>) -> io::Result<T> {
+        let found = self.core.state.read(|view| read(view));
+        found.map_err(|error| {
+            (self.core.on_fatal)(error.to_string());
+            io::Error::other(error)
+        })
+    }
+
+    pub(super) fn place(&self) -> FilePlace {
+        let place = self.look_up(|view| bucket_files::place(view, SpaceId::MAIN));
+        place.unwrap_or_default()
+    }
+
+    pub(super) fn readable_object(&self, digest: Digest) -> Option<Object> {
+        let object = self.look_up(|view| bucket_files::readable_object(view, SpaceId::MAIN, digest));
+        object.ok().flatten()
+    }
+
+    /// Returns whether a file has this content, and the content is in the bucket that is the place.
+    pub(super) fn is_in_bucket(&self, digest: Digest) -> bool {
+        self.look_up(|view| is_in_bucket(view, digest)).unwrap_or(false)
+    }
+
+    /// Writes a content to the bucket, from this node's disk or from wherever it is.
+    pub(super) async fn write_object(self: &Arc<Self>, content: Content, bucket: Bucket) -> Result<(), WriteError> {
+        let object = Object::new(content, rand::random(), bucket);
+        self.record(&object, ObjectStep::Begin).await?;
+        let late = |_| BucketError::Unavailable(format!("it has not taken the file within {REPLICATE_TIMEOUT_MAX:?}"));
+        let written = async {
+            let parts = tokio::time::timeout(REPLICATE_TIMEOUT_MAX, self.write_parts(&object));
+            parts.await.map_err(late)??;
+            self.record(&object, ObjectStep::Written).await
+        };
+        let written = written.await;
+        // After a failure of the bucket, a part may still arrive there. So the leader gives that object up only later.
+        if matches!(written, Err(WriteError::Missing(_) | WriteError::PlaceChanged)) {
+            drop(self.record(&object, ObjectStep::GiveUp).await);
+        }
+        written
+    }
+
+    async fn write_parts(self: &Arc<Self>, object: &Object) -> Result<(), WriteError> {
+        let content = object.content;
+        for blocks in parts(object) {
+            let _permit = self.bucket.parts.acquire().await;
+            let range = blocks.start * BLOCK_BYTES..content.bytes.min(blocks.end * BLOCK_BYTES);
+            let mut read = self.read_from(self.core.book.id, Sources::All, content, range, 2);
+            let mut part = Vec::new();
+            while let Some(block) = read.try_next().await? {
+                part.extend_from_slice(&block);
+                part.extend(block_checksum(&block, content.digest));
+            }
+            self.bucket.client.write_part(object, blocks.start, part.into()).await?;
+        }
+        Ok(())
+    }
+
+    async fn record(&self, object: &Object, step: ObjectStep) -> Result<(), WriteError> {
+        let command = internal_command(RecordObject::new(object.clone(), step).into(), INTERNAL_REQUEST_ID);
+        let options = WriteOptions {
+            deadline: Instant::now() + RECORD_TIMEOUT,
+            redirect: false,
+        };
+        match self.core.write(command, options).await {
+            Ok(written) => written.outcome.response.map(drop).map_err(|_| WriteError::PlaceChanged),
+            Err(error) => Err(WriteError::NotRecorded(error.to_string())),
+        }
+    }
+
+    /// Returns this cluster's part of the bucket at `url`, if every node that answers can use it.
+    pub(super) async fn check_bucket_everywhere(&self, url: &str) -> Result<Bucket, String> {
+        let cluster_id = self.core.book.cluster_id().ok_or("this node has no cluster yet")?;
+        let bucket = &Bucket::new(url.to_owned(), cluster_id);
+        let asked = self.core.book.members().into_keys().map(async |node| {
+            let request = Request::CheckBucket(bucket.clone());
+            let reply = match node == self.core.book.id {
+                true => Ok(Reply::File(self.check_bucket(bucket).await)),
+                false => self.core.pool.call(node, Purpose::Files, request, CHECK_TIMEOUT).await,
+            };
+            match reply {
+                Ok(Reply::File(FileReply::Failed(why))) => Err(format!("at node {node}, {why}")),
+                _ => Ok(()),
+            }
+        });
+        let checked: Result<(), String> = join_all(asked).await.into_iter().collect();
+        checked.map(|()| bucket.clone())
+    }
+
+    pub(crate) async fn check_bucket(&self, bucket: &Bucket) -> FileReply {
+        let (check, within) = (
+            self.bucket.client.check(bucket, self.core.book.id),
+            CHECK_TIMEOUT * 3 / 4,
+        );
+        match tokio::time::timeout(within, check).await {
+            Ok(Ok(())) => FileReply::Done,
+            Ok(Err(error)) => FileReply::Failed(error.to_string()),
+            Err(_) => FileReply::Failed(format!("the bucket has not answered within {within:?}")),
+        }
+    }
+}
+
+/// Returns whether a file has this content, and the content is in the bucket that is the place.
+pub(super) fn is_in_bucket(view: &dyn View, digest: Digest) -> Result<bool, Fatal> {
+    let Some(object) = bucket_files::object(view, SpaceId::MAIN, digest)? else {
+        return Ok(false);
+    };
+    Ok(bucket_files::place(view, SpaceId::MAIN)?.bucket == Some(object.bucket))
+}
