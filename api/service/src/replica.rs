@@ -137,6 +137,11 @@ pub trait Replica: Send + Sync + 'static {
     /// such piece.
     fn read_backup<'a>(&'a self, id: &'a str, piece: u64) -> BoxFuture<'a, Result<Bytes, AdminError>>;
 
+    /// Returns one piece of the index of a backup's uploaded files, numbered from 1. By default there is no index.
+    fn read_backup_index<'a>(&'a self, _id: &'a str, _piece: u64) -> BoxFuture<'a, Result<Bytes, AdminError>> {
+        Box::pin(async { Err(AdminError::NotFound("the backup has no index".to_owned())) })
+    }
+
     /// Returns the store for file contents. By default there is none, and files cannot be uploaded.
     fn files(&self) -> Option<SharedFileStore> {
         None

@@ -165,6 +165,16 @@ impl Backups {
         held.unread.remove(&piece);
         held.reader.clone()
     }
+
+    /// Returns the reader of a backup for a client that skips files. The backup counts as read once its state is.
+    fn reader_of_index(&self, id: &str, now: Instant) -> Option<Reader> {
+        let mut held = self.held();
+        let held = held.iter_mut().find(|held| held.id == id)?;
+        let reader = held.reader.clone()?;
+        held.last_read = now;
+        held.unread = (1..=reader.state.pieces().total_bytes().div_ceil(PIECE_BYTES)).collect();
+        Some(reader)
+    }
 }
 
 /// A guard that frees the slot if creating the checkpoint fails.
@@ -238,12 +248,7 @@ impl<S: StateStore> NodeCore<S> {
 
     /// Returns one piece of a backup. Piece numbers start at 1.
     pub(crate) async fn read_backup(&self, id: &str, piece: u64) -> Result<Bytes, AdminError> {
-        let gone = || {
-            AdminError::NotFound(format!(
-                "backup {id} is unknown on this node or has expired: start a new backup"
-            ))
-        };
-        let reader = self.backups.reader(id, piece, Instant::now()).ok_or_else(gone)?;
+        let reader = self.backups.reader(id, piece, Instant::now()).ok_or_else(|| gone(id))?;
         if !(1..=reader.pieces()).contains(&piece) {
             return Err(AdminError::NotFound(format!(
                 "the backup has no piece {piece}: its data is split into pieces numbered from 1 to the backup's \
@@ -251,9 +256,21 @@ impl<S: StateStore> NodeCore<S> {
             )));
         }
         let read = self.read_piece(reader, piece - 1).await;
-        read.map_err(|error| {
-            ReplicaError::NotReady(format!("the requested part of the backup could not be read: {error}")).into()
-        })
+        read.map_err(unreadable)
+    }
+
+    /// Returns one piece of the index of a backup's uploaded files. Pieces beyond its end are empty.
+    pub(crate) async fn read_backup_index(&self, id: &str, piece: u64) -> Result<Bytes, AdminError> {
+        let reader = self
+            .backups
+            .reader_of_index(id, Instant::now())
+            .ok_or_else(|| gone(id))?;
+        let end = piece.saturating_mul(PIECE_BYTES);
+        let read = move || match reader.archive {
+            Some(archive) => archive.headers(end.saturating_sub(PIECE_BYTES)..end),
+            None => Ok(Vec::new()),
+        };
+        run_blocking_io(read).await.map(Bytes::from).map_err(unreadable)
     }
 
     /// Reads one piece. Here piece numbers start at 0.
@@ -269,6 +286,16 @@ impl<S: StateStore> NodeCore<S> {
         }
         Ok(bytes.into())
     }
+}
+
+fn gone(id: &str) -> AdminError {
+    AdminError::NotFound(format!(
+        "backup {id} is unknown on this node or has expired: start a new backup"
+    ))
+}
+
+fn unreadable(error: std::io::Error) -> AdminError {
+    ReplicaError::NotReady(format!("the requested part of the backup could not be read: {error}")).into()
 }
 
 /// Releases backups that are idle or too old, and all backups while the disk is nearly full.

@@ -79,6 +79,18 @@ impl Archive {
         Ok((begin, parse_header(&line).expect("a record begins with the header")))
     }
 
+    /// Returns a range of the archive's index: the headers alone, without the contents between them.
+    pub(crate) fn headers(&self, range: Range<u64>) -> io::Result<Vec<u8>> {
+        let size = HEADER_BYTES as u64;
+        let mut bytes = Vec::new();
+        for number in range.start / size..range.end.div_ceil(size).min(self.records) {
+            bytes.extend(header(self.record(number)?.1));
+        }
+        bytes.drain(..bytes.len().min((range.start % size) as usize));
+        bytes.truncate((range.end - range.start) as usize);
+        Ok(bytes)
+    }
+
     /// Returns the contents that overlap `range`, each with the offset of its header.
     fn overlapping(&self, range: Range<u64>) -> io::Result<Vec<(u64, Content)>> {
         let (mut low, mut high) = (0, self.records);

@@ -66,7 +66,19 @@ impl Client {
     /// # Errors
     /// [`Error::Invalid`] if this client does not know the node's URL. Call [`Client::cluster`] first.
     pub async fn backup_piece(&self, node: u64, backup: &str, piece: u64) -> Result<BackupPiece, Error> {
-        let request = Request::read(path(&["backup", backup, &piece.to_string()])?);
+        self.piece_at(node, path(&["backup", backup, &piece.to_string()])?)
+            .await
+    }
+
+    /// Like [`Client::backup_piece`], for the index of the backup's uploaded files. It has 40 bytes for each content:
+    /// its SHA-256, and its length in big-endian order. Pieces beyond its end are empty.
+    pub async fn backup_index_piece(&self, node: u64, backup: &str, piece: u64) -> Result<BackupPiece, Error> {
+        let path = path(&["backup", backup, &piece.to_string()])?;
+        self.piece_at(node, format!("{path}?index=true")).await
+    }
+
+    async fn piece_at(&self, node: u64, path: String) -> Result<BackupPiece, Error> {
+        let request = Request::read(path);
         let (headers, bytes) = self.request_node(node, &request).await?;
         let sha256 = headers.get(SHA256_HEADER).and_then(|value| value.to_str().ok());
         match sha256 {

@@ -10,12 +10,18 @@ use quorate_state_machine::feeds::audit::AuditAction;
 use sha2::{Digest, Sha256};
 
 use crate::http::header_names::{X_LEVEL, X_SHA256};
-use crate::http::operation::Operation;
+use crate::http::operation::{Operation, Parameter};
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
 use crate::render::time::format_ms;
 use crate::routes::Table;
+
+const INDEX: Parameter = Parameter::optional(
+    "index",
+    || serde_json::json!({"type": "boolean"}),
+    "If `true`, return a piece of the index of uploaded files instead. Pieces beyond its end are empty.",
+);
 
 pub(super) fn routes(table: Table) -> Table {
     table
@@ -41,6 +47,7 @@ pub(super) fn routes(table: Table) -> Table {
             .description("Ask the node that started the backup. Pieces can be requested repeatedly and in any order.")
             .segment::<wire::schema::Name>("backup", "The `backup` id returned when the backup was started.")
             .segment::<wire::schema::Seq>("piece", "The piece's number, from 1.")
+            .query(&[INDEX])
             .without_min_position()
             .admin()
             .bytes(),
@@ -82,8 +89,12 @@ async fn piece(call: Call) -> Result<Response, Problem> {
     call.read_intent(&params)?;
     let intent = call.admin_intent(&params)?;
     let (backup, piece) = (call.name("backup")?, call.seq("piece")?);
+    let is_index = params.flag(INDEX.name)?;
     call.check_root(&intent).await?;
-    let asked = call.app.replica.read_backup(&backup, piece.0);
+    let asked = match is_index {
+        true => call.app.replica.read_backup_index(&backup, piece.0),
+        false => call.app.replica.read_backup(&backup, piece.0),
+    };
     let bytes = call.administer(intent.deadline, asked).await?;
     let digest = hex::encode(Sha256::digest(&bytes));
     let digest = HeaderValue::try_from(digest).expect("digits are ASCII");

@@ -66,7 +66,9 @@ fn query(route: &Route) -> Vec<Case> {
     for (_, name) in route.parameters.iter().filter(|(location, _)| *location == "query") {
         let values: &[&str] = match *name {
             "level" => &["strong", "", "Local"],
-            "redirect" | "verbose" | "all" | "public" | "unread" | "healthy" | "force" | "erase" => &["yes", "1"],
+            "redirect" | "verbose" | "all" | "public" | "unread" | "healthy" | "force" | "erase" | "index" => {
+                &["yes", "1"]
+            }
             "limit" if route.pattern == "/v1/changes" => &["0", "1001", "-1", "ten", "1.0", ""],
             "events" => &["tea", "message,", ""],
             "state" => &["dead", ""],

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use aead_stream::aead::Payload;
 use aead_stream::{NewStream, StreamBE32, StreamPrimitive};
+use aws_lc_rs::hmac;
 use chacha20poly1305::XChaCha20Poly1305;
 use quorate_cli::terminal::exit::Failure;
 use quorate_client::secret;
@@ -20,6 +21,7 @@ const NONCE_BYTES: usize = 19;
 const MANIFEST_POSITION: u32 = u32::MAX;
 
 /// The encryption key from `--key-file`.
+#[derive(Clone)]
 pub(super) struct Key([u8; KEY_BYTES]);
 
 /// The encryption parameters, as stored in the manifest.
@@ -56,6 +58,29 @@ impl Key {
         }
         let key = hex::decode(&digits).ok().and_then(|key| key.try_into().ok());
         key.map(Self).ok_or_else(|| format!("it has {} digits", digits.len()))
+    }
+
+    /// Returns the HMAC-SHA-256 of a purpose and a value. Nobody can compute it, or learn the value, without the key.
+    pub(super) fn derive(&self, purpose: &str, value: &[u8]) -> [u8; KEY_BYTES] {
+        let key = hmac::Key::new(hmac::HMAC_SHA256, &self.0);
+        let tag = hmac::sign(&key, &[purpose.as_bytes(), value].concat());
+        tag.as_ref().try_into().expect("a tag has the size of a key")
+    }
+
+    /// Encrypts a part of a shared file under its name. The result begins with a random nonce.
+    pub(super) fn seal(&self, name: &str, bytes: &[u8]) -> Vec<u8> {
+        let nonce: [u8; NONCE_BYTES] = rand::random();
+        [&nonce[..], &self.cipher_of(name, nonce).encrypt(1, true, bytes)].concat()
+    }
+
+    /// Decrypts what [`Self::seal`] returned. Returns `None` if it was changed or has another name.
+    pub(super) fn unseal(&self, name: &str, sealed: &[u8]) -> Option<Vec<u8>> {
+        let (nonce, bytes) = sealed.split_first_chunk()?;
+        self.cipher_of(name, *nonce).decrypt(1, true, bytes)
+    }
+
+    fn cipher_of(&self, name: &str, nonce: [u8; NONCE_BYTES]) -> Cipher {
+        Cipher::new(&Self(self.derive("quorate shared file key", name.as_bytes())), nonce)
     }
 
     fn id(&self) -> String {

@@ -1,19 +1,26 @@
-//! Reads the uploaded files from a backup one after another, keeping only one piece in memory.
+//! Reads the uploaded files of a backup, keeping only a few pieces in memory.
 
+use std::collections::HashSet;
 use std::fs::{self, File};
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
+use futures::{StreamExt, TryStreamExt, stream};
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::progress::Progress;
 use quorate_state_machine::chat::contents::Content;
-use quorate_storage::files::FileDir;
+use quorate_storage::files::{ContentWriter, FileDir};
 use raft_node::files::archive::{HEADER_BYTES, parse_header};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
 use super::folder::Folder;
+use super::manifest::Shared;
+use super::shared::SharedFiles;
+
+/// The number of shared files that are read at once.
+const SHARED_AT_ONCE: usize = 8;
 
 #[derive(Debug, Default, Serialize)]
 pub(super) struct FileCounts {
@@ -58,23 +65,94 @@ pub(super) async fn read(
         piece: (0, Bytes::new()),
         progress: Progress::counting("MiB", &folder.name, end >> 20, begin >> 20),
     };
+    let mut shared = Vec::new();
     while reader.offset < end {
         let mut head = Vec::new();
         reader.take(HEADER_BYTES as u64, |bytes| head.write_all(bytes)).await?;
         let content = parse_header(&head).expect("the whole header was read");
         counted.files += u64::from(is_wanted(content));
-        if !is_wanted(content) || matches!(into, ExtractTo::Node(dir) if dir.hold(content).unwrap_or_default()) {
+        let is_needed =
+            is_wanted(content) && !matches!(into, ExtractTo::Node(dir) if dir.hold(content).unwrap_or_default());
+        if folder.manifest.shared.is_some() {
+            shared.extend(is_needed.then_some(content));
+        } else if is_needed {
+            let mut writer = Writer::begin(into, content).map_err(Failure::local)?;
+            reader.take(content.bytes, |bytes| writer.write(bytes)).await?;
+            counted.files_lost += u64::from(!writer.finish(content).map_err(Failure::local)?);
+        } else {
             reader.offset = reader.offset.saturating_add(content.bytes);
-            continue;
         }
-        let is_whole = match into {
-            ExtractTo::Node(dir) => reader.store(content, dir).await?,
-            ExtractTo::Nowhere => reader.check(content, io::sink()).await?,
-            ExtractTo::Plain(dir) => reader.extract(content, &dir.join(content.digest.to_string())).await?,
-        };
-        counted.files_lost += u64::from(!is_whole);
+    }
+    drop(reader);
+    if let Some(Shared { lost }) = &folder.manifest.shared {
+        let (lost, all): (HashSet<_>, _) = (lost.iter().collect(), shared.len());
+        shared.retain(|content| !lost.contains(&folder.shared_files().name_of(*content)));
+        counted.files_lost = (all - shared.len()) as u64;
+        read_shared(folder.shared_files(), shared, into).await?;
     }
     Ok(counted)
+}
+
+async fn read_shared(files: SharedFiles<'_>, contents: Vec<Content>, into: ExtractTo<'_>) -> Result<(), Failure> {
+    let total: u64 = contents.iter().map(|content| content.bytes).sum();
+    let (mut progress, mut done) = (Progress::counting("MiB", "files", total >> 20, 0), 0);
+    let read = |content| async move {
+        let mut writer = Writer::begin(into, content).map_err(Failure::local)?;
+        files.read(content, |bytes| writer.write(bytes)).await?;
+        // Yield, so that a signal can interrupt the command here.
+        tokio::task::yield_now().await;
+        match writer.finish(content).map_err(Failure::local)? {
+            true => Ok(content.bytes),
+            false => Err(files.damaged(content)),
+        }
+    };
+    let mut reads = stream::iter(contents).map(read).buffer_unordered(SHARED_AT_ONCE);
+    while let Some(bytes) = reads.try_next().await? {
+        done += bytes;
+        progress.set_position(done >> 20);
+    }
+    Ok(())
+}
+
+/// Takes the bytes of one content, and keeps them if they match its digest.
+enum Writer {
+    Node(ContentWriter),
+    Plain(Sha256, Option<(File, PathBuf)>),
+}
+
+impl Writer {
+    fn begin(into: ExtractTo<'_>, content: Content) -> io::Result<Self> {
+        Ok(match into {
+            ExtractTo::Node(dir) => Self::Node(dir.begin()?),
+            ExtractTo::Nowhere => Self::Plain(Sha256::new(), None),
+            ExtractTo::Plain(dir) => {
+                let path = dir.join(content.digest.to_string());
+                Self::Plain(Sha256::new(), Some((File::create(&path)?, path)))
+            }
+        })
+    }
+
+    fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
+        match self {
+            Self::Node(writer) => writer.write(bytes),
+            Self::Plain(hash, file) => {
+                hash.update(bytes);
+                file.as_mut().map_or(Ok(()), |(file, _)| file.write_all(bytes))
+            }
+        }
+    }
+
+    /// Returns whether the bytes were those of `content`.
+    fn finish(self, content: Content) -> io::Result<bool> {
+        match self {
+            Self::Node(writer) if writer.content() == content => writer.finish().map(|_| true),
+            Self::Node(_) => Ok(false),
+            Self::Plain(hash, file) => match hash.finalize()[..] == content.digest.0 {
+                true => Ok(true),
+                false => file.map_or(Ok(()), |(_, path)| fs::remove_file(path)).map(|()| false),
+            },
+        }
+    }
 }
 
 struct Reader<'a> {
@@ -87,34 +165,6 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    async fn store(&mut self, content: Content, dir: &FileDir) -> Result<bool, Failure> {
-        let mut writer = dir.begin().map_err(Failure::local)?;
-        self.take(content.bytes, |bytes| writer.write(bytes)).await?;
-        let is_whole = writer.content() == content;
-        if is_whole {
-            writer.finish().map_err(Failure::local)?;
-        }
-        Ok(is_whole)
-    }
-
-    async fn extract(&mut self, content: Content, path: &Path) -> Result<bool, Failure> {
-        let is_whole = self.check(content, File::create(path).map_err(Failure::local)?).await?;
-        if !is_whole {
-            fs::remove_file(path).map_err(Failure::local)?;
-        }
-        Ok(is_whole)
-    }
-
-    async fn check(&mut self, content: Content, mut to: impl Write) -> Result<bool, Failure> {
-        let mut hash = Sha256::new();
-        let add = |bytes: &[u8]| {
-            hash.update(bytes);
-            to.write_all(bytes)
-        };
-        self.take(content.bytes, add).await?;
-        Ok(hash.finalize()[..] == content.digest.0)
-    }
-
     async fn take(&mut self, mut left: u64, mut to: impl FnMut(&[u8]) -> io::Result<()>) -> Result<(), Failure> {
         let folder = self.folder;
         let cut_short = || {

@@ -4,17 +4,21 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
+use bytes::Bytes;
 use futures::{StreamExt, stream};
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::progress::Progress;
 use quorate_client::wire::{self, BackupPiece};
 use quorate_client::{Client, Error};
+use raft_node::files::archive;
 use tokio::sync::RwLock;
 
 use super::cipher::{Cipher, Encryption};
 use super::destination::Destination;
 use super::folder::{parse_piece, piece_name};
 use super::manifest::sha256;
+use super::shared::SharedFiles;
+use super::shared::store::StoredFiles;
 
 /// The number of pieces copied concurrently. Each one is in memory once, or twice if it is encrypted.
 const PIECES_AT_ONCE: usize = 4;
@@ -22,7 +26,7 @@ const PIECES_AT_ONCE: usize = 4;
 const BUSY_RETRY_MAX: Duration = Duration::from_secs(60);
 /// How long to keep retrying a node that does not respond. This is short, because a node that restarts loses the backup
 /// anyway.
-pub(super) const UNREACHABLE_RETRY_MAX: Duration = Duration::from_secs(10);
+const UNREACHABLE_RETRY_MAX: Duration = Duration::from_secs(10);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The interval of keep-alive requests. A node may discard a backup after a minute without a request, and copying one
 /// piece can take longer than that.
@@ -52,11 +56,50 @@ impl From<Failure> for CopyError {
     }
 }
 
-/// Copies the pieces that the destination lacks. Returns the digests of all pieces, in order.
+/// What was copied to the destination.
+pub(super) struct Copied {
+    /// The backup as it is stored. If its files are shared, their index takes the place of their archive.
+    pub(super) stored: wire::Backup,
+    /// The digests of all pieces, in order.
+    pub(super) pieces: Vec<String>,
+    pub(super) files: Option<StoredFiles>,
+}
+
+/// Copies what the destination lacks. The uploaded files go to `shared` if it is given.
 pub(super) async fn copy(
     client: &Client,
     destination: &Destination,
+    shared: Option<SharedFiles<'_>>,
     work: &PendingBackup,
+) -> Result<Copied, CopyError> {
+    let source = Source::new(client, &work.held);
+    let copied = async {
+        let (mut stored, mut files) = (work.held.clone(), None);
+        // The state comes last, because the node may release a backup once its state has been read.
+        if let Some(shared) = shared {
+            let files = files.insert(shared.store(&source, work).await?);
+            if let Some(archive) = stored.files.iter_mut().find(|file| file.name == archive::NAME) {
+                archive.bytes = files.index.len() as u64;
+            }
+            stored.bytes = files.state_bytes + files.index.len() as u64;
+            stored.pieces = stored.bytes.div_ceil(stored.piece_bytes.max(1));
+        }
+        let pieces = copy_pieces(&source, destination, work, &stored, files.as_ref()).await?;
+        Ok(Copied { stored, pieces, files })
+    };
+    tokio::select! {
+        copied = Box::pin(copied) => copied,
+        never = source.keep_alive() => match never {},
+    }
+}
+
+/// Copies the pieces that the destination lacks. Returns the digests of all pieces, in order.
+async fn copy_pieces(
+    source: &Source<'_>,
+    destination: &Destination,
+    work: &PendingBackup,
+    stored: &wire::Backup,
+    shared: Option<&StoredFiles>,
 ) -> Result<Vec<String>, CopyError> {
     // Reuse pieces only when resuming. Any pieces in a new backup's folder come from another command that chose the
     // same name.
@@ -65,63 +108,65 @@ pub(super) async fn copy(
         false => Vec::new(),
     };
     let mut pieces: BTreeMap<u64, String> = files.iter().filter_map(|name| parse_piece(name)).collect();
-    pieces.retain(|piece, _| (1..=work.held.pieces).contains(piece));
-    let missing: Vec<u64> = (1..=work.held.pieces)
+    pieces.retain(|piece, _| (1..=stored.pieces).contains(piece));
+    let missing: Vec<u64> = (1..=stored.pieces)
         .filter(|piece| !pieces.contains_key(piece))
         .collect();
-    let mib = |pieces: usize| {
-        (pieces as u64)
-            .saturating_mul(work.held.piece_bytes)
-            .min(work.held.bytes)
-            >> 20
+    let mib = |pieces: usize| (pieces as u64).saturating_mul(stored.piece_bytes).min(stored.bytes) >> 20;
+    let mut progress = Progress::counting("MiB", &work.name, stored.bytes >> 20, mib(pieces.len()));
+    let copy_piece = async |piece| {
+        let (bytes, digest) = match shared {
+            Some(files) => (piece_with_index(source, files, piece).await?, None),
+            None => source
+                .checked_piece(piece)
+                .await
+                .map(|it| (it.bytes, Some(it.sha256)))?,
+        };
+        let (bytes, digest) = match &work.cipher {
+            Some((cipher, _)) => (cipher.encrypt(piece, piece == stored.pieces, &bytes).into(), None),
+            None => (bytes, digest),
+        };
+        let digest = digest.unwrap_or_else(|| sha256(&bytes));
+        let path = format!("{}/{}", work.name, piece_name(piece, &digest));
+        destination.put(&path, bytes).await?;
+        Ok::<_, CopyError>((piece, digest))
     };
-    let mut progress = Progress::counting("MiB", &work.name, work.held.bytes >> 20, mib(pieces.len()));
-    let source = Source::new(client, &work.held);
-    let copied = missing
-        .into_iter()
-        .map(|piece| copy_piece(&source, destination, work, piece));
-    let mut copied = stream::iter(copied).buffer_unordered(PIECES_AT_ONCE);
-    let mut keep_alive = Box::pin(source.keep_alive());
-    loop {
-        let done = tokio::select! {
-            done = copied.next() => done,
-            never = &mut keep_alive => match never {},
-        };
-        let Some((piece, digest)) = done.transpose()? else {
-            return Ok(pieces.into_values().collect());
-        };
+    let mut copied = stream::iter(missing)
+        .map(|piece| copy_piece(piece))
+        .buffer_unordered(PIECES_AT_ONCE);
+    while let Some((piece, digest)) = copied.next().await.transpose()? {
         pieces.insert(piece, digest);
         progress.set_position(mib(pieces.len()));
     }
+    Ok(pieces.into_values().collect())
 }
 
-async fn copy_piece(
-    source: &Source<'_>,
-    destination: &Destination,
-    work: &PendingBackup,
-    piece: u64,
-) -> Result<(u64, String), CopyError> {
-    let BackupPiece {
-        bytes,
-        sha256: expected,
-    } = source.fetch(piece, UNREACHABLE_RETRY_MAX).await?;
-    if sha256(&bytes) != expected {
-        return Err(Failure::damaged(format!(
-            "piece {piece} of the backup's data was damaged in transit: its checksum does not match"
-        ))
-        .into());
+/// Returns a piece of the bytes that are the backup's state, followed by the index of its files.
+async fn piece_with_index(source: &Source<'_>, files: &StoredFiles, piece: u64) -> Result<Bytes, CopyError> {
+    let (start, end) = ((piece - 1) * source.held.piece_bytes, piece * source.held.piece_bytes);
+    let mut state = Bytes::new();
+    if start < files.state_bytes {
+        state = source.checked_piece(piece).await?.bytes;
+        state.truncate((files.state_bytes.min(end) - start) as usize);
     }
-    let (stored, digest) = match &work.cipher {
-        Some((cipher, _)) => {
-            let sealed = cipher.encrypt(piece, piece == work.held.pieces, &bytes);
-            let digest = sha256(&sealed);
-            (sealed.into(), digest)
-        }
-        None => (bytes, expected),
-    };
-    let path = format!("{}/{}", work.name, piece_name(piece, &digest));
-    destination.put(&path, stored).await?;
-    Ok((piece, digest))
+    let in_index = |offset: u64| offset.saturating_sub(files.state_bytes).min(files.index.len() as u64) as usize;
+    Ok([&state, &files.index[in_index(start)..in_index(end)]].concat().into())
+}
+
+fn checked(piece: BackupPiece, number: u64) -> Result<BackupPiece, CopyError> {
+    match sha256(&piece.bytes) == piece.sha256 {
+        true => Ok(piece),
+        false => Err(CopyError::Failed(Failure::damaged(format!(
+            "piece {number} of the backup's data was damaged in transit: its checksum does not match"
+        )))),
+    }
+}
+
+/// A piece that a node serves, by its number.
+#[derive(Clone, Copy)]
+pub(super) enum Piece {
+    Data(u64),
+    Index(u64),
 }
 
 /// The node that holds a backup.
@@ -144,13 +189,34 @@ impl<'a> Source<'a> {
         }
     }
 
-    async fn request_piece(&self, piece: u64) -> Result<BackupPiece, Error> {
-        Box::pin(self.client.backup_piece(self.held.node, &self.held.backup, piece)).await
+    async fn request_piece(&self, piece: Piece) -> Result<BackupPiece, Error> {
+        let wire::Backup { node, backup, .. } = self.held;
+        match piece {
+            Piece::Data(number) => Box::pin(self.client.backup_piece(*node, backup, number)).await,
+            Piece::Index(number) => Box::pin(self.client.backup_index_piece(*node, backup, number)).await,
+        }
+    }
+
+    pub(super) async fn checked_piece(&self, number: u64) -> Result<BackupPiece, CopyError> {
+        checked(self.fetch(Piece::Data(number), UNREACHABLE_RETRY_MAX).await?, number)
+    }
+
+    /// Downloads the index of the backup's uploaded files.
+    pub(super) async fn index(&self) -> Result<Vec<u8>, CopyError> {
+        let mut index = Vec::new();
+        for number in 1.. {
+            let piece = checked(self.fetch(Piece::Index(number), UNREACHABLE_RETRY_MAX).await?, number)?;
+            if piece.bytes.is_empty() {
+                break;
+            }
+            index.extend_from_slice(&piece.bytes);
+        }
+        Ok(index)
     }
 
     /// Downloads a piece. Retries for up to `BUSY_RETRY_MAX` if the node is busy, and for up to `silent_max` if it does not
     /// respond.
-    pub(super) async fn fetch(&self, piece: u64, silent_max: Duration) -> Result<BackupPiece, CopyError> {
+    pub(super) async fn fetch(&self, piece: Piece, silent_max: Duration) -> Result<BackupPiece, CopyError> {
         let shared = self.download_lock.read().await;
         let mut answer = self.request_piece(piece).await;
         drop(shared);
@@ -178,7 +244,7 @@ impl<'a> Source<'a> {
     async fn keep_alive(&self) -> Infallible {
         loop {
             tokio::time::sleep(KEEP_ALIVE_INTERVAL).await;
-            let _ = self.request_piece(self.held.pieces + 1).await;
+            let _ = self.request_piece(Piece::Data(self.held.pieces + 1)).await;
         }
     }
 }

@@ -11,11 +11,13 @@ use raft_node::backup::newest::{NewestBackup, key_of};
 use serde::{Deserialize, Serialize};
 
 use super::cipher::{Cipher, Encryption, Key};
-use super::copy::{CopyError, PendingBackup, Source, copy};
+use super::copy::{Copied, CopyError, PendingBackup, Piece, Source, copy};
 use super::destination::Destination;
 use super::folder::{MANIFEST, UNFINISHED, backup_names, name_after, piece_name};
-use super::manifest::Manifest;
+use super::manifest::{Manifest, Shared};
 use super::retention::remove_old;
+use super::shared::SharedFiles;
+use super::shared::removal::remove_unnamed;
 use super::{DestinationArgs, clocks, parse_interval, schedule};
 
 /// The time-out for starting a backup. The node first has to flush its state from memory to disk.
@@ -45,6 +47,10 @@ pub(crate) struct Create {
     /// the backup
     #[arg(long)]
     local: bool,
+    /// Store each uploaded file once for all backups in this place, instead of once in each. --keep removes a file with
+    /// the last backup that has it. Copy the whole place if you copy such a backup
+    #[arg(long)]
+    deduplicate: bool,
 }
 
 /// The summary of a completed backup.
@@ -53,6 +59,9 @@ pub(super) struct BackupSummary {
     backup: String,
     bytes: u64,
     pieces: u64,
+    /// With `--deduplicate`, the size of the uploaded files that the place did not have yet.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    new_file_bytes: Option<u64>,
     elapsed_ms: u64,
     /// Failures of the steps after the backup: recording it in the cluster, and removing old backups.
     #[serde(skip)]
@@ -64,7 +73,9 @@ impl BackupSummary {
     pub(super) fn report(mut self, output: &Output) -> Result<(), Failure> {
         let printed = output.value(&self, || {
             let seconds = self.elapsed_ms as f64 / 1000.0;
-            format!("{}: {} in {seconds:.1} s", self.backup, format_size(self.bytes))
+            let files = self.new_file_bytes.map(format_size);
+            let files = files.map_or(String::new(), |size| format!(", and {size} of new files,"));
+            format!("{}: {}{files} in {seconds:.1} s", self.backup, format_size(self.bytes))
         });
         let last = self.failures.pop();
         for failure in self.failures {
@@ -87,6 +98,7 @@ impl Create {
             key,
             level: if self.local { Level::Local } else { Level::Linearizable },
             keep: self.keep,
+            deduplicates: self.deduplicate,
         };
         match self.every {
             Some(every) => schedule::run(&maker, every, output).await,
@@ -102,6 +114,7 @@ pub(super) struct BackupCreator {
     key: Option<Key>,
     level: Level,
     keep: Option<u32>,
+    deduplicates: bool,
     /// The destination as given on the command line, and the expected interval between backups.
     schedule: Option<(String, Duration)>,
 }
@@ -126,15 +139,16 @@ impl BackupCreator {
                 Some(work) => work,
                 None => Box::pin(self.begin(&cluster, output)).await?,
             };
-            match Box::pin(copy(&self.client, &self.destination, &work)).await {
-                Ok(pieces) => {
-                    self.finish(&work, pieces).await?;
+            match Box::pin(copy(&self.client, &self.destination, self.shared_files(), &work)).await {
+                Ok(copied) => {
+                    self.finish(&work, &copied).await?;
                     let recorded = self.record_in_cluster(&work).await;
                     let tidied = Box::pin(self.clean_up(&work, output)).await;
                     return Ok(BackupSummary {
                         backup: work.name,
-                        bytes: work.held.bytes,
-                        pieces: work.held.pieces,
+                        bytes: copied.stored.bytes,
+                        pieces: copied.stored.pieces,
+                        new_file_bytes: copied.files.map(|files| files.sent_bytes),
                         elapsed_ms: u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX),
                         failures: recorded.err().into_iter().chain(tidied.err()).collect(),
                     });
@@ -150,6 +164,22 @@ impl BackupCreator {
             }
         }
         Err(why)
+    }
+
+    fn shared_files(&self) -> Option<SharedFiles<'_>> {
+        self.deduplicates.then_some(SharedFiles {
+            destination: &self.destination,
+            key: self.key.as_ref(),
+        })
+    }
+
+    /// Returns the path of the file from which a backup can be resumed. The two kinds of backups have different pieces,
+    /// so neither may be resumed as the other.
+    fn unfinished_path(&self, backup: &str) -> String {
+        match self.deduplicates {
+            true => format!("{backup}/deduplicated-{UNFINISHED}"),
+            false => format!("{backup}/{UNFINISHED}"),
+        }
     }
 
     async fn begin(&self, cluster: &wire::Cluster, output: &Output) -> Result<PendingBackup, Failure> {
@@ -168,7 +198,7 @@ impl BackupCreator {
         };
         let text = serde_json::to_vec(&unfinished).expect("it is plain JSON");
         self.destination
-            .put(&format!("{}/{UNFINISHED}", work.name), text.into())
+            .put(&self.unfinished_path(&work.name), text.into())
             .await?;
         Ok(work)
     }
@@ -180,7 +210,7 @@ impl BackupCreator {
         };
         let text = match self.destination.has(&format!("{name}/{MANIFEST}")).await {
             Ok(true) => Ok(None),
-            Ok(false) => self.destination.get(&format!("{name}/{UNFINISHED}")).await,
+            Ok(false) => self.destination.get(&self.unfinished_path(&name)).await,
             Err(failure) => Err(failure),
         };
         let text = match text {
@@ -206,7 +236,9 @@ impl BackupCreator {
             return Ok(None);
         };
         let cipher = cipher.zip(encryption);
-        let first = Source::new(&self.client, &held).fetch(1, Duration::ZERO).await;
+        let first = Source::new(&self.client, &held)
+            .fetch(Piece::Data(1), Duration::ZERO)
+            .await;
         match first {
             Ok(_) => Ok(Some(PendingBackup {
                 name,
@@ -246,11 +278,19 @@ impl BackupCreator {
     }
 
     /// Checks that all pieces are present, and writes the manifest. This makes the backup complete.
-    async fn finish(&self, work: &PendingBackup, pieces: Vec<String>) -> Result<(), Failure> {
+    async fn finish(&self, work: &PendingBackup, copied: &Copied) -> Result<(), Failure> {
         let files = self.destination.files(&work.name).await?;
-        if let Some(piece) = missing(&files, &pieces) {
+        if let Some(piece) = missing(&files, &copied.pieces) {
             return Err(Failure::conflict(format!(
                 "piece {piece} of the backup {} was removed while the backup was in progress: repeat the command",
+                work.name
+            )));
+        }
+        if let Some((shared, stored)) = self.shared_files().zip(copied.files.as_ref())
+            && !shared.lacking(stored).await?.is_empty()
+        {
+            return Err(Failure::conflict(format!(
+                "a file of the backup {} was removed while the backup was in progress: repeat the command",
                 work.name
             )));
         }
@@ -258,7 +298,9 @@ impl BackupCreator {
             Some((cipher, encryption)) => (Some(cipher), Some(encryption.clone())),
             None => (None, None),
         };
-        let manifest = Manifest::of(&work.held, encryption, pieces).to_text(cipher);
+        let lost = copied.files.as_ref().map(|files| files.lost.clone());
+        let shared = lost.map(|lost| Shared { lost });
+        let manifest = Manifest::of(&copied.stored, encryption, shared, copied.pieces.clone()).to_text(cipher);
         self.destination
             .put(&format!("{}/{MANIFEST}", work.name), manifest.into())
             .await
@@ -268,9 +310,10 @@ impl BackupCreator {
     async fn clean_up(&self, work: &PendingBackup, output: &Output) -> Result<(), Failure> {
         // Ignore a failure: the file has no effect once the manifest exists, and a locked bucket may refuse to remove
         // it.
-        let _ = self.destination.remove(&format!("{}/{UNFINISHED}", work.name)).await;
+        let _ = self.destination.remove(&self.unfinished_path(&work.name)).await;
         let Some(keep) = self.keep else { return Ok(()) };
         let removed = remove_old(&self.destination, &work.name, &work.held, keep, output).await;
+        let removed = removed.and(remove_unnamed(&self.destination).await);
         removed.map_err(|failure| failure.with_hint(format!("the new backup {} is complete", work.name)))
     }
 

@@ -11,6 +11,7 @@ use quorate_cli::terminal::exit::Failure;
 use super::cipher::{Cipher, Key};
 use super::destination::Destination;
 use super::manifest::{Manifest, sha256};
+use super::shared::SharedFiles;
 
 pub(super) const MANIFEST: &str = "manifest.json";
 /// The file with the information needed to resume a backup. It exists while the backup is in progress.
@@ -117,6 +118,7 @@ pub(super) struct Folder<'a> {
     pub(super) name: String,
     pub(super) manifest: Manifest,
     destination: &'a Destination,
+    key: Option<Key>,
     cipher: Option<Cipher>,
 }
 
@@ -144,6 +146,7 @@ impl<'a> Folder<'a> {
                 name,
                 manifest,
                 destination,
+                key: key.cloned(),
                 cipher,
             });
         }
@@ -151,6 +154,13 @@ impl<'a> Folder<'a> {
             Some(name) => format!("there is no complete backup {name}"),
             None => "there is no complete backup in this directory or bucket".to_owned(),
         }))
+    }
+
+    pub(super) fn shared_files(&self) -> SharedFiles<'_> {
+        SharedFiles {
+            destination: self.destination,
+            key: self.key.as_ref(),
+        }
     }
 
     pub(super) fn pieces(&self) -> u64 {

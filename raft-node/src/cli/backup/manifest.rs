@@ -12,7 +12,9 @@ use sha2::{Digest, Sha256};
 use super::cipher::{Cipher, Encryption};
 
 /// The format version of the manifest and the pieces.
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
+/// The version of a backup without shared files. Older programs can read it.
+const VERSION_UNSHARED: u32 = 1;
 const CHECKSUM: &str = ",\n  \"checksum\": \"";
 const MARK: &str = ",\n  \"mark\": \"";
 
@@ -29,14 +31,28 @@ pub(super) struct Manifest {
     pub(super) files: Vec<BackupFile>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) encryption: Option<Encryption>,
+    /// Present if the uploaded files are shared with other backups. The pieces then hold only their headers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) shared: Option<Shared>,
     /// The SHA-256 of each piece's stored bytes, in order.
     pub(super) pieces: Vec<String>,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Shared {
+    /// The names of the files that no node had when the backup was taken.
+    pub(super) lost: Vec<String>,
+}
+
 impl Manifest {
-    pub(super) fn of(backup: &wire::Backup, encryption: Option<Encryption>, pieces: Vec<String>) -> Self {
+    pub(super) fn of(
+        backup: &wire::Backup,
+        encryption: Option<Encryption>,
+        shared: Option<Shared>,
+        pieces: Vec<String>,
+    ) -> Self {
         Self {
-            version: VERSION,
+            version: if shared.is_some() { VERSION } else { VERSION_UNSHARED },
             taken_at: backup.taken_at.clone(),
             cluster_id: backup.cluster_id.clone(),
             cluster_version: backup.version,
@@ -45,6 +61,7 @@ impl Manifest {
             piece_bytes: backup.piece_bytes,
             files: backup.files.clone(),
             encryption,
+            shared,
             pieces,
         }
     }
@@ -137,6 +154,7 @@ mod tests {
                 bytes: 5,
             }],
             encryption: None,
+            shared: None,
             pieces: vec![sha256(b"1234"), sha256(b"5")],
         }
     }

@@ -20,6 +20,7 @@ mod retention;
 mod retry;
 mod room;
 mod schedule;
+mod shared;
 mod unschedule;
 mod verify;
 

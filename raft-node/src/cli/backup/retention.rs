@@ -119,7 +119,7 @@ mod tests {
             for (day, cluster_id, revision) in backups {
                 let mut held = test_backup(cluster_id);
                 held.position = format!("1.1.{revision}");
-                let manifest = Manifest::of(&held, None, Vec::new()).to_text(None);
+                let manifest = Manifest::of(&held, None, None, Vec::new()).to_text(None);
                 all.put(*day, MANIFEST, manifest).await;
             }
             all
