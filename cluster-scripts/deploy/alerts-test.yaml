@@ -284,6 +284,28 @@ tests:
               summary: 'a is late with erasing deleted data from its disk'
               runbook: 'OPERATIONS.md#alarms'
 
+  - name: the bucket keeps failing for one node, and fails once for another
+    interval: 1m
+    input_series:
+      - {series: 'quorate_files_bucket_errors_total{job="quorate", instance="a"}', values: '0+3x30'}
+      - {series: 'quorate_files_bucket_errors_total{job="quorate", instance="b"}', values: '0x5 1x25'}
+    alert_rule_test:
+      - alertname: QuorateBucketFails
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: quorate, instance: a, severity: critical}
+            exp_annotations:
+              summary: 'a cannot use the bucket of files'
+              runbook: 'OPERATIONS.md#alarms'
+
+  - name: read replicas that are down cost no majority
+    interval: 1m
+    input_series:
+      - {series: 'up{job="quorate", instance="a"}', values: '1x9'}
+      - {series: 'up{job="quorate", instance="b", role="replica"}', values: '0x9'}
+    alert_rule_test:
+      - {alertname: QuorateMajorityDown, eval_time: 5m, exp_alerts: []}
+
   - name: a file stays missing at one node, and comes at another
     interval: 1m
     input_series:

@@ -2,7 +2,10 @@
 #
 #   scrape_configs:
 #     - job_name: quorate
-#       static_configs: [{targets: ['10.0.0.1:7101', '10.0.0.2:7101', '10.0.0.3:7101']}]
+#       static_configs:
+#         - targets: ['10.0.0.1:7101', '10.0.0.2:7101', '10.0.0.3:7101']
+#         - targets: ['10.0.0.4:7101']    # read replicas, if there are any
+#           labels: {role: replica}
 #
 # A `critical` alert needs attention now, a `warning` today. `runbook` names the section in docs/ that says what to do.
 
@@ -19,7 +22,7 @@ groups:
 
       # QuorateNoLeader does not cover this case, because nodes that are down export no metrics.
       - alert: QuorateMajorityDown
-        expr: avg by (job) (up{job="quorate"}) <= 0.5
+        expr: avg by (job) (up{job="quorate", role!="replica"}) <= 0.5
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -122,6 +125,14 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is missing files and cannot fetch them'
           runbook: 'OPERATIONS.md#files-are-missing'
+
+      - alert: QuorateBucketFails
+        expr: rate(quorate_files_bucket_errors_total[5m]) > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} cannot use the bucket of files'
+          runbook: 'OPERATIONS.md#alarms'
 
       - alert: QuorateErasureOverdue
         expr: quorate_disk_erasure_overdue > 0

@@ -147,10 +147,12 @@ impl RoomStream {
                 continue;
             }
             let idle = self.client.options.stream_idle;
+            // Only the leader is watched, so that a quiet stream costs every other node nothing but its heartbeat.
+            let is_leader = self.client.shared.route().leader_id_at(connection.node).is_some();
             let received = tokio::select! {
                 biased;
                 chunk = tokio::time::timeout(idle, connection.response.chunk()) => chunk,
-                _ = self.client.await_replacement(connection.node, &connection.url) => Ok(Ok(None)),
+                _ = self.client.await_replacement(connection.node, &connection.url), if is_leader => Ok(Ok(None)),
             };
             match received {
                 Ok(Ok(Some(bytes))) => connection.decoder.push(&bytes),

@@ -442,22 +442,21 @@ impl Operation {
 
     /// Declares an administrative operation, which has its own concurrency class. It is not a state machine command, so
     /// conditions cannot be checked and idempotency keys cannot conflict.
-    pub(crate) fn admin(mut self) -> Self {
+    pub(crate) fn admin(self) -> Self {
+        // The replica can refuse with these codes (`replica::AdminError`).
+        let refusals = [Code::NotFound, Code::AlreadyExists, Code::Conflict, Code::Invalid];
+        let this = self.unconditional().errors(&[Code::Forbidden]).errors(&refusals);
+        this.errors(&[Kind::DiskFull]).class(Class::Admin)
+    }
+
+    /// Declares that the operation checks no conditions, and ignores an idempotency key because a repeat is harmless.
+    pub(crate) fn unconditional(mut self) -> Self {
         let conditions = [header::IF_MATCH, header::IF_NONE_MATCH, IF_LOCK];
         self.headers.retain(|name| !conditions.contains(name));
         let of_the_log = [Code::IdempotencyMismatch, Code::PreconditionFailed, Code::LockLost];
         self.errors
             .retain(|kind| !of_the_log.iter().any(|code| *kind == Kind::Refused(*code)));
-        // The replica can refuse with these codes (`replica::AdminError`).
-        self.errors(&[
-            Code::Forbidden,
-            Code::NotFound,
-            Code::AlreadyExists,
-            Code::Conflict,
-            Code::Invalid,
-        ])
-        .errors(&[Kind::DiskFull])
-        .class(Class::Admin)
+        self
     }
 
     /// Declares that the command takes no idempotency key, so its result is never replayed.

@@ -43,10 +43,10 @@ var PAUSE_MAX_MS = 1e3;
 var Nodes = class {
   #nodes;
   #preferred;
-  /** Starts with a random node, so that clients do not all use the first one. */
+  /** Puts the nodes in a random order, so that clients spread evenly, at first and when their node dies. */
   constructor(urls, random) {
-    const nodes = [...new Set(urls.map(parse))].map((url) => ({ url, failures: 0, notBefore: 0 }));
-    const preferred = nodes[Math.min(Math.floor(random * nodes.length), nodes.length - 1)];
+    const nodes = shuffled([...new Set(urls.map(parse))], random).map((url) => ({ url, failures: 0, notBefore: 0 }));
+    const [preferred] = nodes;
     if (!preferred) {
       throw new TypeError("nodes: name the URL of at least one node");
     }
@@ -81,6 +81,14 @@ var Nodes = class {
 };
 function backoffMs(failures, random, maxMs = PAUSE_MAX_MS) {
   return Math.min(PAUSE_MIN_MS * PAUSE_GROWTH ** failures, maxMs) * (0.5 + random / 2);
+}
+function shuffled(items, random) {
+  const drawn = [];
+  for (let rest = random; items.length > 0; rest %= 1) {
+    rest *= items.length;
+    drawn.push(...items.splice(Math.min(Math.floor(rest), items.length - 1), 1));
+  }
+  return drawn;
 }
 function parse(text) {
   const url = URL.canParse(text) ? new URL(text) : void 0;

@@ -18,7 +18,7 @@ class Proxy:
     repeats_with_key = ()
 
     @contextlib.contextmanager
-    def run(self, folder, certificate, nodes):
+    def run(self, folder, certificate, nodes, replica=None):
         folder.mkdir()
         port = web.free_port()
         text = (DEPLOY / self.file).read_text()
@@ -28,6 +28,8 @@ class Proxy:
         for address, node in zip(NODES, nodes, strict=True):
             assert address in text, f"{self.file} has no {address}"
             text = text.replace(address, f"127.0.0.1:{node}")
+        if replica:
+            text = re.sub(r"# (.*)10\.0\.0\.4:7101", rf"\g<1>127.0.0.1:{replica}", text)
         (folder / self.file).write_text(self.around(folder, text))
         with open(folder / "log", "wb") as log:
             process = subprocess.Popen(self.command(folder), stdout=log, stderr=log, cwd=folder, env=self.environment(folder))

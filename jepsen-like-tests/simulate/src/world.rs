@@ -111,7 +111,7 @@ enum ScheduledAction {
         one: Vec<u64>,
         other: Vec<u64>,
     },
-    RequestPendingAdd,
+    RequestPendingChange,
     RestoreCopy {
         node: u64,
         copy: Disk,
@@ -145,8 +145,8 @@ struct World {
     running: BTreeSet<u64>,
     /// Nodes that are lost permanently or were removed from the cluster.
     retired: BTreeSet<u64>,
-    /// The request to add or promote a node, until it has taken effect.
-    pending_add: Option<AdminRequest>,
+    /// The request for a membership change, until it has taken effect.
+    pending_change: Option<AdminRequest>,
     /// The node that runs on an older copy of its disk, and its deadline for exiting. No new fault starts meanwhile.
     on_copy: Option<(u64, Duration)>,
     broken: BTreeMap<(u64, u64), CutKind>,
@@ -204,7 +204,7 @@ impl World {
             nodes: BTreeMap::new(),
             running: BTreeSet::new(),
             retired: BTreeSet::new(),
-            pending_add: None,
+            pending_change: None,
             on_copy: None,
             broken: BTreeMap::new(),
             scheduled: BTreeMap::new(),
@@ -365,8 +365,12 @@ impl World {
         let situation = ClusterState {
             running: self.running.intersection(&members).copied().collect(),
             // An operator makes one membership change at a time, and none while a node is down.
-            may_change: self.pending_add.is_none() && members.is_subset(&self.running),
-            replicas: members.iter().copied().filter(|id| self.is_replica(*id)).collect(),
+            may_change: self.pending_change.is_none() && members.is_subset(&self.running),
+            replicas: members
+                .difference(&self.retired)
+                .copied()
+                .filter(|id| self.is_replica(*id))
+                .collect(),
             members: members.difference(&self.retired).copied().collect(),
             broken: self.broken.clone(),
             leader: self.leader(),
@@ -397,7 +401,7 @@ impl World {
     /// Returns whether any running node knows this one as a read replica.
     fn is_replica(&self, id: u64) -> bool {
         let mut cores = self.nodes.values().filter_map(|node| node.core());
-        !self.retired.contains(&id) && cores.any(|core| core.is_read_replica(id))
+        cores.any(|core| core.is_read_replica(id))
     }
 
     fn inject(&mut self, fault: Fault, lasts: Duration) {
@@ -452,8 +456,8 @@ impl World {
                     self.crash(old, None);
                     self.retired.insert(old);
                 }
-                self.pending_add = Some(AdminRequest::Promote { id: node, replaces });
-                self.request_pending_add();
+                self.pending_change = Some(AdminRequest::Promote { id: node, replaces });
+                self.request_pending_change();
             }
             Fault::RemoveNode { node } => {
                 if let Some(leader) = self.leader() {
@@ -475,13 +479,13 @@ impl World {
         let mut listed: Vec<u64> = self.members().into_iter().collect();
         listed.push(id);
         self.add_host(id, &listed);
-        self.pending_add = Some(request(id));
-        self.request_pending_add();
+        self.pending_change = Some(request(id));
+        self.request_pending_change();
     }
 
     /// Asks the leader for the pending membership change, and schedules retries until it has taken effect.
-    fn request_pending_add(&mut self) {
-        let Some(request) = self.pending_add else { return };
+    fn request_pending_change(&mut self) {
+        let Some(request) = self.pending_change else { return };
         if let Some(leader) = self.leader() {
             let members = self.members();
             let is_done = match request {
@@ -493,15 +497,16 @@ impl World {
                 AdminRequest::Add { id, replaces } | AdminRequest::Promote { id, replaces } => {
                     members.contains(&id) && !self.is_replica(id) && replaces.is_none_or(|old| !members.contains(&old))
                 }
-                AdminRequest::Snapshot | AdminRequest::Transfer | AdminRequest::Remove { .. } => true,
+                AdminRequest::Remove { id } => !members.contains(&id),
+                AdminRequest::Snapshot | AdminRequest::Transfer => true,
             };
             if is_done {
-                self.pending_add = None;
+                self.pending_change = None;
                 return;
             }
             self.nodes[&leader].request(request);
         }
-        self.schedule(RETRY_INTERVAL, ScheduledAction::RequestPendingAdd);
+        self.schedule(RETRY_INTERVAL, ScheduledAction::RequestPendingChange);
     }
 
     fn crash(&mut self, id: u64, restart_after: Option<Duration>) {
@@ -534,7 +539,7 @@ impl World {
                 }
             }
             ScheduledAction::RestoreCopy { node, copy } => self.restore_copy(node, copy),
-            ScheduledAction::RequestPendingAdd => self.request_pending_add(),
+            ScheduledAction::RequestPendingChange => self.request_pending_change(),
             ScheduledAction::HealDisk { node, fault } => {
                 if self.slow_disks.get(&node) == Some(&fault) {
                     self.nodes[&node].speed.set(SYNC_MS_MAX);
@@ -601,7 +606,7 @@ impl World {
         })?;
         self.stage.stop();
         self.until("the pending membership change is complete", |world| {
-            world.pending_add.is_none()
+            world.pending_change.is_none()
         })?;
         self.until("all voters have applied the same entries", Self::all_caught_up)?;
         if round_trip_ms(self.seed) > 0 {

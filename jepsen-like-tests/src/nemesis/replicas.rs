@@ -15,7 +15,7 @@ use super::membership_change::MembershipChange;
 use super::registry::ExitPolicy;
 use super::{ActiveFault, Fault, pick};
 use crate::cluster::Cluster;
-use crate::wait::eventually;
+use crate::wait::Deadline;
 
 /// How long to wait until no other fault has reserved the node that is to leave.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(120);
@@ -44,11 +44,13 @@ impl Fault for Replicas {
             let replica = replica.context("no replica was added")?;
             tokio::time::sleep(stays).await;
             let leaving = replaced.unwrap_or(replica);
-            let _claim = eventually("no other fault affects the node", CLAIM_TIMEOUT, async || {
-                let claim = cluster.active_faults.claim(&[leaving], ExitPolicy::Expected);
-                claim.ok_or_else(|| format!("node {leaving} is reserved"))
-            })
-            .await?;
+            let deadline = Deadline::new("no other fault affects the node", CLAIM_TIMEOUT);
+            let _claim = loop {
+                match cluster.active_faults.claim(&[leaving], ExitPolicy::Expected) {
+                    Some(claim) => break claim,
+                    None => deadline.wait_or_fail(format!("node {leaving} is reserved")).await?,
+                }
+            };
             let change = match replaced {
                 Some(old) => MembershipChange::promote(replica, old),
                 None => MembershipChange::remove(replica),

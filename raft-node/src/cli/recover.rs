@@ -92,9 +92,10 @@ impl Recover {
             .iter()
             .max_by_key(|survivor| (survivor.last, survivor.led()))
             .expect("clap requires at least one directory");
-        let mut startable = survivors.len();
+        // A read replica makes no majority.
+        let can_vote = |survivor: &&Survivor| best.voters.contains(&survivor.node) && !is_refused(survivor);
+        let startable = survivors.iter().filter(can_vote).count();
         for survivor in survivors.iter().filter(|survivor| is_refused(survivor)) {
-            startable -= 1;
             let text = format!(
                 "node {} was refused by its cluster and cannot start. If that cluster is still running, leave the \
                  other nodes alone, and use the recovered directory only for a separate node from which you export \
@@ -185,7 +186,7 @@ fn directory_report(survivor: &Survivor) -> DirectoryReport {
     }
 }
 
-/// Returns the warnings about data that recovering from `best` may lose. `left` is the number of nodes that can start.
+/// Returns the warnings about data that recovering from `best` may lose. `left` is the number of voters that can start.
 fn data_loss_warnings(best: &Survivor, left: usize) -> Vec<String> {
     let mut unknown = Vec::new();
     let (voters, quorum) = (best.voters.len(), best.quorum());

@@ -19,7 +19,7 @@ const STEP_MS: u64 = 10;
 
 #[derive(Debug)]
 pub struct RoundTrips {
-    heartbeat_interval: Duration,
+    pub(crate) heartbeat_interval: Duration,
     /// The lock is held only briefly, never across an await.
     recent: Mutex<Recent>,
 }

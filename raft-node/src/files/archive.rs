@@ -127,12 +127,7 @@ impl<S: StateStore> Files<S> {
             while let Some(block) = blocks.next().await {
                 match block {
                     Ok(block) => piece.extend_from_slice(&block),
-                    Err(missing)
-                        if is_local
-                            || missing
-                                .lacking
-                                .is_superset(&self.core.book.voting_ids().into_iter().collect()) =>
-                    {
+                    Err(missing) if is_local || self.is_lost(&missing) => {
                         tracing::warn!(digest = %content.digest, "the backup omits an uploaded file, because no node has a copy of it");
                         piece.resize(filled, 0);
                         break;

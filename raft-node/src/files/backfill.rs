@@ -144,9 +144,13 @@ impl<S: StateStore> Files<S> {
             let Some((last, contents)) = self.outside_bucket_after(walk.after).await? else {
                 return Ok(());
             };
-            let lacking: Vec<_> = self
+            let mut lacking: Vec<Content> = self
                 .on_disk(|dir| Ok(contents.into_iter().filter(|content| !dir.has(*content)).collect()))
                 .await?;
+            // The leader copies from one bucket to another directly. Those files may not fit on this disk.
+            if self.place().bucket.is_some() {
+                lacking.retain(|content| self.readable_object(content.digest).is_none());
+            }
             let from = self.first_source().unwrap_or(self.core.book.id);
             let copies: Vec<_> = lacking
                 .into_iter()

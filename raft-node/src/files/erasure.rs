@@ -181,9 +181,13 @@ mod tests {
         let begin = || pending.begin(digest, Duration::from_hours(1));
         begin();
         begin();
-        assert!(pending.end(digest));
+        assert_eq!(pending.copies(digest), Copies::OnNodes);
+        pending.end(digest);
         pending.unexpired().get_mut(&digest).unwrap().first_began -= RECORDED_IN_TIME;
-        assert!(!pending.end(digest));
+        assert_eq!(pending.copies(digest), Copies::Unknown);
+        pending.goes_to_bucket(digest);
+        assert_eq!(pending.copies(digest), Copies::InBucket);
+        pending.end(digest);
         assert!(pending.unexpired().is_empty());
     }
 }

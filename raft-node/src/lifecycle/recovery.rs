@@ -32,7 +32,7 @@ use crate::raft::snapshots::Snapshots;
 use crate::raft::state_machine::Machine;
 use crate::raft::types::{Entry, EntryPayload, StoredMembership};
 use crate::raft::watchers::Watchers;
-use quorate_state_machine::{SpaceId, bucket_files};
+use quorate_state_machine::bucket_files;
 
 /// The maximum bytes of the log that are read and applied at a time.
 const READ_BYTES_MAX: usize = 4 << 20;

@@ -15,8 +15,9 @@ use tokio::sync::{mpsc, oneshot};
 use crate::raft::batching::Batching;
 use crate::tasks::spawn_critical;
 
-/// The maximum number of reads that wait for the next round. Beyond it, reads are refused with 429.
-const QUEUE_READS_MAX: usize = 8192;
+/// The maximum number of reads that wait for the next round. Beyond it, reads are refused with 429. It exceeds the
+/// default limits of reads, streams and WebSockets together, so that starting streams leave space for other reads.
+const QUEUE_READS_MAX: usize = 1 << 16;
 
 /// The shortest time-out for one round of heartbeats that confirms the leader. When a round fails, the reads that
 /// waited for it retry until their own deadlines.

@@ -151,7 +151,13 @@ fn memberships_decode_as_recorded() {
     let members = |membership: &Membership| {
         let mut out = format!("  voters {:?}\n", membership.get_joint_config());
         for (id, member) in membership.nodes() {
-            writeln!(out, "  {id} {member:?}").unwrap();
+            // The release that made the recording had no read replicas.
+            writeln!(
+                out,
+                "  {id} {}",
+                format!("{member:?}").replace(", is_replica: false", "")
+            )
+            .unwrap();
         }
         out
     };

@@ -127,13 +127,17 @@ pub fn unused_after<V: View + ?Sized>(
         range.start = [unused_key(after).encode(space).as_slice(), &[0]].concat();
     }
     let rows = view.scan(&range.start, &range.end, false, STEP)?;
-    rows.iter().map(|(_, value)| UnusedObject::from_bytes(value)).collect()
+    rows.iter()
+        .map(|(_, value)| Ok(UnusedObject::from_bytes(value)?))
+        .collect()
 }
 
 fn unused_of<V: View + ?Sized>(view: &V, space: SpaceId, digest: Digest) -> Result<Vec<UnusedObject>, Fatal> {
     let key = |id| at::UnusedObject { digest, id }.encode(space);
     let rows = view.scan(&key(0), &[key(u64::MAX).as_slice(), &[0]].concat(), false, STEP)?;
-    rows.iter().map(|(_, value)| UnusedObject::from_bytes(value)).collect()
+    rows.iter()
+        .map(|(_, value)| Ok(UnusedObject::from_bytes(value)?))
+        .collect()
 }
 
 fn unused_key(object: &Object) -> at::UnusedObject {
@@ -279,7 +283,11 @@ impl Rules for FinishFileMove {
             None => context.state.scan(&range.start, &range.end, false, STEP)?,
         };
         for (_, value) in &objects {
-            release_object(context, Object::from_bytes(value)?.content.digest, 0)?;
+            release_object(
+                context,
+                Object::from_bytes(value).map_err(Fatal::from)?.content.digest,
+                0,
+            )?;
         }
         place.is_moving = objects.len() == STEP;
         context.put(at::FilePlace {}, &place);

@@ -143,6 +143,30 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/cluster/files": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Show where files are kept
+         * @description For admins and root.
+         */
+        get: operations["getFileStore"];
+        /**
+         * Choose where files are kept
+         * @description For root. Every node that answers must be able to use the bucket. The files then move in the background, and `getFileStore` shows the progress.
+         */
+        put: operations["setFileStore"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/cluster/nodes": {
         parameters: {
             query?: never;
@@ -175,6 +199,46 @@ export interface paths {
         post?: never;
         /** Remove a node */
         delete: operations["removeNode"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/cluster/nodes/{id}/promote": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Start making a read replica a voter
+         * @description Refused unless the replica is up to date, has all files and is near the leader.
+         */
+        post: operations["promoteReplica"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/cluster/replicas": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Start adding or replacing a read replica
+         * @description A read replica serves every request, but never votes. `replaces` names another replica.
+         */
+        post: operations["addReplica"];
+        delete?: never;
         options?: never;
         head?: never;
         patch?: never;
@@ -2329,6 +2393,8 @@ export interface components {
              *     behind or its peers refuse it.
              */
             problem?: string;
+            /** @description Whether the node is a read replica: a learner that serves every request and never votes. */
+            replica?: boolean;
             /** @description `voter` or `learner`. */
             role: string;
             /** @description `leader`, `follower`, `candidate` or `unreachable`. */
@@ -2563,6 +2629,14 @@ export interface components {
             expires_at: components["schemas"]["Time"];
             /** @description A path with a query string, valid on every node. */
             url: string;
+        };
+        FileStore: {
+            /** @description How far the move is, or what holds it up. */
+            detail?: string;
+            /** @description Whether older files are still on their way there. */
+            moving: boolean;
+            /** @description `nodes`, or `s3://BUCKET/PREFIX`. */
+            store: string;
         };
         /** @description Subscribes to the caller's feed, like `GET /v1/stream`. A later `follow` replaces the earlier one. */
         Follow: {
@@ -3073,6 +3147,10 @@ export interface components {
             /** @description Any JSON value except null. */
             value: unknown;
         };
+        NewFileStore: {
+            /** @description `nodes`, or `s3://BUCKET/PREFIX`. */
+            store: string;
+        };
         /**
          * @description An identity to link to a user. Users prove it with a JSON Web Token; admins may give the issuer and subject
          *     directly.
@@ -3323,6 +3401,11 @@ export interface components {
             status: number;
             title: string;
             type: string;
+        };
+        /** @description A request to make a read replica a voter. */
+        Promotion: {
+            /** @description The voter whose place the replica takes. If absent, the cluster gets one more voter. */
+            replaces?: components["schemas"]["NodeId"];
         };
         PushDevice: {
             /** @description Whether a notification is sent again if it may not have arrived. */
@@ -4284,6 +4367,8 @@ export interface components {
         "path-id": components["schemas"]["Position"];
         /** @description The candidate's name, percent-encoded. */
         "path-id-of-deleteCandidate": components["schemas"]["Name"];
+        /** @description The node's id. */
+        "path-id-of-promoteReplica": components["schemas"]["NodeId"];
         /** @description The candidate's name, percent-encoded. */
         "path-id-of-putCandidate": components["schemas"]["Name"];
         /** @description The node's id. */
@@ -4356,6 +4441,8 @@ export interface components {
         "query-id-of-deleteUserUnderApi": number;
         /** @description List only the erasure of the user with this id. */
         "query-id-of-listErasures": number;
+        /** @description If `true`, return a piece of the index of uploaded files instead. Pieces beyond its end are empty. */
+        "query-index": boolean;
         /** @description The `iss` claim of the identity's JWTs. */
         "query-issuer": string;
         /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
@@ -4459,6 +4546,8 @@ export interface operations {
             query?: {
                 /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
+                /** @description If `true`, return a piece of the index of uploaded files instead. Pieces beyond its end are empty. */
+                index?: components["parameters"]["query-index"];
             };
             header?: never;
             path: {
@@ -4663,6 +4752,54 @@ export interface operations {
             };
         };
     };
+    getFileStore: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["FileStore"];
+                };
+            };
+        };
+    };
+    setFileStore: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewFileStore"];
+            };
+        };
+        responses: {
+            /** @description Accepted. The work continues in the background. */
+            202: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
     addNode: {
         parameters: {
             query?: {
@@ -4711,6 +4848,63 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content?: never;
+            };
+        };
+    };
+    promoteReplica: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The node's id. */
+                id: components["parameters"]["path-id-of-promoteReplica"];
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["Promotion"];
+            };
+        };
+        responses: {
+            /** @description Accepted. The work continues in the background. */
+            202: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Change"];
+                };
+            };
+        };
+    };
+    addReplica: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewNode"];
+            };
+        };
+        responses: {
+            /** @description Accepted. The work continues in the background. */
+            202: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Change"];
+                };
             };
         };
     };

@@ -27,6 +27,7 @@ pub(super) fn routes(table: Table) -> Table {
                      background, and `getFileStore` shows the progress.",
                 )
                 .json::<wire::NewFileStore>()
+                .unconditional()
                 .class(Class::Admin)
                 .accepted()
                 .errors(&[Code::Forbidden, Code::Conflict]),
@@ -44,12 +45,13 @@ pub(super) fn routes(table: Table) -> Table {
 
 async fn put(call: Call) -> Result<Response, Problem> {
     let wire::NewFileStore { store, .. } = call.json()?;
-    let (intent, mut command) = (call.write_intent()?, SetFilePlace::default());
+    let admin = call.admin_intent(&call.params()?)?;
+    let (intent, mut command) = (call.write_intent()?.without_key(), SetFilePlace::default());
     if store != NODES {
         let url = store.trim_end_matches('/');
         check_url(url).map_err(Problem::refused)?;
         // The nodes must not contact a bucket for any other caller.
-        call.check_root(&call.admin_intent(&call.params()?)?).await?;
+        call.check_root(&admin).await?;
         let checked = match call.app.replica.files() {
             Some(files) => files.check_bucket(url).await,
             None => Err("this node keeps no files".to_owned()),

@@ -78,6 +78,7 @@ impl SocketSession {
         let limits = &self.app.limits;
         let bytes_max = IN_FLIGHT_BODIES_MAX * limits.body_bytes_max;
         let mut bytes = 0;
+        // The futures are boxed, because even an empty set allocates the size of one.
         let mut at_work = FuturesUnordered::new();
         // `begins` is the future that starts a newly requested feed. `next_step` waits for the next events of the current
         // feed, which keeps running until the new feed replaces it.
@@ -123,10 +124,10 @@ impl SocketSession {
                     next_step = active_feed.map(|followed| Arc::clone(&self).continue_feed(followed)).into();
                 }
                 event = transport.next_event(may_read) => match event {
-                    Event::Text(text) => match self.admit(&text).await {
+                    Event::Text(text) => match Box::pin(self.admit(&text)).await {
                         Admitted::Work(work) => {
                             bytes += work.bytes;
-                            at_work.push(Arc::clone(&self).perform(work));
+                            at_work.push(Box::pin(Arc::clone(&self).perform(work)));
                         }
                         Admitted::Answer(answer) => transport.send_response(&answer),
                         Admitted::Follow { id, .. } if is_beginning => transport.send_response(&self.refuse_second_follow(id)),

@@ -252,6 +252,28 @@ async fn beyond_the_bound_connections_are_turned_away() {
 }
 
 #[tokio::test]
+async fn streams_leave_connections_for_other_requests() {
+    let node = TestServer::start(|limits| limits.connections_max = 16).await;
+    let mut open = Vec::new();
+    let mut ask = async |request: &str, until: &str| {
+        let mut socket = node.connect().await;
+        socket.write_all(request.as_bytes()).await.unwrap();
+        let answer = read_until(&mut socket, until).await;
+        open.push(socket);
+        answer
+    };
+    let room = r#"{"room":"hall","kind":"public"}"#;
+    let head = "POST /v1/rooms HTTP/1.1\r\nhost: q\r\ncontent-type: application/json";
+    ask(&format!("{head}\r\ncontent-length: {}\r\n\r\n{room}", room.len()), "}").await;
+    let stream = "GET /v1/rooms/hall/stream HTTP/1.1\r\nhost: q\r\n\r\n";
+    for _ in 0..13 {
+        assert!(ask(stream, "\r\n\r\n").await.starts_with("HTTP/1.1 200 "));
+    }
+    assert!(ask(stream, "\r\n\r\n").await.starts_with("HTTP/1.1 429 "));
+    node.assert_alive().await;
+}
+
+#[tokio::test]
 async fn a_peer_that_reads_nothing_is_disconnected() {
     let node = TestServer::start(|limits| limits.write_stall_timeout = SHORT).await;
     node.create_hall().await;

@@ -96,8 +96,8 @@ impl Route {
 
     /// Returns whether this is an administration route, which the replica handles without a state machine command.
     pub(super) fn is_admin(&self) -> bool {
-        let is_of_cluster = self.pattern.starts_with("/v1/cluster/") && self.pattern != "/v1/cluster/erase";
-        is_of_cluster || self.pattern.starts_with("/v1/backup")
+        let is_command = ["/v1/cluster/erase", "/v1/cluster/files"].contains(&self.pattern);
+        (self.pattern.starts_with("/v1/cluster/") && !is_command) || self.pattern.starts_with("/v1/backup")
     }
 
     /// Returns whether the route is not a `GET` but stores nothing, like typing and presence.

@@ -12,7 +12,7 @@ use quorate_storage::state::StateStore;
 
 use super::{ScheduledAction, Violation, World};
 use crate::disk::Disk;
-use crate::node::host;
+use crate::node::{AdminRequest, host};
 
 /// How long the node keeps running after the copy is made, so that it confirms entries that the copy lacks.
 const COPY_AGE: Duration = Duration::from_secs(2);
@@ -39,7 +39,7 @@ impl World {
                 confirmed.entry > in_copy && vote >= log.vote.map(|vote| (vote.term, vote.leader))
             })
         };
-        let is_calm = self.pending_add.is_none() && self.broken.is_empty() && self.on_copy.is_none();
+        let is_calm = self.pending_change.is_none() && self.broken.is_empty() && self.on_copy.is_none();
         let all_run = members.contains(&node) && members.is_subset(&self.running);
         if !(is_calm && all_run && members.iter().filter(|other| **other != node).all(knows)) {
             return;
@@ -63,7 +63,13 @@ impl World {
             None => return violation("it did not exit in time".to_owned()),
             Some(reason) if reason.contains("gone back in time") => {
                 *self.counts.faults.entry("older copy refused").or_default() += 1;
-                self.add_node(Some(node));
+                if self.is_replica(node) {
+                    self.pending_change = Some(AdminRequest::Remove { id: node });
+                    self.request_pending_change();
+                } else {
+                    let replaces = Some(node);
+                    self.add_node(|id| AdminRequest::Add { id, replaces });
+                }
             }
             Some(reason) if reason.contains("was removed from the cluster") => {}
             Some(reason) => return violation(reason),

@@ -5,6 +5,7 @@ mod dns;
 mod membership;
 mod refused_changes;
 mod replaced_node;
+mod replicas;
 mod rollback;
 mod self_replacement;
 mod versions;

@@ -1,6 +1,8 @@
-//! Backups in a bucket of an S3-compatible server, including interrupted backups and denied access.
+//! Backups and files in a bucket of an S3-compatible server, including interrupted backups and denied access.
 
+mod deduplicated;
 mod failures;
+mod files;
 mod stores;
 
 use std::path::{Path, PathBuf};
@@ -142,6 +144,18 @@ impl Store {
         entries
             .map(|entry| (word(entry, "backup"), word(entry, "state")))
             .collect()
+    }
+
+    /// Returns the paths of the objects in a folder of the bucket, sorted.
+    fn objects_in(&self, folder: &str) -> Vec<PathBuf> {
+        let entries = std::fs::read_dir(self.root.join("backups").join(folder));
+        let mut paths: Vec<_> = entries
+            .into_iter()
+            .flatten()
+            .map(|entry| entry.unwrap().path())
+            .collect();
+        paths.sort();
+        paths
     }
 
     /// Returns the paths of the stored pieces of all backups.

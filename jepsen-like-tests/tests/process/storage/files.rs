@@ -15,13 +15,13 @@ use serde_json::{Value, json};
 use crate::storage::backup::{flip_a_bit, new_cluster_folder, path_str, quorate};
 use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
-struct File {
-    id: String,
-    bytes: Vec<u8>,
+pub(super) struct File {
+    pub(super) id: String,
+    pub(super) bytes: Vec<u8>,
 }
 
 impl File {
-    async fn upload(cluster: &Cluster, node: u64, name: &str, length: usize) -> Self {
+    pub(super) async fn upload(cluster: &Cluster, node: u64, name: &str, length: usize) -> Self {
         let bytes = uploads::bytes(name, length);
         let call = uploads::upload(&bytes).at(format!("/v1/files?name={name}"));
         let answer = cluster.expect(node, call.timeout(WAIT_LIMIT), 201).await.unwrap();
@@ -33,13 +33,13 @@ impl File {
         uploads::path(cluster.node(node).data(), &self.bytes)
     }
 
-    fn holders(&self, cluster: &Cluster) -> Vec<u64> {
+    pub(super) fn holders(&self, cluster: &Cluster) -> Vec<u64> {
         let all = cluster.ids().into_iter();
         all.filter(|node| is_stored(cluster.node(*node).data(), &self.bytes))
             .collect()
     }
 
-    async fn wait_everywhere(&self, cluster: &Cluster) {
+    pub(super) async fn wait_everywhere(&self, cluster: &Cluster) {
         let everywhere = async || match self.holders(cluster) {
             holders if holders == cluster.ids() => Ok(()),
             holders => Err(format!("only {holders:?}")),
@@ -49,7 +49,7 @@ impl File {
             .unwrap();
     }
 
-    async fn assert_served(&self, cluster: &Cluster) {
+    pub(super) async fn assert_served(&self, cluster: &Cluster) {
         for node in cluster.ids() {
             let answer = cluster.expect(node, download(&self.id), 200).await.unwrap();
             assert!(answer.body == self.bytes, "node {node} returns wrong bytes");
@@ -57,7 +57,7 @@ impl File {
     }
 
     /// Deletes all copies of the file. The nodes are stopped meanwhile, or they would fetch it from each other.
-    async fn lose(&self, cluster: &Cluster) {
+    pub(super) async fn lose(&self, cluster: &Cluster) {
         self.wait_everywhere(cluster).await;
         cluster.kill_together(&cluster.ids()).await.unwrap();
         for node in cluster.ids() {

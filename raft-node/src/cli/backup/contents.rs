@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use futures::{StreamExt, TryStreamExt, stream};
+use futures::{StreamExt, stream};
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::progress::Progress;
 use quorate_state_machine::chat::contents::Content;
@@ -27,15 +27,20 @@ pub(super) struct FileCounts {
     files: u64,
     /// The number of files that no node had when the backup was taken.
     files_lost: u64,
+    /// The number of shared files that were left out, because they are missing or damaged.
+    files_skipped: u64,
 }
 
 impl FileCounts {
     /// Returns a note about lost files to append to a summary line. It is empty if none were lost.
     pub(super) fn warning(&self) -> String {
-        match self.files_lost {
-            0 => String::new(),
-            lost => format!("; {lost} of {} files were lost before it was taken", self.files),
-        }
+        let notes = [
+            (self.files_lost, "were lost before it was taken"),
+            (self.files_skipped, "are missing or damaged, and were left out"),
+        ];
+        let notes = notes.into_iter().filter(|(count, _)| *count > 0);
+        let notes = notes.map(|(count, fate)| format!("; {count} of {} files {fate}", self.files));
+        notes.collect::<Vec<_>>().concat()
     }
 }
 
@@ -43,7 +48,10 @@ impl FileCounts {
 pub(super) enum ExtractTo<'a> {
     Nowhere,
     /// The directory in which a node stores uploaded files. Files from an earlier attempt are kept.
-    Node(&'a FileDir),
+    Node {
+        dir: &'a FileDir,
+        skips_damaged: bool,
+    },
     /// A folder of plain files, named by their digests.
     Plain(&'a Path),
 }
@@ -72,7 +80,7 @@ pub(super) async fn read(
         let content = parse_header(&head).expect("the whole header was read");
         counted.files += u64::from(is_wanted(content));
         let is_needed =
-            is_wanted(content) && !matches!(into, ExtractTo::Node(dir) if dir.hold(content).unwrap_or_default());
+            is_wanted(content) && !matches!(into, ExtractTo::Node { dir, .. } if dir.hold(content).unwrap_or_default());
         if folder.manifest.shared.is_some() {
             shared.extend(is_needed.then_some(content));
         } else if is_needed {
@@ -88,12 +96,13 @@ pub(super) async fn read(
         let (lost, all): (HashSet<_>, _) = (lost.iter().collect(), shared.len());
         shared.retain(|content| !lost.contains(&folder.shared_files().name_of(*content)));
         counted.files_lost = (all - shared.len()) as u64;
-        read_shared(folder.shared_files(), shared, into).await?;
+        counted.files_skipped = read_shared(folder.shared_files(), shared, into).await?;
     }
     Ok(counted)
 }
 
-async fn read_shared(files: SharedFiles<'_>, contents: Vec<Content>, into: ExtractTo<'_>) -> Result<(), Failure> {
+/// Returns the number of files that were skipped.
+async fn read_shared(files: SharedFiles<'_>, contents: Vec<Content>, into: ExtractTo<'_>) -> Result<u64, Failure> {
     let total: u64 = contents.iter().map(|content| content.bytes).sum();
     let (mut progress, mut done) = (Progress::counting("MiB", "files", total >> 20, 0), 0);
     let read = |content| async move {
@@ -107,11 +116,20 @@ async fn read_shared(files: SharedFiles<'_>, contents: Vec<Content>, into: Extra
         }
     };
     let mut reads = stream::iter(contents).map(read).buffer_unordered(SHARED_AT_ONCE);
-    while let Some(bytes) = reads.try_next().await? {
-        done += bytes;
+    let mut skipped = 0;
+    while let Some(read) = reads.next().await {
+        match (read, into) {
+            (Err(failure @ Failure::Detected(_, "damaged", _)), ExtractTo::Node { skips_damaged, .. }) => {
+                if !skips_damaged {
+                    return Err(failure.with_hint("to restore all the rest, add --skip-damaged-files".to_owned()));
+                }
+                skipped += 1;
+            }
+            (read, _) => done += read?,
+        }
         progress.set_position(done >> 20);
     }
-    Ok(())
+    Ok(skipped)
 }
 
 /// Takes the bytes of one content, and keeps them if they match its digest.
@@ -123,7 +141,7 @@ enum Writer {
 impl Writer {
     fn begin(into: ExtractTo<'_>, content: Content) -> io::Result<Self> {
         Ok(match into {
-            ExtractTo::Node(dir) => Self::Node(dir.begin()?),
+            ExtractTo::Node { dir, .. } => Self::Node(dir.begin()?),
             ExtractTo::Nowhere => Self::Plain(Sha256::new(), None),
             ExtractTo::Plain(dir) => {
                 let path = dir.join(content.digest.to_string());

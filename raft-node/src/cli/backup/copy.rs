@@ -26,7 +26,7 @@ const PIECES_AT_ONCE: usize = 4;
 const BUSY_RETRY_MAX: Duration = Duration::from_secs(60);
 /// How long to keep retrying a node that does not respond. This is short, because a node that restarts loses the backup
 /// anyway.
-const UNREACHABLE_RETRY_MAX: Duration = Duration::from_secs(10);
+pub(super) const UNREACHABLE_RETRY_MAX: Duration = Duration::from_secs(10);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The interval of keep-alive requests. A node may discard a backup after a minute without a request, and copying one
 /// piece can take longer than that.

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::cipher::{Cipher, Encryption, Key};
 use super::copy::{Copied, CopyError, PendingBackup, Piece, Source, copy};
 use super::destination::Destination;
-use super::folder::{MANIFEST, UNFINISHED, backup_names, name_after, piece_name};
+use super::folder::{MANIFEST, UNFINISHED, UNFINISHED_SHARED, backup_names, name_after, piece_name};
 use super::manifest::{Manifest, Shared};
 use super::retention::remove_old;
 use super::shared::SharedFiles;
@@ -177,7 +177,7 @@ impl BackupCreator {
     /// so neither may be resumed as the other.
     fn unfinished_path(&self, backup: &str) -> String {
         match self.deduplicates {
-            true => format!("{backup}/deduplicated-{UNFINISHED}"),
+            true => format!("{backup}/{UNFINISHED_SHARED}"),
             false => format!("{backup}/{UNFINISHED}"),
         }
     }
@@ -287,7 +287,7 @@ impl BackupCreator {
             )));
         }
         if let Some((shared, stored)) = self.shared_files().zip(copied.files.as_ref())
-            && !shared.lacking(stored).await?.is_empty()
+            && !(files.contains(&stored.names_file) && shared.lacking(stored).await?.is_empty())
         {
             return Err(Failure::conflict(format!(
                 "a file of the backup {} was removed while the backup was in progress: repeat the command",
@@ -398,6 +398,7 @@ mod tests {
             key: None,
             level: Level::Linearizable,
             keep: None,
+            deduplicates: false,
             schedule: None,
         }
     }

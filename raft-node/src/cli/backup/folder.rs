@@ -16,6 +16,8 @@ use super::shared::SharedFiles;
 pub(super) const MANIFEST: &str = "manifest.json";
 /// The file with the information needed to resume a backup. It exists while the backup is in progress.
 pub(super) const UNFINISHED: &str = "unfinished.json";
+/// The same for a backup with shared files.
+pub(super) const UNFINISHED_SHARED: &str = "deduplicated-unfinished.json";
 const SHA256_BYTES: usize = 32;
 const NAME: &str = "quorate-%Y%m%dT%H%M%SZ";
 

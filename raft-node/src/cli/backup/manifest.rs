@@ -142,7 +142,7 @@ mod tests {
 
     fn manifest() -> Manifest {
         Manifest {
-            version: VERSION,
+            version: VERSION_UNSHARED,
             taken_at: "2026-01-01T00:00:00.000Z".to_owned(),
             cluster_id: "c".to_owned(),
             cluster_version: 4,

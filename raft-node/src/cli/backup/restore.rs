@@ -30,6 +30,9 @@ pub(crate) struct Restore {
     /// The data directory to restore into. It is created if it does not exist
     #[arg(long, value_name = "DIR", required_unless_present_any = ["room", "to", "work_dir"], conflicts_with = "room")]
     data_dir: Option<PathBuf>,
+    /// Leave out uploaded files that are missing or damaged in the folder that deduplicated backups share
+    #[arg(long, conflicts_with = "room")]
+    skip_damaged_files: bool,
     /// Restore only this room, into the running cluster
     #[arg(long, value_name = "ROOM")]
     room: Option<String>,
@@ -68,7 +71,7 @@ impl Restore {
             return room::restore(&client, &folder, &work_dir, room, self.to.as_deref(), output).await;
         }
         let dir = self.data_dir.expect("clap requires --data-dir without --room");
-        let contents = restore_data_dir(&folder, &dir, output).await?;
+        let contents = restore_data_dir(&folder, &dir, self.skip_damaged_files, output).await?;
         let restored = Restored {
             backup: folder.name.clone(),
             taken_at: folder.manifest.taken_at.clone(),
@@ -98,7 +101,12 @@ pub(in crate::cli) fn next_steps(dir: &str) -> String {
     )
 }
 
-async fn restore_data_dir(folder: &Folder<'_>, dir: &Path, output: &Output) -> Result<FileCounts, Failure> {
+async fn restore_data_dir(
+    folder: &Folder<'_>,
+    dir: &Path,
+    skips_damaged: bool,
+    output: &Output,
+) -> Result<FileCounts, Failure> {
     if dir.exists() && !dir.is_dir() {
         let why = anyhow::anyhow!("--data-dir: {} is not a directory", dir.display());
         return Err(Failure::Local(why));
@@ -112,7 +120,11 @@ async fn restore_data_dir(folder: &Folder<'_>, dir: &Path, output: &Output) -> R
     let checkpoint = seed.incoming_dir().join("state");
     unpack(folder, &checkpoint).await?;
     let files = FileDir::open(&seed.files_dir()).map_err(Failure::local)?;
-    let counted = contents::read(folder, ExtractTo::Node(&files), |_| true).await?;
+    let into = ExtractTo::Node {
+        dir: &files,
+        skips_damaged,
+    };
+    let counted = contents::read(folder, into, |_| true).await?;
     create_from_checkpoint(&seed.state_dir(), &checkpoint).map_err(Failure::local)?;
     let on_fatal = Arc::new(|reason: String| tracing::error!(%reason, "fatal error in the restored database"));
     let state = RocksState::open(&seed.state_dir(), StateOptions::default(), on_fatal).map_err(Failure::local)?;

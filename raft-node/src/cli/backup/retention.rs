@@ -8,7 +8,7 @@ use quorate_client::wire;
 
 use super::create::Unfinished;
 use super::destination::Destination;
-use super::folder::{MANIFEST, State, UNFINISHED, in_order, state_of, time_of};
+use super::folder::{MANIFEST, State, UNFINISHED, UNFINISHED_SHARED, in_order, state_of, time_of};
 
 /// The longest time for which a node holds a backup. An older unfinished backup cannot be resumed.
 const UNFINISHED_MAX: SignedDuration = SignedDuration::from_hours(24);
@@ -79,7 +79,10 @@ pub(super) async fn remove_old(
 /// Returns whether an unfinished backup started more than `UNFINISHED_MAX` before `newer`. A start time that far after
 /// `newer` counts too, because it comes from a wrong clock.
 async fn is_abandoned(destination: &Destination, name: &str, newer: &wire::Backup) -> Result<bool, Failure> {
-    let text = destination.get(&format!("{name}/{UNFINISHED}")).await?;
+    let text = match destination.get(&format!("{name}/{UNFINISHED}")).await? {
+        None => destination.get(&format!("{name}/{UNFINISHED_SHARED}")).await?,
+        text => text,
+    };
     let unfinished = text.map(|text| serde_json::from_slice::<Unfinished>(&text)).transpose();
     let unfinished = unfinished.map_err(|_| Failure::damaged(format!("{name}/{UNFINISHED} is damaged")))?;
     let began = unfinished.and_then(|unfinished| unfinished.held.taken_at.parse().ok());

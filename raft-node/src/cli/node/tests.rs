@@ -63,7 +63,13 @@ impl Leader {
             replaces: Some(1),
         };
         let client = testing::client(&self.url);
-        join::wait(&client, &node, Instant::now() + within, &mut StatusLine::Nothing).await
+        join::wait(
+            &client,
+            &join::Wanted::Voter(node),
+            Instant::now() + within,
+            &mut StatusLine::Nothing,
+        )
+        .await
     }
 
     fn asked(&self) -> Vec<String> {

@@ -12,13 +12,17 @@ use super::decisions::being_added;
 use super::progress::change;
 use crate::config::InitialMember;
 use crate::node::NodeCore;
+use crate::peers::Purpose;
 use crate::peers::admin::{AdminRefusal, Change, ChangeStep};
+use crate::peers::frame::Request;
 use crate::raft::types::Member;
 
 /// The maximum number of read replicas. The leader sends every entry to each of them.
 const REPLICAS_MAX: usize = 64;
 /// A read replica that has not been reached in this time gives way to another one.
 const GIVES_WAY_AFTER: Duration = Duration::from_secs(2);
+/// How long a promotion waits for one timely answer of the replica.
+const PROBE_TIME: Duration = Duration::from_secs(1);
 
 pub(super) const IS_REPLICA: &str = "the node is a read replica";
 
@@ -96,6 +100,13 @@ impl<S: StateStore> NodeCore<S> {
             )));
         };
         if !member.is_replica {
+            // A promotion adds the vote and removes the replaced node in one step, so this request repeats none.
+            if let Some(old) = replaces.filter(|old| current.voters.contains(&id) && current.nodes.contains_key(old)) {
+                return Err(AdminRefusal::Conflict(format!(
+                    "node {id} is a voter already, so node {old} stays: name the read replica first, and the voter that \
+                     it replaces second"
+                )));
+            }
             // The request is a repeat, so report how far the change is.
             drop(guard);
             let node = InitialMember {
@@ -135,14 +146,16 @@ impl<S: StateStore> NodeCore<S> {
         Ok(change(id, replaces, ChangeStep::CatchingUp, String::new()))
     }
 
-    /// Returns whether node `id` answers a message that is sent after this call, within the time of a lease.
+    /// Returns whether node `id` answers within the heartbeat interval, after which openraft gives a heartbeat up.
+    /// Acknowledged entries do not show that, because they may take seconds.
     async fn answers_heartbeats(&self, id: u64) -> bool {
-        let began = tokio::time::Instant::now();
-        while began.elapsed() < self.contact.lease() {
-            tokio::time::sleep(super::POLL_INTERVAL).await;
-            if self.answered_within(began.elapsed()).contains(&id) {
+        let (began, within) = (tokio::time::Instant::now(), self.round_trips.heartbeat_interval);
+        while began.elapsed() < PROBE_TIME {
+            let reply = self.pool.call(id, Purpose::Control, Request::Status, within).await;
+            if reply.is_ok() {
                 return true;
             }
+            tokio::time::sleep(super::POLL_INTERVAL).await;
         }
         false
     }

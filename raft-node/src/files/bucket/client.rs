@@ -159,7 +159,8 @@ impl BucketClient {
         };
         match tokio::time::timeout(within, Box::pin(attempts)).await {
             Ok(Ok(answer)) => Ok(Some(answer)),
-            Ok(Err(error @ Error::NotFound { .. })) if !reason(&error).contains("NoSuchBucket") => Ok(None),
+            // Any other 404 may come from a proxy, and must not make a file count as lost.
+            Ok(Err(error @ Error::NotFound { .. })) if reason(&error).contains("NoSuchKey") => Ok(None),
             Ok(Err(error)) => Err(self.unavailable(&reason(&error))),
             Err(_) => Err(self.unavailable(&format!("it has not answered within {within:?}"))),
         }

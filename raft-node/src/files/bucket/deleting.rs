@@ -1,17 +1,19 @@
 //! The leader deletes the objects that the state has released, and gives up uploads that never became a file. It never
 //! deletes an object of another cluster, such as the one whose backup this cluster was restored from.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::{FutureExt, StreamExt, TryStreamExt, stream};
+use futures::{FutureExt, StreamExt, stream};
 use quorate_state_machine::bucket_files::{self, Object, ObjectState, ObjectStep, UnusedObject};
 use quorate_state_machine::{Revision, SpaceId};
 use quorate_storage::state::StateStore;
 use tokio::time::{Instant, sleep};
 
 use super::WriteError;
+use super::client::BucketError;
 use crate::files::Files;
 
 /// The pause after a pass is this, or `PAUSE_FACTOR` times as long as the pass took, up to `PAUSE_MAX`.
@@ -36,19 +38,29 @@ impl<S: StateStore> Files<S> {
     async fn delete_due(self: &Arc<Self>) -> io::Result<()> {
         let erased = self.core.disk_erasure().unwrap_or_default().prepared_in;
         let now_ms = self.core.applied.borrow().estimated_ms();
-        let mut after = None;
+        // The first error of each bucket. A bucket that fails is left alone in this pass, and holds up no other.
+        let (mut after, mut failed) = (None, BTreeMap::new());
         while self.core.leads() {
             let mut page = self.unused_after(after).await?;
             let Some(last) = page.last() else { break };
             after = Some(last.object.clone());
             page.retain(|unused| unused.due_ms <= now_ms || is_released_by(unused, erased));
-            let steps: Vec<_> = page.into_iter().map(|due| self.dispose_of(due).boxed()).collect();
-            let done = stream::iter(steps)
-                .buffer_unordered(DELETIONS_AT_ONCE)
-                .try_collect::<()>();
-            done.await.map_err(io::Error::other)?;
+            page.retain(|unused| !failed.contains_key(&unused.object.bucket.url));
+            let dispose = |due: UnusedObject| {
+                let url = due.object.bucket.url.clone();
+                self.dispose_of(due).map(|done| (url, done)).boxed()
+            };
+            let steps: Vec<_> = page.into_iter().map(dispose).collect();
+            let mut steps = stream::iter(steps).buffer_unordered(DELETIONS_AT_ONCE);
+            while let Some((url, done)) = steps.next().await {
+                if let Err(error) = done {
+                    failed.entry(url).or_insert(error);
+                }
+            }
         }
-        Ok(())
+        failed
+            .pop_first()
+            .map_or(Ok(()), |(url, error)| Err(io::Error::other(format!("{url}: {error}"))))
     }
 
     async fn dispose_of(&self, UnusedObject { object, state, .. }: UnusedObject) -> Result<(), WriteError> {
@@ -56,7 +68,12 @@ impl<S: StateStore> Files<S> {
             return self.record(&object, ObjectStep::GiveUp).await;
         }
         if self.core.book.cluster_id().as_ref() == Some(&object.bucket.cluster_id) {
-            self.bucket.client.delete(&object).await?;
+            let is_former = self.place().bucket.as_ref() != Some(&object.bucket);
+            match self.bucket.client.delete(&object).await {
+                // The operator has deleted a bucket that the files have left.
+                Err(BucketError::Unavailable(why)) if is_former && why.contains("NoSuchBucket") => {}
+                deleted => deleted?,
+            }
         }
         self.record(&object, ObjectStep::Deleted).await
     }

@@ -17,16 +17,19 @@ pub(crate) fn id(number: u128) -> FileId {
     FileId(number.to_be_bytes())
 }
 
-/// Returns a command that adds a file. The digest is just the content, padded to 32 bytes.
-pub(crate) fn upload(number: u128, content: &str, quota_bytes: u64) -> Command {
-    let digest = Digest(format!("{content:32}").into_bytes().try_into().unwrap());
-    let content = Content {
-        digest,
-        bytes: content.len() as u64,
-    };
+/// The digest is just the text, padded to 32 bytes.
+pub(crate) fn content(text: &str) -> Content {
+    Content {
+        digest: Digest(format!("{text:32}").into_bytes().try_into().unwrap()),
+        bytes: text.len() as u64,
+    }
+}
+
+/// Returns a command that adds a file.
+pub(crate) fn upload(number: u128, text: &str, quota_bytes: u64) -> Command {
     let file = File {
         id: id(number),
-        content,
+        content: content(text),
         media_type: "text/plain".to_owned(),
         name: None,
         pixels: None,

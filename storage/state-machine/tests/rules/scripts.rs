@@ -5,6 +5,7 @@
 //! The modules below define the verbs, by subject.
 
 mod accounts;
+mod bucket_files;
 pub(crate) mod bus;
 mod chat;
 pub(crate) mod consumers;
@@ -43,6 +44,7 @@ scripts! {
     attributes
     audit
     bans
+    bucket_files
     changes
     checks
     cleanup

@@ -2,7 +2,7 @@
 //!
 //! Each content is stored once in the folder [`FOLDER`], in parts. With a key, the parts are encrypted, and their name
 //! does not reveal the content's digest. A backup then holds only an index of its contents, and lists their names in
-//! the file [`NAMES`].
+//! a file of its own ([`NAMES`]).
 //!
 //! `store` copies the files that the place lacks, and `removal` removes those that no backup names.
 
@@ -19,8 +19,9 @@ use super::cipher::Key;
 use super::destination::Destination;
 
 const FOLDER: &str = "quorate-files";
-/// The file in a backup's folder with the names of its shared files, one on each line. It is written first.
-const NAMES: &str = "files.txt";
+/// A backup first writes the names of its shared files into its folder, one on each line. That file's name is this
+/// prefix and its SHA-256, so two commands that chose the same folder do not overwrite each other's list.
+const NAMES: &str = "files-";
 /// The size of a part. Part of the stored format.
 const PART_BYTES: u64 = 4 << 20;
 

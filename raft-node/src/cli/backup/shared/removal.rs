@@ -62,7 +62,7 @@ pub(in crate::cli::backup) async fn remove_unnamed(destination: &Destination) ->
     Ok(())
 }
 
-/// Drops from `parts` all that a backup names, also an unfinished one. `read` has the backups whose names are known.
+/// Drops from `parts` all that a backup names, also an unfinished one. `read` has the lists that were read before.
 async fn keep_unnamed(
     destination: &Destination,
     parts: &mut Vec<String>,
@@ -70,8 +70,8 @@ async fn keep_unnamed(
 ) -> Result<(), Failure> {
     parts.retain(|part| name_in(part).is_some());
     for backup in backup_names(destination).await? {
-        if parts.is_empty() || read.contains(&backup) {
-            continue;
+        if parts.is_empty() {
+            break;
         }
         let unknown =
             |failure: Failure| failure.with_hint(format!("no shared file is removed, because {backup} may need it"));
@@ -80,15 +80,21 @@ async fn keep_unnamed(
             State::Complete(manifest) => manifest.shared.is_some(),
             State::Unfinished | State::Damaged(_) | State::Unreadable(_) => false,
         };
-        match destination.get(&format!("{backup}/{NAMES}")).await.map_err(unknown)? {
-            Some(text) => {
+        let mut lists = destination.files(&backup).await.map_err(unknown)?;
+        lists.retain(|file| file.starts_with(NAMES));
+        if needs_names && lists.is_empty() {
+            return Err(unknown(Failure::damaged(format!("{backup}/{NAMES}* is missing"))));
+        }
+        for list in lists {
+            // Equal lists have the same name in every backup.
+            if !read.contains(&list)
+                && let Some(text) = destination.get(&format!("{backup}/{list}")).await.map_err(unknown)?
+            {
                 let text = String::from_utf8_lossy(&text);
                 let named: HashSet<&str> = text.split_whitespace().collect();
                 parts.retain(|part| name_in(part).is_some_and(|name| !named.contains(name)));
-                read.insert(backup);
+                read.insert(list);
             }
-            None if needs_names => return Err(unknown(Failure::damaged(format!("{backup}/{NAMES} is missing")))),
-            None => {}
         }
     }
     Ok(())

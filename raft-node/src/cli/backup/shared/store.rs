@@ -22,6 +22,8 @@ const FILES_AT_ONCE: usize = 8;
 
 /// The uploaded files of a backup, after they were stored.
 pub(in crate::cli::backup) struct StoredFiles {
+    /// The file in the backup's folder that protects them from a removal.
+    pub(in crate::cli::backup) names_file: String,
     /// The size of the backup's state, after which its uploaded files begin.
     pub(in crate::cli::backup) state_bytes: u64,
     /// A header for each content, as in the backup's archive.
@@ -45,6 +47,7 @@ impl SharedFiles<'_> {
     ) -> Result<StoredFiles, CopyError> {
         let state = work.held.files.iter().take_while(|file| file.name != archive::NAME);
         let mut stored = StoredFiles {
+            names_file: String::new(),
             state_bytes: state.map(|file| file.bytes).sum(),
             index: source.index().await?,
             lost: Vec::new(),
@@ -52,7 +55,8 @@ impl SharedFiles<'_> {
         };
         // Name the files first, and look for them only after that. A removal that begins later then spares them.
         let names: String = stored.contents().map(|content| self.name_of(content) + "\n").collect();
-        let path = format!("{}/{NAMES}", work.name);
+        stored.names_file = format!("{NAMES}{}", hex::encode(Sha256::digest(&names)));
+        let path = format!("{}/{}", work.name, stored.names_file);
         self.destination.put(&path, names.into()).await?;
         wait_for_removals(self.destination).await?;
         let lacking = self.lacking(&stored).await?;

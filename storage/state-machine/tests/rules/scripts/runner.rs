@@ -14,7 +14,7 @@ use quorate_state_machine::{
     TrimJournal,
 };
 
-use super::{accounts, bus, chat, consumers, engine, erasure, feeds, moderation, push, word};
+use super::{accounts, bucket_files, bus, chat, consumers, engine, erasure, feeds, moderation, push, word};
 use crate::line::{Line, Part};
 use crate::moderation::{erasure_step, leader_step};
 use crate::world::{World, root};
@@ -27,6 +27,7 @@ type RunQuery = fn(&World, Caller, &str, &mut Part) -> Option<Vec<String>>;
 
 const COMMAND_VERBS: &[ParseCommand] = &[
     accounts::command,
+    bucket_files::command,
     bus::command,
     chat::command,
     consumers::command,
@@ -38,6 +39,7 @@ const COMMAND_VERBS: &[ParseCommand] = &[
 ];
 const QUERY_VERBS: &[RunQuery] = &[
     accounts::query,
+    bucket_files::query,
     bus::query,
     chat::query,
     consumers::query,
