@@ -649,6 +649,10 @@ impl<S: StateStore> Replica for NodeCore<S> {
         Box::pin(NodeCore::read_backup(self, id, piece))
     }
 
+    fn backup_files_lost(&self, id: &str) -> u64 {
+        self.backups.files_lost(id)
+    }
+
     fn read_backup_index<'a>(&'a self, id: &'a str, piece: u64) -> BoxFuture<'a, Result<Bytes, AdminError>> {
         Box::pin(NodeCore::read_backup_index(self, id, piece))
     }

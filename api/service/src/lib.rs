@@ -17,6 +17,7 @@ pub mod auth;
 mod checks;
 pub mod config;
 pub mod context;
+mod cut_off;
 pub mod dispatch;
 pub mod error;
 pub mod files;

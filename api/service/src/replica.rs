@@ -142,6 +142,11 @@ pub trait Replica: Send + Sync + 'static {
         Box::pin(async { Err(AdminError::NotFound("the backup has no index".to_owned())) })
     }
 
+    /// Returns the number of uploaded files that were lost, in all pieces of a backup that have been read.
+    fn backup_files_lost(&self, _id: &str) -> u64 {
+        0
+    }
+
     /// Returns the store for file contents. By default there is none, and files cannot be uploaded.
     fn files(&self) -> Option<SharedFileStore> {
         None

@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, Mutex, Weak};
 
+use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 use crate::admission::budget::Budget;
@@ -15,6 +16,7 @@ use crate::auth::password::Hasher;
 use crate::auth::throttle::SignInLimiter;
 use crate::checks::Checks;
 use crate::config::{ApiConfig, Limits, ServiceOptions};
+use crate::cut_off;
 use crate::files::Files;
 use crate::metrics::Metrics;
 use crate::name_search::NameIndexes;
@@ -45,6 +47,7 @@ pub struct Service {
     pub audit: Arc<Audit>,
     /// Cancelled when the server begins to shut down, which ends all streams.
     pub closing: CancellationToken,
+    pub(crate) cut_off: Arc<Notify>,
     pub(crate) files: Files,
     pub(crate) checks: Checks,
     pub(crate) name_indexes: NameIndexes,
@@ -99,6 +102,7 @@ impl Service {
             presence: Presence::new(),
             push: Arc::new(push),
             audit: Audit::new(Arc::clone(&replica), closing.clone()),
+            cut_off: Arc::default(),
             files: Files::new(&limits),
             name_indexes: NameIndexes::new(),
             hubs: Mutex::default(),
@@ -112,11 +116,17 @@ impl Service {
         });
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn(presence::run(Arc::downgrade(&service)));
+            runtime.spawn(cut_off::run(Arc::downgrade(&service)));
             runtime.spawn(push::sender::run(Arc::downgrade(&service.push)));
             runtime.spawn(push::outbox::run(Arc::downgrade(&service.push)));
             runtime.spawn(audit::run(Arc::downgrade(&service.audit)));
         }
         service
+    }
+
+    /// Completes when this read replica has been unready for so long that a stream should move to another node.
+    pub fn cut_off(&self) -> impl Future<Output = ()> + Send + use<> {
+        Arc::clone(&self.cut_off).notified_owned()
     }
 
     /// Writes the remaining audit records and sends the push notifications that this node has already reserved. Call it

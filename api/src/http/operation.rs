@@ -15,8 +15,8 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde_json::{Value, json};
 
 use crate::http::header_names::{
-    IDEMPOTENCY_KEY, IDEMPOTENCY_REPLAYED, IF_LOCK, REQUEST_TIMEOUT_MS, X_ACCEL_BUFFERING, X_LEADER, X_LEVEL,
-    X_MIN_POSITION, X_NODE, X_POSITION, X_REQUEST_ID, X_SHA256, X_TERM, X_USER,
+    IDEMPOTENCY_KEY, IDEMPOTENCY_REPLAYED, IF_LOCK, REQUEST_TIMEOUT_MS, X_ACCEL_BUFFERING, X_FILES_LOST, X_LEADER,
+    X_LEVEL, X_MIN_POSITION, X_NODE, X_POSITION, X_REQUEST_ID, X_SHA256, X_TERM, X_USER,
 };
 
 /// How the middleware treats a route.
@@ -527,9 +527,9 @@ impl Operation {
         self.add_response(200, Content::Text(media_type), &[])
     }
 
-    /// Adds a binary response with its SHA-256 digest in a header.
+    /// Adds the response with a piece of a backup.
     pub(crate) fn bytes(self) -> Self {
-        self.add_response(200, Content::Bytes, &[X_SHA256])
+        self.add_response(200, Content::Bytes, &[X_SHA256, X_FILES_LOST])
     }
 
     pub(crate) fn zip(self) -> Self {

@@ -72,6 +72,7 @@ impl Call {
     /// Marks the request as a long poll, which waits for a lock or for new events. Exchanges its permit for one of the
     /// `Wait` class, which it holds until it ends.
     pub(crate) async fn begin_long_poll(&self) -> Result<(), Problem> {
+        self.check_connection_may_stay()?;
         let mut waiting = credentials::acquire_permit(&self.app, Class::Wait, &self.parts.headers).await?;
         if (body::WAITING_BYTES_MIN..=LARGE_BYTES).contains(&self.body.len()) {
             body::count_waiting(&self.app, &self.parts, self.body.len(), &mut waiting.memory).await?;
@@ -90,7 +91,7 @@ impl Call {
         Ok(permit)
     }
 
-    /// Refuses a stream or a WebSocket that would occupy one of the node's last connections.
+    /// Refuses a stream, a WebSocket or a long poll that would occupy one of the node's last connections.
     pub(crate) fn check_connection_may_stay(&self) -> Result<(), Problem> {
         if self.parts.extensions.get::<ReservedConnection>().is_none() {
             return Ok(());

@@ -329,8 +329,8 @@ impl Server {
     }
 }
 
-/// Marks a request that occupies one of the last free connections. It may not become a stream or a WebSocket, so that
-/// other requests still get through.
+/// Marks a request that occupies one of the last free connections. It may not become a stream, a WebSocket or a long
+/// poll, so that other requests still get through.
 #[derive(Clone)]
 pub(crate) struct ReservedConnection;
 

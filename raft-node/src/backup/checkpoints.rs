@@ -106,6 +106,16 @@ impl Backups {
         self.held().iter().map(|held| held.began.into_std()).min()
     }
 
+    pub(crate) fn files_lost(&self, id: &str) -> u64 {
+        let held = self.held();
+        let reader = held
+            .iter()
+            .find(|held| held.id == id)
+            .and_then(|held| held.reader.as_ref());
+        let archive = reader.and_then(|reader| reader.archive.as_ref());
+        archive.map_or(0, |archive| archive.lost().len() as u64)
+    }
+
     /// Releases the backups that were read completely, without waiting as long as usual for repeated requests.
     pub(crate) fn release_finished(&self) {
         let is_read = |held: &HeldBackup| held.reader.is_some() && held.unread.is_empty();

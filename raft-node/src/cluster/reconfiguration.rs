@@ -243,6 +243,11 @@ impl<S: StateStore> NodeCore<S> {
     /// Checks that node `id` may replace the node `replaces` in one change.
     async fn check_replaced(&self, current: &MemberSet, id: u64, replaces: Option<u64>) -> Result<(), AdminRefusal> {
         let Some(old) = replaces else { return Ok(()) };
+        if self.book.is_replica(old) && old != id {
+            return Err(AdminRefusal::Invalid(format!(
+                "cannot replace node {old} with a voter: it is a read replica, so add --replica, or remove it"
+            )));
+        }
         if old == id || !current.voters.contains(&old) {
             return Err(AdminRefusal::Invalid(format!(
                 "cannot replace node {old}: it must be a voter of this cluster, and not the new node itself"

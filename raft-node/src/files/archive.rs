@@ -4,12 +4,13 @@
 //! The node generates the archive while it is read, and never stores it. A lost content is replaced by zeros, so that
 //! one lost picture does not stop all backups. Readers detect this because the digest does not match.
 
+use std::collections::HashSet;
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use futures::StreamExt;
 use quorate_state_machine::View;
@@ -49,6 +50,8 @@ pub(crate) struct Archive {
     /// Whether a file's content counts as lost as soon as no reachable node has it. This is set for backups that need
     /// no majority, because the unreachable nodes may be gone permanently.
     is_local: bool,
+    /// The offsets of the contents that were found lost. The lock is held only briefly, never across an await.
+    lost: Mutex<HashSet<u64>>,
 }
 
 impl Archive {
@@ -68,7 +71,12 @@ impl Archive {
             records: lines,
             bytes,
             is_local,
+            lost: Mutex::default(),
         })
+    }
+
+    pub(crate) fn lost(&self) -> MutexGuard<'_, HashSet<u64>> {
+        self.lost.lock().expect("no panic while the lock is held")
     }
 
     fn record(&self, number: u64) -> io::Result<(u64, Content)> {
@@ -118,7 +126,8 @@ impl<S: StateStore> Files<S> {
         let (Range { start, end }, is_local) = (range, archive.is_local);
         let part_of =
             |begin: u64, bytes: u64| start.saturating_sub(begin).min(bytes)..end.saturating_sub(begin).min(bytes);
-        for (begin, content) in self.on_disk(move |_| archive.overlapping(start..end)).await? {
+        let index = archive.clone();
+        for (begin, content) in self.on_disk(move |_| index.overlapping(start..end)).await? {
             let part = part_of(begin, HEADER_BYTES as u64);
             piece.extend(&header(content)[part.start as usize..part.end as usize]);
             let part = part_of(begin + HEADER_BYTES as u64, content.bytes);
@@ -129,6 +138,7 @@ impl<S: StateStore> Files<S> {
                     Ok(block) => piece.extend_from_slice(&block),
                     Err(missing) if is_local || self.is_lost(&missing) => {
                         tracing::warn!(digest = %content.digest, "the backup omits an uploaded file, because no node has a copy of it");
+                        archive.lost().insert(begin);
                         piece.resize(filled, 0);
                         break;
                     }

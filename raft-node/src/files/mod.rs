@@ -89,6 +89,11 @@ impl<S: StateStore> Files<S> {
             "Requests to the bucket of files that have failed.",
         )?;
         registry.register(Box::new(errors.clone()))?;
+        let failing = IntGauge::new(
+            "quorate_files_bucket_failing",
+            "1 if this node's last check of the bucket of files has failed.",
+        )?;
+        registry.register(Box::new(failing.clone()))?;
         let files = Arc::new(Self {
             core: core.clone(),
             dir,
@@ -104,6 +109,11 @@ impl<S: StateStore> Files<S> {
         let on_fatal = || core.on_fatal.clone();
         spawn_critical("getting missing files", on_fatal(), files.clone().run_backfill());
         spawn_critical("checking files", on_fatal(), files.clone().keep_checking());
+        spawn_critical(
+            "watching the bucket",
+            on_fatal(),
+            files.clone().keep_watching_bucket(failing),
+        );
         spawn_critical("moving files", on_fatal(), files.clone().keep_moving());
         spawn_critical(
             "deleting files from the bucket",

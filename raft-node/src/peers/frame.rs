@@ -152,8 +152,9 @@ pub enum Request {
     },
     /// Asks how far the peer has erased deleted data from its disk. Used from cluster version 5 on.
     DiskErasure,
-    /// Asks whether the peer can keep files in this bucket, and is answered with `File`. Used from cluster version 5 on.
-    CheckBucket(Bucket),
+    /// Asks whether the peer can keep files in this bucket, and finds the probe with this id there. It is answered with
+    /// `File`. Used from cluster version 5 on.
+    CheckBucket(Bucket, u64),
 }
 
 #[derive(Debug, Encode, Decode)]

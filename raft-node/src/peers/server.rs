@@ -299,8 +299,8 @@ async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> 
             Some(files) => Box::pin(files.answer(request)).await,
             None => FileReply::NotYet,
         }),
-        Request::CheckBucket(bucket) => Reply::File(match core.file_storage() {
-            Some(files) => Box::pin(files.check_bucket(&bucket)).await,
+        Request::CheckBucket(bucket, probe) => Reply::File(match core.file_storage() {
+            Some(files) => Box::pin(files.check_bucket(&bucket, probe)).await,
             None => FileReply::NotYet,
         }),
         Request::Whisper { news: payloads } => {

@@ -116,6 +116,14 @@ pub fn readable_object<V: View + ?Sized>(view: &V, space: SpaceId, digest: Diges
     Ok(released.max_by_key(|unused| unused.due_ms).map(|unused| unused.object))
 }
 
+/// Returns whether no file has this content, and it was deleted or refused while files went to a bucket.
+pub fn is_unused<V: View + ?Sized>(view: &V, space: SpaceId, digest: Digest) -> Result<bool, Fatal> {
+    let bucket = place(view, space)?.bucket;
+    let is_complete =
+        |it: &UnusedObject| it.state != ObjectState::Writing && Some(&it.object.bucket) == bucket.as_ref();
+    Ok(unused_of(view, space, digest)?.iter().any(is_complete) && !contents::is_referenced(view, space, digest)?)
+}
+
 /// Returns the next page of unused objects.
 pub fn unused_after<V: View + ?Sized>(
     view: &V,
@@ -357,13 +365,22 @@ impl Rules for RecordObject {
     }
 }
 
+/// The place, and what a predecessor of this cluster has left.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct FilePlaces {
+    pub place: FilePlace,
+    /// The bucket of a restored or recovered cluster's predecessor, until a move has begun.
+    pub inherited: Option<Bucket>,
+}
+
 /// Reads the place. Admins only.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[non_exhaustive]
 pub struct GetFilePlace {}
 
 impl TypedQuery for GetFilePlace {
-    type Answer = FilePlace;
+    type Answer = FilePlaces;
 
     fn may_take_long(&self) -> bool {
         false
@@ -373,10 +390,20 @@ impl TypedQuery for GetFilePlace {
         Ok(())
     }
 
-    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<FilePlace, Stop> {
-        match who.is_admin() {
-            true => Ok(place(read.view, read.space)?),
-            false => Err(PrivilegedAction::FilePlace.into()),
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<FilePlaces, Stop> {
+        if !who.is_admin() {
+            return Err(PrivilegedAction::FilePlace.into());
         }
+        let (place, range) = (
+            place(read.view, read.space)?,
+            KeyGroup::all::<at::Object>().range(read.space),
+        );
+        let inherited = match read.view.scan(&range.start, &range.end, false, 1)?.first() {
+            Some((_, value)) if place.bucket.is_none() && !place.is_moving => {
+                Some(Object::from_bytes(value).map_err(Fatal::from)?.bucket)
+            }
+            _ => None,
+        };
+        Ok(FilePlaces { place, inherited })
     }
 }

@@ -68,7 +68,8 @@ fn describe(
         url => (url, "in"),
     };
     match (moving, detail) {
-        (false, _) => format!("the files are {preposition} {name}"),
+        (false, None) => format!("the files are {preposition} {name}"),
+        (false, Some(detail)) => format!("the files are {preposition} {name}; {detail}"),
         (true, None) => format!("the files are moving to {name}"),
         (true, Some(detail)) => format!("the files are moving to {name}: {detail}"),
     }

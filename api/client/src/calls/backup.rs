@@ -48,6 +48,8 @@ pub struct BackupPiece {
 
 /// The response header that carries the SHA-256 of a piece.
 pub const SHA256_HEADER: &str = "x-quorate-sha256";
+/// The response header that counts the uploaded files which the node has found lost while it served the backup.
+pub const FILES_LOST_HEADER: &str = "x-quorate-files-lost";
 
 impl Client {
     /// Asks a node to take a backup of its current state and hold it for download. Requires root. This can take several
@@ -66,6 +68,16 @@ impl Client {
     /// # Errors
     /// [`Error::Invalid`] if this client does not know the node's URL. Call [`Client::cluster`] first.
     pub async fn backup_piece(&self, node: u64, backup: &str, piece: u64) -> Result<BackupPiece, Error> {
+        Ok(self.backup_piece_and_losses(node, backup, piece).await?.0)
+    }
+
+    /// Like [`Client::backup_piece`]. Also returns how many uploaded files were lost in all pieces served so far.
+    pub async fn backup_piece_and_losses(
+        &self,
+        node: u64,
+        backup: &str,
+        piece: u64,
+    ) -> Result<(BackupPiece, u64), Error> {
         self.piece_at(node, path(&["backup", backup, &piece.to_string()])?)
             .await
     }
@@ -74,18 +86,16 @@ impl Client {
     /// its SHA-256, and its length in big-endian order. Pieces beyond its end are empty.
     pub async fn backup_index_piece(&self, node: u64, backup: &str, piece: u64) -> Result<BackupPiece, Error> {
         let path = path(&["backup", backup, &piece.to_string()])?;
-        self.piece_at(node, format!("{path}?index=true")).await
+        Ok(self.piece_at(node, format!("{path}?index=true")).await?.0)
     }
 
-    async fn piece_at(&self, node: u64, path: String) -> Result<BackupPiece, Error> {
+    async fn piece_at(&self, node: u64, path: String) -> Result<(BackupPiece, u64), Error> {
         let request = Request::read(path);
         let (headers, bytes) = self.request_node(node, &request).await?;
-        let sha256 = headers.get(SHA256_HEADER).and_then(|value| value.to_str().ok());
-        match sha256 {
-            Some(sha256) => Ok(BackupPiece {
-                bytes,
-                sha256: sha256.to_owned(),
-            }),
+        let header = |name| headers.get(name).and_then(|value| value.to_str().ok());
+        let lost = header(FILES_LOST_HEADER).and_then(|count| count.parse().ok());
+        match header(SHA256_HEADER).map(str::to_owned) {
+            Some(sha256) => Ok((BackupPiece { bytes, sha256 }, lost.unwrap_or(0))),
             None => Err(Error::BadResponse {
                 detail: format!("the response with a part of the backup has no {SHA256_HEADER} header"),
                 write: false,

@@ -16,7 +16,7 @@ pub struct FileStore {
     pub store: String,
     /// Whether older files are still on their way there.
     pub moving: bool,
-    /// How far the move is, or what holds it up.
+    /// How far the move is, what holds it up, or which files are elsewhere.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
 }

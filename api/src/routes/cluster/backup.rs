@@ -9,7 +9,7 @@ use quorate_service::replica::{Backup, Level};
 use quorate_state_machine::feeds::audit::AuditAction;
 use sha2::{Digest, Sha256};
 
-use crate::http::header_names::{X_LEVEL, X_SHA256};
+use crate::http::header_names::{X_FILES_LOST, X_LEVEL, X_SHA256};
 use crate::http::operation::{Operation, Parameter};
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
@@ -105,6 +105,7 @@ async fn piece(call: Call) -> Result<Response, Problem> {
         )
         .with(header::CACHE_CONTROL, HeaderValue::from_static("no-store"))
         .with(X_LEVEL, HeaderValue::from_static("local"))
+        .with(X_FILES_LOST, call.app.replica.backup_files_lost(&backup).into())
         .with(X_SHA256, digest);
     Ok(response)
 }

@@ -6,7 +6,7 @@ use quorate_client::wire;
 use quorate_service::admission::concurrency::Class;
 use quorate_service::error::Kind;
 use quorate_state_machine::Code;
-use quorate_state_machine::bucket_files::{GetFilePlace, SetFilePlace, check_url};
+use quorate_state_machine::bucket_files::{FilePlaces, GetFilePlace, SetFilePlace, check_url};
 use serde_json::json;
 
 use crate::http::operation::Operation;
@@ -65,10 +65,21 @@ async fn put(call: Call) -> Result<Response, Problem> {
 async fn get(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&call.params()?)?;
     let read = call.read(intent, GetFilePlace::default()).await?;
-    let place = read.answer;
+    let FilePlaces { place, inherited, .. } = read.answer;
     let store = place.bucket.as_ref().map_or(NODES, |bucket| &bucket.url);
     let mut body = json!({"store": store, "moving": place.is_moving});
-    if let Some(files) = call.app.replica.files().filter(|_| place.is_moving)
+    if let Some(bucket) = inherited {
+        body["detail"] = format!(
+            "after a recovery, the older ones are only in {}/{}: keep that until you have run `quorate file store` with \
+             `nodes` or a bucket",
+            bucket.url, bucket.cluster_id
+        )
+        .into();
+    } else if let Some(files) = call
+        .app
+        .replica
+        .files()
+        .filter(|_| place.is_moving || place.bucket.is_some())
         && let Some(detail) = files.move_progress().await
     {
         body["detail"] = detail.into();

@@ -146,12 +146,14 @@ pub(crate) fn shutdown(service: &Service) -> BoxFuture<'static, ()> {
     })
 }
 
-/// Returns a future that completes when the node shuts down or the caller's session ends.
+/// Returns a future that completes when the node shuts down or is cut off, or the caller's session ends.
 pub(crate) fn shutdown_or_revoked(service: &Arc<Service>, caller: &Caller) -> BoxFuture<'static, ()> {
     let (shutdown, revoked) = (shutdown(service), session_ended(service, caller));
+    let cut_off = service.cut_off();
     Box::pin(async move {
         tokio::select! {
             () = shutdown => {}
+            () = cut_off => {}
             _ = revoked => {}
         }
     })

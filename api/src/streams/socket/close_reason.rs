@@ -10,6 +10,8 @@ pub(super) enum CloseReason {
     Disconnected,
     /// The node is shutting down.
     ShuttingDown,
+    /// The node is a read replica that has lost the others.
+    CutOff,
     /// The session that opened the socket has ended.
     Revoked,
     Suspended,
@@ -58,6 +60,7 @@ impl CloseReason {
             Self::InvalidUtf8 => (1007, "bad_request"),
             Self::TooLarge => (1009, "too_large"),
             Self::Overloaded => (1013, "overloaded"),
+            Self::CutOff => (1013, "not_ready"),
             Self::Revoked => (4401, "unauthenticated"),
             Self::Suspended => (4403, "suspended"),
             Self::FrameTimeout | Self::PingTimeout => (4408, "timeout"),
@@ -73,7 +76,7 @@ impl CloseReason {
     /// Returns the metric label for this reason, or `None` if the socket closed normally.
     pub(super) fn label(self) -> Option<&'static str> {
         match self {
-            Self::Disconnected | Self::ShuttingDown | Self::Revoked | Self::Suspended => None,
+            Self::Disconnected | Self::ShuttingDown | Self::CutOff | Self::Revoked | Self::Suspended => None,
             Self::SlowConsumer => Some("slow_socket"),
             Self::PingTimeout => Some("silent_socket"),
             Self::FrameTimeout => Some("frame_read_timeout"),

@@ -87,6 +87,7 @@ impl SocketSession {
         let mut next_step: OptionFuture<NextStep> = None.into();
         let mut untold: VecDeque<PendingFrame> = VecDeque::new();
         let mut shutdown = shutdown(&self.app);
+        let mut cut_off = std::pin::pin!(self.app.cut_off());
         let mut revoked = match withdrawn {
             Some(withdrawn) => withdrawn.map(|()| CloseReason::Revoked).boxed(),
             None => session_ended(&self.app, &self.caller)
@@ -104,6 +105,7 @@ impl SocketSession {
             tokio::select! {
                 biased;
                 () = &mut shutdown => break CloseReason::ShuttingDown,
+                () = &mut cut_off => break CloseReason::CutOff,
                 reason = &mut revoked => break reason,
                 // Queue finished responses first, then read available frames. When there are neither, `line.event`
                 // flushes the queued responses together.

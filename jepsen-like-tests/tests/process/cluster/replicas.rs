@@ -2,12 +2,17 @@
 
 use std::time::Duration;
 
+use futures::StreamExt;
 use quorate_torture::chat::{fill, messages};
 use quorate_torture::cluster::{Cluster, Impairment, NewNode, node_of};
 use quorate_torture::http::Call;
+use quorate_torture::stream::Stream;
 use quorate_torture::uploads::{self, is_stored};
 use quorate_torture::wait::eventually;
 use serde_json::{Value, json};
+use tokio::net::TcpStream;
+use tokio_tungstenite::client_async;
+use tokio_tungstenite::tungstenite::Message;
 
 use crate::replication::snapshots::{LOG_ARGS, LOG_BYTES_MAX, purge};
 use crate::storage::backup::quorate;
@@ -163,6 +168,30 @@ async fn a_paused_and_a_distant_replica_hold_nothing_up() {
             .any(|line| line.contains("node 5 is") && line.contains("ms away")),
         "a replica's distance is no reason for longer timers"
     );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_replica_that_is_cut_off_ends_its_streams() {
+    let cluster = Cluster::options().nodes(1).breakable_links().start().await.unwrap();
+    cluster.create_room(1, "hall").await.unwrap();
+    cluster.add_replica(2).await.unwrap();
+    let url = cluster.node(2).url();
+    let opened = Stream::open(cluster.http(), &url, Call::get("/v1/rooms/hall/stream")).await;
+    let mut stream = opened.unwrap().unwrap();
+    let socket = TcpStream::connect(cluster.node(2).address()).await.unwrap();
+    let (mut socket, _) = client_async(url.replace("http", "ws") + "/v1/ws", socket)
+        .await
+        .unwrap();
+    cluster.network().isolate(2);
+    let ended = async {
+        assert!(stream.next_named("message", WAIT_LIMIT).await.unwrap().is_none());
+        loop {
+            if let Message::Close(frame) = socket.next().await.unwrap().unwrap() {
+                return frame.unwrap().reason;
+            }
+        }
+    };
+    assert_eq!(tokio::time::timeout(WAIT_LIMIT, ended).await.unwrap(), "not_ready");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

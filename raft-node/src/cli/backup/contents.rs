@@ -121,7 +121,9 @@ async fn read_shared(files: SharedFiles<'_>, contents: Vec<Content>, into: Extra
         match (read, into) {
             (Err(failure @ Failure::Detected(_, "damaged", _)), ExtractTo::Node { skips_damaged, .. }) => {
                 if !skips_damaged {
-                    return Err(failure.with_hint("to restore all the rest, add --skip-damaged-files".to_owned()));
+                    let hint = "a copy of this backup needs the folder quorate-files beside it. To restore without \
+                                such files, add --skip-damaged-files";
+                    return Err(failure.with_hint(hint.to_owned()));
                 }
                 skipped += 1;
             }

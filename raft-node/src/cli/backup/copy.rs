@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures::{StreamExt, stream};
 use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
 use quorate_cli::terminal::progress::Progress;
 use quorate_client::wire::{self, BackupPiece};
 use quorate_client::{Client, Error};
@@ -63,6 +65,8 @@ pub(super) struct Copied {
     /// The digests of all pieces, in order.
     pub(super) pieces: Vec<String>,
     pub(super) files: Option<StoredFiles>,
+    /// The number of uploaded files that the backup lacks, because they were lost.
+    pub(super) files_lost: u64,
 }
 
 /// Copies what the destination lacks. The uploaded files go to `shared` if it is given.
@@ -71,8 +75,9 @@ pub(super) async fn copy(
     destination: &Destination,
     shared: Option<SharedFiles<'_>>,
     work: &PendingBackup,
+    output: &Output,
 ) -> Result<Copied, CopyError> {
-    let source = Source::new(client, &work.held);
+    let source = Source::new(client, &work.held, output);
     let copied = async {
         let (mut stored, mut files) = (work.held.clone(), None);
         // The state comes last, because the node may release a backup once its state has been read.
@@ -85,7 +90,16 @@ pub(super) async fn copy(
             stored.pieces = stored.bytes.div_ceil(stored.piece_bytes.max(1));
         }
         let pieces = copy_pieces(&source, destination, work, &stored, files.as_ref()).await?;
-        Ok(Copied { stored, pieces, files })
+        let files_lost = match &files {
+            Some(files) => files.lost.len() as u64,
+            None => source.files_lost.load(Ordering::Relaxed),
+        };
+        Ok(Copied {
+            stored,
+            pieces,
+            files,
+            files_lost,
+        })
     };
     tokio::select! {
         copied = Box::pin(copied) => copied,
@@ -131,9 +145,7 @@ async fn copy_pieces(
         destination.put(&path, bytes).await?;
         Ok::<_, CopyError>((piece, digest))
     };
-    let mut copied = stream::iter(missing)
-        .map(|piece| copy_piece(piece))
-        .buffer_unordered(PIECES_AT_ONCE);
+    let mut copied = stream::iter(missing).map(&copy_piece).buffer_unordered(PIECES_AT_ONCE);
     while let Some((piece, digest)) = copied.next().await.transpose()? {
         pieces.insert(piece, digest);
         progress.set_position(mib(pieces.len()));
@@ -173,26 +185,34 @@ pub(super) enum Piece {
 pub(super) struct Source<'a> {
     client: &'a Client,
     held: &'a wire::Backup,
+    output: &'a Output,
     /// A lock that makes a retried download run alone: first attempts share it, and a retry holds it exclusively.
     /// Parallel downloads may have caused the failure, by saturating a slow connection or by making a load balancer
     /// avoid the node.
     download_lock: RwLock<()>,
+    /// The highest number of lost files that the node has reported.
+    files_lost: AtomicU64,
 }
 
 impl<'a> Source<'a> {
-    pub(super) fn new(client: &'a Client, held: &'a wire::Backup) -> Self {
-        let line = RwLock::new(());
+    pub(super) fn new(client: &'a Client, held: &'a wire::Backup, output: &'a Output) -> Self {
         Self {
             client,
             held,
-            download_lock: line,
+            output,
+            download_lock: RwLock::new(()),
+            files_lost: AtomicU64::new(0),
         }
     }
 
     async fn request_piece(&self, piece: Piece) -> Result<BackupPiece, Error> {
         let wire::Backup { node, backup, .. } = self.held;
         match piece {
-            Piece::Data(number) => Box::pin(self.client.backup_piece(*node, backup, number)).await,
+            Piece::Data(number) => {
+                let (piece, lost) = Box::pin(self.client.backup_piece_and_losses(*node, backup, number)).await?;
+                self.files_lost.fetch_max(lost, Ordering::Relaxed);
+                Ok(piece)
+            }
             Piece::Index(number) => Box::pin(self.client.backup_index_piece(*node, backup, number)).await,
         }
     }
@@ -223,6 +243,9 @@ impl<'a> Source<'a> {
         let timeout_for = |is_busy| if is_busy { BUSY_RETRY_MAX } else { silent_max };
         let (mut alone, mut since) = (None, Instant::now());
         loop {
+            if let (Err(error @ Error::Unavailable { problem: Some(_), .. }), None) = (&answer, &alone) {
+                self.output.warn("retrying", &error.to_string());
+            }
             match answer {
                 Ok(piece) => return Ok(piece),
                 Err(error) if error.code() == Some("not_found") => return Err(CopyError::Gone),

@@ -139,9 +139,21 @@ impl BackupCreator {
                 Some(work) => work,
                 None => Box::pin(self.begin(&cluster, output)).await?,
             };
-            match Box::pin(copy(&self.client, &self.destination, self.shared_files(), &work)).await {
+            match Box::pin(copy(
+                &self.client,
+                &self.destination,
+                self.shared_files(),
+                &work,
+                output,
+            ))
+            .await
+            {
                 Ok(copied) => {
                     self.finish(&work, &copied).await?;
+                    if let lost @ 1.. = copied.files_lost {
+                        let why = format!("{} lacks uploaded files that the cluster has lost: {lost}", work.name);
+                        output.warn("files_lost", &why);
+                    }
                     let recorded = self.record_in_cluster(&work).await;
                     let tidied = Box::pin(self.clean_up(&work, output)).await;
                     return Ok(BackupSummary {
@@ -236,7 +248,7 @@ impl BackupCreator {
             return Ok(None);
         };
         let cipher = cipher.zip(encryption);
-        let first = Source::new(&self.client, &held)
+        let first = Source::new(&self.client, &held, output)
             .fetch(Piece::Data(1), Duration::ZERO)
             .await;
         match first {
@@ -253,7 +265,7 @@ impl BackupCreator {
             // Keep the unfinished backup, because another `create` may be able to reach the node.
             Err(CopyError::Unreachable(_)) => {
                 let node = held.node;
-                let why = format!("node {node}, which holds the unfinished {name}, does not answer");
+                let why = format!("node {node}, which holds the unfinished {name}, does not serve it");
                 output.warn("not_resumed", &format!("{why}: a new backup begins"));
                 Ok(None)
             }
@@ -300,9 +312,10 @@ impl BackupCreator {
         };
         let lost = copied.files.as_ref().map(|files| files.lost.clone());
         let shared = lost.map(|lost| Shared { lost });
-        let manifest = Manifest::of(&copied.stored, encryption, shared, copied.pieces.clone()).to_text(cipher);
+        let mut manifest = Manifest::of(&copied.stored, encryption, shared, copied.pieces.clone());
+        manifest.files_lost = Some(copied.files_lost).filter(|lost| *lost > 0);
         self.destination
-            .put(&format!("{}/{MANIFEST}", work.name), manifest.into())
+            .put(&format!("{}/{MANIFEST}", work.name), manifest.to_text(cipher).into())
             .await
     }
 

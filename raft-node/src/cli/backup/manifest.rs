@@ -34,6 +34,9 @@ pub(super) struct Manifest {
     /// Present if the uploaded files are shared with other backups. The pieces then hold only their headers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) shared: Option<Shared>,
+    /// The number of uploaded files that were lost when the backup was taken, if there were any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) files_lost: Option<u64>,
     /// The SHA-256 of each piece's stored bytes, in order.
     pub(super) pieces: Vec<String>,
 }
@@ -62,6 +65,7 @@ impl Manifest {
             files: backup.files.clone(),
             encryption,
             shared,
+            files_lost: None,
             pieces,
         }
     }
@@ -155,6 +159,7 @@ mod tests {
             }],
             encryption: None,
             shared: None,
+            files_lost: None,
             pieces: vec![sha256(b"1234"), sha256(b"5")],
         }
     }

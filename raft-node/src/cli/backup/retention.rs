@@ -30,7 +30,7 @@ pub(super) async fn remove_old(
     for name in in_order(destination).await? {
         match state_of(destination, &name).await? {
             State::Complete(manifest) if manifest.cluster_id == held.cluster_id => {
-                ours.push((name, manifest.epoch_and_revision()))
+                ours.push((name, manifest.epoch_and_revision(), manifest.files_lost))
             }
             State::Unfinished if name.as_str() < made => match is_abandoned(destination, &name, held).await {
                 Ok(true) => gone.push(name),
@@ -49,11 +49,15 @@ pub(super) async fn remove_old(
     }
     // Keep the backup with the most writes. A later backup has fewer if `--local` took it from a lagging node, or if
     // the cluster lost data.
-    let furthest = ours.iter().max_by_key(|(_, reach)| reach).map(|(name, _)| name);
-    for (name, _) in &ours[..ours.len().saturating_sub(keep as usize)] {
+    let furthest = ours.iter().max_by_key(|(_, reach, _)| reach).map(|(name, ..)| name);
+    let lost_now = ours.last().and_then(|(.., lost)| *lost);
+    let old = ours.iter().zip(ours.iter().skip(1));
+    for ((name, _, lost), (.., lost_next)) in old.take(ours.len().saturating_sub(keep as usize)) {
+        let kept = |why: &str| output.warn("kept", &format!("the backup {name} was not removed, because {why}"));
         if Some(name) == furthest {
-            let why = format!("the backup {name} was not removed, because it has more writes than all later backups");
-            output.warn("kept", &why);
+            kept("it has more writes than all later backups");
+        } else if *lost < lost_now.min(*lost_next) {
+            kept("it is the last one from before uploaded files were lost");
         } else if name != made {
             gone.push(name.clone());
         }
@@ -176,6 +180,23 @@ mod tests {
     async fn the_backup_with_the_most_writes_stays() {
         let backups = Backups::of(&[(1, "a", 9), (2, "a", 10), (3, "a", 8), (4, "a", 9)]).await;
         assert_eq!(backups.keep(4, "a", 1).await, left(true, &[2, 4]));
+    }
+
+    #[tokio::test]
+    async fn the_last_backup_before_a_loss_of_files_stays_until_they_are_back() {
+        let backups = Backups::of(&[]).await;
+        let add = async |day, files_lost| {
+            let manifest = Manifest::of(&test_backup("a"), None, None, Vec::new());
+            backups
+                .put(day, MANIFEST, Manifest { files_lost, ..manifest }.to_text(None))
+                .await;
+        };
+        for (day, lost) in (1..).zip([None, None, Some(3), Some(3), Some(5), Some(5)]) {
+            add(day, lost).await;
+        }
+        assert_eq!(backups.keep(6, "a", 1).await, left(true, &[2, 4, 6]));
+        add(7, None).await;
+        assert_eq!(backups.keep(7, "a", 1).await, left(true, &[7]));
     }
 
     #[tokio::test]

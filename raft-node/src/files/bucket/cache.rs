@@ -4,7 +4,9 @@
 use std::io;
 use std::sync::Arc;
 
-use quorate_state_machine::chat::contents::Content;
+use quorate_state_machine::bucket_files::is_unused;
+use quorate_state_machine::chat::contents::{Content, Digest};
+use quorate_state_machine::{Fatal, SpaceId, View};
 use quorate_storage::files::FileDir;
 use quorate_storage::state::StateStore;
 
@@ -13,6 +15,10 @@ use crate::files::Files;
 
 /// A download of a larger file streams from the bucket, because its first byte would otherwise wait for the last.
 const CACHED_BYTES_MAX: u64 = 8 << 20;
+
+fn is_evictable(view: &dyn View, digest: Digest) -> Result<bool, Fatal> {
+    Ok(is_in_bucket(view, digest)? || is_unused(view, SpaceId::MAIN, digest)?)
+}
 
 impl<S: StateStore> Files<S> {
     /// Copies a content from the bucket before it is read, if it is small and the cache has space.
@@ -45,7 +51,7 @@ impl<S: StateStore> Files<S> {
                 total += bytes;
                 for digest in &digests - &uploading {
                     if state
-                        .read_once(|view| is_in_bucket(view, digest))
+                        .read_once(|view| is_evictable(view, digest))
                         .map_err(io::Error::other)?
                     {
                         evictable.extend(dir.last_use(digest).map(|(used, bytes)| (used, bytes, digest)));

@@ -69,8 +69,11 @@ impl<S: StateStore> Files<S> {
         }
         if self.core.book.cluster_id().as_ref() == Some(&object.bucket.cluster_id) {
             let is_former = self.place().bucket.as_ref() != Some(&object.bucket);
+            // The operator may have emptied or deleted a bucket that the files have left.
+            if !is_former {
+                self.bucket.client.check_marker_once(&object.bucket).await?;
+            }
             match self.bucket.client.delete(&object).await {
-                // The operator has deleted a bucket that the files have left.
                 Err(BucketError::Unavailable(why)) if is_former && why.contains("NoSuchBucket") => {}
                 deleted => deleted?,
             }

@@ -2,13 +2,15 @@
 //!
 //! | file | purpose |
 //! |---|---|
-//! | this one | looking objects up, writing one, and checking a bucket before it is chosen |
+//! | this one | looking objects up, and writing one |
+//! | `checking` | checks a bucket before it is chosen, and regularly afterwards |
 //! | `client` | the requests to the bucket, and the format of an object |
 //! | `cache` | bounds the contents that this node keeps beside the bucket |
 //! | `moving` | the leader brings all contents to their place |
 //! | `deleting` | the leader deletes the objects that the state has released |
 
 mod cache;
+mod checking;
 pub(super) mod client;
 mod deleting;
 mod moving;
@@ -18,7 +20,6 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use futures::TryStreamExt;
-use futures::future::join_all;
 use quorate_service::replica::{Replica, WriteOptions};
 use quorate_state_machine::bucket_files::{self, Bucket, FilePlace, Object, ObjectStep, RecordObject, UPLOAD_MS_MAX};
 use quorate_state_machine::chat::contents::{Content, Digest};
@@ -31,16 +32,12 @@ use self::client::{BucketClient, BucketError, parts};
 use super::Files;
 use super::reading::{Missing, Sources};
 use super::upload::REPLICATE_TIMEOUT_MAX;
-use crate::peers::files::FileReply;
-use crate::peers::frame::{Purpose, Reply, Request};
 use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
 
 /// The maximum number of parts of 4 MiB that this node holds in memory to write them. Further ones wait.
 const PARTS_MAX: usize = 16;
 /// The time-out for committing a step of an object.
 const RECORD_TIMEOUT: Duration = Duration::from_secs(10);
-/// The time-out for all nodes to check a bucket.
-const CHECK_TIMEOUT: Duration = Duration::from_secs(4);
 // The state must not give an upload up while a node still writes its object.
 const _: () = assert!(2 * REPLICATE_TIMEOUT_MAX.as_millis() <= UPLOAD_MS_MAX as u128);
 
@@ -144,37 +141,6 @@ impl<S: StateStore> Files<S> {
         match self.core.write(command, options).await {
             Ok(written) => written.outcome.response.map(drop).map_err(|_| WriteError::PlaceChanged),
             Err(error) => Err(WriteError::NotRecorded(error.to_string())),
-        }
-    }
-
-    /// Returns this cluster's part of the bucket at `url`, if every node that answers can use it.
-    pub(super) async fn check_bucket_everywhere(&self, url: &str) -> Result<Bucket, String> {
-        let cluster_id = self.core.book.cluster_id().ok_or("this node has no cluster yet")?;
-        let bucket = &Bucket::new(url.to_owned(), cluster_id);
-        let asked = self.core.book.members().into_keys().map(async |node| {
-            let request = Request::CheckBucket(bucket.clone());
-            let reply = match node == self.core.book.id {
-                true => Ok(Reply::File(self.check_bucket(bucket).await)),
-                false => self.core.pool.call(node, Purpose::Files, request, CHECK_TIMEOUT).await,
-            };
-            match reply {
-                Ok(Reply::File(FileReply::Failed(why))) => Err(format!("at node {node}, {why}")),
-                _ => Ok(()),
-            }
-        });
-        let checked: Result<(), String> = join_all(asked).await.into_iter().collect();
-        checked.map(|()| bucket.clone())
-    }
-
-    pub(crate) async fn check_bucket(&self, bucket: &Bucket) -> FileReply {
-        let (check, within) = (
-            self.bucket.client.check(bucket, self.core.book.id),
-            CHECK_TIMEOUT * 3 / 4,
-        );
-        match tokio::time::timeout(within, check).await {
-            Ok(Ok(())) => FileReply::Done,
-            Ok(Err(error)) => FileReply::Failed(error.to_string()),
-            Err(_) => FileReply::Failed(format!("the bucket has not answered within {within:?}")),
         }
     }
 }

@@ -31,6 +31,7 @@ struct Cursor {
     since: Revision,
     after: Revision,
     written: u64,
+    lost: u64,
 }
 
 impl<S: StateStore> Files<S> {
@@ -43,16 +44,27 @@ impl<S: StateStore> Files<S> {
             }
             let place = self.place();
             if cursor.since != place.since {
-                (cursor.since, cursor.after, cursor.written) = (place.since, Revision(0), 0);
-                self.set_progress("starting".to_owned());
+                cursor = Cursor {
+                    since: place.since,
+                    ..Cursor::default()
+                };
+                self.set_progress(String::new());
             }
             let moved = match &place.bucket {
                 Some(bucket) => self.move_to_bucket(bucket, &mut cursor).await,
                 None => Ok(place.is_moving && self.are_on_nodes(&place).await),
             };
             match moved {
-                Ok(true) if place.is_moving => self.finish_move(place.since).await,
-                Ok(_) => {}
+                Ok(true) => {
+                    self.set_progress(match cursor.lost {
+                        0 => String::new(),
+                        lost => format!("{lost} of them are lost, and were not moved: the leader's log names them"),
+                    });
+                    if place.is_moving {
+                        self.finish_move(place.since).await;
+                    }
+                }
+                Ok(false) => {}
                 Err(error) => {
                     tracing::warn!(%error, "failed to move a file to the bucket; will retry");
                     self.set_progress(format!("{} files copied, then {error}", cursor.written));
@@ -78,6 +90,7 @@ impl<S: StateStore> Files<S> {
                 match written {
                     Ok(()) => cursor.written += 1,
                     Err(WriteError::Missing(missing)) if self.is_lost(&missing) => {
+                        cursor.lost += 1;
                         tracing::warn!(digest = %content.digest, "a file is not moved, because no node has a copy");
                     }
                     Err(error) => return Err(io::Error::other(error)),

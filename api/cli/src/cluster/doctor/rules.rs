@@ -316,6 +316,10 @@ fn check_data(examination: &Examination, Node { id, metrics, .. }: &Node, found:
         let advice = "Start all nodes, and free up space on its disk. Its log says which files it cannot fetch.";
         found.add("files", format!("it lacks {missing} uploaded files"), advice);
     }
+    if metrics.value("quorate_files_bucket_failing") > Some(0.0) {
+        let advice = "Check the bucket, and the AWS_* variables of the node. Its log names the cause.";
+        found.add("bucket", "it cannot use the bucket of files", advice);
+    }
     if metrics.value("quorate_audit_stalled_seconds") > Some(AUDIT_STALL_MAX_S) {
         let advice = "Free up disk space for the audit file, or fix the program that reads it.";
         found.add("audit", "it cannot write the audit log", advice);
@@ -381,6 +385,12 @@ mod tests {
                 "quorate_clock_offset_seconds -1.9",
                 "quorate_clock_offset_seconds -2.1",
                 "clock",
+                Some(1),
+            ),
+            (
+                "quorate_files_bucket_failing 0",
+                "quorate_files_bucket_failing 1",
+                "bucket",
                 Some(1),
             ),
             (&late, &soon, "certificate", Some(1)),

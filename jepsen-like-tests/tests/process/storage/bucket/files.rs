@@ -2,6 +2,8 @@
 //! or recovered from one that uses a bucket.
 
 use std::path::PathBuf;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use quorate_torture::cluster::{Cluster, Options};
 use quorate_torture::http::Call;
@@ -84,7 +86,22 @@ async fn files_move_to_a_bucket_and_back() {
     });
     let refused = quorate(cluster, &["file", "store", PLACE], 1).await;
     assert!(refused.stderr.contains("Access Denied"), "{refused:?}");
-    store.handle(|_, _, _| Handling::Serve);
+    store.handle(|_, path, _| match path.ends_with("/absent") {
+        true => Handling::S3Error(403, "Access Denied"),
+        false => Handling::Serve,
+    });
+    let refused = quorate(cluster, &["file", "store", PLACE], 1).await;
+    assert!(refused.stderr.contains("allow listing"), "{refused:?}");
+    // The store hides the first object that it is given, as if that had gone to another store.
+    let first = OnceLock::new();
+    store.handle(
+        move |method, path, _| match first.get_or_init(|| path.to_owned()) == path && method == "GET" {
+            true => Handling::Raw(404, "<Error><Code>NoSuchKey</Code></Error>"),
+            false => Handling::Serve,
+        },
+    );
+    let refused = quorate(cluster, &["file", "store", PLACE], 1).await;
+    assert!(refused.stderr.contains("compare the nodes'"), "{refused:?}");
     site.move_to(PLACE).await;
     assert_eq!(site.parts_of(&large).len(), 2);
     site.wait_evicted(&large).await;
@@ -112,6 +129,13 @@ async fn files_move_to_a_bucket_and_back() {
             .await
             .unwrap();
     }
+
+    // A deleted file counts against the cache too.
+    let deleted = File::upload(cluster, 1, "deleted", 100_000).await;
+    let delete = Call::delete(format!("/v1/files/{}", deleted.id));
+    cluster.expect(1, delete, 204).await.unwrap();
+    files.push(File::upload(cluster, 1, "newer", 2 * CACHE_BYTES as usize).await);
+    site.wait_evicted(&deleted).await;
 
     let erased = files.pop().unwrap();
     site.delete(&erased).await;
@@ -143,6 +167,15 @@ async fn without_the_bucket_chat_goes_on_and_no_file_is_given_up() {
     );
     flip_a_bit(&part);
 
+    let is_first = AtomicBool::new(true);
+    store.handle(
+        move |_, path, _| match path.ends_with(".0") && is_first.swap(false, Ordering::Relaxed) {
+            true => Handling::Stall,
+            false => Handling::Serve,
+        },
+    );
+    file.assert_served(cluster).await;
+
     store.handle(|_, _, _| Handling::S3Error(503, "Slow Down"));
     let refused = uploads::bytes("refused", 1000);
     for call in [download(&file.id), uploads::upload(&refused)] {
@@ -164,6 +197,42 @@ async fn without_the_bucket_chat_goes_on_and_no_file_is_given_up() {
     store.handle(|_, _, _| Handling::Serve);
     site.move_to("nodes").await;
     file.assert_served(cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_file_is_lost_only_where_the_marker_is_and_the_operator_is_told() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = Store::start(folder.path().join("store")).await;
+    let site = Site::start(&store, Cluster::options().nodes(1)).await;
+    let cluster = &site.cluster;
+    site.move_to(PLACE).await;
+    let file = File::upload(cluster, 1, "video", 2_000_000).await;
+    site.wait_evicted(&file).await;
+    let backups = folder.path().join("backups");
+    let backup = ["backup", "create", path_str(&backups), "--keep", "1"];
+    quorate(cluster, &backup, 0).await;
+
+    let marker = store.root.join(format!("backups/files/{}.marker", site.id));
+    for path in [&marker, &site.parts_of(&file)[0]] {
+        std::fs::remove_file(path).unwrap();
+    }
+    let answer = cluster.expect(1, download(&file.id), 503).await.unwrap();
+    assert!(answer.to_string().contains("check its AWS_ENDPOINT_URL"), "{answer}");
+    let failing = async || match cluster.metric(1, "quorate_files_bucket_failing").await {
+        Ok(1.0) => Ok(()),
+        other => Err(format!("{other:?}")),
+    };
+    eventually("the node notices", WAIT_LIMIT, failing).await.unwrap();
+
+    std::fs::write(marker, "").unwrap();
+    let said = quorate(cluster, &backup, 0).await.stderr;
+    assert!(
+        said.contains("has lost: 1") && said.contains("was not removed"),
+        "{said}"
+    );
+    assert_eq!(std::fs::read_dir(&backups).unwrap().count(), 2);
+    let moved = quorate(cluster, &["file", "store", "s3://backups/other"], 0).await;
+    assert!(moved.stdout.contains("1 of them are lost"), "{moved:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -205,6 +274,8 @@ async fn a_restored_or_recovered_cluster_never_deletes_from_its_predecessor() {
         let new = Site::start(&store, Cluster::options().nodes(1).data(&data)).await;
         assert_eq!(kept.holders(&new.cluster).len(), usize::from(is_local));
         kept.assert_served(&new.cluster).await;
+        let shown = quorate(&new.cluster, &["file", "store"], 0).await.stdout;
+        assert!(shown.contains(&format!("{PLACE}/{}", old.id)), "{shown}");
         let later = File::upload(&new.cluster, 1, "later", 1000).await;
         assert!(new.objects().is_empty(), "it uses no bucket until it is told to");
         new.delete(&deleted).await;

@@ -5,7 +5,10 @@
 //! removal has left.
 
 use std::collections::HashSet;
-use std::time::Duration;
+use std::future::poll_fn;
+use std::pin::pin;
+use std::task::Poll;
+use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
@@ -19,6 +22,8 @@ use crate::cli::backup::folder::{State, backup_names, state_of};
 const MARKERS: &str = "quorate-removals";
 /// A removal starts to remove files only within this time after it wrote its marker. Then it writes a new marker.
 const ROUND: Duration = Duration::from_secs(120);
+/// A round that has not ended in this time makes no further request, not even a repeated one.
+const ROUND_MAX: Duration = Duration::from_secs(240);
 /// A marker that stays for this long belongs to a command that has died.
 const MARKER_MAX: Duration = Duration::from_secs(300);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -45,8 +50,8 @@ pub(in crate::cli::backup) async fn remove_unnamed(destination: &Destination) ->
     keep_unnamed(destination, &mut parts, &mut read).await?;
     while !parts.is_empty() {
         let (marker, began) = (format!("{MARKERS}/{:016x}", rand::random::<u64>()), Instant::now());
-        destination.put(&marker, Bytes::new()).await?;
         let round = async {
+            destination.put(&marker, Bytes::new()).await?;
             keep_unnamed(destination, &mut parts, &mut read).await?;
             let due = std::iter::from_fn(|| parts.pop_if(|_| began.elapsed() < ROUND));
             let remove = async |part| destination.remove(&format!("{FOLDER}/{part}")).await;
@@ -56,10 +61,26 @@ pub(in crate::cli::backup) async fn remove_unnamed(destination: &Destination) ->
                 .try_collect::<()>()
                 .await
         };
-        let removed = round.await;
+        // A round that is given up leaves its marker, because its last requests may still be on their way.
+        let removed = within_round(round).await?;
         removed.and(destination.remove(&marker).await)?;
     }
     Ok(())
+}
+
+/// Runs `work` for `ROUND_MAX` at most. Unlike a time-out, it does not let overdue work run once more, and it also
+/// counts the time for which the machine was suspended.
+async fn within_round<T>(work: impl Future<Output = T>) -> Result<T, Failure> {
+    let (mut work, began, wall) = (pin!(work), Instant::now(), SystemTime::now());
+    poll_fn(
+        |context| match began.elapsed().max(wall.elapsed().unwrap_or_default()) < ROUND_MAX {
+            true => work.as_mut().poll(context).map(Ok),
+            false => Poll::Ready(Err(Failure::unavailable(
+                "the removal of shared files took too long, and goes on with the next --keep".to_owned(),
+            ))),
+        },
+    )
+    .await
 }
 
 /// Drops from `parts` all that a backup names, also an unfinished one. `read` has the lists that were read before.
@@ -108,20 +129,27 @@ mod tests {
     use crate::cli::backup::directory::Directory;
 
     #[tokio::test(start_paused = true)]
+    async fn an_overdue_round_makes_no_further_request() {
+        assert!(within_round(sleep(ROUND)).await.is_ok());
+        let overdue = sleep(ROUND_MAX).map(|()| panic!("it went on"));
+        assert!(within_round::<()>(overdue).await.is_err());
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn a_backup_waits_for_a_removal_but_not_for_ever() {
-        let folder = tempfile::tempdir().unwrap();
-        let destination = Destination::Directory(Directory::new(folder.path().to_str().unwrap()));
+        let folder = tempfile::tempdir().expect("a directory");
+        let destination = Destination::Directory(Directory::new(folder.path().to_str().expect("UTF-8")));
         let marker = format!("{MARKERS}/1");
-        destination.put(&marker, Bytes::new()).await.unwrap();
+        destination.put(&marker, Bytes::new()).await.expect("it is written");
         let began = Instant::now();
         let end_removal = sleep(ROUND).then(|()| destination.remove(&marker));
         let (waited, removed) = tokio::join!(wait_for_removals(&destination), end_removal);
-        waited.and(removed).unwrap();
+        waited.and(removed).expect("a place");
         assert!((ROUND..MARKER_MAX).contains(&began.elapsed()));
 
-        destination.put(&marker, Bytes::new()).await.unwrap();
-        wait_for_removals(&destination).await.unwrap();
+        destination.put(&marker, Bytes::new()).await.expect("it is written");
+        wait_for_removals(&destination).await.expect("a place");
         assert!(began.elapsed() >= ROUND + MARKER_MAX);
-        assert!(!destination.has(&marker).await.unwrap());
+        assert!(!destination.has(&marker).await.expect("a place"));
     }
 }

@@ -35,7 +35,8 @@ fn bucket(url: String) -> Bucket {
 pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) -> Option<Vec<String>> {
     let (view, space) = (&world.memory, SpaceId::MAIN);
     Some(match verb {
-        "file-place" => show::answer(&world.query(caller, GetFilePlace::default()), |place| {
+        "file-place" => show::answer(&world.query(caller, GetFilePlace::default()), |found| {
+            let place = &found.place;
             let url = place.bucket.as_ref().map_or("nodes", |bucket| &bucket.url);
             vec![format!("{url} moving={} since={}", place.is_moving, place.since.0)]
         }),
