@@ -19,7 +19,7 @@ use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::refusal::{PrivilegedAction, Refusal};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{CursorRow, JournalRow, JournalStartRow, Row};
+use crate::engine::rows::{CursorRow, JournalRow, JournalStartRow, Row, SystemRow};
 use crate::engine::version::{JOURNAL, KIND_INDEX};
 use crate::engine::view::{Overlay, View, successor};
 use crate::feeds::{audit, changes};
@@ -159,6 +159,31 @@ pub struct Change {
     pub touched: Vec<Touched>,
 }
 
+fn reaches<V: View + ?Sized>(read: &Reader<'_, V>, system: &SystemRow, position: Position) -> Result<bool, Fatal> {
+    let known = (position.epoch, position.space) == (system.epoch, read.space) && position.revision <= system.revision;
+    Ok(known && start(read.view, read.space)?.is_some_and(|start| position.revision >= start))
+}
+
+/// Like [`after`], but returns only the changes with these revisions, which must lie after the position.
+pub(crate) fn select<V: View + ?Sized>(
+    view: &V,
+    space: SpaceId,
+    position: Position,
+    revisions: &[Revision],
+) -> Result<Option<Vec<Change>>, Fatal> {
+    let read = Reader { view, space };
+    if !reaches(&read, &read.system()?, position)? {
+        return Ok(None);
+    }
+    let mut changes = Vec::new();
+    for rev in revisions {
+        let before = Position::after(position.epoch, space, Revision(rev.0.saturating_sub(1)));
+        let mut next = after(view, space, before, 1)?.into_iter().flatten();
+        changes.extend(next.find(|change| change.rev == *rev));
+    }
+    Ok(Some(changes))
+}
+
 /// Returns the changes after a position, oldest first. Reads whole log entries, at least one, until it has `limit`
 /// changes.
 ///
@@ -172,8 +197,7 @@ pub fn after<V: View + ?Sized>(
 ) -> Result<Option<Vec<Change>>, Fatal> {
     let read = Reader { view, space };
     let system = read.system()?;
-    let known = (position.epoch, position.space) == (system.epoch, space) && position.revision <= system.revision;
-    if !known || start(view, space)?.is_none_or(|start| position.revision < start) {
+    if !reaches(&read, &system, position)? {
         return Ok(None);
     }
     let rev = position.revision;

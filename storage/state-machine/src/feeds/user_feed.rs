@@ -2,17 +2,20 @@
 //! contents of the queried state, so a late event never overwrites newer data in a client.
 //!
 //! A node runs one query for all of its connected readers ([`FollowJournal`]). A reader that is behind catches up with
-//! its own queries. It reads the journal, which lists the changes of all users ([`GetFeed`]), or, if that is too long,
-//! only those of its rooms that have changed ([`GetFeedByRooms`]). Both lead to the same result.
+//! its own queries. It reads the journal, which lists the changes of all users ([`GetFeed`]), or the revisions that its
+//! node has selected ([`GetFeedAt`]). If the journal is too long, it reads only those of its rooms that have changed
+//! ([`GetFeedByRooms`]). All lead to the same result.
 
 mod by_rooms;
 mod recounts;
+mod selected;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub use self::by_rooms::GetFeedByRooms;
 use self::recounts::Recounts;
+pub use self::selected::{GetFeedAt, may_concern};
 use crate::chat::receipts::{
     MemberReceipts, QUICK_COUNTS_MAX, RECEIPT_BROADCAST_MEMBERS_MAX, ReadState, Unread, unread,
 };
@@ -175,6 +178,7 @@ impl FollowJournal<'_> {
             through: system.revision,
             may_split_batch: false,
             must_be_quick,
+            only: None,
         };
         Ok(steps(read, system, page, self.audience)?)
     }
@@ -229,7 +233,14 @@ impl TypedQuery for GetFeed<'_> {
         Ok(())
     }
 
-    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<FeedPage, Stop> {
+    fn answer(&mut self, context: &QueryContext<'_>) -> Result<FeedPage, Stop> {
+        self.read(context, None)
+    }
+}
+
+impl GetFeed<'_> {
+    fn read(&self, context: &QueryContext<'_>, only: Option<&[Revision]>) -> Result<FeedPage, Stop> {
+        let QueryContext { read, who, system } = context;
         let Self { after, through, .. } = *self;
         if let Some(nothing) = check(read, system, who, self.user, after)? {
             return Ok(nothing);
@@ -243,6 +254,7 @@ impl TypedQuery for GetFeed<'_> {
             through,
             may_split_batch: true,
             must_be_quick: false,
+            only,
         };
         let found = steps(read, system, page, &single_user)?;
         let JournalSteps { steps, next, more, .. } = found.ok_or(Refusal::PositionGone { position: after })?;
@@ -305,19 +317,21 @@ fn drop_before_join<V: View + ?Sized>(
 }
 
 /// The range of the journal that a query reads.
-struct ReadRange {
+struct ReadRange<'a> {
     after: Position,
     through: Revision,
     /// Whether the page may end in the middle of a batch of messages.
     may_split_batch: bool,
     /// Whether to give up if the changes need much work.
     must_be_quick: bool,
+    /// The only revisions in the range that need to be read, if they are known.
+    only: Option<&'a [Revision]>,
 }
 
 fn steps<V: View + ?Sized>(
     read: &Reader<'_, V>,
     system: &SystemRow,
-    page: ReadRange,
+    page: ReadRange<'_>,
     audience: &dyn Audience,
 ) -> Result<Option<JournalSteps>, Fatal> {
     let ReadRange {
@@ -325,6 +339,7 @@ fn steps<V: View + ?Sized>(
         through,
         may_split_batch: may_cut,
         must_be_quick,
+        only,
     } = page;
     // A position's index counts events, not journal items: a batch is one journal item but many events.
     let (from, seen) = match after.index {
@@ -335,7 +350,11 @@ fn steps<V: View + ?Sized>(
         }
     };
     let limit = if must_be_quick { QUICK_CHANGES_MAX } else { CHANGES_MAX };
-    let Some(changes) = journal::after(read.view, read.space, from, limit)? else {
+    let changes = match only {
+        None => journal::after(read.view, read.space, from, limit)?,
+        Some(revisions) => journal::select(read.view, read.space, from, revisions)?,
+    };
+    let Some(changes) = changes else {
         return Ok(None);
     };
     let touched = changes.iter().flat_map(|change| &change.touched);
@@ -349,7 +368,7 @@ fn steps<V: View + ?Sized>(
         })
         .collect();
     let now = Position::after(system.epoch, read.space, system.revision);
-    let is_cut = changes.len() >= CHANGES_MAX;
+    let is_cut = only.is_none() && changes.len() >= CHANGES_MAX;
     let mut teller = FeedBuilder {
         read,
         names: BTreeMap::new(),
@@ -597,7 +616,8 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
 
     /// Builds the audience's events for one journal item. An item uses one or more values of a position's `index`, and
     /// the first `skip` of those are left out. `position_of(n)` returns the position after `n` of them. `recounted`
-    /// has the users who get their unread counts from this item, if it is a reply or a receipt.
+    /// has the users who get their unread counts from this item, if it is a reply or a receipt. An item that
+    /// gives an event here must pass [`may_concern`].
     fn build(
         &mut self,
         rev: Revision,

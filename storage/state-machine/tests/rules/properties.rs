@@ -116,11 +116,11 @@ impl Follower {
     }
 
     fn catch_up(&mut self, world: &World, caller: Caller) {
-        let page = world.user_feed(caller.clone(), self.position).answer.unwrap();
+        let page = world.checked_user_feed(caller.clone(), self.position).answer.unwrap();
         assert!(!page.more);
         // Resuming after any event must return exactly the remaining events.
         for (n, event) in page.news.iter().enumerate() {
-            let rest = world.user_feed(caller.clone(), event.position).answer.unwrap();
+            let rest = world.checked_user_feed(caller.clone(), event.position).answer.unwrap();
             assert_eq!((&rest.news[..], rest.next), (&page.news[n + 1..], page.next));
         }
         for event in page.news {
@@ -576,7 +576,7 @@ proptest! {
         for (name, reader) in readers {
             let caller = Caller::User(name.to_owned());
             // A reader that catches up late gets the same events from the journal as from the rooms.
-            let late = world.user_feed(caller.clone(), reader.begun).answer.unwrap();
+            let late = world.checked_user_feed(caller.clone(), reader.begun).answer.unwrap();
             let later = world.user_feed_by_rooms(caller.clone(), reader.begun).answer.unwrap();
             prop_assert_eq!((late.next, late.more), (later.next, later.more));
             prop_assert_eq!(by_room(&late.news), by_room(&later.news));

@@ -3,6 +3,7 @@
 use proptest::strategy::Strategy;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use quorate_state_machine::feeds::journal;
+use quorate_state_machine::feeds::user_feed::{GetFeedAt, may_concern};
 use quorate_state_machine::{
     Caller, Command, Conditions, CreateUser, EntryMeta, Envelope, FeedPage, GetFeed, GetFeedByRooms, GetPage,
     ListMemberships, Memory, Message, NewMessage, Outcome, Overlay, Page, PageBounds, Position, Query, QueryResult,
@@ -87,6 +88,29 @@ impl World {
             rooms: &rooms,
         };
         self.query(caller, query)
+    }
+
+    /// Like `user_feed`. Also checks that reading only the revisions that may concern the caller gives the same.
+    pub(crate) fn checked_user_feed(&self, caller: Caller, after: Position) -> QueryResult<FeedPage> {
+        let (through, user, rooms) = self.memberships(&caller);
+        let query = GetFeed {
+            user,
+            after,
+            through,
+            rooms: &rooms,
+        };
+        let whole = self.query(caller.clone(), query.clone());
+        let since = Revision(after.revision.0 - u64::from(after.index != Position::WHOLE));
+        let from = Position::after(after.epoch, after.space, since);
+        let changes = journal::after(&self.memory, SpaceId::MAIN, from, usize::MAX).unwrap();
+        let is_selected = |change: &&journal::Change| change.touched.iter().any(|it| may_concern(*it, user, &rooms));
+        let selected: Vec<_> = changes.iter().flatten().filter(is_selected).map(|it| it.rev).collect();
+        let part = self.query(caller, GetFeedAt::new(query, &selected));
+        match (&whole.answer, &part.answer) {
+            (Ok(whole), Ok(part)) if whole.more => assert!(part.news.starts_with(&whole.news)),
+            (whole, part) => assert_eq!(whole, part),
+        }
+        whole
     }
 
     /// Like `user_feed`, but reads the rooms instead of the journal of changes, as a node does for a client that is far

@@ -17,6 +17,7 @@ use tokio::sync::mpsc::error::TryRecvError;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::event::EncodedEvent;
+use super::recent::RecentChanges;
 
 /// The maximum number of store changes that are queued for one listener. A batch of messages counts as one change. A
 /// listener that falls further behind must catch up by querying the state.
@@ -99,6 +100,7 @@ pub(crate) struct Index {
     users: HashMap<UserId, IndexedUser>,
     /// The members of each room who are listening.
     listeners: HashMap<RoomId, BTreeSet<UserId>>,
+    pub(super) recent_changes: RecentChanges,
     weight: usize,
     weight_max: usize,
     encode: fn(FeedEvent) -> Option<EncodedEvent>,
@@ -149,6 +151,7 @@ impl Index {
             rooms: rooms.into_iter().map(active).collect(),
             users: HashMap::new(),
             listeners: HashMap::new(),
+            recent_changes: RecentChanges::after(position.revision),
             weight: 0,
             weight_max: WEIGHT_MAX,
             encode,
@@ -308,6 +311,7 @@ impl Index {
         } in steps
         {
             self.update(rev, touched);
+            self.recent_changes.push(rev, touched);
             if let Touched::Left { room, user } = touched
                 && let Some(index) = leaving.iter().position(|left| *left == (room, user))
             {

@@ -9,6 +9,7 @@
 
 mod event;
 mod index;
+mod recent;
 
 pub use self::event::{EncodedEvent, Encoding, FRAME_BYTES, bytes_of};
 pub use self::index::{EventBatch, EventReceiver};
@@ -17,7 +18,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use quorate_state_machine::feeds::user_feed::TryFollowJournal;
+use quorate_state_machine::feeds::user_feed::{GetFeedAt, TryFollowJournal};
 use quorate_state_machine::{
     Activity, Caller, Code, FeedPage, FollowJournal, GetFeed, GetFeedByRooms, GetPosition, ListActivity,
     ListMemberships, Memberships, Position, Recipients, Rejection, Revision, RoomId, Topic, UserId,
@@ -255,23 +256,26 @@ pub async fn catch_up(
 ) -> Result<Option<CatchUp>, FeedError> {
     let deadline = Instant::now() + hub.request_timeout;
     let user = reader.user;
-    let (rooms, changed, through, receiver) = {
+    let (rooms, selected, changed, through, receiver) = {
         let mut following = lock_index_for(hub, reader, deadline).await?;
         let index = &mut following.index;
         // The reader's position may be ahead of the index.
         let through = index.seen(user).max(after.revision);
         let behind = through.0 - after.revision.0;
-        let listens = stays == Listen::Immediately || (stays == Listen::WhenNear && behind < LISTEN_LAG_MAX);
-        let receiver = listens.then(|| index.listen(user));
         // One revision can have several events. If the reader has seen only some of them, the search for changed rooms
         // must include that revision.
         let since = match after.index {
             Position::WHOLE => after.revision,
             _ => Revision(after.revision.0.saturating_sub(1)),
         };
-        let changed = (behind > ROOM_SCAN_LAG_MIN).then(|| index.changed(user, since));
+        let rooms = index.rooms(user).unwrap_or_default();
+        let selected = index.recent_changes.select((user, &rooms), since, through);
+        let is_near = behind < LISTEN_LAG_MAX || selected.is_some();
+        let listens = stays == Listen::Immediately || (stays == Listen::WhenNear && is_near);
+        let receiver = listens.then(|| index.listen(user));
+        let changed = (behind > ROOM_SCAN_LAG_MIN && selected.is_none()).then(|| index.changed(user, since));
         let changed = changed.filter(|changed| changed.len() as u64 * ROOM_SCAN_COST < behind);
-        (index.rooms(user).unwrap_or_default(), changed, through, receiver)
+        (rooms, selected, changed, through, receiver)
     };
     // Throttle only small reads here. A large read is already limited by the permit that it holds.
     if bytes_max <= LARGE_BYTES && (through > after.revision || after.index != Position::WHOLE) {
@@ -287,7 +291,13 @@ pub async fn catch_up(
                     through,
                     rooms: &rooms,
                 };
-                query_limited(&hub.replica, caller, query, options, bytes_max).await?
+                match &selected {
+                    Some(revisions) => {
+                        let query = GetFeedAt::new(query, revisions);
+                        query_limited(&hub.replica, caller, query, options, bytes_max).await?
+                    }
+                    None => query_limited(&hub.replica, caller, query, options, bytes_max).await?,
+                }
             }
             Some(rooms) => {
                 let query = GetFeedByRooms {

@@ -86,6 +86,9 @@ async fn files_move_to_a_bucket_and_back() {
     });
     let refused = quorate(cluster, &["file", "store", PLACE], 1).await;
     assert!(refused.stderr.contains("Access Denied"), "{refused:?}");
+    for probe in site.objects() {
+        std::fs::remove_file(probe).unwrap();
+    }
     store.handle(|_, path, _| match path.ends_with("/absent") {
         true => Handling::S3Error(403, "Access Denied"),
         false => Handling::Serve,

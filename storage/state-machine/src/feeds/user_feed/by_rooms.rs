@@ -90,6 +90,7 @@ impl TypedQuery for GetFeedByRooms<'_> {
             through: next,
             may_split_batch: true,
             must_be_quick: false,
+            only: None,
         };
         let found = steps(read, system, page, &single_user)?;
         let JournalSteps { steps, next, .. } = found.ok_or(Refusal::PositionGone { position: after })?;

@@ -404,7 +404,7 @@ fn check_queries(world: &World, model: &Model, user: usize) {
 /// Checks that the feed reports each change of the counts that a client cannot derive from a new message.
 fn check_feed(world: &World, user: usize, after: u64, is_send: bool, [before, now]: [[u64; 4]; 2]) {
     for page in [
-        world.user_feed(caller(user), at(after)),
+        world.checked_user_feed(caller(user), at(after)),
         world.user_feed_by_rooms(caller(user), at(after)),
     ] {
         let reported = page

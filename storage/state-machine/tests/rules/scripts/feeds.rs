@@ -50,7 +50,7 @@ pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) 
         "news" => {
             let start = Position::after(Epoch::FIRST, SpaceId::MAIN, Revision(0));
             let after = part.take("after").map_or(start, |position| position.parse().unwrap());
-            show::answer(&world.user_feed(caller, after), show::user_feed)
+            show::answer(&world.checked_user_feed(caller, after), show::user_feed)
         }
         "summary" => {
             let answered = world.query(caller, GetSummary { room: word(part) });
