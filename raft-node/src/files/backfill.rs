@@ -72,7 +72,7 @@ impl Completeness {
 #[derive(Default)]
 struct Scan {
     /// The revision that chose the place of files. A new place needs a new scan.
-    place_since: Revision,
+    location_since: Revision,
     after: Revision,
     missing: u32,
     /// The error of the last copy that failed.
@@ -93,13 +93,13 @@ impl<S: StateStore> Files<S> {
             let began = Instant::now();
             // Read the revision first, so that the place is at least as new.
             let revision = self.core.applied.borrow().revision;
-            let place_since = self.place().since;
-            let is_again = walk.place_since != place_since
+            let location_since = self.location().since;
+            let is_again = walk.location_since != location_since
                 || self.any_answers(&walk.silent).await
                 || began >= rested && (completeness.needs_rescan.swap(false, Ordering::Relaxed) || walk.missing > 0);
             if is_again {
                 walk = Scan {
-                    place_since,
+                    location_since,
                     ..Scan::default()
                 };
                 completeness.through.send_replace(Revision(0));
@@ -148,7 +148,7 @@ impl<S: StateStore> Files<S> {
                 .on_disk(|dir| Ok(contents.into_iter().filter(|content| !dir.has(*content)).collect()))
                 .await?;
             // The leader copies from one bucket to another directly. Those files may not fit on this disk.
-            if self.place().bucket.is_some() {
+            if self.location().bucket.is_some() {
                 lacking.retain(|content| self.readable_object(content.digest).is_none());
             }
             let from = self.first_source().unwrap_or(self.core.book.id);
@@ -214,12 +214,12 @@ impl<S: StateStore> Files<S> {
         false
     }
 
-    /// Returns whether a majority of `voters` has all files, as of the place that was chosen at `place_since`.
-    pub(super) async fn majority_has_files(self: &Arc<Self>, voters: &BTreeSet<u64>, place_since: Revision) -> bool {
+    /// Returns whether a majority of `voters` has all files, as of the place that was chosen at `location_since`.
+    pub(super) async fn majority_has_files(self: &Arc<Self>, voters: &BTreeSet<u64>, location_since: Revision) -> bool {
         let Some(newest) = self.core.newest_file() else {
             return true;
         };
-        let revision = newest.max(place_since);
+        let revision = newest.max(location_since);
         let mut asked = FuturesUnordered::new();
         for &node in voters {
             asked.push(async move { (node, self.ask_any(node, FileRequest::HasAll { revision }).await) });
@@ -239,7 +239,7 @@ impl<S: StateStore> NodeCore<S> {
     /// Returns whether a majority of `voters` has all files that are not in the bucket.
     pub(crate) async fn have_all_files(&self, voters: &BTreeSet<u64>) -> bool {
         match self.file_storage() {
-            Some(files) => files.majority_has_files(voters, files.place().since).await,
+            Some(files) => files.majority_has_files(voters, files.location().since).await,
             None => self.newest_file().is_none(),
         }
     }

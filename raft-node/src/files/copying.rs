@@ -101,8 +101,8 @@ impl<S: StateStore> Files<S> {
         }
         let mut writer = self.on_disk(|dir| dir.begin()).await?;
         // A recovered cluster leaves files in its predecessor's bucket until it is told to fetch them.
-        let place = self.place();
-        let sources = match place.is_moving || place.bucket.is_some() {
+        let location = self.location();
+        let sources = match location.is_moving || location.bucket.is_some() {
             true => Sources::All,
             false => Sources::Nodes,
         };

@@ -67,12 +67,12 @@ impl<S: StateStore> Files<S> {
         self.pending
             .begin(content.digest, replicate_timeout(content) + RECORD_TIMEOUT);
         self.finish(writer).await?;
-        if let Some(bucket) = self.place().bucket {
+        if let Some(bucket) = self.location().bucket {
             self.pending.goes_to_bucket(content.digest);
             match self.write_object(content, bucket).await {
                 Ok(()) => return Ok(content),
                 // The nodes keep the content, and the leader brings it to the new place.
-                Err(WriteError::PlaceChanged) => {}
+                Err(WriteError::LocationChanged) => {}
                 Err(error) => {
                     tracing::warn!(%error, "failed to store an upload in the bucket");
                     self.discard(content).await;

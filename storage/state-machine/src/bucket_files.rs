@@ -47,7 +47,7 @@ impl Bucket {
 /// Where new contents go.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
-pub struct FilePlace {
+pub struct FileLocation {
     /// `None` for the nodes' disks.
     pub bucket: Option<Bucket>,
     /// Whether older contents are still being brought there.
@@ -93,11 +93,11 @@ pub enum ObjectState {
 }
 
 /// Returns the place. A restored or recovered cluster keeps new contents on its nodes until it is given a place again.
-pub fn place<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<FilePlace, Fatal> {
+pub fn location<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<FileLocation, Fatal> {
     let read = Reader { view, space };
-    Ok(match read.row(at::FilePlace {})? {
-        Some(place) if place.epoch == Some(read.system()?.epoch) => place,
-        _ => FilePlace::default(),
+    Ok(match read.row(at::FileLocation {})? {
+        Some(location) if location.epoch == Some(read.system()?.epoch) => location,
+        _ => FileLocation::default(),
     })
 }
 
@@ -118,7 +118,7 @@ pub fn readable_object<V: View + ?Sized>(view: &V, space: SpaceId, digest: Diges
 
 /// Returns whether no file has this content, and it was deleted or refused while files went to a bucket.
 pub fn is_unused<V: View + ?Sized>(view: &V, space: SpaceId, digest: Digest) -> Result<bool, Fatal> {
-    let bucket = place(view, space)?.bucket;
+    let bucket = location(view, space)?.bucket;
     let is_complete =
         |it: &UnusedObject| it.state != ObjectState::Writing && Some(&it.object.bucket) == bucket.as_ref();
     Ok(unused_of(view, space, digest)?.iter().any(is_complete) && !contents::is_referenced(view, space, digest)?)
@@ -178,7 +178,7 @@ fn use_object<V: View>(context: &mut Context<'_, V>, object: Object) -> Result<(
 
 /// Gives a content that has got a file the object that was written for it, if there is one.
 pub(crate) fn content_referenced<V: View>(context: &mut Context<'_, V>, digest: Digest) -> Result<(), Fatal> {
-    let Some(bucket) = place(context.state, context.space)?.bucket else {
+    let Some(bucket) = location(context.state, context.space)?.bucket else {
         return Ok(());
     };
     let mut unused = unused_of(context.state, context.space, digest)?.into_iter();
@@ -195,7 +195,7 @@ pub(crate) fn content_released<V: View>(context: &mut Context<'_, V>, digest: Di
 
 fn check_root<V: View>(context: &Context<'_, V>) -> Result<(), Stop> {
     if !context.caller.is_root() {
-        return Err(PrivilegedAction::FilePlace.into());
+        return Err(PrivilegedAction::FileLocation.into());
     }
     context.check_conditions(None)
 }
@@ -209,12 +209,12 @@ const PROPERTIES: CommandProperties = CommandProperties {
 /// Chooses the place of all contents. The nodes then move the older ones there. Root only.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
-pub struct SetFilePlace {
+pub struct SetFileLocation {
     /// `None` for the nodes' disks.
     pub bucket: Option<Bucket>,
 }
 
-impl Rules for SetFilePlace {
+impl Rules for SetFileLocation {
     const PROPERTIES: CommandProperties = PROPERTIES;
 
     fn check(&mut self) -> Result<(), Rejection> {
@@ -223,17 +223,17 @@ impl Rules for SetFilePlace {
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         check_root(context)?;
-        let before = place(context.state, context.space)?;
+        let before = location(context.state, context.space)?;
         // A restored or recovered cluster has the objects of its predecessor, although its place is the nodes.
         let has_objects = context.read().first(&KeyGroup::all::<at::Object>())?.is_some();
         if before.bucket != self.bucket || (self.bucket.is_none() && has_objects && !before.is_moving) {
-            let place = FilePlace {
+            let location = FileLocation {
                 bucket: self.bucket,
                 is_moving: true,
                 since: context.rev,
                 epoch: Some(context.read().system()?.epoch),
             };
-            context.put(at::FilePlace {}, &place);
+            context.put(at::FileLocation {}, &location);
             context.touch(Touched::Files);
         }
         Ok(Applied::new(Changed))
@@ -281,12 +281,12 @@ impl Rules for FinishFileMove {
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
         check_root(context)?;
-        let mut place = place(context.state, context.space)?;
-        if !place.is_moving || place.since != self.since {
+        let mut location = location(context.state, context.space)?;
+        if !location.is_moving || location.since != self.since {
             return Ok(Applied::new(Swept { more: false }));
         }
         let range = KeyGroup::all::<at::Object>().range(context.space);
-        let objects = match place.bucket {
+        let objects = match location.bucket {
             Some(_) => Vec::new(),
             None => context.state.scan(&range.start, &range.end, false, STEP)?,
         };
@@ -297,10 +297,12 @@ impl Rules for FinishFileMove {
                 0,
             )?;
         }
-        place.is_moving = objects.len() == STEP;
-        context.put(at::FilePlace {}, &place);
+        location.is_moving = objects.len() == STEP;
+        context.put(at::FileLocation {}, &location);
         context.touch(Touched::Files);
-        Ok(Applied::new(Swept { more: place.is_moving }))
+        Ok(Applied::new(Swept {
+            more: location.is_moving,
+        }))
     }
 }
 
@@ -341,13 +343,11 @@ impl Rules for RecordObject {
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         check_root(context)?;
         let Self { object, step } = self;
-        let is_in_place = place(context.state, context.space)?.bucket.as_ref() == Some(&object.bucket);
+        let is_current = location(context.state, context.space)?.bucket.as_ref() == Some(&object.bucket);
         let state = context.read().row(unused_key(&object))?.map(|unused| unused.state);
         match (step, state) {
-            (ObjectStep::Begin, None) if is_in_place => {
-                put_unused(context, object, ObjectState::Writing, UPLOAD_MS_MAX)
-            }
-            (ObjectStep::Written, Some(ObjectState::Writing)) if is_in_place => {
+            (ObjectStep::Begin, None) if is_current => put_unused(context, object, ObjectState::Writing, UPLOAD_MS_MAX),
+            (ObjectStep::Written, Some(ObjectState::Writing)) if is_current => {
                 match contents::is_referenced(context.state, context.space, object.content.digest)? {
                     true => use_object(context, object)?,
                     false => put_unused(context, object, ObjectState::Written, UPLOAD_MS_MAX),
@@ -368,8 +368,8 @@ impl Rules for RecordObject {
 /// The place, and what a predecessor of this cluster has left.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct FilePlaces {
-    pub place: FilePlace,
+pub struct FileLocations {
+    pub location: FileLocation,
     /// The bucket of a restored or recovered cluster's predecessor, until a move has begun.
     pub inherited: Option<Bucket>,
 }
@@ -377,10 +377,10 @@ pub struct FilePlaces {
 /// Reads the place. Admins only.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[non_exhaustive]
-pub struct GetFilePlace {}
+pub struct GetFileLocation {}
 
-impl TypedQuery for GetFilePlace {
-    type Answer = FilePlaces;
+impl TypedQuery for GetFileLocation {
+    type Answer = FileLocations;
 
     fn may_take_long(&self) -> bool {
         false
@@ -390,20 +390,20 @@ impl TypedQuery for GetFilePlace {
         Ok(())
     }
 
-    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<FilePlaces, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<FileLocations, Stop> {
         if !who.is_admin() {
-            return Err(PrivilegedAction::FilePlace.into());
+            return Err(PrivilegedAction::FileLocation.into());
         }
-        let (place, range) = (
-            place(read.view, read.space)?,
+        let (location, range) = (
+            location(read.view, read.space)?,
             KeyGroup::all::<at::Object>().range(read.space),
         );
         let inherited = match read.view.scan(&range.start, &range.end, false, 1)?.first() {
-            Some((_, value)) if place.bucket.is_none() && !place.is_moving => {
+            Some((_, value)) if location.bucket.is_none() && !location.is_moving => {
                 Some(Object::from_bytes(value).map_err(Fatal::from)?.bucket)
             }
             _ => None,
         };
-        Ok(FilePlaces { place, inherited })
+        Ok(FileLocations { location, inherited })
     }
 }

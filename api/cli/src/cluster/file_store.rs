@@ -25,20 +25,21 @@ The cluster keeps serving meanwhile. If you interrupt the command, the move goes
 #[command(after_help = EXAMPLES)]
 pub struct Store {
     /// s3://BUCKET/PREFIX, or `nodes` for the nodes' own disks
-    place: Option<String>,
+    #[arg(value_name = "PLACE")]
+    destination: Option<String>,
     /// Exit as soon as the move has started
-    #[arg(long, requires = "place")]
+    #[arg(long, requires = "destination")]
     no_wait: bool,
 }
 
 impl Store {
     pub async fn run(self, client: &Client, output: &Output) -> Result<(), Failure> {
-        if let Some(place) = &self.place {
-            client.set_file_store(place).await?;
+        if let Some(destination) = &self.destination {
+            client.set_file_store(destination).await?;
         }
         let mut now = client.file_store().await?;
         let (wanted, mut status) = (now.store.clone(), StatusLine::new(output.format()));
-        while now.moving && self.place.is_some() && !self.no_wait {
+        while now.moving && self.destination.is_some() && !self.no_wait {
             status.report(&describe(&now));
             tokio::time::sleep(POLL_INTERVAL).await;
             match client.file_store().await {

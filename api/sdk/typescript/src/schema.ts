@@ -2631,7 +2631,7 @@ export interface components {
             url: string;
         };
         FileStore: {
-            /** @description How far the move is, or what holds it up. */
+            /** @description How far the move is, what holds it up, or which files are elsewhere. */
             detail?: string;
             /** @description Whether older files are still on their way there. */
             moving: boolean;

@@ -6,7 +6,7 @@ use quorate_client::wire;
 use quorate_service::admission::concurrency::Class;
 use quorate_service::error::Kind;
 use quorate_state_machine::Code;
-use quorate_state_machine::bucket_files::{FilePlaces, GetFilePlace, SetFilePlace, check_url};
+use quorate_state_machine::bucket_files::{FileLocations, GetFileLocation, SetFileLocation, check_url};
 use serde_json::json;
 
 use crate::http::operation::Operation;
@@ -46,7 +46,7 @@ pub(super) fn routes(table: Table) -> Table {
 async fn put(call: Call) -> Result<Response, Problem> {
     let wire::NewFileStore { store, .. } = call.json()?;
     let admin = call.admin_intent(&call.params()?)?;
-    let (intent, mut command) = (call.write_intent()?.without_key(), SetFilePlace::default());
+    let (intent, mut command) = (call.write_intent()?.without_key(), SetFileLocation::default());
     if store != NODES {
         let url = store.trim_end_matches('/');
         check_url(url).map_err(Problem::refused)?;
@@ -64,10 +64,12 @@ async fn put(call: Call) -> Result<Response, Problem> {
 
 async fn get(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&call.params()?)?;
-    let read = call.read(intent, GetFilePlace::default()).await?;
-    let FilePlaces { place, inherited, .. } = read.answer;
-    let store = place.bucket.as_ref().map_or(NODES, |bucket| &bucket.url);
-    let mut body = json!({"store": store, "moving": place.is_moving});
+    let read = call.read(intent, GetFileLocation::default()).await?;
+    let FileLocations {
+        location, inherited, ..
+    } = read.answer;
+    let store = location.bucket.as_ref().map_or(NODES, |bucket| &bucket.url);
+    let mut body = json!({"store": store, "moving": location.is_moving});
     if let Some(bucket) = inherited {
         body["detail"] = format!(
             "after a recovery, the older ones are only in {}/{}: keep that until you have run `quorate file store` with \
@@ -79,7 +81,7 @@ async fn get(call: Call) -> Result<Response, Problem> {
         .app
         .replica
         .files()
-        .filter(|_| place.is_moving || place.bucket.is_some())
+        .filter(|_| location.is_moving || location.bucket.is_some())
         && let Some(detail) = files.move_progress().await
     {
         body["detail"] = detail.into();

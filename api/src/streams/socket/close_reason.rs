@@ -10,7 +10,7 @@ pub(super) enum CloseReason {
     Disconnected,
     /// The node is shutting down.
     ShuttingDown,
-    /// The node is a read replica that has lost the others.
+    /// The node is a read replica that has stayed unready.
     CutOff,
     /// The session that opened the socket has ended.
     Revoked,

@@ -219,6 +219,15 @@ async fn a_reader_that_is_far_behind_gets_its_own_events() {
     node.replica.apply_as_root(vec![other; 6000]);
     node.send_messages("tea", &["three"]).await;
 
+    let page = sync(&node, ANN, &seen, "").await;
+    assert_eq!(event_lines(&page), ["message den 2", "message tea 1"]);
+    assert_eq!(page["more"], false, "the node knows which revisions concern the reader");
+
+    // Any change of a user may concern the reader. With this many, the node reads the reader's rooms instead.
+    for number in 0..300 {
+        let user = json!({"user": format!("stranger-{number}")});
+        node.post("/v1/users", user).await.expect(201);
+    }
     let (mut position, mut received) = (seen, Vec::new());
     loop {
         let page = sync(&node, ANN, &position, "").await;

@@ -126,6 +126,10 @@ async fn copy_pieces(
     let missing: Vec<u64> = (1..=stored.pieces)
         .filter(|piece| !pieces.contains_key(piece))
         .collect();
+    if missing.is_empty() {
+        // Only an answer with a piece says how many files are lost.
+        source.checked_piece(1).await?;
+    }
     let mib = |pieces: usize| (pieces as u64).saturating_mul(stored.piece_bytes).min(stored.bytes) >> 20;
     let mut progress = Progress::counting("MiB", &work.name, stored.bytes >> 20, mib(pieces.len()));
     let copy_piece = async |piece| {

@@ -56,7 +56,7 @@ pub(super) async fn remove_old(
         let kept = |why: &str| output.warn("kept", &format!("the backup {name} was not removed, because {why}"));
         if Some(name) == furthest {
             kept("it has more writes than all later backups");
-        } else if *lost < lost_now.min(*lost_next) {
+        } else if lost < lost_next && lost_now.is_some() {
             kept("it is the last one from before uploaded files were lost");
         } else if name != made {
             gone.push(name.clone());

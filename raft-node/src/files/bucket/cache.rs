@@ -40,7 +40,7 @@ impl<S: StateStore> Files<S> {
     pub(in crate::files) async fn trim_cache(&self) -> io::Result<()> {
         let (limit, used) = (self.bucket.cache_bytes, self.disk_bytes.get().unsigned_abs());
         // A stale state might not know that the files are on their way back to the nodes.
-        if used <= limit || self.place().bucket.is_none() || self.core.catch_up().await.is_err() {
+        if used <= limit || self.location().bucket.is_none() || self.core.catch_up().await.is_err() {
             return Ok(());
         }
         let (state, uploading) = (self.core.state.clone(), self.pending.digests());

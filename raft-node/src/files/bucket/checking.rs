@@ -23,7 +23,7 @@ async fn in_time(step: impl Future<Output = Result<(), BucketError>>) -> Result<
     match tokio::time::timeout(STEP_TIMEOUT, step).await {
         Ok(done) => done.map_err(|error| error.to_string()),
         Err(_) => Err(format!(
-            "the bucket has not answered within {STEP_TIMEOUT:?}{}",
+            "the bucket has not answered within {STEP_TIMEOUT:?}{}: check it, and repeat the command",
             credentials_hint()
         )),
     }
@@ -63,7 +63,7 @@ impl<S: StateStore> Files<S> {
     /// Keeps `failing` up to date, so that an operator learns of a failure before a user does.
     pub(in crate::files) async fn keep_watching_bucket(self: Arc<Self>, failing: IntGauge) {
         loop {
-            let checked = match self.place().bucket {
+            let checked = match self.location().bucket {
                 Some(bucket) => self.bucket.client.check_marker(&bucket).await,
                 None => Ok(()),
             };

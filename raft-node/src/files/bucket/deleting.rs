@@ -68,7 +68,7 @@ impl<S: StateStore> Files<S> {
             return self.record(&object, ObjectStep::GiveUp).await;
         }
         if self.core.book.cluster_id().as_ref() == Some(&object.bucket.cluster_id) {
-            let is_former = self.place().bucket.as_ref() != Some(&object.bucket);
+            let is_former = self.location().bucket.as_ref() != Some(&object.bucket);
             // The operator may have emptied or deleted a bucket that the files have left.
             if !is_former {
                 self.bucket.client.check_marker_once(&object.bucket).await?;

@@ -20,8 +20,10 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use futures::TryStreamExt;
-use quorate_service::replica::{Replica, WriteOptions};
-use quorate_state_machine::bucket_files::{self, Bucket, FilePlace, Object, ObjectStep, RecordObject, UPLOAD_MS_MAX};
+use quorate_service::replica::{Replica, ReplicaError, WriteOptions};
+use quorate_state_machine::bucket_files::{
+    self, Bucket, FileLocation, Object, ObjectStep, RecordObject, UPLOAD_MS_MAX,
+};
 use quorate_state_machine::chat::contents::{Content, Digest};
 use quorate_state_machine::{Fatal, SpaceId, View};
 use quorate_storage::files::{BLOCK_BYTES, block_checksum};
@@ -68,7 +70,7 @@ pub(super) enum WriteError {
     #[error(transparent)]
     Bucket(#[from] BucketError),
     #[error("the place of files has changed")]
-    PlaceChanged,
+    LocationChanged,
     #[error("{0}")]
     NotRecorded(String),
 }
@@ -83,9 +85,9 @@ impl<S: StateStore> Files<S> {
         })
     }
 
-    pub(super) fn place(&self) -> FilePlace {
-        let place = self.look_up(|view| bucket_files::place(view, SpaceId::MAIN));
-        place.unwrap_or_default()
+    pub(super) fn location(&self) -> FileLocation {
+        let location = self.look_up(|view| bucket_files::location(view, SpaceId::MAIN));
+        location.unwrap_or_default()
     }
 
     pub(super) fn readable_object(&self, digest: Digest) -> Option<Object> {
@@ -110,7 +112,7 @@ impl<S: StateStore> Files<S> {
         };
         let written = written.await;
         // After a failure of the bucket, a part may still arrive there. So the leader gives that object up only later.
-        if matches!(written, Err(WriteError::Missing(_) | WriteError::PlaceChanged)) {
+        if matches!(written, Err(WriteError::Missing(_) | WriteError::LocationChanged)) {
             drop(self.record(&object, ObjectStep::GiveUp).await);
         }
         written
@@ -139,7 +141,15 @@ impl<S: StateStore> Files<S> {
             redirect: false,
         };
         match self.core.write(command, options).await {
-            Ok(written) => written.outcome.response.map(drop).map_err(|_| WriteError::PlaceChanged),
+            Ok(written) => written
+                .outcome
+                .response
+                .map(drop)
+                .map_err(|_| WriteError::LocationChanged),
+            // Whatever became of this step, the upload itself has failed.
+            Err(ReplicaError::CommitUnknown(_)) => {
+                Err(WriteError::NotRecorded("the leader has not answered".to_owned()))
+            }
             Err(error) => Err(WriteError::NotRecorded(error.to_string())),
         }
     }
@@ -150,5 +160,5 @@ pub(super) fn is_in_bucket(view: &dyn View, digest: Digest) -> Result<bool, Fata
     let Some(object) = bucket_files::object(view, SpaceId::MAIN, digest)? else {
         return Ok(false);
     };
-    Ok(bucket_files::place(view, SpaceId::MAIN)?.bucket == Some(object.bucket))
+    Ok(bucket_files::location(view, SpaceId::MAIN)?.bucket == Some(object.bucket))
 }

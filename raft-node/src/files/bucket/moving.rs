@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use futures::{FutureExt, StreamExt, stream};
 use quorate_state_machine::Revision;
-use quorate_state_machine::bucket_files::{Bucket, FilePlace, FinishFileMove};
+use quorate_state_machine::bucket_files::{Bucket, FileLocation, FinishFileMove};
 use quorate_state_machine::engine::apply::{Response, Swept};
 use quorate_storage::state::StateStore;
 
@@ -42,26 +42,26 @@ impl<S: StateStore> Files<S> {
             if !self.core.leads() {
                 continue;
             }
-            let place = self.place();
-            if cursor.since != place.since {
+            let location = self.location();
+            if cursor.since != location.since {
                 cursor = Cursor {
-                    since: place.since,
+                    since: location.since,
                     ..Cursor::default()
                 };
                 self.set_progress(String::new());
             }
-            let moved = match &place.bucket {
+            let moved = match &location.bucket {
                 Some(bucket) => self.move_to_bucket(bucket, &mut cursor).await,
-                None => Ok(place.is_moving && self.are_on_nodes(&place).await),
+                None => Ok(location.is_moving && self.are_on_nodes(&location).await),
             };
             match moved {
                 Ok(true) => {
                     self.set_progress(match cursor.lost {
                         0 => String::new(),
-                        lost => format!("{lost} of them are lost, and were not moved: the leader's log names them"),
+                        lost => format!("lost files that were not moved: {lost}; the leader's log names them"),
                     });
-                    if place.is_moving {
-                        self.finish_move(place.since).await;
+                    if location.is_moving {
+                        self.finish_move(location.since).await;
                     }
                 }
                 Ok(false) => {}
@@ -76,7 +76,7 @@ impl<S: StateStore> Files<S> {
 
     /// Writes the contents that the bucket lacks. Returns whether it has reached the newest one.
     async fn move_to_bucket(self: &Arc<Self>, bucket: &Bucket, cursor: &mut Cursor) -> io::Result<bool> {
-        while self.core.leads() && self.place().since == cursor.since {
+        while self.core.leads() && self.location().since == cursor.since {
             let Some((last, lacking)) = self.outside_bucket_after(cursor.after).await? else {
                 return Ok(true);
             };
@@ -85,32 +85,32 @@ impl<S: StateStore> Files<S> {
                 async move { (content, files.write_object(content, bucket).await) }.boxed()
             };
             let writes: Vec<_> = lacking.into_iter().map(write).collect();
-            let mut writes = stream::iter(writes).buffer_unordered(WRITES_AT_ONCE);
+            let (mut writes, mut lost) = (stream::iter(writes).buffer_unordered(WRITES_AT_ONCE), 0);
             while let Some((content, written)) = writes.next().await {
                 match written {
                     Ok(()) => cursor.written += 1,
                     Err(WriteError::Missing(missing)) if self.is_lost(&missing) => {
-                        cursor.lost += 1;
+                        lost += 1;
                         tracing::warn!(digest = %content.digest, "a file is not moved, because no node has a copy");
                     }
                     Err(error) => return Err(io::Error::other(error)),
                 }
                 self.set_progress(format!("{} files copied", cursor.written));
             }
-            cursor.after = last;
+            (cursor.after, cursor.lost) = (last, cursor.lost + lost);
         }
         Ok(false)
     }
 
     /// Returns whether a majority of the voters has every content on its disk.
-    async fn are_on_nodes(self: &Arc<Self>, place: &FilePlace) -> bool {
+    async fn are_on_nodes(self: &Arc<Self>, location: &FileLocation) -> bool {
         let bytes = self.disk_bytes.get() >> 20;
         self.set_progress(match self.completeness.last_error() {
             None => format!("the nodes are fetching the files; the leader has {bytes} MiB"),
             Some(error) => format!("the leader has {bytes} MiB, and cannot fetch a file: {error}"),
         });
         let voters: BTreeSet<u64> = self.voters().into_iter().flatten().collect();
-        self.majority_has_files(&voters, place.since).await
+        self.majority_has_files(&voters, location.since).await
     }
 
     async fn finish_move(&self, since: Revision) {

@@ -11,7 +11,7 @@ use crate::accounts::password_reset::{AllowPassword, SetPassword};
 use crate::accounts::sessions::{CreateSession, EndOneSession, EndSession, OpenSession};
 use crate::accounts::user_data::PutData;
 use crate::accounts::users::{CreateUser, DeleteUser, UpdateGuest, UpdateUser};
-use crate::bucket_files::{FinishFileMove, RecordObject, SetFilePlace};
+use crate::bucket_files::{FinishFileMove, RecordObject, SetFileLocation};
 use crate::bus::consumers::{
     DeleteQueue, PutGroup, QueueInfo, Requeue, Requeued, SettleDeliveries, TakeDeliveries, Taken,
 };
@@ -406,7 +406,7 @@ commands! {
     ClaimIntoOutbox -> Changed, once;
     SettleOutbox -> Changed, once;
     FollowThread -> Changed, keyed;
-    SetFilePlace -> Changed, keyed;
+    SetFileLocation -> Changed, keyed;
     FinishFileMove -> Swept, once;
     RecordObject -> Changed, once;
 }

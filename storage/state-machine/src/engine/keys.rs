@@ -14,7 +14,7 @@ use crate::accounts::grants::GrantedSessionRow;
 use crate::accounts::identities::{IdentityRow, UserIdentityRow};
 use crate::accounts::password_reset::PasswordTokenRow;
 use crate::accounts::user_data::{DataKeysRow, DataRow};
-use crate::bucket_files::{FilePlace as FilePlaceRow, Object as ObjectRow, UnusedObject as UnusedObjectRow};
+use crate::bucket_files::{FileLocation as FileLocationRow, Object as ObjectRow, UnusedObject as UnusedObjectRow};
 use crate::bus::consumers::{DeadRow, QueueRow, WindowRow};
 use crate::bus::elections::{CandidateRow, ElectionRow, ElectionsRow};
 use crate::bus::eviction::EvictionRow;
@@ -187,7 +187,7 @@ keys! {
     /// The latest request to erase deleted data from the disks.
     DiskErasure {} = 0x08, DiskErasureRow = 240, Nothing;
     /// Where the contents of files are kept. The row is absent until root chooses a place.
-    FilePlace {} = 0x0a, FilePlaceRow = 242, Nothing;
+    FileLocation {} = 0x0a, FileLocationRow = 242, Nothing;
 
     /// A user.
     User { user: UserId } = 0x10, UserRow = 17, Nothing;

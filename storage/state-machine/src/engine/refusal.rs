@@ -427,7 +427,7 @@ pub enum PrivilegedAction {
     Checks,
     Erase,
     EraseDisks,
-    FilePlace,
+    FileLocation,
 }
 
 impl Refusal {
@@ -815,7 +815,9 @@ impl PrivilegedAction {
             PrivilegedAction::Suspend => "only admins and root may suspend users or see suspensions",
             PrivilegedAction::Checks => "only admins and root may see or change checks",
             PrivilegedAction::Erase => "only admins and root may erase users or see erasures",
-            PrivilegedAction::FilePlace => "only root may choose where files are kept, and only admins and root see it",
+            PrivilegedAction::FileLocation => {
+                "only root may choose where files are kept, and only admins and root see it"
+            }
             PrivilegedAction::EraseDisks => "only admins and root may erase deleted data from the disks",
             PrivilegedAction::Notify => "only a node may send notifications",
         }

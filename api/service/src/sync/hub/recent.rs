@@ -33,8 +33,8 @@ impl RecentChanges {
         self.items.push_back((rev, touched));
     }
 
-    /// Returns the revisions after `since` and up to `through` that may concern a user. It must assume that of all
-    /// revisions after the newest item. Returns `None` if they are too many, or too old.
+    /// Returns the revisions after `since` and up to `through` that may concern a user. Revisions after the newest
+    /// item are always included. Returns `None` if they are too many, or too old.
     pub(super) fn select(
         &self,
         (user, rooms): (UserId, &[RoomId]),

@@ -235,7 +235,7 @@ async fn a_file_is_lost_only_where_the_marker_is_and_the_operator_is_told() {
     );
     assert_eq!(std::fs::read_dir(&backups).unwrap().count(), 2);
     let moved = quorate(cluster, &["file", "store", "s3://backups/other"], 0).await;
-    assert!(moved.stdout.contains("1 of them are lost"), "{moved:?}");
+    assert!(moved.stdout.contains("not moved: 1;"), "{moved:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -93,7 +93,7 @@ actions! {
     EraseDisks = "cluster.erase";
     AddReplica = "replica.add";
     PromoteReplica = "replica.promote";
-    SetFilePlace = "cluster.file_store";
+    SetFileLocation = "cluster.file_store";
 }
 
 impl AuditAction {
@@ -289,9 +289,9 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
             )
         }
         Command::EraseDisks(_) => (AuditAction::EraseDisks, vec![]),
-        Command::SetFilePlace(it) => {
-            let place = it.bucket.as_ref().map_or("nodes", |bucket| &bucket.url);
-            (AuditAction::SetFilePlace, vec![AuditDetail::Name(place.to_owned())])
+        Command::SetFileLocation(it) => {
+            let store = it.bucket.as_ref().map_or("nodes", |bucket| &bucket.url);
+            (AuditAction::SetFileLocation, vec![AuditDetail::Name(store.to_owned())])
         }
         Command::BreakLock(it) => (AuditAction::BreakLock, vec![AuditDetail::Lock(it.lock.clone())]),
         Command::PutGroup(it) => (AuditAction::PutGroup, named(&it.group, it.wanted.room.as_ref())),

@@ -1,7 +1,7 @@
 //! Script verbs for the place of files and for their objects in a bucket.
 
 use quorate_state_machine::bucket_files::{
-    self, Bucket, FinishFileMove, GetFilePlace, Object, ObjectStep, RecordObject, SetFilePlace,
+    self, Bucket, FinishFileMove, GetFileLocation, Object, ObjectStep, RecordObject, SetFileLocation,
 };
 use quorate_state_machine::{Caller, Command, Revision, SpaceId};
 
@@ -12,9 +12,9 @@ use crate::{files, show};
 
 pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
     let step = match verb {
-        "set-place" => {
-            let mut command = SetFilePlace::default();
-            command.bucket = Some(word(part)).filter(|place| place != "nodes").map(bucket);
+        "set-location" => {
+            let mut command = SetFileLocation::default();
+            command.bucket = Some(word(part)).filter(|location| location != "nodes").map(bucket);
             return Some(command.into());
         }
         "finish-move" => return Some(FinishFileMove::new(Revision(word(part).parse().unwrap())).into()),
@@ -35,10 +35,13 @@ fn bucket(url: String) -> Bucket {
 pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) -> Option<Vec<String>> {
     let (view, space) = (&world.memory, SpaceId::MAIN);
     Some(match verb {
-        "file-place" => show::answer(&world.query(caller, GetFilePlace::default()), |found| {
-            let place = &found.place;
-            let url = place.bucket.as_ref().map_or("nodes", |bucket| &bucket.url);
-            vec![format!("{url} moving={} since={}", place.is_moving, place.since.0)]
+        "file-location" => show::answer(&world.query(caller, GetFileLocation::default()), |found| {
+            let location = &found.location;
+            let url = location.bucket.as_ref().map_or("nodes", |bucket| &bucket.url);
+            vec![format!(
+                "{url} moving={} since={}",
+                location.is_moving, location.since.0
+            )]
         }),
         "object-of" => {
             let digest = files::content(&word(part)).digest;
