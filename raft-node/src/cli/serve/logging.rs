@@ -26,6 +26,9 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 /// logs what operators need to know about those failures.
 const FILTER: &str = "info,openraft=error";
 
+/// The text of the panic that Tokio raises in a task that waits for a timer after the runtime has shut down.
+const RUNTIME_HAS_SHUT_DOWN: &str = "A Tokio 1.x context was found, but it is being shutdown.";
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum LogFormat {
@@ -117,6 +120,11 @@ fn log_panic(panic: &PanicHookInfo<'_>) {
     let thread = thread.name().unwrap_or("?");
     let at = panic.location().map(ToString::to_string).unwrap_or_default();
     let text = panic.payload_as_str().unwrap_or("(the panic payload is not a string)");
+    // The runtime shuts down after the node has stopped, and drops each task at an `await`. It cannot drop a task that
+    // is inside `block_in_place`. That task runs on, and the next timer ends it by a panic, which is equally harmless.
+    if text == RUNTIME_HAS_SHUT_DOWN {
+        return tracing::debug!(thread, at, "a task was cancelled after the node had stopped");
+    }
     // Captures a backtrace only if RUST_BACKTRACE is set, like the default hook.
     let trace = Backtrace::capture();
     let backtrace = (trace.status() == BacktraceStatus::Captured).then(|| tracing::field::display(trace));
@@ -175,8 +183,11 @@ mod tests {
         assert!(error.contains("a.example") && !error.contains("tea"), "{error}");
     }
 
-    #[test]
-    fn a_panic_is_logged_as_a_line_of_json() {
+    /// Runs `work`, which must panic, on a thread named `unlucky`. Returns what the default level of the log shows.
+    fn log_of_panic(work: fn()) -> Vec<u8> {
+        // All tests of a process share the panic hook.
+        static HOOK: Mutex<()> = Mutex::new(());
+        let _only_user = HOOK.lock();
         let written = Written::default();
         let lines = written.clone();
         let subscriber = tracing_subscriber::fmt()
@@ -186,14 +197,29 @@ mod tests {
             .finish();
         let before = panic::take_hook();
         panic::set_hook(Box::new(log_panic));
-        let ended = thread::Builder::new().name("unlucky".to_owned()).spawn(|| {
-            tracing::subscriber::with_default(subscriber, || panic!("the sky\nfell"));
-        });
+        let ended = thread::Builder::new()
+            .name("unlucky".to_owned())
+            .spawn(move || tracing::subscriber::with_default(subscriber, work));
         let ended = ended.expect("a thread").join();
         panic::set_hook(before);
         assert!(ended.is_err());
+        written.0.lock().expect("no writer panics").clone()
+    }
 
-        let written = written.0.lock().expect("no writer panics");
+    #[test]
+    fn a_task_that_outlives_the_runtime_is_not_logged_as_a_panic() {
+        let written = log_of_panic(|| {
+            let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+            let handle = runtime.handle().clone();
+            drop(runtime);
+            handle.block_on(async { tokio::time::sleep(Duration::from_secs(1)).await });
+        });
+        assert_eq!(String::from_utf8_lossy(&written), "");
+    }
+
+    #[test]
+    fn a_panic_is_logged_as_a_line_of_json() {
+        let written = log_of_panic(|| panic!("the sky\nfell"));
         let line: serde_json::Value = serde_json::from_slice(&written).expect("one line of JSON");
         assert_eq!(line["level"], "ERROR");
         assert_eq!(line["message"], "panicked: the sky\nfell");
