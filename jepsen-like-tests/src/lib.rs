@@ -24,6 +24,7 @@ pub mod raw;
 pub mod receiver;
 pub mod run;
 pub mod stream;
+pub mod streaming;
 pub mod uploads;
 pub mod wait;
 pub mod workloads;

@@ -93,6 +93,12 @@ impl Client {
         Ok((opened.response.url().origin().ascii_serialization(), opened.body))
     }
 
+    /// Like `execute`, but returns the headers of the response instead of its body.
+    pub(crate) async fn execute_for_headers(&self, request: &Request) -> Result<reqwest::header::HeaderMap, Error> {
+        let opened = self.perform_within_limits(request, ReadMode::Whole).await?;
+        Ok(opened.response.headers().clone())
+    }
+
     /// Retries the request until a node sends the headers of a successful response. The caller reads the body.
     pub(crate) async fn open(&self, request: &Request) -> Result<OpenResponse, Error> {
         self.perform_within_limits(request, ReadMode::Headers).await

@@ -16,7 +16,7 @@ use crate::calls::millis;
 use crate::client::Client;
 use crate::discovery::{POLL_PAUSE, POLL_WAIT};
 use crate::error::Error;
-use crate::wire::{Deliveries, Delivery, Lost, Next};
+use crate::wire::{Deliveries, Delivery, Extended, Lost, Next};
 
 /// The API's limit on `max` and on the number of ids in one acknowledgement.
 const BATCH_MAX: usize = 1000;
@@ -43,6 +43,7 @@ pub struct Consumer {
     rooms: usize,
     delay: Duration,
     delay_max: Duration,
+    extension_max: Duration,
     count: Option<u64>,
 }
 
@@ -57,6 +58,8 @@ pub enum ConsumerNotice {
     /// This many deliveries were skipped because the group's `visibility_ms` ran out before a handler was free. They
     /// will be delivered again. Choose a smaller batch or a longer `visibility_ms`.
     Overdue(usize),
+    /// This many deliveries expired while their handlers were running. Another member may handle them too.
+    Late(usize),
 }
 
 impl Display for ConsumerNotice {
@@ -64,6 +67,10 @@ impl Display for ConsumerNotice {
         match self {
             Self::Lost(Lost { from, to }) => write!(f, "the changes from {from} to {to} are no longer kept"),
             Self::Unavailable(error) => write!(f, "{error}; still trying"),
+            Self::Late(count) => write!(
+                f,
+                "{count} deliveries expired while they were handled, and are delivered again"
+            ),
             Self::Overdue(count) => write!(
                 f,
                 "{count} deliveries waited longer than the group's visibility_ms and will be delivered again: \
@@ -89,12 +96,13 @@ impl Consumer {
             rooms: 16,
             delay: Duration::from_secs(1),
             delay_max: Duration::from_secs(60),
+            extension_max: Duration::from_secs(15 * 60),
             count: None,
         }
     }
 
     /// Sets the number of deliveries to fetch at once: 1 to 1,000, default 100. The consumer holds fewer than twice
-    /// this number, and must handle them within the group's `visibility_ms`.
+    /// this number, and must begin each room's deliveries within the group's `visibility_ms`.
     pub fn batch(mut self, deliveries: usize) -> Self {
         self.batch = deliveries.clamp(1, BATCH_MAX);
         self
@@ -110,6 +118,13 @@ impl Consumer {
     /// further failure, up to `longest` (at most an hour). The defaults are one second and one minute.
     pub fn retry_delay(mut self, first: Duration, longest: Duration) -> Self {
         (self.delay, self.delay_max) = (first, longest.min(Duration::from_secs(3600)));
+        self
+    }
+
+    /// Sets by how much the consumer extends the group's `visibility_ms` for a handler that is still running. The
+    /// default is 15 minutes. Clusters below version 5 do not extend.
+    pub fn extend_up_to(mut self, longest: Duration) -> Self {
+        self.extension_max = longest;
         self
     }
 
@@ -144,6 +159,8 @@ impl Consumer {
         let mut settling = Fuse::<BoxFuture<'_, _>>::terminated();
         let (mut unanswered, mut visibility, mut not_before) = (None::<Poll>, None, Instant::now());
         let (mut left, mut stopped_at) = (self.count.unwrap_or(u64::MAX), None::<Instant>);
+        let mut extending = Fuse::<BoxFuture<'_, _>>::terminated();
+        let (mut lease, mut extend_not_before) = (Duration::ZERO, Instant::now());
         let mut ended = Ok(());
         loop {
             let overdue = work.drop_overdue(Instant::now());
@@ -176,6 +193,8 @@ impl Consumer {
                 return ended;
             }
             let last_poll = stopped_at.unwrap_or_else(Instant::now) + LAST_POLL_TIMEOUT;
+            let extend_at = work.extendable(self.extension_max).map(|(_, until)| until).min();
+            let extend_at = extend_at.map(|until| until.checked_sub(lease / 2).unwrap_or(until).max(extend_not_before));
             tokio::select! {
                 biased;
                 () = &mut stop, if stopped_at.is_none() => stopped_at = Some(Instant::now()),
@@ -195,7 +214,7 @@ impl Consumer {
                 },
                 polled = &mut polling, if !polling.is_terminated() => match polled {
                     Ok((Deliveries { deliveries, lost }, lasts)) => {
-                        (unanswered, visibility) = (None, Some(lasts));
+                        (unanswered, visibility, lease) = (None, Some(lasts), lasts);
                         if !deliveries.is_empty() {
                             not_before = Instant::now();
                         }
@@ -211,6 +230,20 @@ impl Consumer {
                     Err(error) => ended = ended.and(Err(error)),
                 },
                 Some((ticket, done)) = handlers.next() => work.finish(ticket, done),
+                () = tokio::time::sleep_until(extend_at.unwrap_or(last_poll).into()),
+                    if extend_at.is_some() && extending.is_terminated() =>
+                {
+                    let ids = work.extendable(self.extension_max).map(|(id, _)| id.clone()).take(BATCH_MAX).collect();
+                    extending = self.extend(ids, lease).boxed().fuse();
+                }
+                extended = &mut extending, if !extending.is_terminated() => match extended {
+                    Ok((ids, Extended { late }, until)) => match work.extended(&ids, &late, until) {
+                        0 => {}
+                        count => notice(ConsumerNotice::Late(count)),
+                    },
+                    // The deliveries may expire then, which is safe.
+                    Err(_) => extend_not_before = Instant::now() + (lease / 4).max(POLL_PAUSE),
+                },
                 () = tokio::time::sleep_until(last_poll.into()), if ending && !polling.is_terminated() => {
                     polling = Fuse::terminated();
                 }
@@ -244,6 +277,13 @@ impl Consumer {
         };
         let client = self.client.with_key(&poll.key)?;
         Ok((client.next_deliveries(&self.group, &poll.next).await?, visibility))
+    }
+
+    /// Extends deliveries by `lease`. Returns their ids, the answer, and the time until which they are safe.
+    async fn extend(&self, ids: Vec<String>, lease: Duration) -> Result<(Vec<String>, Extended, Instant), Error> {
+        let (until, lease_ms) = (Instant::now() + lease, millis(lease).unwrap_or(u64::MAX));
+        let extended = self.client.extend(&self.group, ids.clone(), lease_ms).await?;
+        Ok((ids, extended, until))
     }
 
     /// Sends the acks before the nacks, because the acks are for earlier changes. On error, also returns the acks and

@@ -12,7 +12,7 @@ use crate::error::Error;
 use crate::path::{path, with_query};
 use crate::route::backoff;
 use crate::sse::{Decoder, Frame};
-use crate::wire::{Edited, Message, Problem, Redacted};
+use crate::wire::{Edited, FeedExtra, Message, Problem, Redacted};
 
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 
@@ -91,8 +91,15 @@ impl Client {
     /// # Errors
     /// [`Error::Invalid`] if the position is malformed.
     pub fn feed(&self, position: Option<&str>) -> Result<RoomStream, Error> {
+        self.feed_with(position, &[])
+    }
+
+    /// Like [`Client::feed`], with further events. They arrive as [`EventBody::Change`].
+    pub fn feed_with(&self, position: Option<&str>, extras: &[FeedExtra]) -> Result<RoomStream, Error> {
         let from = position.map_or(StreamFrom::Now, |position| StreamFrom::Position(position.to_owned()));
-        self.follow(path(&["stream"])?, from)
+        let names: Vec<&str> = extras.iter().map(|extra| extra.name()).collect();
+        let with = Some(names.join(",")).filter(|with| !with.is_empty());
+        self.follow(with_query(path(&["stream"])?, &[("with", with)]), from)
     }
 
     pub(crate) fn follow(&self, path: String, from: StreamFrom) -> Result<RoomStream, Error> {

@@ -1,6 +1,7 @@
 //! The JSON bodies of the HTTP API (docs/API.md), shared by the server and the client. Optional fields are absent,
 //! never null. Unknown fields in requests are refused, and responses may gain fields in later versions.
 
+pub mod change_data;
 pub mod events;
 pub mod schema;
 pub mod socket;

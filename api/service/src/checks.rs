@@ -5,8 +5,12 @@ use std::time::{Duration, Instant};
 
 use prometheus::{IntCounterVec, Opts, Registry};
 use quorate_client::wire::{CheckAnswer, CheckEvent, CheckRequest, CheckedMessage};
+use quorate_state_machine::chat::edits::UpdateMessage;
+use quorate_state_machine::chat::streaming::StartStreaming;
+use quorate_state_machine::engine::command::Patch;
 use quorate_state_machine::moderation::checks::{CheckPlan, OnFailure, PlanChecks, PutCheck};
-use quorate_state_machine::{Caller, Command, Envelope, Topic, fields};
+use quorate_state_machine::{Caller, Command, EditMessage, Envelope, Topic, fields};
+use serde_json::value::RawValue;
 use tokio::sync::watch;
 
 use crate::auth::token::hex_digest;
@@ -41,7 +45,10 @@ impl Checks {
 
     /// Returns false if no check can apply to the command, as far as this node knows.
     pub(crate) fn may_apply(&self, replica: &SharedReplica, envelope: &Envelope) -> bool {
-        let is_message = matches!(envelope.command, Command::SendMessages(_) | Command::EditMessage(_));
+        let is_message = matches!(
+            envelope.command,
+            Command::SendMessages(_) | Command::StartStreaming(_) | Command::EditMessage(_) | Command::UpdateMessage(_)
+        );
         if !is_message || envelope.caller == Caller::Root {
             return false;
         }
@@ -76,7 +83,7 @@ pub(crate) async fn run(
         return Ok(());
     };
     let (mut request, mut texts) = describe(&mut envelope.command, &plan);
-    if texts.is_empty() {
+    if request.messages.is_empty() {
         return Ok(());
     }
     let key = envelope.idempotency.as_ref().map(|idempotency| &idempotency.key);
@@ -127,13 +134,14 @@ async fn plan(
 ) -> Result<Option<CheckPlan>, Error> {
     let mut question = PlanChecks::default();
     (question.room, question.client_ids) = match &envelope.command {
-        Command::SendMessages(send) => (
+        Command::SendMessages(send) | Command::StartStreaming(StartStreaming { send, .. }) => (
             send.room.clone(),
             send.messages.iter().map(|it| it.client_id.clone()).collect(),
         ),
-        Command::EditMessage(edit) => {
-            question.edited = Some(edit.seq);
-            (edit.room.clone(), Vec::new())
+        Command::EditMessage(EditMessage { room, seq, .. })
+        | Command::UpdateMessage(UpdateMessage { room, seq, .. }) => {
+            question.edited = Some(*seq);
+            (room.clone(), Vec::new())
         }
         _ => return Ok(None),
     };
@@ -155,7 +163,7 @@ fn describe<'a>(command: &'a mut Command, plan: &CheckPlan) -> (CheckRequest, Ve
     let (mut request, mut texts) = (CheckRequest::default(), Vec::new());
     (request.sender, request.sender_id, request.guest) = (plan.sender.clone(), plan.sender_id.0, plan.is_guest);
     match command {
-        Command::SendMessages(send) => {
+        Command::SendMessages(send) | Command::StartStreaming(StartStreaming { send, .. }) => {
             request.room.clone_from(&send.room);
             let mut repeated = plan.repeated.iter().peekable();
             for (index, message) in send.messages.iter_mut().enumerate() {
@@ -168,7 +176,7 @@ fn describe<'a>(command: &'a mut Command, plan: &CheckPlan) -> (CheckRequest, Ve
                 shown.attributes = message
                     .attributes
                     .clone()
-                    .and_then(|text| serde_json::value::RawValue::from_string(text).ok());
+                    .and_then(|text| RawValue::from_string(text).ok());
                 shown.files = message.files.0.iter().map(ToString::to_string).collect();
                 request.messages.push(shown);
                 texts.push(&mut message.text);
@@ -179,6 +187,16 @@ fn describe<'a>(command: &'a mut Command, plan: &CheckPlan) -> (CheckRequest, Ve
             (shown.text, shown.seq) = (edit.text.clone(), Some(edit.seq.0));
             (request.event, request.room, request.messages) = (CheckEvent::Edit, edit.room.clone(), vec![shown]);
             texts.push(&mut edit.text);
+        }
+        Command::UpdateMessage(edit) => {
+            let mut shown = CheckedMessage::default();
+            (shown.text, shown.seq) = (edit.text.clone().unwrap_or_default(), Some(edit.seq.0));
+            if let Patch::Set(patch) = &edit.attributes {
+                shown.attributes = RawValue::from_string(patch.clone()).ok();
+            }
+            shown.files = edit.files.iter().flatten().map(ToString::to_string).collect();
+            (request.event, request.room, request.messages) = (CheckEvent::Edit, edit.room.clone(), vec![shown]);
+            texts.extend(&mut edit.text);
         }
         _ => {}
     }

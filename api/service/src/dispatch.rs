@@ -212,6 +212,21 @@ impl Service {
         Ok(answered.answer)
     }
 
+    /// Runs a query that permits something which is not stored. This node's state may permit it without a leader. A
+    /// refusal is asked for again, because the node may not have the caller's latest write yet.
+    pub(crate) async fn query_permission<Q: TypedQuery + Clone>(
+        &self,
+        caller: &Caller,
+        question: Q,
+        deadline: Instant,
+    ) -> Result<Q::Answer, Error> {
+        if let Ok(answer) = self.query("", caller, question.clone(), Level::Local, deadline).await? {
+            return Ok(answer);
+        }
+        let answer = self.query("", caller, question, Level::Linearizable, deadline).await?;
+        answer.map_err(Error::refused)
+    }
+
     /// Runs a small query as root, on behalf of a request.
     pub(crate) async fn query_as_root<Q: TypedQuery>(
         &self,

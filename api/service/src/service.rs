@@ -2,12 +2,14 @@
 
 use std::sync::{Arc, Mutex, Weak};
 
+use quorate_state_machine::UserId;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 use crate::admission::budget::Budget;
 use crate::admission::concurrency::ConcurrencyLimiter;
 use crate::admission::offload::WorkPermits;
+use crate::admission::rate_limit::RateLimiter;
 use crate::admission::user_rate::UserRate;
 use crate::audit::{self, Audit};
 use crate::auth::accounts::Accounts;
@@ -26,6 +28,8 @@ use crate::push::{self, Push};
 use crate::replica::SharedReplica;
 use crate::sync::hub::{Encoding, Hub};
 use crate::sync::presence::{self, Presence};
+use crate::sync::signals;
+use crate::sync::streaming::Tails;
 
 /// A node's service. There is one for all protocols, so that they share each limit and each background task.
 pub struct Service {
@@ -54,6 +58,8 @@ pub struct Service {
     pub(crate) key_use: KeyUse,
     pub(crate) files: Files,
     pub(crate) checks: Checks,
+    pub(crate) tails: Tails,
+    pub(crate) ephemeral_rate: RateLimiter<UserId>,
     pub(crate) name_indexes: NameIndexes,
     /// For each client protocol, the hub that distributes events to user feeds. The lock is held only to copy or extend
     /// the list.
@@ -113,6 +119,8 @@ impl Service {
             name_indexes: NameIndexes::new(),
             hubs: Mutex::default(),
             checks,
+            tails: Tails::default(),
+            ephemeral_rate: RateLimiter::new(signals::RATE),
             replica,
             limits,
             accounts,

@@ -4,14 +4,15 @@
 //! The pause between two batches also slows down a consumer that is up to date, so that it receives several changes at
 //! a time.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use quorate_service::error::Kind;
-use quorate_service::replica::{WriteOptions, deadline_with_slack};
-use quorate_state_machine::bus::consumers::{PENDING_MAX, SettleDeliveries};
-use quorate_state_machine::{Conditions, Envelope, Position};
+use quorate_service::replica::{Level, WriteOptions, deadline_with_slack};
+use quorate_state_machine::bus::consumers::{AckDeliveries, Late, PENDING_MAX, SettleDeliveries};
+use quorate_state_machine::engine::version::{BOTS, GetVersion};
+use quorate_state_machine::{Caller, Conditions, Envelope, Position};
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout_at};
 
@@ -46,12 +47,16 @@ struct Batch {
     /// The envelope of the batch's first request.
     envelope: Envelope,
     options: WriteOptions,
-    command: SettleDeliveries,
-    answers: Vec<oneshot::Sender<Result<Position, Problem>>>,
+    command: AckDeliveries,
+    /// For each request, the number of its ids in `command`, and where its answer goes.
+    answers: Vec<(usize, oneshot::Sender<Acked>)>,
 }
 
-/// Acknowledges deliveries as part of a batch. `command` must contain only `acks`.
-pub(crate) async fn ack(call: &Call, intent: WriteIntent, command: SettleDeliveries) -> Result<Position, Problem> {
+/// The position of the commit, and the number of a request's ids that were late.
+type Acked = Result<(Position, usize), Problem>;
+
+/// Acknowledges deliveries as part of a batch.
+pub(crate) async fn ack(call: &Call, intent: WriteIntent, command: AckDeliveries) -> Acked {
     let (context, terms) = intent.into_context(call)?;
     let (envelope, options) = terms.into_envelope(&context, command.clone().into());
     let key = Key {
@@ -62,8 +67,8 @@ pub(crate) async fn ack(call: &Call, intent: WriteIntent, command: SettleDeliver
     let batch = Batch {
         envelope,
         options,
+        answers: vec![(command.ids.len(), answer)],
         command,
-        answers: vec![answer],
     };
     if let Some(alone) = add_to_batch(&call.app, &key, batch) {
         propose(&call.app, &key, alone).await;
@@ -82,15 +87,15 @@ fn add_to_batch(app: &Arc<App>, key: &Key, batch: Batch) -> Option<Batch> {
     // Do not batch a request with conditions, because they must apply only to that request. Do not batch a request
     // without delivery ids either, because it would not count towards the size limit, so a batch could hold any number
     // of such requests.
-    if batch.envelope.conditions != Conditions::default() || batch.command.acks.is_empty() {
+    if batch.envelope.conditions != Conditions::default() || batch.command.ids.is_empty() {
         return Some(batch);
     }
     let mut waiting = app.bus.acks.lock();
     let is_full = waiting.len() >= BATCHES_MAX;
     match waiting.get_mut(key) {
-        Some(Some(next)) if next.command.acks.len() + batch.command.acks.len() > PENDING_MAX => return Some(batch),
+        Some(Some(next)) if next.command.ids.len() + batch.command.ids.len() > PENDING_MAX => return Some(batch),
         Some(Some(next)) => {
-            next.command.acks.extend(batch.command.acks);
+            next.command.ids.extend(batch.command.ids);
             next.answers.extend(batch.answers);
             next.options.deadline = next.options.deadline.max(batch.options.deadline);
         }
@@ -113,15 +118,44 @@ async fn propose_all(app: Arc<App>, key: Key) {
 }
 
 async fn propose(app: &App, key: &Key, batch: Batch) {
-    let envelope = Envelope {
-        command: batch.command.into(),
-        ..batch.envelope
+    let Batch {
+        mut envelope,
+        options,
+        command,
+        answers,
+    } = batch;
+    let version = app.query(
+        &key.path_and_query,
+        &Caller::Root,
+        GetVersion::default(),
+        Level::Local,
+        options.deadline,
+    );
+    // An older cluster cannot tell which deliveries are late.
+    envelope.command = match version.await {
+        Ok(Ok(version)) if version >= BOTS => command.clone().into(),
+        _ => SettleDeliveries {
+            queue: command.queue,
+            acks: command.ids.clone(),
+            nacks: Vec::new(),
+            unsent: Vec::new(),
+        }
+        .into(),
     };
-    let committed = app.propose(envelope, batch.options, &key.path_and_query).await;
-    let answer = committed.map(|committed| committed.position).map_err(Problem::from);
-    for waiting in batch.answers {
+    let committed = app.propose(envelope, options, &key.path_and_query).await;
+    let committed = committed.map_err(Problem::from).map(|committed| {
+        let late = Late::try_from(committed.result).unwrap_or_default();
+        (committed.position, BTreeSet::from_iter(late.ids))
+    });
+    let mut ids = command.ids.as_slice();
+    for (count, waiting) in answers {
+        let own = ids.split_off(..count).unwrap_or_default();
+        let answer = match &committed {
+            Ok((position, late)) => Ok((*position, own.iter().filter(|id| late.contains(id)).count())),
+            Err(problem) => Err(problem.clone()),
+        };
         // The request may have been dropped.
-        let _ = waiting.send(answer.clone());
+        let _ = waiting.send(answer);
     }
 }
 

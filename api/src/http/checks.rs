@@ -9,7 +9,7 @@ use quorate_state_machine::chat::push::URL_BYTES_MAX;
 use quorate_state_machine::limits::{BATCH_MESSAGES_MAX, NEW_ROOM_MEMBERS_MAX};
 use quorate_state_machine::{Rejection, fields, names};
 
-use crate::http::json::bodies::{LockData, StoredValue};
+use crate::http::json::bodies::{LockData, SignalData, StoredValue};
 use crate::http::json::raw::{CanonicalObject, CanonicalValue};
 use crate::http::json::scan;
 use crate::http::problem::Problem;
@@ -131,6 +131,11 @@ pub(crate) fn lock_data(data: LockData) -> Result<String, Problem> {
 /// Like `lock_data`, for an election candidate. Unlike in lock data, numbers must be below 2^53.
 pub(crate) fn candidate_data(data: LockData) -> Result<String, Problem> {
     check_numbers("data", lock_data(data)?)
+}
+
+/// Checks the data of a signal, and returns it as JSON text.
+pub(crate) fn signal_data(data: SignalData) -> Result<String, Problem> {
+    check_numbers("data", json_text("data", data, ATTRIBUTES_DEPTH_MAX)?)
 }
 
 /// Checks a value of a user's stored data, and returns it as JSON text.

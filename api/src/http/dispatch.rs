@@ -60,7 +60,7 @@ impl Call {
         Ok(self.write_any(intent, command).await?.into_typed::<C>()?)
     }
 
-    async fn write_any(&self, intent: WriteIntent, command: Command) -> Result<Committed<Done>, Problem> {
+    pub(crate) async fn write_any(&self, intent: WriteIntent, command: Command) -> Result<Committed<Done>, Problem> {
         if let Some(step) = &self.step {
             return step.submit(command).await;
         }

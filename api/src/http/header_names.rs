@@ -11,6 +11,7 @@ pub(crate) const REQUEST_TIMEOUT_MS: HeaderName = HeaderName::from_static("reque
 pub(crate) const X_ACCEL_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering");
 pub(crate) const X_FOR_NODE: HeaderName = HeaderName::from_static("x-quorate-for-node");
 pub(crate) const X_FILES_LOST: HeaderName = HeaderName::from_static(quorate_client::wire::FILES_LOST_HEADER);
+pub(crate) const X_LATE: HeaderName = HeaderName::from_static(quorate_client::wire::LATE_HEADER);
 pub(crate) const X_LEADER: HeaderName = HeaderName::from_static("x-quorate-leader");
 pub(crate) const X_LEVEL: HeaderName = HeaderName::from_static("x-quorate-level");
 pub(crate) const X_MIN_POSITION: HeaderName = HeaderName::from_static("x-quorate-min-position");

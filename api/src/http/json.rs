@@ -106,6 +106,9 @@ pub(crate) struct UserPatch {
     /// Whether the policy's rights of guests apply to the user.
     #[serde(deserialize_with = "nullable")]
     pub(crate) guest: Option<Option<bool>>,
+    /// Whether the user is a bot, which may have a consumer group of its rooms.
+    #[serde(deserialize_with = "nullable")]
+    pub(crate) bot: Option<Option<bool>>,
 }
 
 /// A merge patch (RFC 7396) for a room.
@@ -243,7 +246,7 @@ mod tests {
             role,
             user,
             avatar,
-            guest: _,
+            ..
         } = parse(br#"{"display_name":"A","email":null}"#).unwrap();
         assert_eq!(patch(display_name), Patch::Set("A".to_owned()));
         assert_eq!(patch(email), Patch::Remove);

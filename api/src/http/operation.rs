@@ -282,8 +282,8 @@ impl Operation {
             .with_path_errors()
     }
 
-    /// Declares a `POST` that returns a challenge or a secret for a later request, and stores nothing.
-    pub(crate) fn challenge(path: &'static str, id: &str, summary: &'static str) -> Self {
+    /// Declares a `POST` that writes nothing to the log before it answers, such as a signal or a request for a challenge.
+    pub(crate) fn ephemeral_post(path: &'static str, id: &str, summary: &'static str) -> Self {
         let mut this = Self::ephemeral(path, id, summary);
         this.method = Method::POST;
         this.errors(&[Code::Conflict])
@@ -526,6 +526,11 @@ impl Operation {
 
     pub(crate) fn no_content(self) -> Self {
         self.add_response(204, Content::Nothing, &[])
+    }
+
+    /// Like [`Self::no_content`], with a further header.
+    pub(crate) fn no_content_with(self, name: HeaderName) -> Self {
+        self.add_response(204, Content::Nothing, &[name])
     }
 
     /// Adds a 202 response: the request is recorded, and the work continues in the background.

@@ -3,12 +3,13 @@
 
 use quorate_client::wire;
 use quorate_state_machine::chat::files;
+use quorate_state_machine::chat::streaming::StartStreaming;
 use quorate_state_machine::engine::apply::{Sent, SentBatch};
 use quorate_state_machine::engine::codec::Since;
-use quorate_state_machine::{FileId, Mentions, NewMessage, SendMessages, Seq, fields};
+use quorate_state_machine::{Command, FileId, Mentions, NewMessage, SendMessages, Seq, fields};
 
 use crate::http::checks;
-use crate::http::json::bodies::{BatchPost, PostBatch};
+use crate::http::json::bodies::{BatchPost, Files, PostBatch};
 use crate::http::problem::Problem;
 use crate::render::time::{format_ms, parse_ms};
 
@@ -40,15 +41,26 @@ impl MessagesToSend {
         let messages: Vec<BatchPost> = batch.messages.0.into_iter().map(|message| message.0).collect();
         checks::batch_size(messages.len())?;
         messages.iter().try_for_each(check_size)?;
+        if messages.iter().any(|message| message.streaming) {
+            return Err(Problem::bad_request(
+                "streaming: a message in a batch cannot be streaming",
+            ));
+        }
         Ok(Self { messages, batch: true })
     }
 
-    /// Validates the fields of each message (400) and builds the command.
-    pub(crate) fn into_command(self, room: String) -> Result<SendMessages, Problem> {
-        Ok(SendMessages {
+    /// Validates the fields of each message (400) and builds the command, whose answer is that of `SendMessages`.
+    pub(crate) fn into_command(self, room: String) -> Result<Command, Problem> {
+        let is_streaming = self.messages.iter().any(|message| message.streaming);
+        let send = SendMessages {
             room,
             messages: self.messages.into_iter().map(new_message).collect::<Result<_, _>>()?,
             batch: self.batch,
+        };
+        Ok(if is_streaming {
+            StartStreaming::new(send).into()
+        } else {
+            send.into()
         })
     }
 }
@@ -98,6 +110,7 @@ fn new_message(message: BatchPost) -> Result<NewMessage, Problem> {
         thread,
         mentions,
         files,
+        streaming: _,
     } = message;
     checks::optional(client_id.as_deref(), fields::client_id)?;
     checks::optional(kind.as_deref(), fields::kind)?;
@@ -107,13 +120,7 @@ fn new_message(message: BatchPost) -> Result<NewMessage, Problem> {
     reply_to.map_or(Ok(()), checks::reply_to)?;
     let mentions = mentions.map_or(Mentions::Nobody, self::mentions);
     mentions.check(thread.is_some()).map_err(Problem::refused)?;
-    let files: Vec<FileId> = files
-        .0
-        .iter()
-        .map(|id| id.parse())
-        .collect::<Result<_, _>>()
-        .map_err(Problem::refused)?;
-    files::check_list(&files).map_err(Problem::refused)?;
+    let files = file_ids(&files)?;
     Ok(NewMessage {
         text,
         client_id,
@@ -126,6 +133,13 @@ fn new_message(message: BatchPost) -> Result<NewMessage, Problem> {
         mentions: Since(mentions),
         files: Since(files),
     })
+}
+
+pub(crate) fn file_ids(files: &Files) -> Result<Vec<FileId>, Problem> {
+    let ids: Result<Vec<FileId>, _> = files.0.iter().map(|id| id.parse()).collect();
+    let ids = ids.map_err(Problem::refused)?;
+    files::check_list(&ids).map_err(Problem::refused)?;
+    Ok(ids)
 }
 
 /// Converts the mentions of a message. An empty list means that nobody is mentioned.

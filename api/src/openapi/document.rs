@@ -18,6 +18,8 @@ const ABOUT: &str = "A replicated chat store. Any node can serve any request. Fi
                      unlisted path returns 404, and an unlisted method returns 405 with `Allow`. See docs/API.md \
                      and docs/BUS.md for details.";
 
+pub(super) const OCTET_STREAM: &str = "application/octet-stream";
+
 pub(super) fn generate(operations: &[Arc<Operation>]) -> Value {
     let mut writer = Writer {
         schemas: Schemas::new(),
@@ -37,6 +39,11 @@ pub(super) fn generate(operations: &[Arc<Operation>]) -> Value {
         }
     }
     let tags: Vec<Value> = tags.iter().map(|name| json!({"name": name})).collect();
+    let hook = json!({
+        "summary": "A change, posted to a hook's URL",
+        "requestBody": {"required": true, "content": {"application/json": {"schema": writer.schemas.hook_event()}}},
+        "responses": {"2XX": {"description": "The change counts as delivered."}},
+    });
     json!({
         "openapi": "3.1.0",
         "info": {
@@ -49,6 +56,7 @@ pub(super) fn generate(operations: &[Arc<Operation>]) -> Value {
         "servers": [{"url": "/", "description": "The node that served this document."}],
         "tags": tags,
         "paths": paths,
+        "webhooks": {"change": {"post": hook}},
         "components": {
             "schemas": writer.schemas.into_components(),
             "parameters": writer.parameters,
@@ -92,8 +100,7 @@ impl Writer {
             written["security"] = json!([{"session": []}, {}]);
         }
         if operation.rule == RouteKind::Write(BodyKind::Streamed) {
-            let content = json!({"schema": {"type": "string", "format": "binary"}});
-            written["requestBody"] = json!({"required": true, "content": {"application/octet-stream": content}});
+            written["requestBody"] = json!({"required": true, "content": binary(OCTET_STREAM)});
         }
         if let (RouteKind::Write(rule), Some(schema)) = (operation.rule, operation.body) {
             let content = json!({"schema": self.schemas.for_request(schema)});
@@ -179,12 +186,13 @@ impl Writer {
             Content::Json(schema) => {
                 written["content"] = json!({"application/json": {"schema": self.schemas.for_response(schema)}});
             }
-            Content::Text(media_type) => {
+            Content::Text(media_type) if media_type.starts_with("text/") => {
                 written["content"] = json!({media_type: {"schema": {"type": "string"}}});
             }
-            Content::File => written["content"] = json!({"*/*": {}}),
-            Content::Zip => written["content"] = json!({"application/zip": {}}),
-            Content::Bytes => written["content"] = json!({"application/octet-stream": {}}),
+            Content::Text(media_type) => written["content"] = binary(media_type),
+            Content::File => written["content"] = binary("*/*"),
+            Content::Zip => written["content"] = binary("application/zip"),
+            Content::Bytes => written["content"] = binary(OCTET_STREAM),
             // OpenAPI cannot describe WebSocket frames, so use an extension.
             Content::Socket { requests, answers } => {
                 written["x-quorate-frames"] = json!({
@@ -247,6 +255,14 @@ impl Writer {
         });
         shared.collect()
     }
+}
+
+/// Describes a body of bytes. It is also listed as `application/octet-stream`, because openapi-python-client drops a
+/// response that has only other binary types.
+fn binary(media_type: &str) -> Value {
+    let mut content = json!({media_type: {}});
+    content[OCTET_STREAM] = json!({"schema": {"type": "string", "format": "binary"}});
+    content
 }
 
 /// Returns a parameter's key in `components/parameters`. A header with more than one meaning, for example for reads and

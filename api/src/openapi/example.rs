@@ -14,7 +14,7 @@ fn at_depth(schema: &Value, document: &Value, depth: usize) -> Value {
     if let Some(example) = schema["examples"].get(0) {
         return example.clone();
     }
-    if let Some(word) = schema["enum"].get(0) {
+    if let Some(word) = schema["enum"].get(0).or(schema.get("const")) {
         return word.clone();
     }
     if depth == 0 {

@@ -1,6 +1,7 @@
 //! Generates the API reference, as an OpenAPI 3.1 document and as an HTML page. Its sources are the route declarations
 //! (`operation`) and the schemas of the bodies.
 
+mod changes;
 mod document;
 mod example;
 mod page;

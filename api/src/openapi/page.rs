@@ -4,6 +4,7 @@ use std::fmt::Write;
 
 use serde_json::{Map, Value};
 
+use super::document::OCTET_STREAM;
 use super::example;
 
 /// The Content Security Policy. It allows only the page's inline style.
@@ -156,7 +157,7 @@ impl<'a> Page<'a> {
     }
 
     fn response(&mut self, status: &str, response: &Value) {
-        let content = object(&response["content"]).next();
+        let content = object(&response["content"]).min_by_key(|(media_type, _)| media_type.as_str() == OCTET_STREAM);
         let what = match content {
             Some((media_type, _)) if media_type == "application/problem+json" => {
                 "<a href=\"#schema-Problem\">Problem</a>".to_owned()
@@ -178,10 +179,14 @@ impl<'a> Page<'a> {
                 "<article id=\"schema-{name}\">\n<h3>{name}</h3>\n<p>{}</p>\n",
                 prose(text(&schema["description"]))
             ));
-            let required: Vec<&str> = schema["required"].as_array().into_iter().flatten().map(text).collect();
-            if schema["properties"].is_object() {
+            // A change has a titled choice for each event. The last choice has the common fields.
+            let choices = schema["anyOf"].as_array().into_iter().flatten();
+            let events: Vec<&Value> = choices.filter(|choice| choice["title"].is_string()).collect();
+            let fields = events.last().copied().unwrap_or(schema);
+            let required: Vec<&str> = fields["required"].as_array().into_iter().flatten().map(text).collect();
+            if fields["properties"].is_object() {
                 self.put("<table>\n");
-                for (field, of_field) in object(&schema["properties"]) {
+                for (field, of_field) in object(&fields["properties"]) {
                     let optional = if required.contains(&field.as_str()) {
                         ""
                     } else {
@@ -197,6 +202,11 @@ impl<'a> Page<'a> {
             } else {
                 self.put(&format!("<p>{}</p>\n", self.type_of(schema)));
             }
+            for event in events {
+                let data = self.type_of(&event["properties"]["data"]);
+                let title = escape(text(&event["title"]));
+                self.put(&format!("<div>{title}: <code>data</code> is {data}</div>\n"));
+            }
             let example = serde_json::to_string_pretty(&example::generate(schema, self.document)).unwrap_or_default();
             self.put(&format!("<pre>{}</pre>\n</article>\n", escape(&example)));
         }
@@ -208,7 +218,7 @@ impl<'a> Page<'a> {
         if let Some(name) = schema["$ref"].as_str().and_then(|path| path.rsplit('/').next()) {
             return format!("<a href=\"#schema-{name}\">{name}</a>");
         }
-        if let Some(choices) = schema["anyOf"].as_array() {
+        if let Some(choices) = schema["anyOf"].as_array().or(schema["oneOf"].as_array()) {
             let choices: Vec<String> = choices.iter().map(|choice| self.type_of(choice)).collect();
             return choices.join(" or ");
         }
@@ -224,6 +234,7 @@ impl<'a> Page<'a> {
         }
         let mut words = match &schema["type"] {
             Value::Array(types) => types.iter().map(text).collect::<Vec<_>>().join(", "),
+            Value::Null => "any JSON".to_owned(),
             one => escape(text(one)),
         };
         for (bound, word) in [

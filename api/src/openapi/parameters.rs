@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::schemas::Schemas;
 use crate::http::header_names::{
     IDEMPOTENCY_KEY, IDEMPOTENCY_REPLAYED, IF_LOCK, LAST_EVENT_ID, REQUEST_TIMEOUT_MS, X_ACCEL_BUFFERING, X_FILES_LOST,
-    X_LEADER, X_LEVEL, X_MIN_POSITION, X_NODE, X_POSITION, X_REQUEST_ID, X_SHA256, X_TERM, X_USER,
+    X_LATE, X_LEADER, X_LEVEL, X_MIN_POSITION, X_NODE, X_POSITION, X_REQUEST_ID, X_SHA256, X_TERM, X_USER,
 };
 use crate::http::operation::{Occurrence, Operation, Parameter};
 
@@ -151,6 +151,11 @@ pub(super) fn response_header(name: &HeaderName) -> (&'static str, Value) {
             "X-Quorate-Level",
             json!({"type": "string", "enum": ["linearizable", "local"]}),
             "The consistency level at which the read was served.",
+        ),
+        name if *name == X_LATE => (
+            "X-Quorate-Late",
+            json!({"type": "integer", "minimum": 1}),
+            "The number of ids whose deliveries were no longer in flight. Absent if there are none.",
         ),
         name if *name == X_FILES_LOST => (
             "X-Quorate-Files-Lost",

@@ -1,16 +1,20 @@
 //! Derives the schemas of request and response bodies from their Rust types.
 
+use quorate_client::wire::HookEvent;
+use quorate_client::wire::change_data::ChangeData;
 use quorate_client::wire::schema::NUMBER_MAX;
 use quorate_service::error::Kind;
 use schemars::generate::{SchemaGenerator, SchemaSettings};
-use schemars::transform::{RecursiveTransform, transform_subschemas};
+use schemars::transform::{RecursiveTransform, ReplaceBoolSchemas, Transform, transform_subschemas};
 use schemars::{JsonSchema, Schema};
 use serde_json::{Map, Value, json};
 
+use super::changes;
 use crate::http::operation::SchemaOf;
 use crate::http::problem::{KindExt, Written};
 
-/// The schema extension that marks a merge patch. In a merge patch, null is allowed and removes a value.
+/// The schema extension that marks a merge patch. In a merge patch, null is allowed and removes a value. The objects
+/// inside a merge patch need no mark if their names end in `Patch`.
 const MERGE_PATCH: &str = "x-merge-patch";
 
 /// Collects request and response schemas separately, because a field may be optional in only one of the two.
@@ -34,11 +38,15 @@ impl Schemas {
     }
 
     pub(super) fn for_request(&mut self, schema: SchemaOf) -> Value {
-        schema(&mut self.requests).into()
+        let mut schema = schema(&mut self.requests);
+        for_generators(&mut schema);
+        schema.into()
     }
 
     pub(super) fn for_response(&mut self, schema: SchemaOf) -> Value {
-        schema(&mut self.answers).into()
+        let mut schema = schema(&mut self.answers);
+        for_generators(&mut schema);
+        schema.into()
     }
 
     pub(super) fn for_type<T: JsonSchema>(&mut self) -> Value {
@@ -49,25 +57,35 @@ impl Schemas {
         self.answers.subschema_for::<Written>().into()
     }
 
+    pub(super) fn hook_event(&mut self) -> Value {
+        self.answers.subschema_for::<HookEvent>().into()
+    }
+
     /// Returns all referenced schemas, for `components/schemas`.
     ///
     /// # Panics
     /// If a type has different schemas in requests and in responses. Such a type needs two names.
     pub(super) fn into_components(mut self) -> Map<String, Value> {
+        let change_data = ChangeData::json_schema(&mut self.answers).to_value();
         let mut all = self.answers.take_definitions(true);
         for (name, schema) in self.requests.take_definitions(true) {
             if let Some(other) = all.insert(name.clone(), schema.clone()) {
                 assert_eq!(other, schema, "two schemas are called {name}");
             }
         }
-        for schema in all.values_mut() {
+        for (name, schema) in &mut all {
             let schema: &mut Schema = schema.try_into().expect("a definition is a schema");
-            if schema.get(MERGE_PATCH).is_none() {
+            if schema.get(MERGE_PATCH).is_none() && !name.ends_with("Patch") {
                 absent_not_null(schema);
             } else {
                 without_defaults(schema);
             }
+            for_generators(schema);
         }
+        let events = change_data["properties"].as_object().expect("a struct has properties");
+        changes::type_data(&mut all, events);
+        // openapi-python-client has its own class `File`, and prefers the title to the name.
+        all["File"]["title"] = json!("FileInfo");
         let mut codes: Vec<&str> = Kind::ALL.map(Kind::code).to_vec();
         codes.sort_unstable();
         codes.dedup();
@@ -79,6 +97,46 @@ impl Schemas {
         }
         all
     }
+}
+
+/// Rewrites the forms that generators of clients refuse or misread. The schema allows the same values afterwards.
+fn for_generators(schema: &mut Schema) {
+    let mut true_as_object = ReplaceBoolSchemas::default();
+    true_as_object.skip_additional_properties = true;
+    true_as_object.transform(schema);
+    RecursiveTransform(with_items).transform(schema);
+    RecursiveTransform(one_enum).transform(schema);
+}
+
+/// Gives `items` to an array that has none.
+fn with_items(schema: &mut Schema) {
+    if schema.get("type").is_some_and(|one| one == "array") && schema.get("items").is_none() {
+        schema.insert("items".to_owned(), json!({}));
+    }
+}
+
+/// Turns a choice of words into one `enum`. Schemars writes such a choice if a variant has a doc comment.
+fn one_enum(schema: &mut Schema) {
+    let Some(choices) = schema.get("oneOf").and_then(Value::as_array).cloned() else {
+        return;
+    };
+    if choices.iter().any(|choice| choice["type"] != "string") {
+        return;
+    }
+    let own = schema.get("description").and_then(Value::as_str);
+    let mut about: Vec<String> = own.map(str::to_owned).into_iter().collect();
+    let mut words: Vec<Value> = Vec::new();
+    for choice in &choices {
+        words.extend(choice["enum"].as_array().into_iter().flatten().cloned());
+        words.extend(choice.get("const").cloned());
+        if let (Some(word), Some(text)) = (choice["const"].as_str(), choice["description"].as_str()) {
+            about.push(format!("`{word}`: {text}"));
+        }
+    }
+    schema.remove("oneOf");
+    schema.insert("type".to_owned(), json!("string"));
+    schema.insert("enum".to_owned(), Value::Array(words));
+    schema.insert("description".to_owned(), json!(about.join(" ")));
 }
 
 /// Removes the defaults from the schema of a merge patch. They only represent absent fields in Rust, and an absent

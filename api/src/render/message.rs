@@ -39,6 +39,8 @@ pub(crate) fn write(out: &mut Vec<u8>, message: &MessageRef<'_>) {
         mentions,
         count,
         files,
+        streaming,
+        has_edited_extras: _,
     } = *message;
     out.extend_from_slice(b"{\"room\":");
     string(out, room);
@@ -91,6 +93,13 @@ pub(crate) fn write(out: &mut Vec<u8>, message: &MessageRef<'_>) {
     if let Some(redacted_at_ms) = redacted_at_ms {
         out.extend_from_slice(b",\"redacted_at\":");
         time(out, redacted_at_ms);
+    }
+    if let Some(flag) = streaming.flag() {
+        out.extend_from_slice(b",\"streaming\":");
+        write_serialized(out, &flag);
+    }
+    if streaming.is_interrupted() {
+        out.extend_from_slice(b",\"interrupted\":true");
     }
     // Attributes were validated before they were stored, but corrupt ones must not break the whole page.
     if let Some(attributes) = attributes.filter(|text| text.starts_with('{') && is_json(text)) {
@@ -261,12 +270,15 @@ pub(crate) fn to_wire(message: Message) -> wire::Message {
         count: message.count.0,
         edited_at: message.edited_at_ms.map(format_ms),
         redacted_at: message.redacted_at_ms.map(format_ms),
+        streaming: message.streaming.0.flag(),
+        interrupted: message.streaming.0.is_interrupted(),
         attributes: message.attributes.and_then(|text| serde_json::from_str(&text).ok()),
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use quorate_state_machine::chat::streaming::Streaming;
     use quorate_state_machine::engine::codec::Since;
     use quorate_state_machine::{Message, Revision, Seq, UserId};
 
@@ -297,6 +309,8 @@ mod tests {
             mentions: Since(None),
             files: Since(Vec::new()),
             count: Since(0),
+            streaming: Since::default(),
+            has_edited_extras: Since(false),
         }
     }
 
@@ -336,6 +350,7 @@ mod tests {
             thread: Since(Some(Seq(3))),
             mentions: Since(Some("ada bob".to_owned())),
             count: Since(70),
+            streaming: Since(Streaming::Interrupted(Revision(9))),
             ..message()
         };
         assert_eq!(written(&full), serde_json::to_string(&to_wire(full.clone())).unwrap());

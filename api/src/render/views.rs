@@ -61,6 +61,7 @@ pub(crate) fn user(user: User) -> Object {
         .field("role", &user_role(user.role.0))
         .optional("avatar", user.avatar.0)
         .optional("guest", user.guest.0.then_some(true))
+        .optional("bot", user.bot.0.then_some(true))
 }
 
 pub(crate) fn user_role(role: UserRole) -> wire::UserRole {

@@ -11,13 +11,15 @@ use http::{HeaderName, HeaderValue, Method, header};
 use quorate_service::Service;
 use tower_http::cors::{AllowHeaders, AllowOrigin, CorsLayer};
 
-use crate::http::header_names::{IDEMPOTENCY_REPLAYED, X_LEADER, X_LEVEL, X_NODE, X_POSITION, X_REQUEST_ID, X_TERM};
+use crate::http::header_names::{
+    IDEMPOTENCY_REPLAYED, X_LATE, X_LEADER, X_LEVEL, X_NODE, X_POSITION, X_REQUEST_ID, X_TERM,
+};
 
 /// How long a browser may cache a preflight response. This is Chromium's maximum.
 const PREFLIGHT_MAX_AGE: Duration = Duration::from_secs(7200);
 
 /// The response headers that pages may read.
-const EXPOSED: [HeaderName; 16] = [
+const EXPOSED: [HeaderName; 17] = [
     header::ACCEPT_RANGES,
     header::CONTENT_DISPOSITION,
     header::CONTENT_RANGE,
@@ -28,6 +30,7 @@ const EXPOSED: [HeaderName; 16] = [
     HeaderName::from_static("ratelimit"),
     HeaderName::from_static("ratelimit-policy"),
     IDEMPOTENCY_REPLAYED,
+    X_LATE,
     X_LEADER,
     X_LEVEL,
     X_NODE,

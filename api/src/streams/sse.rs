@@ -8,6 +8,7 @@ use quorate_state_machine::{EventBody, FieldValue, Message, Position, Revision, 
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 
+use crate::http::json::Object;
 use crate::render::files;
 use crate::render::time::format_ms;
 use crate::render::{message, views};
@@ -56,7 +57,7 @@ pub(crate) fn change(frames: &mut BytesMut, room: &str, change: RoomChange) -> b
 pub(crate) fn encode_change(room: &str, rev: Revision, body: RoomChangeBody) -> Option<(&'static str, Vec<u8>)> {
     Some(match body {
         RoomChangeBody::Message(message) => ("message", message::message(*message).finish()),
-        RoomChangeBody::Edited(message) => ("edit", json(&edited(rev, *message))),
+        RoomChangeBody::Edited(message) => ("edit", edited(rev, *message)),
         RoomChangeBody::Redacted(message) => ("redact", json(&redacted(rev, *message))),
         RoomChangeBody::Room(room) => ("room", views::room(Room { rev, ..*room }).finish()),
         RoomChangeBody::Event(event) => {
@@ -139,17 +140,25 @@ pub(crate) fn encoded_frame(frames: &mut BytesMut, event: &str, id: Option<Posit
 }
 
 /// Returns the data of an `edit` event: the revision of the edit, and the current content of the message.
-fn edited(rev: Revision, message: Message) -> wire::Edited {
-    let files = Some(files::of_message(&message.files.0)).filter(|files| files.iter().any(|file| file.removed));
-    wire::Edited {
-        files: files.unwrap_or_default(),
+fn edited(rev: Revision, message: Message) -> Vec<u8> {
+    let (streaming, has_extras) = (message.streaming.0, message.has_edited_extras.0);
+    let files = Some(files::of_message(&message.files.0));
+    let edited = json(&wire::Edited {
+        files: files.filter(|files| has_extras || files.iter().any(|file| file.removed)),
         room: message.room,
         seq: message.seq.0,
         rev: rev.0,
         text: message.text,
         edited_at: message.edited_at_ms.map(format_ms),
         mentions: message::render_mentions(message.mentions.0.as_deref()),
-    }
+        attributes: None,
+        streaming: streaming
+            .flag()
+            .filter(|is_running| *is_running || streaming.ended_rev() == Some(rev)),
+        interrupted: streaming.is_interrupted(),
+    });
+    let attributes = has_extras.then(|| message.attributes.as_deref().unwrap_or("{}"));
+    Object::reopen(edited).stored("attributes", attributes).finish()
 }
 
 fn redacted(rev: Revision, message: Message) -> wire::Redacted {

@@ -3,6 +3,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::chat::streaming::Streaming;
 use crate::engine::codec::Since;
 use crate::ids::{FencingToken, Revision, RoomId, Seq, UserId};
 
@@ -34,6 +35,7 @@ pub struct User {
     pub avatar: Since<4, Option<String>>,
     /// Whether the rights of guests apply to the user.
     pub guest: Since<5, bool>,
+    pub bot: Since<5, bool>,
 }
 
 impl UserRole {
@@ -180,6 +182,9 @@ pub struct Message {
     pub count: Since<4, u64>,
     /// The attached files in packed form. See [`crate::chat::files::unpack`].
     pub files: Since<4, Vec<u8>>,
+    pub streaming: Since<5, Streaming>,
+    /// Whether an edit has ever changed the attributes or the files.
+    pub has_edited_extras: Since<5, bool>,
 }
 
 /// A message that borrows its fields from the state or from a [`Message`].
@@ -202,6 +207,8 @@ pub struct MessageRef<'a> {
     pub mentions: Option<&'a str>,
     pub count: u64,
     pub files: &'a [u8],
+    pub streaming: Streaming,
+    pub has_edited_extras: bool,
 }
 
 impl MessageRef<'_> {
@@ -225,6 +232,8 @@ impl MessageRef<'_> {
             mentions: Since(owned(self.mentions)),
             count: Since(self.count),
             files: Since(self.files.to_vec()),
+            streaming: Since(self.streaming),
+            has_edited_extras: Since(self.has_edited_extras),
         }
     }
 }
@@ -249,6 +258,8 @@ impl Message {
             mentions: self.mentions.0.as_deref(),
             count: self.count.0,
             files: &self.files.0,
+            streaming: self.streaming.0,
+            has_edited_extras: self.has_edited_extras.0,
         }
     }
 }

@@ -20,7 +20,7 @@ pub fn check(what: &str, name: &str) -> Result<(), Rejection> {
 }
 
 /// Like `check`, with a custom length limit in bytes.
-pub(crate) fn check_length(what: &str, name: &str, bytes_max: usize) -> Result<(), Rejection> {
+pub fn check_length(what: &str, name: &str, bytes_max: usize) -> Result<(), Rejection> {
     let refuse = |reason: String| Err(Rejection::new(Code::BadRequest, format!("{what}: a name {reason}")));
     if name.is_empty() {
         return refuse("must not be empty".to_owned());

@@ -112,6 +112,9 @@ pub enum User {
         /// Whether the user is a guest, who has only the rights that `quorate policy show` lists for guests
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         guest: Option<bool>,
+        /// Whether the user is a bot, which may have a consumer group of its own name that sees only its rooms
+        #[arg(long, value_name = "true|false", hide_possible_values = true)]
+        bot: Option<bool>,
         /// Remove the password, which disables sign-in by password and ends the user's other sessions
         #[arg(long)]
         no_password: bool,
@@ -250,6 +253,7 @@ impl User {
                 password_stdin,
                 role,
                 guest,
+                bot,
                 no_password,
             } => {
                 let password = match (no_password, password_stdin) {
@@ -280,6 +284,7 @@ impl User {
                     ("password", password),
                     ("role", role.map(Value::from)),
                     ("guest", guest.map(Value::from)),
+                    ("bot", bot.map(Value::from)),
                 ])?;
                 show(&client.update_user(&user, &patch).await?, output)
             }
@@ -366,6 +371,7 @@ fn show(user: &wire::User, output: &Output) -> Result<(), Failure> {
             rows.push(vec!["role".into(), role.as_str().unwrap_or_default().to_owned()]);
         }
         rows.extend(user.guest.then(|| vec!["guest".into(), "yes".into()]));
+        rows.extend(user.bot.then(|| vec!["bot".into(), "yes".into()]));
         rows.push(vec!["created at".into(), user.created_at.clone()]);
         rows.push(vec!["rev".into(), user.rev.to_string()]);
         rows

@@ -125,6 +125,8 @@ mod tests {
             files: Vec::new(),
             count: 7,
             edited_at: None,
+            streaming: None,
+            interrupted: false,
             redacted_at: None,
             attributes: None,
         };

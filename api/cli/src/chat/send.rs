@@ -20,6 +20,7 @@ const EXAMPLES: &str = "Examples:
   quorate send lobby 'tea, @carol?' --mention carol --as bob
   quorate send lobby 'our cat' --file cat.jpg --as bob
   quorate send lobby --as alice -- '-text that begins with a hyphen'
+  make test | quorate send builds - --stream --as bob    one message that grows as the input comes
   seq 1 100 | quorate send lobby - --client-id job-7 --as alice
 
 With --client-id, repeating the command does not create a duplicate message. It prints the sequence
@@ -32,6 +33,10 @@ pub struct Send {
     /// Text of the message, or - to send each line of standard input as a message
     #[arg(required_unless_present_any = ["file", "file_id"])]
     text: Option<String>,
+    /// Send all of standard input as one message that readers see growing. It ends with the input, at 64 KiB, or when
+    /// a reader stops it
+    #[arg(long, conflicts_with_all = ["file", "file_id"])]
+    stream: bool,
     /// Upload this file and attach it; may be repeated, for up to 10 files
     #[arg(long, value_name = "PATH")]
     file: Vec<PathBuf>,
@@ -65,6 +70,9 @@ impl Send {
         if !self.file.is_empty() || !self.file_id.is_empty() {
             return show(&self.with_files(&client, text, key).await?, output);
         }
+        if self.stream {
+            return self.stream_input(&client, &text, output).await;
+        }
         if text != "-" {
             let message = self.message(text, self.client_id.clone());
             return show(&client.post(&self.room, &message).await?, output);
@@ -93,6 +101,21 @@ impl Send {
             show(&sent.map_err(|error| Failure::from(error).with_hint(hint()))?, output)?;
         }
         Ok(())
+    }
+
+    async fn stream_input(&self, client: &Client, text: &str, output: &Output) -> Result<(), Failure> {
+        if text != "-" {
+            return Err(Failure::Usage(
+                "--stream reads standard input: give - as the text".into(),
+            ));
+        }
+        // Read on a thread of its own, because the runtime would wait for a blocked read before the program exits.
+        let (sender, mut pieces) = tokio::sync::mpsc::channel(1);
+        std::thread::spawn(move || read_pieces(std::io::stdin().lock(), |piece| sender.blocking_send(piece).is_ok()));
+        let pieces = futures::stream::poll_fn(move |context| pieces.poll_recv(context));
+        let start = self.message(String::new(), self.client_id.clone());
+        let message = client.post_streaming(&self.room, &start, pieces).await?;
+        output.value(&message, || format!("{} {}", message.room, message.seq))
     }
 
     async fn with_files(&self, client: &Client, text: String, key: Option<String>) -> Result<Sent, Failure> {
@@ -140,6 +163,19 @@ impl Send {
 
 fn show(sent: &Sent, output: &Output) -> Result<(), Failure> {
     output.value(sent, || format!("{} {}", sent.room, sent.seq))
+}
+
+/// Passes the input on as it comes, until it ends or `send` returns false. Bytes that are not UTF-8 become U+FFFD.
+fn read_pieces(mut input: impl std::io::Read, send: impl Fn(String) -> bool) {
+    let (mut decoder, mut bytes) = (encoding_rs::UTF_8.new_decoder(), [0; 4096]);
+    loop {
+        let count = input.read(&mut bytes).unwrap_or(0);
+        let mut piece = String::with_capacity(decoder.max_utf8_buffer_length(count).unwrap_or_default());
+        let _ = decoder.decode_to_string(&bytes[..count], &mut piece, count == 0);
+        if !send(piece) || count == 0 {
+            return;
+        }
+    }
 }
 
 /// Returns `line` without its trailing LF or CRLF.

@@ -75,6 +75,7 @@ fn show(event: &EventBody, with_room: bool, output: &Output) -> Result<(), Failu
     };
     match event {
         EventBody::Message(message) => output.value(message, || of(&message.room, line(message))),
+        EventBody::Edited(edited) if edited.streaming == Some(true) => Ok(()),
         EventBody::Edited(edited) => output.value(
             &TaggedEvent {
                 event: "edit",
@@ -113,7 +114,12 @@ fn edited_line(edited: &Edited) -> String {
         None => "(redacted since)".to_owned(),
     };
     let at = edited.edited_at.as_deref().map(time).unwrap_or_default();
-    format!("{:>6}  {at}  ** edited: {text}", edited.seq)
+    let what = match edited.streaming {
+        None => "edited",
+        Some(_) if edited.interrupted => "interrupted",
+        Some(_) => "finished",
+    };
+    format!("{:>6}  {at}  ** {what}: {text}", edited.seq)
 }
 
 fn redacted_line(redacted: &Redacted) -> String {
@@ -134,7 +140,10 @@ mod tests {
             text: Some("a\n\u{1b}b".into()),
             edited_at: Some("2026-01-02T03:04:05.678Z".into()),
             mentions: None,
-            files: Vec::new(),
+            files: None,
+            attributes: None,
+            streaming: None,
+            interrupted: false,
         };
         assert_eq!(
             edited_line(&edited),

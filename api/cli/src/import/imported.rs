@@ -154,6 +154,8 @@ mod tests {
             files: Vec::new(),
             count: 0,
             edited_at: None,
+            streaming: None,
+            interrupted: false,
             redacted_at: None,
             attributes: None,
         }

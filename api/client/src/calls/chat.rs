@@ -14,7 +14,9 @@ mod reactions;
 mod receipts;
 mod rooms;
 mod search;
+mod streaming;
 mod threads;
+mod writer;
 
 pub use self::checks::*;
 pub use self::edits::*;
@@ -30,4 +32,5 @@ pub use self::reactions::*;
 pub use self::receipts::*;
 pub use self::rooms::*;
 pub use self::search::*;
+pub use self::streaming::*;
 pub use self::threads::*;

@@ -28,6 +28,14 @@ fn batch(ids: &[&str]) -> Reply {
     json(200, value!({ "deliveries": deliveries }))
 }
 
+fn group(visibility_ms: u64) -> Reply {
+    json(
+        200,
+        value!({"group": "g", "visibility_ms": visibility_ms, "attempts_max": 3, "rev": 1, "position": "1.1.1",
+                "behind": 0, "pending": 0, "dead": 0, "dropped": 0, "delivered": 0, "redelivered": 0, "acked": 0}),
+    )
+}
+
 /// Starts a fake node on which `next(n)` answers the nth request for deliveries.
 async fn node(next: impl Fn(usize) -> Reply + Send + Sync + 'static) -> FakeNode {
     node_with(next, |_| Reply::Whole(204, Vec::new(), String::new())).await
@@ -40,11 +48,7 @@ async fn node_with(
 ) -> FakeNode {
     let (polls, receipts) = (AtomicUsize::new(0), AtomicUsize::new(0));
     FakeNode::start(move |request, _| match request.path.as_str() {
-        "/v1/consumers/g" => json(
-            200,
-            value!({"group": "g", "visibility_ms": 600_000, "attempts_max": 3, "rev": 1, "position": "1.1.1", "behind": 0,
-                    "pending": 0, "dead": 0, "dropped": 0, "delivered": 0, "redelivered": 0, "acked": 0}),
-        ),
+        "/v1/consumers/g" => group(600_000),
         "/v1/consumers/g/next" => next(polls.fetch_add(1, Ordering::SeqCst)),
         path if path.ends_with("ack") => respond(receipts.fetch_add(1, Ordering::SeqCst)),
         _ => Reply::Whole(204, Vec::new(), String::new()),
@@ -145,6 +149,45 @@ async fn a_poll_keeps_its_key_through_an_outage_and_a_refusal_ends_the_member() 
         keys[0] == keys[1] && keys[1] == keys[2] && keys[2] != keys[3],
         "{keys:?}"
     );
+}
+
+#[tokio::test]
+async fn a_running_job_is_extended_until_the_store_says_that_it_is_late() {
+    let (polls, extensions) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let node = FakeNode::start(move |request, _| match request.path.rsplit('/').next() {
+        Some("g") => group(1000),
+        Some("next") if polls.fetch_add(1, Ordering::SeqCst) == 0 => batch(&["a1"]),
+        Some("next") => Reply::Silence,
+        Some("extend") if extensions.fetch_add(1, Ordering::SeqCst) == 0 => json(200, value!({"late": []})),
+        Some("extend") => json(200, value!({"late": ["a1"]})),
+        _ => Reply::Whole(204, Vec::new(), String::new()),
+    })
+    .await;
+    let is_late = &Notify::new();
+    let handle = |_| async {
+        is_late.notified().await;
+        Ok::<_, String>(())
+    };
+    let notice = |notice| {
+        assert!(matches!(notice, ConsumerNotice::Late(1)), "{notice}");
+        is_late.notify_one();
+    };
+    let consumer = consumer(&node).count(1);
+    consumer.run(handle, notice, std::future::pending()).await.unwrap();
+    let extensions: Vec<String> = asked(&node, "/extend").into_iter().map(|it| it.body).collect();
+    assert_eq!(extensions, [r#"{"ids":["a1"],"visibility_ms":1000}"#; 2]);
+}
+
+#[test]
+fn an_extension_holds_for_the_rest_of_the_room_and_has_a_bound() {
+    let (mut work, now) = (Work::new(SECOND, SECOND * 60), Instant::now());
+    work.add(deliveries(&["a1", "a2", "b1"], 1), now + SECOND);
+    let (slow, _) = work.begin().unwrap();
+    assert_eq!(work.extended(&["a1".to_owned()], &[], now + SECOND * 5), 0);
+    assert_eq!(work.drop_overdue(now + SECOND), 1, "b1");
+    assert_eq!([5, 4].map(|longest| work.extendable(SECOND * longest).count()), [1, 0]);
+    work.finish(slow, Ok(()));
+    assert_eq!(work.begin().unwrap().1.id, "a2");
 }
 
 #[test]

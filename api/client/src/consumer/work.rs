@@ -1,7 +1,7 @@
 //! A consumer's bookkeeping: the deliveries that it holds, which to handle next, and the acks and nacks to send. It
 //! does no IO and takes the time as an argument.
 
-use std::collections::{HashSet, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use crate::calls::millis;
@@ -20,7 +20,7 @@ pub(super) struct Work {
     /// The deliveries that have not been started, in order of arrival.
     waiting: VecDeque<Waiting>,
     /// The rooms that have a handler running.
-    busy: HashSet<Room>,
+    busy: HashMap<Room, Job>,
     /// The number of batches received so far.
     batches: u64,
     acks: Vec<String>,
@@ -34,6 +34,18 @@ struct Waiting {
     batch: u64,
     /// The time after which the store may give this room's changes to another member.
     until: Instant,
+}
+
+/// A delivery whose handler is running.
+#[derive(Debug)]
+struct Job {
+    id: String,
+    batch: u64,
+    /// The time at which the delivery expired at first, and at which it expires after its extensions.
+    first_until: Instant,
+    until: Instant,
+    /// Whether the store has said that the delivery is no longer in flight.
+    is_late: bool,
 }
 
 /// A handle for a delivery whose handler is running.
@@ -58,7 +70,7 @@ impl Work {
             delay,
             delay_max,
             waiting: VecDeque::new(),
-            busy: HashSet::new(),
+            busy: HashMap::new(),
             batches: 0,
             acks: Vec::new(),
             nacks: Vec::new(),
@@ -101,9 +113,9 @@ impl Work {
 
     /// Takes the oldest delivery whose room has no handler running, and marks that room as busy.
     pub(super) fn begin(&mut self) -> Option<(Ticket, Delivery)> {
-        let is_free = |waiting: &Waiting| !self.busy.contains(&waiting.delivery.change.room);
+        let is_free = |waiting: &Waiting| !self.busy.contains_key(&waiting.delivery.change.room);
         let at = self.waiting.iter().position(is_free)?;
-        let Waiting { delivery, batch, .. } = self.waiting.remove(at)?;
+        let Waiting { delivery, batch, until } = self.waiting.remove(at)?;
         let ticket = Ticket {
             id: delivery.id.clone(),
             attempt: delivery.attempt,
@@ -111,8 +123,42 @@ impl Work {
             of_deleted_room: is_of_deleted_room(&delivery),
             batch,
         };
-        self.busy.insert(ticket.room.clone());
+        let job = Job {
+            id: ticket.id.clone(),
+            batch,
+            first_until: until,
+            until,
+            is_late: false,
+        };
+        self.busy.insert(ticket.room.clone(), job);
         Some((ticket, delivery))
+    }
+
+    /// Returns the ids of the running deliveries that have been extended by less than `longest`, each with its expiry.
+    pub(super) fn extendable(&self, longest: Duration) -> impl Iterator<Item = (&String, Instant)> {
+        let jobs = self.busy.values();
+        let wanted =
+            jobs.filter(move |job| !job.is_late && job.until.saturating_duration_since(job.first_until) < longest);
+        wanted.map(|job| (&job.id, job.until))
+    }
+
+    /// Records an extension of `ids`, which also holds for the deliveries that came with them from the same rooms.
+    /// Returns the number of running deliveries that were `late`.
+    pub(super) fn extended(&mut self, ids: &[String], late: &[String], until: Instant) -> usize {
+        let mut count = 0;
+        for (room, job) in self.busy.iter_mut().filter(|(_, job)| ids.contains(&job.id)) {
+            job.is_late = late.contains(&job.id);
+            if job.is_late {
+                count += 1;
+                continue;
+            }
+            job.until = until;
+            let later = self.waiting.iter_mut();
+            later
+                .filter(|it| (it.batch, &it.delivery.change.room) == (job.batch, room))
+                .for_each(|it| it.until = until);
+        }
+        count
     }
 
     pub(super) fn finish(&mut self, ticket: Ticket, done: Result<(), String>) {

@@ -107,7 +107,10 @@ async fn edits_and_redactions_are_events_of_their_own() {
     let mut stream = client.stream("r", StreamFrom::Now).unwrap();
     let edited = |seq, rev, text: Option<&str>, at: Option<&str>| {
         EventBody::Edited(Box::new(Edited {
-            files: Vec::new(),
+            files: None,
+            attributes: None,
+            streaming: None,
+            interrupted: false,
             room: "r".into(),
             seq,
             rev,

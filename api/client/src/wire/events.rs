@@ -3,7 +3,9 @@
 
 use schemars::JsonSchema;
 
-use super::{Edited, Election, LockStatus, Message, Presence, Redacted, Role, Room, Summary, User, schema};
+use super::{
+    Delta, Edited, Election, LockStatus, Message, Presence, Redacted, Role, Room, Signal, Summary, User, schema,
+};
 
 /// The events of `GET /v1/rooms/{room}/stream`. Each property is named after an event and describes its `data`.
 #[derive(Debug, JsonSchema)]
@@ -39,6 +41,10 @@ pub struct FeedEvents {
     pub blocked: BlockedEvent,
     pub typing: TypingEvent,
     pub presence: Presence,
+    /// Only with `with=deltas`.
+    pub delta: Delta,
+    /// Only with `with=signals`.
+    pub signal: Signal,
     pub data: DataEvent,
     pub session: SessionEvent,
     pub bookmark: FeedPlace,

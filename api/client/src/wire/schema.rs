@@ -215,13 +215,13 @@ impl JsonSchema for AnyValue {
 
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         let inner = generator.subschema_for::<Self>();
+        // Generators of clients fail on a recursive type. They ignore these keywords, and validators do not.
         json_schema!({
             "description": "Any JSON value whose numbers are between -2^53 and 2^53.",
-            "type": ["null", "boolean", "number", "string", "array", "object"],
             "minimum": -(NUMBER_MAX as i64),
             "maximum": NUMBER_MAX,
-            "items": inner,
-            "additionalProperties": inner,
+            "unevaluatedItems": inner,
+            "unevaluatedProperties": inner,
         })
     }
 }

@@ -4,14 +4,14 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{BatchMessage, BatchPost, NewMessage, Post, Problem, Sent, SentBatch, schema};
+use super::{Append, Appended, BatchMessage, BatchPost, FeedExtra, NewMessage, Post, Problem, Sent, SentBatch, schema};
 
 /// The WebSocket subprotocol of this API version.
 pub const SUBPROTOCOL: &str = "quorate.v1";
 /// The prefix for passing a token as a subprotocol, for browsers, which cannot set headers on a WebSocket.
 pub const BEARER_SUBPROTOCOL: &str = "bearer.";
 
-/// One of the basic frames that a client can send. [`SocketFrame`] also has the frames that later versions added. The
+/// One of the basic frames that a client can send. [`ClientFrame`] also has the frames that later versions added. The
 /// client chooses `id`, and the response carries the same `id`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(tag = "type", rename_all = "snake_case")]
@@ -47,11 +47,66 @@ pub enum SocketRequest<'a> {
 /// Any frame that a client can send.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(untagged)]
+#[non_exhaustive]
+pub enum ClientFrame<'a> {
+    Basic(SocketFrame<'a>),
+    FollowWith(FollowWith<'a>),
+    Append(SocketAppend<'a>),
+}
+
+/// A frame that a client can send to a cluster of version 4.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[serde(untagged)]
 pub enum SocketFrame<'a> {
     Send(SocketPost<'a>),
     SendBatch(SocketPosts<'a>),
     Follow(Follow<'a>),
     Ping(SocketPing<'a>),
+}
+
+/// A `follow` that asks for further events.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct FollowWith<'a> {
+    #[serde(flatten)]
+    pub follow: Follow<'a>,
+    #[schemars(length(max = 2))]
+    pub with: &'a [FeedExtra],
+}
+
+impl<'a> FollowWith<'a> {
+    pub fn new(follow: Follow<'a>, with: &'a [FeedExtra]) -> Self {
+        Self { follow, with }
+    }
+}
+
+/// Appends to a streaming message, like `POST /v1/rooms/{room}/messages/{seq}/append`.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct SocketAppend<'a> {
+    #[schemars(with = "schema::FrameId")]
+    pub id: &'a str,
+    #[serde(rename = "type")]
+    #[schemars(extend("enum" = ["append"]))]
+    type_: &'static str,
+    #[schemars(with = "schema::Name")]
+    pub room: &'a str,
+    #[schemars(with = "schema::MessageSeq")]
+    pub seq: u64,
+    #[serde(flatten)]
+    pub append: &'a Append,
+}
+
+impl<'a> SocketAppend<'a> {
+    pub fn new(id: &'a str, room: &'a str, seq: u64, append: &'a Append) -> Self {
+        Self {
+            id,
+            type_: "append",
+            room,
+            seq,
+            append,
+        }
+    }
 }
 
 /// Sends a message, like `POST /v1/rooms/{room}/messages`.
@@ -134,6 +189,40 @@ pub enum FollowType {
 }
 
 /// Any frame that a node can send.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[serde(untagged)]
+#[non_exhaustive]
+pub enum NodeFrame {
+    Basic(SocketNews),
+    Appended(SocketAppended),
+}
+
+impl From<SocketAnswer> for NodeFrame {
+    fn from(answer: SocketAnswer) -> Self {
+        Self::Basic(SocketNews::Answer(answer))
+    }
+}
+
+/// The response to an `append`.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct SocketAppended {
+    pub id: String,
+    #[serde(rename = "type")]
+    #[schemars(extend("enum" = ["appended"]))]
+    type_: &'static str,
+    #[serde(flatten)]
+    pub appended: Appended,
+}
+
+impl SocketAppended {
+    pub fn new(id: String, appended: Appended) -> Self {
+        let type_ = "appended";
+        Self { id, type_, appended }
+    }
+}
+
+/// A frame that a node of a cluster of version 4 can send.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum SocketNews {

@@ -16,8 +16,13 @@ async function read(from) {
   const document = /^https?:/.test(from) ? await (await fetch(from)).json() : JSON.parse(await readFile(from, "utf8"));
   delete document.components.responses;
   delete document.components.headers;
-  // `AnyValue` is recursive, which the generated TypeScript cannot express.
-  document.components.schemas.AnyValue = { description: "Any JSON." };
+  delete document.webhooks;
+  // These keep their released types, with any `event` and unknown `data`. `Change` in src/bus is the typed form.
+  const { schemas } = document.components;
+  for (const name of ["BusChange", "Delivery", "DeadLetter", "HookEvent"]) {
+    const { properties, required } = schemas[name].anyOf.at(-1);
+    schemas[name] = { type: "object", properties: { ...properties, data: {} }, required };
+  }
   for (const [path, operations] of Object.entries(document.paths)) {
     if (!path.startsWith("/v1/")) {
       delete document.paths[path];

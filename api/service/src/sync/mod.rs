@@ -3,3 +3,5 @@
 
 pub mod hub;
 pub mod presence;
+pub mod signals;
+pub mod streaming;

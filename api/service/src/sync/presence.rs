@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use quorate_client::wire::PresenceState;
+use quorate_client::wire::{Delta, PresenceState};
 use quorate_state_machine::accounts::presence::{CheckWatchers, FindWatchable};
 use quorate_state_machine::limits::USER_LOOKUP_MAX;
 use quorate_state_machine::{Caller, Recipients, RoomId, UserId};
@@ -16,6 +16,8 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::broadcast;
 use tokio::sync::broadcast::error::RecvError;
 
+use super::hub::Ephemeral;
+use super::signals::Signal;
 use crate::error::Error;
 use crate::push::feeds;
 use crate::replica::{Level, ReadOptions};
@@ -37,9 +39,6 @@ const LOOPBACK_QUEUE_MAX: usize = 1024;
 /// The maximum number of users whose presence one feed may watch.
 pub const WATCHED_MAX: usize = 500;
 
-/// Typing events are not sent in rooms with more members than this.
-pub const TYPING_MEMBERS_MAX: u64 = 1000;
-
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) enum Gossip {
     Typing {
@@ -52,6 +51,17 @@ pub(crate) enum Gossip {
     /// Asks which users have a feed open. Sent by the node that is about to send them push notifications.
     WhoFollows(feeds::FeedQuery),
     Follow(feeds::FeedReply),
+    Delta {
+        room: u64,
+        delta: Delta,
+    },
+    /// A signal for the user `to`, or else for the room's members, but not for the users in `except`.
+    Signal {
+        room: u64,
+        to: Option<u64>,
+        except: Vec<u64>,
+        signal: Signal,
+    },
 }
 
 impl Gossip {
@@ -291,7 +301,7 @@ impl PresenceTable {
 }
 
 impl Service {
-    fn gossip(&self, whisper: &Gossip) {
+    pub(super) fn gossip(&self, whisper: &Gossip) {
         let bytes = whisper.bytes();
         // This fails only if the presence task is not running.
         let _ = self.presence.loopback.send(bytes.clone());
@@ -377,7 +387,7 @@ impl Service {
                 )
             };
             let events = changes.iter().map(encode).collect();
-            hub.emit_ephemeral("presence", events).await;
+            hub.emit_ephemeral(Ephemeral::Presence, events, &[]).await;
         }
     }
 
@@ -395,8 +405,27 @@ impl Service {
             } => {
                 for hub in self.hubs() {
                     let data = (hub.encoding.typing)(&name, &user, typing);
-                    hub.emit_ephemeral("typing", vec![(Recipients::Members(RoomId(room)), data)])
+                    hub.emit_ephemeral(Ephemeral::Typing, vec![(Recipients::Members(RoomId(room)), data)], &[])
                         .await;
+                }
+            }
+            Gossip::Delta { room, delta } => {
+                for hub in self.hubs() {
+                    let events = vec![(Recipients::Members(RoomId(room)), (hub.encoding.delta)(&delta))];
+                    hub.emit_ephemeral(Ephemeral::Delta, events, &[]).await;
+                }
+            }
+            Gossip::Signal {
+                room,
+                to,
+                except,
+                signal,
+            } => {
+                let to = to.map_or(Recipients::Members(RoomId(room)), |user| Recipients::User(UserId(user)));
+                let except: Vec<UserId> = except.into_iter().map(UserId).collect();
+                for hub in self.hubs() {
+                    let events = vec![(to, (hub.encoding.signal)(&signal))];
+                    hub.emit_ephemeral(Ephemeral::Signal, events, &except).await;
                 }
             }
             Gossip::WhoFollows(question) => {

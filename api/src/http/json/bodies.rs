@@ -8,6 +8,7 @@ use quorate_state_machine::accounts::user_data::VALUE_BYTES_MAX;
 use quorate_state_machine::bus::consumers::DELIVERIES_MAX;
 use quorate_state_machine::bus::txn::{CONDITIONS_MAX, OPERATIONS_MAX};
 use quorate_state_machine::chat::files::MESSAGE_FILES_MAX;
+use quorate_state_machine::chat::signals;
 use quorate_state_machine::limits::{
     ATTRIBUTES_BYTES_MAX, BATCH_MESSAGES_MAX, LOCK_DATA_BYTES_MAX, MESSAGE_ATTRIBUTES_BYTES_MAX, NEW_ROOM_MEMBERS_MAX,
     RECEIPT_ROOMS_MAX,
@@ -17,11 +18,12 @@ use serde_json::value::RawValue;
 
 use super::lists::{List, Map, Set};
 use super::raw::{CanonicalObject, CanonicalValue, LastWins};
-use super::{OnlyObject, non_null};
+use super::{OnlyObject, non_null, nullable};
 
 pub(crate) type Attributes = CanonicalObject<ATTRIBUTES_BYTES_MAX>;
 pub(crate) type MessageAttributes = CanonicalObject<MESSAGE_ATTRIBUTES_BYTES_MAX>;
 pub(crate) type LockData = CanonicalValue<LOCK_DATA_BYTES_MAX>;
+pub(crate) type SignalData = CanonicalValue<{ signals::DATA_BYTES_MAX }>;
 pub(crate) type StoredValue = CanonicalValue<VALUE_BYTES_MAX>;
 pub(crate) type Files = List<String, MESSAGE_FILES_MAX>;
 pub(crate) type Messages = List<OnlyObject<BatchPost>, BATCH_MESSAGES_MAX>;
@@ -55,6 +57,34 @@ pub(crate) struct BatchPost {
     pub(crate) mentions: Option<wire::Mentions>,
     #[serde(default, skip_serializing_if = "List::is_empty")]
     pub(crate) files: Files,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) streaming: bool,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct MessagePatch {
+    #[serde(deserialize_with = "non_null")]
+    pub(crate) text: Option<String>,
+    #[serde(deserialize_with = "non_null")]
+    pub(crate) mentions: Option<wire::Mentions>,
+    #[serde(deserialize_with = "nullable")]
+    pub(crate) attributes: Option<Option<MessageAttributes>>,
+    #[serde(deserialize_with = "non_null")]
+    pub(crate) files: Option<Files>,
+    #[serde(deserialize_with = "non_null")]
+    pub(crate) streaming: Option<bool>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewSignal {
+    #[serde(rename = "type")]
+    pub(crate) type_: String,
+    #[serde(default, deserialize_with = "non_null")]
+    pub(crate) to: Option<String>,
+    #[serde(default, deserialize_with = "non_null")]
+    pub(crate) data: Option<SignalData>,
 }
 
 /// Used for messages that the node creates itself.
@@ -197,6 +227,13 @@ pub(crate) struct PutGroup {
 #[serde(deny_unknown_fields)]
 pub(crate) struct Acknowledge {
     pub(crate) ids: Deliveries,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ExtendDeliveries {
+    pub(crate) ids: Deliveries,
+    pub(crate) visibility_ms: u64,
 }
 
 #[derive(Deserialize)]

@@ -54,7 +54,7 @@ pub(super) fn routes(table: Table) -> Table {
             async |call: Call| remove(&call, Some(call.name("user")?), Factor::All).await,
         )
         .add(
-            Operation::challenge(
+            Operation::ephemeral_post(
                 "/v1/me/totp/begin",
                 "beginTotp",
                 "Get a secret for an authenticator app",

@@ -76,7 +76,7 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Second factors")
         .add(
-            Operation::challenge(
+            Operation::ephemeral_post(
                 "/v1/me/passkeys/begin",
                 "beginPasskey",
                 "Get a challenge for a new passkey",
@@ -109,7 +109,7 @@ pub(super) fn routes(table: Table) -> Table {
             async |call: Call| factors::remove(&call, None, Factor::Passkey(Revision(call.seq("id")?.0))).await,
         )
         .add(
-            Operation::challenge(
+            Operation::ephemeral_post(
                 "/v1/me/confirmation/begin",
                 "beginConfirmation",
                 "Get a challenge to confirm the session",
@@ -119,7 +119,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .section("Sessions")
         .add(
-            Operation::challenge(
+            Operation::ephemeral_post(
                 "/v1/sessions/passkey/begin",
                 "beginPasskeySignIn",
                 "Get a challenge to sign in with a passkey",

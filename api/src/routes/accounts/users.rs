@@ -9,7 +9,7 @@ use http::StatusCode;
 use quorate_client::wire;
 use quorate_service::context::Request;
 use quorate_state_machine::accounts::erasure::EraseUser;
-use quorate_state_machine::accounts::users::UpdateGuest;
+use quorate_state_machine::accounts::users::UpdateUserFlags;
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::engine::command::Patch;
 use quorate_state_machine::engine::query::TypedQuery;
@@ -95,7 +95,8 @@ pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Tabl
         )
         .add(
             Operation::patch(one, "updateUser", "Change a user")
-                .description("Only admins and root may set `role` and `guest`. A renamed user can still be found by the old name.")
+                .description("Only admins and root may set `role`, `guest` and `bot`. A renamed user can still be found by the \
+                     old name.")
                 .merge_patch::<UserPatch>()
                 .entity::<wire::User>()
                 .errors(&[Code::Forbidden, Code::AlreadyExists, Code::Conflict, Code::Invalid])
@@ -241,6 +242,7 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
         user: new_name,
         avatar,
         guest,
+        bot,
     } = call.json()?;
     let attributes = match field(attributes) {
         Patch::Set(attributes) => Patch::Set(checks::attributes(attributes)?),
@@ -282,12 +284,9 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
         name: Since(new_name),
         avatar: Since(field(avatar)),
     };
-    let committed = match guest {
-        Some(guest) => {
-            call.write(intent, UpdateGuest::new(command, guest == Some(true)))
-                .await?
-        }
-        None => call.write(intent, command).await?,
+    let committed = match (guest.map(Option::unwrap_or_default), bot.map(Option::unwrap_or_default)) {
+        (None, None) => call.write(intent, command).await?,
+        (guest, bot) => call.write(intent, UpdateUserFlags::new(command, guest, bot)).await?,
     };
     Ok(reply::object(StatusCode::OK, views::user(committed.result.clone()))
         .with_etag(committed.result.rev.0)

@@ -15,7 +15,7 @@ use quorate_state_machine::{Code, ListPage, Position};
 use super::changes;
 use crate::bus::poll;
 use crate::http::cursor::{self, List};
-use crate::http::header_names::IDEMPOTENCY_KEY;
+use crate::http::header_names::{IDEMPOTENCY_KEY, X_LATE};
 use crate::http::json::{Object, bodies};
 use crate::http::operation::Operation;
 use crate::http::params::Params;
@@ -50,7 +50,8 @@ pub(super) fn routes(table: Table) -> Table {
                 "Create a group, or replace its settings",
             ))
             .description(
-                "For admins and services. `position` moves an existing group and drops its pending deliveries.",
+                "For admins and services, and for a bot with the group's name. `position` moves an existing group and \
+                 drops its pending deliveries.",
             )
             .optional_json::<wire::PutGroup>()
             .volatile_entity::<wire::Group>()
@@ -83,11 +84,23 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             post("/v1/consumers/{group}/ack", "ack", "Acknowledge deliveries")
-                .description("Safe to repeat. Deliveries that are not in flight are ignored.")
+                .description("Safe to repeat. Deliveries that are not in flight are counted in `X-Quorate-Late`.")
                 .without_idempotency_key()
                 .json::<wire::Acknowledge>()
-                .no_content(),
+                .no_content_with(X_LATE),
             deliveries::ack,
+        )
+        .add(
+            post(
+                "/v1/consumers/{group}/extend",
+                "extendDeliveries",
+                "Ask for more time for deliveries",
+            )
+            .description("Safe to repeat. It also holds for the member's other deliveries from the same rooms.")
+            .without_idempotency_key()
+            .json::<wire::ExtendDeliveries>()
+            .responds::<wire::Extended>(200),
+            deliveries::extend,
         )
         .add(
             post("/v1/consumers/{group}/nack", "nack", "Return deliveries for a retry")

@@ -194,7 +194,7 @@ async fn post(call: Call) -> Result<Response, Problem> {
             fingerprint: xxh3_128(&call.body),
         }),
         conditions: Conditions::default(),
-        command: MessagesToSend::one(message)?.into_command(room)?.into(),
+        command: MessagesToSend::one(message)?.into_command(room)?,
     };
     let committed = call.app.propose(envelope, options, INCOMING_ROUTE).await?;
     Ok(reply::plain(StatusCode::OK, "ok").with_commit(&committed))

@@ -157,7 +157,10 @@ fn response_bytes(commands: &[Command]) -> usize {
         Command::PutCandidate(_) => 32 << 10,
         // These results contain attributes that are already stored.
         Command::EditMessage(_) => 80 << 10,
-        Command::UpdateUser(_) | Command::UpdateGuest(_) | Command::UpdateRoom(_) | Command::OpenDirect(_) => 24 << 10,
+        Command::UpdateMessage(_) => 144 << 10,
+        Command::UpdateUser(_) | Command::UpdateUserFlags(_) | Command::UpdateRoom(_) | Command::OpenDirect(_) => {
+            24 << 10
+        }
         _ => 1 << 10,
     };
     commands.iter().map(of_one).sum()

@@ -3,10 +3,13 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
+use quorate_state_machine::chat::edits::UpdateMessage;
 use quorate_state_machine::engine::codec::Since;
+use quorate_state_machine::engine::command::Patch;
 use quorate_state_machine::{Code, EditMessage, ListPage, ListRevisions, MessageRevision, RedactMessage, Revision};
 
 use crate::http::cursor::{self, List};
+use crate::http::json::{self, bodies};
 use crate::http::operation::Operation;
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
@@ -24,9 +27,9 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Messages")
         .add(
-            Operation::patch(ONE, "editMessage", "Edit a message's text")
+            Operation::patch(ONE, "editMessage", "Edit a message, or finish a streaming one")
                 .description("Allowed for the sender, root and admins. The earlier text is kept as a revision.")
-                .merge_patch::<wire::Edit>()
+                .merge_patch::<wire::MessagePatch>()
                 .entity::<wire::Message>()
                 .errors(&[Code::Conflict, Code::Invalid])
                 .also_in_transactions(),
@@ -53,23 +56,50 @@ pub(super) fn routes(table: Table) -> Table {
         )
 }
 
-/// Edits a message. The merge patch cannot remove a field. Use `DELETE` to remove the text.
 pub(super) async fn edit(call: Call) -> Result<Response, Problem> {
-    let wire::Edit { text, mentions, .. } = call.json()?;
-    checks::text(&text)?;
-    let mentions = mentions.map(sending::mentions);
-    if let Some(mentions) = &mentions {
-        mentions.check(false).map_err(Problem::refused)?;
+    let patch: bodies::MessagePatch = call.json()?;
+    patch.text.as_deref().map_or(Ok(()), checks::text)?;
+    let attributes = patch
+        .attributes
+        .map(|attributes| attributes.map(checks::attributes).transpose());
+    let attributes = json::patch(attributes.transpose()?);
+    let files = patch.files.as_ref().map(sending::file_ids).transpose()?;
+    if patch.streaming == Some(true) {
+        return Err(Problem::bad_request(
+            "streaming: only a new message can start streaming",
+        ));
     }
     let intent = call.write_intent()?;
     let (room, seq) = (call.name("room")?, call.seq("seq")?);
-    let edit = EditMessage {
-        room,
-        seq,
-        text,
-        mentions: Since(mentions),
+    let mentions = patch.mentions.map(sending::mentions);
+    // Use the older command where it is enough, because it also works below cluster version 5.
+    let is_basic = attributes == Patch::Keep && files.is_none() && patch.streaming.is_none();
+    let committed = match patch.text {
+        Some(text) if is_basic => {
+            let mentions = Since(mentions);
+            call.write_checked(
+                intent,
+                EditMessage {
+                    room,
+                    seq,
+                    text,
+                    mentions,
+                },
+            )
+            .await?
+        }
+        None if is_basic && mentions.is_none() => {
+            return Err(Problem::bad_request(
+                "give at least one of `text`, `mentions`, `attributes` and `files`",
+            ));
+        }
+        text => {
+            let mut update = UpdateMessage::new(room, seq);
+            (update.text, update.mentions, update.attributes) = (text, mentions, attributes);
+            (update.files, update.finishes) = (files, patch.streaming.is_some());
+            call.write_checked(intent, update).await?
+        }
     };
-    let committed = call.write(intent, edit).await?;
     let message = committed.result.borrowed();
     Ok(reply::message(&message)
         .with_etag(message.rev.0)

@@ -4,7 +4,7 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_state_machine::engine::apply::SendResponse;
-use quorate_state_machine::{Code, GetMessage, GetPage, Page, Seq};
+use quorate_state_machine::{Code, GetMessage, GetPage, Page, SendMessages, Seq};
 use serde_json::json;
 
 use super::{reactions, threads};
@@ -44,7 +44,7 @@ pub(super) fn routes(table: Table) -> Table {
                 .description("With a `client_id`, the request is safe to repeat for as long as the message exists.")
                 .json::<wire::Post>()
                 .created::<wire::Sent>()
-                .errors(&[Code::Invalid])
+                .errors(&[Code::Conflict, Code::Invalid])
                 .also_in_transactions(),
             send,
         )
@@ -91,7 +91,8 @@ pub(super) async fn send_batch(call: Call) -> Result<Response, Problem> {
 async fn send_all(call: &Call, outgoing: MessagesToSend) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let room = call.name("room")?;
-    let committed = call.write(intent, outgoing.into_command(room)?).await?;
+    let committed = call.write_any(intent, outgoing.into_command(room)?).await?;
+    let committed = committed.into_typed::<SendMessages>()?;
     let response = match &committed.result {
         SendResponse::One(sent) => reply::json(StatusCode::CREATED, &sending::render_sent(sent))?
             .with_etag(sent.rev.0)

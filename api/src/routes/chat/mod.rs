@@ -18,6 +18,7 @@ mod rooms;
 mod search;
 mod socket;
 mod stream;
+mod streaming;
 mod threads;
 mod user_feed;
 
@@ -28,6 +29,7 @@ pub(super) fn routes(mut table: Table) -> Table {
     table = members::routes(table);
     table = messages::routes(table);
     table = edits::routes(table);
+    table = streaming::routes(table);
     table = files::routes(table);
     table = reactions::routes(table);
     table = pins::routes(table);

@@ -3,9 +3,10 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_service::sync::presence::{TYPING_MEMBERS_MAX, WATCHED_MAX};
+use quorate_service::sync::presence::WATCHED_MAX;
 use quorate_state_machine::accounts::presence::FindWatchable;
 use quorate_state_machine::chat::members::{CheckTyping, Typist};
+use quorate_state_machine::chat::signals::BROADCAST_MEMBERS_MAX;
 use quorate_state_machine::{Code, User, UserId, WhoAmI, fields};
 use serde_json::json;
 
@@ -70,7 +71,7 @@ pub(super) async fn typing(call: Call) -> Result<Response, Problem> {
         user,
         members,
     } = read.answer;
-    if members <= TYPING_MEMBERS_MAX {
+    if members <= BROADCAST_MEMBERS_MAX {
         call.app.announce_typing((id, room), user, typing);
     }
     Ok(reply::empty(StatusCode::NO_CONTENT).with_position(read.position))

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::response::Response;
 use http::{Method, header};
 use hyper::upgrade::OnUpgrade;
-use quorate_client::wire::socket::{SocketFrame, SocketNews};
+use quorate_client::wire::socket::{ClientFrame, NodeFrame};
 use quorate_service::admission::concurrency::Class;
 
 use crate::http::credentials;
@@ -30,7 +30,7 @@ pub(super) fn routes(table: Table) -> Table {
              subprotocols `quorate.v1` and `bearer.TOKEN`.",
         )
         .without_min_position()
-        .socket::<SocketFrame<'_>, SocketNews>(),
+        .socket::<ClientFrame<'_>, NodeFrame>(),
         open,
     )
 }

@@ -8,7 +8,7 @@ use axum::response::Response;
 use http::{HeaderValue, StatusCode};
 use quorate_client::wire;
 use quorate_service::replica::Level;
-use quorate_service::sync::hub::{EncodedEvent, FRAME_BYTES, Reader, bytes_of, recent};
+use quorate_service::sync::hub::{EncodedEvent, Extras, FRAME_BYTES, Reader, bytes_of, recent};
 use quorate_service::sync::presence::find;
 use quorate_state_machine::{
     Caller, Code, GetSummaries, GetSummary, ListInvitations, Position, Revision, RoomId, UserId, WhoAmI,
@@ -44,6 +44,11 @@ const POSITION: Parameter = Parameter::optional(
     || json!({"type": "string", "format": "quorate-position", "examples": ["1.1.907"]}),
     "Return the events after this position. By default, only new events are returned.",
 );
+const WITH: Parameter = Parameter::optional(
+    "with",
+    || json!({"type": "string", "enum": ["deltas", "signals", "deltas,signals"]}),
+    "Further events: `deltas` for the text of streaming messages as it is written, and `signals`.",
+);
 
 pub(super) fn routes(table: Table) -> Table {
     table
@@ -68,7 +73,7 @@ pub(super) fn routes(table: Table) -> Table {
                     "Server-Sent Events from all the caller's rooms, in one ordered stream. `Last-Event-ID` overrides \
                      `position`.",
                 )
-                .query(&[POSITION, PRESENCE])
+                .query(&[POSITION, PRESENCE, WITH])
                 .header(LAST_EVENT_ID)
                 .errors(&[Code::Forbidden, Code::Conflict])
                 .events::<wire::events::FeedEvents>(),
@@ -79,7 +84,7 @@ pub(super) fn routes(table: Table) -> Table {
                 .description(
                     "Returns the events of `/v1/stream` by long poll. Repeat with the `position` of the response.",
                 )
-                .query(&[POSITION, WAIT_MS, PRESENCE])
+                .query(&[POSITION, WAIT_MS, PRESENCE, WITH])
                 .responds::<wire::Sync>(200)
                 .errors(&[Code::Forbidden, Code::Conflict]),
             sync,
@@ -136,6 +141,7 @@ pub(super) async fn overview(call: Call) -> Result<Response, Problem> {
         caller: &intent.caller()?,
         user: who.answer.id,
         at_least: who.position.revision,
+        extras: Extras::default(),
     };
     // Fetch one extra room to find out whether there is another page.
     let found = recent(&call.app.hub, &reader, behind, limit as usize + 1).await;
@@ -207,9 +213,17 @@ async fn subscriber(call: &Call, params: &Params, given: Option<Position>) -> Re
     })
 }
 
+fn extras(params: &Params) -> Result<Extras, Problem> {
+    let names = params.get(WITH.name).into_iter().flat_map(|names| names.split(','));
+    let wanted: Result<Vec<wire::FeedExtra>, _> = names.map(|name| name.to_owned().try_into()).collect();
+    Ok(Extras::of(
+        &wanted.map_err(|why| Problem::bad_request(format!("with: {why}")))?,
+    ))
+}
+
 pub(super) async fn stream(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
-    let given = params.position(POSITION.name)?;
+    let (given, extras) = (params.position(POSITION.name)?, extras(&params)?);
     let resumed = headers::position(&call.parts.headers, &LAST_EVENT_ID)?;
     let permit = call.begin_stream().await?;
     let Subscriber {
@@ -227,6 +241,7 @@ pub(super) async fn stream(call: Call) -> Result<Response, Problem> {
         at_least: now,
         listens: true,
         watches,
+        extras,
     };
     let body = run::stream(&call.app, start, permit).await;
     let body = body.map_err(|error| problem(error, call.path_and_query()))?;
@@ -237,7 +252,7 @@ pub(super) async fn stream(call: Call) -> Result<Response, Problem> {
 
 pub(super) async fn sync(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
-    let given = params.position(POSITION.name)?;
+    let (given, extras) = (params.position(POSITION.name)?, extras(&params)?);
     let wait_ms = params.wait_ms()?;
     let Subscriber {
         caller,
@@ -257,6 +272,7 @@ pub(super) async fn sync(call: Call) -> Result<Response, Problem> {
         at_least: now,
         listens: wait_ms > 0,
         watches,
+        extras,
     };
     let refused = |error| problem(error, call.path_and_query());
     let (until, deadline) = (Instant::now() + Duration::from_millis(wait_ms), call.deadline()?);

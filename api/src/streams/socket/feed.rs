@@ -11,6 +11,7 @@ use quorate_state_machine::{Position, WhoAmI};
 use tokio::time::Instant;
 
 use super::ROUTE;
+use super::frame::FollowRequest;
 use super::session::SocketSession;
 use crate::http::problem::Problem;
 use crate::http::request::deadline_within;
@@ -46,14 +47,9 @@ pub(super) struct ActiveFeed {
 
 impl SocketSession {
     /// Starts a feed for a `follow` request. The response frame is sent first, followed by the feed's events.
-    pub(super) fn begin_feed(
-        self: Arc<Self>,
-        id: String,
-        position: Option<Position>,
-        watches: Vec<String>,
-    ) -> NextStep {
+    pub(super) fn begin_feed(self: Arc<Self>, id: String, request: FollowRequest) -> NextStep {
         async move {
-            match self.subscribe(position, watches).await {
+            match self.subscribe(request).await {
                 Ok((began, subscription, missed)) => {
                     let began = serde_json::json!({ "type": "following", "id": id, "position": began.to_string() });
                     let frames = [(began.to_string(), None)].into_iter().chain(frames_of(missed));
@@ -106,11 +102,12 @@ impl SocketSession {
         }
     }
 
-    async fn subscribe(
-        &self,
-        position: Option<Position>,
-        watches: Vec<String>,
-    ) -> Result<(Position, Subscription, Batch), Problem> {
+    async fn subscribe(&self, request: FollowRequest) -> Result<(Position, Subscription, Batch), Problem> {
+        let FollowRequest {
+            position,
+            watches,
+            extras,
+        } = request;
         self.app.long_work.pace().await;
         let options = ReadOptions {
             deadline: deadline_within(self.app.limits.request_timeout),
@@ -134,6 +131,7 @@ impl SocketSession {
             at_least: now.revision,
             listens: true,
             watches,
+            extras,
         };
         let begun = Subscription::begin(Arc::clone(&self.app), start).await;
         let (subscription, missed) = begun.map_err(|feed_error| problem(feed_error, ROUTE))?;

@@ -5,12 +5,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::Method;
-use quorate_client::wire::Mentions;
+use quorate_client::wire::{FeedExtra, Mentions};
 use quorate_service::config::REQUEST_TIMEOUT_MAX_MS;
 use quorate_service::error::truncate_detail;
+use quorate_service::sync::hub::Extras;
 use quorate_service::sync::presence::WATCHED_MAX;
+use quorate_state_machine::chat::streaming::Chunk;
 use quorate_state_machine::limits::KEY_BYTES_MAX;
-use quorate_state_machine::{Conditions, Idempotency, Position, Revision, SendMessages, fields};
+use quorate_state_machine::{Command, Conditions, Idempotency, Position, Revision, Seq, fields};
 use serde::{Deserialize, Serialize};
 
 use crate::http::json::bodies::{BatchPost, Files, MessageAttributes, Messages, PostBatch};
@@ -31,15 +33,24 @@ pub(super) struct Frame {
 #[derive(Debug)]
 pub(super) enum FrameRequest {
     Ping,
-    /// Follows the user feed after the given position, with the presence of the listed users.
-    Follow(Option<Position>, Vec<String>),
+    Follow(FollowRequest),
     Send(Box<SendRequest>),
+    Append { room: String, seq: Seq, chunk: Chunk },
+}
+
+/// A request to follow the user feed.
+#[derive(Debug)]
+pub(super) struct FollowRequest {
+    pub(super) position: Option<Position>,
+    /// The users whose presence events the client wants.
+    pub(super) watches: Vec<String>,
+    pub(super) extras: Extras,
 }
 
 /// A request to send messages, with the data that HTTP would carry in the path, headers and body.
 #[derive(Debug)]
 pub(super) struct SendRequest {
-    pub(super) command: SendMessages,
+    pub(super) command: Command,
     pub(super) conditions: Conditions,
     pub(super) idempotency: Option<Idempotency>,
     pub(super) timeout: Option<Duration>,
@@ -92,6 +103,14 @@ struct Fields<'a> {
     position: Option<String>,
     #[serde(default, deserialize_with = "non_null")]
     presence: Option<List<String, WATCHED_MAX>>,
+    #[serde(default, deserialize_with = "non_null")]
+    with: Option<List<FeedExtra, 2>>,
+    #[serde(default, deserialize_with = "non_null")]
+    streaming: Option<bool>,
+    #[serde(default, deserialize_with = "non_null")]
+    seq: Option<u64>,
+    #[serde(default, deserialize_with = "non_null")]
+    offset: Option<u64>,
 }
 
 /// The fields that are still extracted for the error response when the whole frame cannot be parsed.
@@ -119,7 +138,7 @@ pub(super) fn id_of(text: &str) -> Option<String> {
     Head::of(text).id()
 }
 
-const TYPES: &str = "send, send_batch, follow and ping";
+const TYPES: &str = "send, send_batch, append, follow and ping";
 
 impl Frame {
     pub(super) fn parse(text: &str) -> Result<Self, RejectedFrame> {
@@ -127,7 +146,7 @@ impl Frame {
             let head = Head::of(text);
             let problem = match &head.type_ {
                 // Report the unknown type, not the unknown fields that come with it.
-                Some(type_) if !matches!(type_.as_str(), "send" | "send_batch" | "follow" | "ping") => {
+                Some(type_) if !matches!(type_.as_str(), "send" | "send_batch" | "append" | "follow" | "ping") => {
                     unknown_type(type_)
                 }
                 _ => Problem::bad_request(truncate_detail(format_args!("failed to read the frame: {error}"))),
@@ -158,7 +177,7 @@ fn is_id(id: &str) -> bool {
 
 impl Fields<'_> {
     fn into_request(self) -> Result<FrameRequest, Problem> {
-        let has_message = self.text.is_some()
+        let has_more_than_text = self.streaming.is_some()
             || self.client_id.is_some()
             || self.kind.is_some()
             || self.reply_to.is_some()
@@ -166,14 +185,26 @@ impl Fields<'_> {
             || self.thread.is_some()
             || self.mentions.is_some()
             || self.files.is_some();
+        let has_message = self.text.is_some() || has_more_than_text;
         let conditional = self.idempotency_key.is_some()
             || self.if_lock.is_some()
             || self.if_match.is_some()
             || self.timeout_ms.is_some();
         let is_bare = !(has_message || conditional || self.room.is_some() || self.messages.is_some());
         match &*self.type_ {
-            "send" | "send_batch" | "ping" if self.position.is_some() => Err(misplaced("position", "follow")),
-            "send" | "send_batch" | "ping" if self.presence.is_some() => Err(misplaced("presence", "follow")),
+            "send" | "send_batch" | "append" | "ping" if self.position.is_some() => {
+                Err(misplaced("position", "follow"))
+            }
+            "send" | "send_batch" | "append" | "ping" if self.presence.is_some() => {
+                Err(misplaced("presence", "follow"))
+            }
+            "send" | "send_batch" | "append" | "ping" if self.with.is_some() => Err(misplaced("with", "follow")),
+            "send" | "send_batch" | "follow" | "ping" if self.seq.is_some() => Err(misplaced("seq", "append")),
+            "send" | "send_batch" | "follow" | "ping" if self.offset.is_some() => Err(misplaced("offset", "append")),
+            "append" if has_more_than_text || conditional || self.messages.is_some() => Err(Problem::bad_request(
+                "an `append` frame may have only the fields `id`, `room`, `seq`, `offset` and `text`",
+            )),
+            "append" => self.into_append(),
             "send" if self.messages.is_some() => Err(misplaced("messages", "send_batch")),
             "send" => self.into_send().map(FrameRequest::Send),
             "send_batch" if has_message => Err(Problem::bad_request(
@@ -181,8 +212,8 @@ impl Fields<'_> {
             )),
             "send_batch" => self.into_batch().map(FrameRequest::Send),
             "ping" | "follow" if !is_bare => Err(Problem::bad_request(
-                "a `ping` frame may have only the field `id`, and a `follow` frame only `id`, `position` and \
-                 `presence`",
+                "a `ping` frame may have only the field `id`, and a `follow` frame only `id`, `position`, \
+                 `presence` and `with`",
             )),
             "ping" => Ok(FrameRequest::Ping),
             "follow" => {
@@ -193,10 +224,23 @@ impl Fields<'_> {
                         "the frame's `position` is not valid: use a position from an earlier response or event",
                     )
                 })?;
-                Ok(FrameRequest::Follow(position, self.presence.unwrap_or_default().0))
+                Ok(FrameRequest::Follow(FollowRequest {
+                    position,
+                    watches: self.presence.unwrap_or_default().0,
+                    extras: self.with.map(|with| Extras::of(&with.0)).unwrap_or_default(),
+                }))
             }
             other => Err(unknown_type(other)),
         }
+    }
+
+    fn into_append(self) -> Result<FrameRequest, Problem> {
+        let offset = self.offset.ok_or_else(|| missing("offset"))?;
+        let chunk = Chunk::new(offset, self.text.ok_or_else(|| missing("text"))?);
+        let room = self.room.ok_or_else(|| missing("room"))?;
+        checks::name("room", &room)?;
+        let seq = Seq(self.seq.ok_or_else(|| missing("seq"))?);
+        Ok(FrameRequest::Append { room, seq, chunk })
     }
 
     fn into_send(mut self) -> Result<Box<SendRequest>, Problem> {
@@ -209,6 +253,7 @@ impl Fields<'_> {
             thread: self.thread,
             mentions: self.mentions.take(),
             files: self.files.take().unwrap_or_default(),
+            streaming: self.streaming.unwrap_or_default(),
             ..BatchPost::default()
         };
         let canonical = self.idempotency_key.is_some().then(|| canonical(&message));
@@ -292,6 +337,7 @@ fn misplaced(field: &str, type_: &str) -> Problem {
 mod tests {
     use quorate_client::wire::NewMessage;
     use quorate_client::wire::socket::{SendConditions, SocketRequest};
+    use quorate_state_machine::SendMessages;
 
     use super::*;
 
@@ -392,7 +438,9 @@ mod tests {
             idempotency,
             timeout,
         } = send(&text);
-        let SendMessages { room, messages, batch } = command;
+        let Command::SendMessages(SendMessages { room, messages, batch }) = command else {
+            panic!("{command:?}")
+        };
         assert_eq!((room.as_str(), messages.len(), batch), ("张", 1, false));
         assert_eq!(
             (messages[0].text.as_str(), timeout),

@@ -133,9 +133,9 @@ impl SocketSession {
                         }
                         Admitted::Answer(answer) => transport.send_response(&answer),
                         Admitted::Follow { id, .. } if is_beginning => transport.send_response(&self.refuse_second_follow(id)),
-                        Admitted::Follow { id, position, watches } => {
+                        Admitted::Follow { id, request } => {
                             is_beginning = true;
-                            begins = Some(Arc::clone(&self).begin_feed(id, position, watches)).into();
+                            begins = Some(Arc::clone(&self).begin_feed(id, request)).into();
                         }
                     },
                     Event::Binary => transport.send_response(&self.refuse_binary()),

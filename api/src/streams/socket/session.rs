@@ -6,18 +6,20 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use futures::FutureExt;
-use quorate_client::wire::socket::{Hello, SocketAnswer};
+use quorate_client::wire::socket::{Hello, NodeFrame, SocketAnswer, SocketAppended};
 use quorate_service::admission::budget::{LARGE_BYTES, Share};
 use quorate_service::admission::concurrency::{Class, Permit};
 use quorate_service::admission::offload::block_in_place_if;
 use quorate_service::admission::rate_key::RateKey;
 use quorate_service::replica::WriteOptions;
+use quorate_service::sync::streaming::Target;
+use quorate_state_machine::chat::streaming::Chunk;
 use quorate_state_machine::engine::apply::SendResponse;
-use quorate_state_machine::{Caller, Envelope, Position, SendMessages, SpaceId};
+use quorate_state_machine::{Caller, Command, Envelope, SendMessages, SpaceId};
 use tokio::sync::SemaphorePermit;
 
 use super::ROUTE;
-use super::frame::{self, Frame, FrameRequest, RejectedFrame, SendRequest};
+use super::frame::{self, FollowRequest, Frame, FrameRequest, RejectedFrame, SendRequest};
 use crate::app::App;
 use crate::http::middleware::AccessLog;
 use crate::http::problem::Problem;
@@ -38,12 +40,7 @@ pub(crate) struct SocketSession {
 
 /// The immediate result of admitting a frame.
 pub(super) enum Admitted {
-    Follow {
-        id: String,
-        position: Option<Position>,
-        /// The users whose presence events the client wants.
-        watches: Vec<String>,
-    },
+    Follow { id: String, request: FollowRequest },
     Work(Box<InFlightRequest>),
     Answer(Box<SocketAnswer>),
 }
@@ -52,8 +49,8 @@ pub(super) enum Admitted {
 pub(super) struct InFlightRequest {
     id: String,
     method: &'static str,
-    envelope: Envelope,
-    options: WriteOptions,
+    work: Work,
+    deadline: Instant,
     started_at: Instant,
     /// The size of the request's frame.
     pub(super) bytes: usize,
@@ -61,9 +58,14 @@ pub(super) struct InFlightRequest {
     _permit: Permit,
 }
 
+enum Work {
+    Send(Box<Envelope>),
+    Append(Target, Chunk),
+}
+
 /// The response to a finished request, with the size of the request's frame.
 pub(super) struct FinishedRequest {
-    pub(super) answer: SocketAnswer,
+    pub(super) answer: NodeFrame,
     pub(super) bytes: usize,
 }
 
@@ -122,10 +124,34 @@ impl SocketSession {
 
     fn try_admit(&self, text: &str, mut share: Share, begun: Instant) -> Result<Admitted, RejectedFrame> {
         let Frame { id, request: ask } = Frame::parse(text)?;
-        let send = match ask {
+        let (caller, default_timeout) = (self.caller.clone(), self.app.limits.request_timeout);
+        let (method, work, timeout) = match ask {
             FrameRequest::Ping => return Ok(Admitted::Answer(Box::new(SocketAnswer::Pong { id }))),
-            FrameRequest::Follow(position, watches) => return Ok(Admitted::Follow { id, position, watches }),
-            FrameRequest::Send(send) => send,
+            FrameRequest::Follow(request) => return Ok(Admitted::Follow { id, request }),
+            FrameRequest::Append { room, seq, chunk } => {
+                ("append", Work::Append(Target { caller, room, seq }, chunk), None)
+            }
+            FrameRequest::Send(send) => {
+                let SendRequest {
+                    command,
+                    conditions,
+                    idempotency,
+                    timeout,
+                } = *send;
+                let method = match command {
+                    Command::SendMessages(SendMessages { batch: true, .. }) => "send_batch",
+                    _ => "send",
+                };
+                let envelope = Envelope {
+                    space: SpaceId::MAIN,
+                    caller,
+                    request_id: self.request_id_of(Some(&id)),
+                    idempotency,
+                    conditions,
+                    command,
+                };
+                (method, Work::Send(Box::new(envelope)), timeout)
+            }
         };
         let reserved = (self.app.bodies.grow(&mut share, text.len())).and_then(|()| {
             self.app
@@ -136,31 +162,11 @@ impl SocketSession {
             Ok(permit) => permit,
             Err(problem) => return Err(RejectedFrame { id: Some(id), problem }),
         };
-        let SendRequest {
-            command,
-            conditions,
-            idempotency,
-            timeout,
-        } = *send;
-        let method = match command.batch {
-            true => "send_batch",
-            false => "send",
-        };
         Ok(Admitted::Work(Box::new(InFlightRequest {
-            method,
-            envelope: Envelope {
-                space: SpaceId::MAIN,
-                caller: self.caller.clone(),
-                request_id: self.request_id_of(Some(&id)),
-                idempotency,
-                conditions,
-                command: command.into(),
-            },
             id,
-            options: WriteOptions {
-                deadline: deadline_within(timeout.unwrap_or(self.app.limits.request_timeout)),
-                redirect: false,
-            },
+            method,
+            work,
+            deadline: deadline_within(timeout.unwrap_or(default_timeout)),
             started_at: begun,
             bytes: text.len(),
             _share: share,
@@ -182,21 +188,20 @@ impl SocketSession {
         self.refusal(None, problem, UNKNOWN_METHOD, Instant::now())
     }
 
-    /// Proposes the command and returns the response. A panic fails only this request, not the others on the socket.
-    pub(super) async fn perform(self: Arc<Self>, work: Box<InFlightRequest>) -> FinishedRequest {
+    /// Carries out the request and returns the response. A panic fails only this request, not the others on the socket.
+    pub(super) async fn perform(self: Arc<Self>, request: Box<InFlightRequest>) -> FinishedRequest {
         let InFlightRequest {
             id,
             method,
-            envelope,
-            options,
+            work,
+            deadline,
             started_at: begun,
             bytes,
             _share,
             _permit,
-        } = *work;
-        let performed = AssertUnwindSafe(self.propose(&id, envelope, options))
-            .catch_unwind()
-            .await;
+        } = *request;
+        let status = if matches!(work, Work::Send(_)) { 201 } else { 200 };
+        let performed = AssertUnwindSafe(self.answer(&id, work, deadline)).catch_unwind().await;
         let answer = performed.unwrap_or_else(|_panic| {
             Err(Problem::internal(
                 "the request failed because of a bug in this node",
@@ -205,20 +210,31 @@ impl SocketSession {
         });
         let answer = match answer {
             Ok(answer) => {
-                self.log_access(Some(&id), method, 201, begun);
+                self.log_access(Some(&id), method, status, begun);
                 answer
             }
-            Err(problem) => self.refusal(Some(id), problem, method, begun),
+            Err(problem) => self.refusal(Some(id), problem, method, begun).into(),
         };
         FinishedRequest { answer, bytes }
     }
 
-    async fn propose(&self, id: &str, envelope: Envelope, options: WriteOptions) -> Result<SocketAnswer, Problem> {
+    async fn answer(&self, id: &str, work: Work, deadline: Instant) -> Result<NodeFrame, Problem> {
+        let envelope = match work {
+            Work::Send(envelope) => *envelope,
+            Work::Append(target, chunk) => {
+                let appended = self.app.service.append(target, chunk, deadline).await?;
+                return Ok(NodeFrame::Appended(SocketAppended::new(id.to_owned(), appended)));
+            }
+        };
+        let options = WriteOptions {
+            deadline,
+            redirect: false,
+        };
         let committed = self.app.propose(envelope, options, ROUTE).await?;
         let committed = committed.into_typed::<SendMessages>()?;
         let (id, position) = (id.to_owned(), committed.position.to_string());
         let replayed = committed.replayed;
-        Ok(match &committed.result {
+        let answer = match &committed.result {
             SendResponse::One(sent) => SocketAnswer::Sent {
                 id,
                 sent: sending::render_sent(sent),
@@ -231,7 +247,8 @@ impl SocketSession {
                 position,
                 replayed,
             },
-        })
+        };
+        Ok(answer.into())
     }
 
     pub(super) fn refusal(

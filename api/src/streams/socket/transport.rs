@@ -11,7 +11,6 @@ use std::time::Duration;
 use futures::{FutureExt, SinkExt, StreamExt};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
-use quorate_client::wire::socket::SocketAnswer;
 use quorate_service::Service;
 use quorate_service::admission::budget::Share;
 use quorate_service::admission::rate_key::RateKey;
@@ -120,7 +119,7 @@ impl Transport {
     }
 
     /// Queues a response. It is flushed at the latest when the socket has nothing else to do.
-    pub(super) fn send_response(&mut self, answer: &SocketAnswer) {
+    pub(super) fn send_response(&mut self, answer: &impl serde::Serialize) {
         self.send_text(
             serde_json::to_string(answer).expect("a response holds only strings and numbers"),
             None,

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use quorate_client::wire;
 use quorate_service::sync::hub::{EncodedEvent, Encoding};
 use quorate_service::sync::presence::PresenceChange;
+use quorate_service::sync::signals::Signal;
 use quorate_state_machine::chat::receipts::MemberReceipts;
 use quorate_state_machine::{FeedEvent, FeedEventBody, Position, PrivateEvent, Unread};
 
@@ -17,6 +18,8 @@ pub(crate) const ENCODING: Encoding = Encoding {
     event: encode,
     typing,
     presence,
+    delta: |delta| sse::json(delta).into(),
+    signal,
 };
 
 /// Returns a bookmark, which says that all of the user's events up to `position` were delivered.
@@ -42,6 +45,16 @@ pub(crate) fn expired(position: Position) -> EncodedEvent {
 
 fn typing(room: &str, user: &str, typing: bool) -> Bytes {
     sse::json(&serde_json::json!({ "room": room, "user": user, "typing": typing })).into()
+}
+
+fn signal(signal: &Signal) -> Bytes {
+    let object = Object::default()
+        .field("room", &signal.room)
+        .field("sender", &signal.sender)
+        .field("type", &signal.type_)
+        .optional("to", signal.to.as_ref())
+        .stored("data", signal.data.as_deref());
+    object.finish().into()
 }
 
 pub(super) fn presence(change: &PresenceChange) -> Bytes {

@@ -10,7 +10,7 @@ use quorate_service::admission::offload::run_blocking;
 use quorate_service::admission::rate_key::RateKey;
 use quorate_service::replica::ReplicaError;
 use quorate_service::sync::hub::{
-    self, CatchUp, EncodedEvent, EventBatch, EventReceiver, FeedError, Listen, RETRY_AFTER, Reader, bytes_of,
+    self, CatchUp, EncodedEvent, EventBatch, EventReceiver, Extras, FeedError, Listen, RETRY_AFTER, Reader, bytes_of,
 };
 use quorate_service::sync::presence::Watch;
 use quorate_state_machine::{Caller, Code, Position, Revision, UserId};
@@ -40,6 +40,7 @@ pub(crate) struct Subscription {
     /// Whether the last read from the queue of live events emptied it.
     is_drained: bool,
     watch: Option<Watch>,
+    extras: Extras,
     /// Whether this subscription counts as an open feed, which suppresses the user's push notifications.
     is_open: bool,
 }
@@ -66,6 +67,7 @@ pub(crate) struct Start {
     pub(crate) listens: bool,
     /// The ids and names of the users whose presence the reader watches.
     pub(crate) watches: Vec<(UserId, String)>,
+    pub(crate) extras: Extras,
 }
 
 /// The events that a reader gets at one time.
@@ -114,6 +116,7 @@ impl Subscription {
             at_least,
             listens,
             watches,
+            extras,
         } = start;
         let watch = (!watches.is_empty()).then(|| app.presence.watch(user, watches));
         let mut this = Self {
@@ -127,6 +130,7 @@ impl Subscription {
             listens,
             is_drained: false,
             watch,
+            extras,
             is_open: false,
         };
         let missed = this.small_step(at_least).await?;
@@ -234,6 +238,7 @@ impl Subscription {
             caller: &self.caller,
             user: self.user,
             at_least,
+            extras: self.extras,
         };
         let caught = hub::catch_up(&self.app.hub, &reader, self.position, self.listen_mode(), LARGE_BYTES).await?;
         let mut missed = caught.map(Missed::of);
@@ -244,7 +249,7 @@ impl Subscription {
     /// Reads a large batch of missed events, after waiting for a permit and for space in the memory budget. If this
     /// future is cancelled, the read keeps its place in the queue for permits.
     pub(crate) async fn large_step(&mut self) -> Result<Batch, FeedError> {
-        let (app, caller) = (Arc::clone(&self.app), self.caller.clone());
+        let (app, caller, extras) = (Arc::clone(&self.app), self.caller.clone(), self.extras);
         let (user, position, stays) = (self.user, self.position, self.listen_mode());
         let step = async move {
             let (rate_key, at_least) = (Some(RateKey::User(user)), Revision(0));
@@ -252,6 +257,7 @@ impl Subscription {
                 caller: &caller,
                 user,
                 at_least,
+                extras,
             };
             // Wait until the hub's index contains this user before taking a concurrency permit, so that no permit is
             // held while the index is rebuilt.

@@ -67,6 +67,27 @@ async fn a_room_has_one_member_at_a_time_and_unacknowledged_changes_are_redelive
 }
 
 #[tokio::test]
+async fn an_extension_delays_the_redelivery_and_a_late_ack_says_so() {
+    let node = start().await;
+    node.send_messages("hall", &["h1"]).await;
+    let ids = pluck(&next(&node, json!({})).await, "/id");
+    let extend = async || {
+        let body = json!({"ids": ids, "visibility_ms": 600_000});
+        post(&node, "extend", body).await.expect(200).json()
+    };
+    assert_eq!(extend().await, json!({"late": []}));
+    node.replica.advance(1000);
+    assert_eq!(next(&node, json!({})).await, json!([]));
+    node.replica.advance(600_000);
+    let again = pluck(&next(&node, json!({})).await, "/id");
+    assert_eq!(extend().await, json!({ "late": ids }));
+    for (ids, late) in [(&ids, Some("1")), (&again, None)] {
+        let reply = post(&node, "ack", json!({ "ids": ids })).await.expect(204);
+        assert_eq!(reply.headers.get("x-quorate-late").map(|it| it.to_str().unwrap()), late);
+    }
+}
+
+#[tokio::test]
 async fn deliveries_that_exceed_the_response_budget_do_not_count_as_an_attempt() {
     let node = Node::with_fixtures_and(limits(|limits| limits.answers_bytes_max = 100 << 10)).await;
     put(&node, GROUP, json!({"events": ["message"]})).await;

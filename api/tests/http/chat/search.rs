@@ -135,6 +135,27 @@ async fn words_are_found_however_they_are_written() {
 }
 
 #[tokio::test]
+async fn a_streaming_message_is_found_when_it_has_ended() {
+    let node = Node::with_fixtures().await;
+    change(
+        &node,
+        "POST",
+        "rooms/hall/messages",
+        json!({"text": "green", "streaming": true}),
+    )
+    .await;
+    assert_eq!(found(&node, "root", "green").await, NOTHING);
+    change(
+        &node,
+        "PATCH",
+        "rooms/hall/messages/1",
+        json!({"text": "green tea", "streaming": false}),
+    )
+    .await;
+    assert_eq!(found(&node, "root", "green").await, ["[green] tea"]);
+}
+
+#[tokio::test]
 async fn nobody_finds_what_they_may_not_read() {
     let node = Node::with_fixtures().await;
     node.send_messages("hall", &["tea for all"]).await;

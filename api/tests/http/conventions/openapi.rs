@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use boon::{Compiler, Draft, Schemas};
 use quorate_service::replica::Verification;
+use quorate_state_machine::feeds::changes::ChangeKind;
 use serde_json::{Value, json};
 
 use crate::contract;
@@ -216,6 +217,20 @@ async fn the_codes_of_errors_are_the_same_everywhere() {
     }
 }
 
+#[tokio::test]
+async fn the_data_of_every_kind_of_change_is_typed() {
+    let document = contract::document().await;
+    let choices = document["components"]["schemas"]["BusChange"]["anyOf"]
+        .as_array()
+        .unwrap();
+    let typed: BTreeSet<&str> = choices
+        .iter()
+        .filter_map(|choice| choice["properties"]["event"]["const"].as_str())
+        .collect();
+    let all: BTreeSet<&str> = ChangeKind::ALL.iter().map(|kind| kind.name()).collect();
+    assert_eq!(typed, all);
+}
+
 /// A placeholder for the token of the lock that an earlier request acquired.
 const TOKEN: &str = "TOKEN";
 
@@ -291,6 +306,26 @@ fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
         ),
         ("GET", "/v1/rooms/hall/messages?after=1", None, 200),
         ("GET", "/v1/rooms/hall/messages/3", None, 200),
+        (
+            "POST",
+            "/v1/rooms/hall/messages",
+            Some(json!({"text": "", "streaming": true})),
+            201,
+        ),
+        (
+            "POST",
+            "/v1/rooms/hall/messages/4/append",
+            Some(json!({"offset": 0, "text": "a"})),
+            200,
+        ),
+        ("POST", "/v1/rooms/hall/messages/4/stop", None, 204),
+        (
+            "PATCH",
+            "/v1/rooms/hall/messages/4",
+            Some(json!({"text": "a", "streaming": false})),
+            200,
+        ),
+        ("POST", "/v1/rooms/hall/signals", Some(json!({"type": "ring"})), 204),
         ("PATCH", "/v1/rooms/hall/messages/1", Some(json!({"text": "uno"})), 200),
         ("GET", "/v1/rooms/hall/messages/1/revisions", None, 200),
         ("PUT", "/v1/rooms/hall/messages/1/reactions/%E2%9D%A4", None, 204),
@@ -377,6 +412,12 @@ fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
         ("PUT", "/v1/consumers/g", Some(json!({"position": "start"})), 200),
         ("POST", "/v1/consumers/g/next", None, 200),
         ("POST", "/v1/consumers/g/ack", Some(json!({"ids": ["1-1"]})), 204),
+        (
+            "POST",
+            "/v1/consumers/g/extend",
+            Some(json!({"ids": ["1-1"], "visibility_ms": 1000})),
+            200,
+        ),
         ("POST", "/v1/consumers/g/nack", Some(json!({"ids": ["1-1"]})), 204),
         ("GET", "/v1/consumers/g/dead", None, 200),
         ("POST", "/v1/consumers/g/dead/requeue", None, 200),

@@ -103,6 +103,21 @@ async fn stored(node: &Node, room: &str) -> Vec<Value> {
 }
 
 #[tokio::test]
+async fn a_check_sees_the_start_and_the_end_of_a_streaming_message_and_edited_attributes() {
+    let (node, filter) = start().await;
+    let start = async |text| ask(&node, "ann", "POST", MESSAGES, json!({"text": text, "streaming": true})).await;
+    let patch = async |body| ask(&node, "ann", "PATCH", &format!("{MESSAGES}/1"), body).await;
+    refused(start("spam").await, REFUSED);
+    start("").await.expect(201);
+    refused(patch(json!({"text": "spam", "streaming": false})).await, REFUSED);
+    patch(json!({"text": "darn", "streaming": false})).await.expect(200);
+    assert_eq!(stored(&node, "hall").await, ["****"]);
+    filter.take();
+    patch(json!({"attributes": {"title": "new"}})).await.expect(200);
+    assert_eq!(filter.take()[0]["messages"][0]["attributes"], json!({"title": "new"}));
+}
+
+#[tokio::test]
 async fn a_check_allows_refuses_or_replaces_sends_batches_and_edits() {
     let (node, filter) = start().await;
     let batch = async |texts: [&str; 2]| {

@@ -4,5 +4,6 @@ mod backlog;
 mod many_readers;
 mod presence;
 pub(crate) mod room_stream;
+mod streaming;
 mod user_feed;
 pub(crate) mod websocket;

@@ -98,6 +98,7 @@ impl Fixture {
             ("bob", "hall", json!({"text": "hi"})),
             ("ann", "den", json!({"text": "hello"})),
             ("bob", "den", json!({"text": "in a thread", "thread": 1})),
+            ("ann", "den", json!({"text": "hello", "streaming": true})),
         ] {
             send_ok(&node, who, "POST", &format!("/v1/rooms/{room}/messages"), body).await;
         }

@@ -16,7 +16,7 @@ const HEADING: &str = "\
 # second line shows how. The probes and `/in/{token}` are left out, because they have no caller.
 #
 # The caller is always ann, and the file, the lock and the sessions that the requests name are ann's. All requests name
-# the same group. Its message 1 is ann's if ann ever was a member, and message 2 is that of the plain member bob.
+# the same group. Its messages 1 and 3 are ann's if ann ever was a member, and message 2 is that of the plain member bob.
 # The last part has further requests, which need other rights. Eve shares no room with ann.
 #
 ";
@@ -110,6 +110,7 @@ async fn prepare(world: &Fixture, kind: &Kind) -> Node {
            {creator} POST   /v1/rooms {{"room":"den","kind":"{room}","members":{members}}}
            {author}  POST   /v1/rooms/den/messages {{"text":"hello"}}
            bob       POST   /v1/rooms/den/messages {{"text":"in a thread","thread":1}}
+           {author}  POST   /v1/rooms/den/messages {{"text":"hello","streaming":true}}
            bob       PUT    /v1/rooms/den/messages/1/reactions/tea
            {creator} POST   /v1/rooms/den/messages/2/reports {{"reason":"rude"}}"#
     );

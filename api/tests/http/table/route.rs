@@ -121,6 +121,8 @@ impl Route {
                 "/v1/files/{file}/link",
                 "/v1/me/totp/begin",
                 "/v1/presence",
+                "/v1/rooms/{room}/messages/{seq}/append",
+                "/v1/rooms/{room}/signals",
                 "/v1/rooms/{room}/typing",
             ]
             .contains(&self.pattern)

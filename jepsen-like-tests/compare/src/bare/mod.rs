@@ -123,6 +123,8 @@ async fn read_message(
         files: Vec::new(),
         count: 0,
         edited_at: None,
+        streaming: None,
+        interrupted: false,
         redacted_at: None,
         attributes: None,
     };

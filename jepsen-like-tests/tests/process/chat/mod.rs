@@ -7,5 +7,6 @@ mod names;
 mod notifications;
 mod search;
 mod sessions;
+mod streaming;
 mod streams;
 mod websockets;

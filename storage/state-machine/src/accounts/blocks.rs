@@ -131,7 +131,7 @@ pub(crate) fn is_blocked<V: View + ?Sized>(read: &Reader<'_, V>, sender: UserId,
 }
 
 /// Returns the ids under which a block of the user may be stored. For most users there is none.
-fn ever_blocked_ids<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<UserId>, Fatal> {
+pub(crate) fn ever_blocked_ids<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<UserId>, Fatal> {
     let mut ids = former_accounts::predecessors(read, user)?;
     ids.extend(read.row(at::Shunned { user })?.map(|_| user));
     Ok(ids)

@@ -102,7 +102,7 @@ impl Rules for ChangePassword {
             password_hash: Patch::Set(self.new_hash),
             ..UpdateUser::default()
         };
-        users::update(context, update, None)?;
+        users::update(context, update, None, None)?;
         Ok(Applied::new(Changed))
     }
 }

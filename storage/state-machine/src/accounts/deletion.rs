@@ -8,6 +8,7 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{cleanup, identities, users};
+use crate::bus::consumers::bots;
 use crate::chat::{files, invitations, members, push};
 use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Rules};
 use crate::engine::codec::Since;
@@ -154,6 +155,9 @@ pub(super) fn remove_account<V: View>(context: &mut Context<'_, V>, user: UserId
     invitations::delete_for_user(context, user)?;
     identities::delete_for_user(context, user)?;
     suspensions::forget_reason(context, user)?;
+    if row.is_bot.0 {
+        bots::delete_groups(context, user)?;
+    }
     for group in keys::of_user(user) {
         context.delete_if_any(&group)?;
     }

@@ -202,7 +202,7 @@ fn follow<V: View>(context: &mut Context<'_, V>, user: &ResolvedUser, said: Stat
         }
         update.avatar.0 = said.profile.avatar.map_or(Patch::Keep, Patch::Set);
     }
-    users::update(context, update, guest)?;
+    users::update(context, update, guest, None)?;
     if stored != Some(now) {
         context.put_invisible(key, &now);
     }

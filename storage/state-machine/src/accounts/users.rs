@@ -12,6 +12,7 @@ use bincode::{Decode, Encode};
 pub use crate::accounts::deletion::DeleteUser;
 use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{cleanup, confirmation, factors, password_reset};
+use crate::bus::consumers::bots;
 use crate::chat::{files, members};
 use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
 use crate::engine::codec::Since;
@@ -92,6 +93,7 @@ impl Idempotent for CreateUser {
             role: Since(UserRole::User),
             avatar: Since(None),
             guest: Since(false),
+            bot: Since(false),
         })
     }
 }
@@ -131,7 +133,7 @@ impl Rules for UpdateUser {
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<User>, Stop> {
         confirmation::check_update(context, &self)?;
-        update(context, self, None)
+        update(context, self, None, None)
     }
 }
 
@@ -164,21 +166,22 @@ impl Idempotent for UpdateUser {
     }
 }
 
-/// Like [`UpdateUser`], and also makes the user a guest or a regular user. Admins only.
+/// Like [`UpdateUser`], and also sets whether the user is a guest, and whether a bot. Admins only.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
-pub struct UpdateGuest {
+pub struct UpdateUserFlags {
     pub update: UpdateUser,
-    pub guest: bool,
+    pub guest: Option<bool>,
+    pub bot: Option<bool>,
 }
 
-impl UpdateGuest {
-    pub fn new(update: UpdateUser, guest: bool) -> Self {
-        Self { update, guest }
+impl UpdateUserFlags {
+    pub fn new(update: UpdateUser, guest: Option<bool>, bot: Option<bool>) -> Self {
+        Self { update, guest, bot }
     }
 }
 
-impl Rules for UpdateGuest {
+impl Rules for UpdateUserFlags {
     const PROPERTIES: CommandProperties = CommandProperties {
         since: POLICY,
         ..UpdateUser::PROPERTIES
@@ -193,11 +196,11 @@ impl Rules for UpdateGuest {
             return Err(PrivilegedAction::Policy.into());
         }
         confirmation::check_update(context, &self.update)?;
-        update(context, self.update, Some(self.guest))
+        update(context, self.update, self.guest, self.bot)
     }
 }
 
-impl Idempotent for UpdateGuest {
+impl Idempotent for UpdateUserFlags {
     fn to_record(user: &User, now_ms: u64) -> StoredResult {
         UpdateUser::to_record(user, now_ms)
     }
@@ -423,6 +426,7 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateUser) -> Result<
         is_deleting: Since(false),
         is_guest: Since(false),
         is_suspended: Since(false),
+        is_bot: Since(false),
     };
     if row.password_hash.is_some() {
         enforce::check_password(&context.read(), &row)?;
@@ -478,6 +482,7 @@ pub(crate) fn create_external<V: View>(context: &mut Context<'_, V>, new: NewUse
         is_deleting: Since(false),
         is_guest: Since(is_guest),
         is_suspended: Since(false),
+        is_bot: Since(false),
     };
     let id = add(context, &row);
     ResolvedUser::of(id, row)
@@ -487,6 +492,7 @@ pub(super) fn update<V: View>(
     context: &mut Context<'_, V>,
     command: UpdateUser,
     guest: Option<bool>,
+    bot: Option<bool>,
 ) -> Result<Applied<User>, Stop> {
     let UpdateUser {
         user: name,
@@ -527,6 +533,10 @@ pub(super) fn update<V: View>(
     let sets_password = matches!(password_hash, Patch::Set(_));
     patch(&mut row.password_hash, password_hash);
     row.is_guest.0 = guest.unwrap_or(row.is_guest.0);
+    row.is_bot.0 = bot.unwrap_or(row.is_bot.0);
+    if before.is_bot.0 && (!row.is_bot.0 || row.is_guest.0) {
+        bots::delete_groups(context, id)?;
+    }
     if let Some(role) = role {
         set_role(context, id, &before, role)?;
         row.role = Since(role);
@@ -718,6 +728,14 @@ pub(crate) fn patch<T>(field: &mut Option<T>, patch: Patch<T>) {
 
 /// Merges a patch into the attributes. Refuses (422) if the result is too large, although the patch alone was not.
 pub(crate) fn patch_attributes(field: &mut Option<String>, patch: Patch<String>) -> Result<(), Stop> {
+    patch_attributes_within(field, patch, ATTRIBUTES_BYTES_MAX)
+}
+
+pub(crate) fn patch_attributes_within(
+    field: &mut Option<String>,
+    patch: Patch<String>,
+    bytes_max: usize,
+) -> Result<(), Stop> {
     match patch {
         Patch::Keep => {}
         Patch::Remove => *field = None,
@@ -725,8 +743,8 @@ pub(crate) fn patch_attributes(field: &mut Option<String>, patch: Patch<String>)
             // The merge fails only if the state is corrupt, because both texts were made canonical when they were
             // stored or checked.
             let merged = attributes::merge(field.as_deref(), &patch).map_err(Fatal::Corrupt)?;
-            if merged.len() > ATTRIBUTES_BYTES_MAX {
-                let (bytes, bytes_max) = (merged.len() as u64, ATTRIBUTES_BYTES_MAX as u64);
+            if merged.len() > bytes_max {
+                let (bytes, bytes_max) = (merged.len() as u64, bytes_max as u64);
                 return Err(Refusal::AttributesTooLarge { bytes, bytes_max }.into());
             }
             *field = Some(merged);

@@ -4,6 +4,7 @@
 //! unacknowledged changes before that cursor. Sending a message therefore does no work for any queue. `deliveries` has
 //! the commands that take and settle changes, and `dead` handles the changes that failed too often.
 
+pub(crate) mod bots;
 mod dead;
 mod deliveries;
 mod queries;
@@ -16,7 +17,9 @@ use bincode::{Decode, Encode};
 
 pub use self::dead::{DEAD_MAX, DeadRow, Requeue, Requeued};
 pub(crate) use self::deliveries::TAKE_SCAN_MAX;
-pub use self::deliveries::{DELIVERIES_MAX, Peek, Peeked, SettleDeliveries, TakeDeliveries, Taken};
+pub use self::deliveries::{
+    AckDeliveries, DELIVERIES_MAX, ExtendDeliveries, Late, Peek, Peeked, SettleDeliveries, TakeDeliveries, Taken,
+};
 pub use self::queries::{DeliveryRecord, DeliveryState, GetQueue, ListDeliveries, ListQueues, QueueInfo};
 pub use self::refusal::QueueRefusal;
 pub use self::window::{Counters, Delivery, DeliveryId, Lost, Nack, PENDING_MAX, Runner, WindowRow};
@@ -87,18 +90,28 @@ impl Queue {
     }
 
     /// Returns the queue if the caller may manage it. Admins and services manage all queues, and other users only their
-    /// own hooks.
+    /// own.
     pub(crate) fn find<V: View + ?Sized>(
         &self,
         read: &Reader<'_, V>,
         who: &AuthenticatedCaller,
     ) -> Result<QueueRow, Stop> {
-        if self.kind == QueueKind::Group {
-            who.check_bus()?;
-        }
+        let row = self.find_if_any(read, who)?;
+        Ok(row.ok_or_else(|| QueueRefusal::NoQueue { queue: self.clone() })?)
+    }
+
+    /// Like `find`, but returns `None` for a queue that the caller may know to be missing.
+    fn find_if_any<V: View + ?Sized>(
+        &self,
+        read: &Reader<'_, V>,
+        who: &AuthenticatedCaller,
+    ) -> Result<Option<QueueRow>, Stop> {
         let row = read.row(self.key())?;
-        let row = row.ok_or_else(|| QueueRefusal::NoQueue { queue: self.clone() })?;
-        if !row.is_managed_by(who) {
+        let is_own = match &row {
+            Some(row) => row.is_managed_by(who),
+            None => self.kind == QueueKind::Hook || (self.name == who.name && bots::is_bot(read, who)?),
+        };
+        if !is_own {
             who.check_bus()?;
         }
         Ok(row)
@@ -119,11 +132,12 @@ pub struct QueueRow {
 
 impl QueueRow {
     pub(crate) fn is_managed_by(&self, who: &AuthenticatedCaller) -> bool {
-        who.may_use_bus() || self.hook.as_ref().is_some_and(|hook| hook.maker == who.id)
+        let maker = self.hook.as_ref().map(|hook| hook.maker).or(self.filter.bot.0);
+        who.may_use_bus() || maker == Some(who.id)
     }
 }
 
-/// Creates a consumer group, or replaces its settings. For admins and services.
+/// Creates a consumer group, or replaces its settings. For admins and services, and for a bot with the group's name.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PutGroup {
     pub group: String,
@@ -149,12 +163,27 @@ impl Rules for PutGroup {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Box<QueueInfo>>, Stop> {
-        context.caller.check_bus()?;
-        let queue = Queue::group(self.group);
+        let (queue, read, who) = (Queue::group(self.group), context.read(), &context.caller);
+        let bot = match queue.find_if_any(&read, who)? {
+            Some(old) => old.filter.bot.0,
+            None => (!who.may_use_bus()).then_some(who.id),
+        };
+        if bot.is_some()
+            && self
+                .wanted
+                .events
+                .iter()
+                .flatten()
+                .any(|kind| !bots::KINDS.contains(kind))
+        {
+            return Err(QueueRefusal::NotForBots.into());
+        }
+        let mut filter = self.wanted.filter(&read)?;
+        filter.bot.0 = bot;
         let row = QueueRow {
             id: context.rev,
             rev: context.rev,
-            filter: self.wanted.filter(&context.read())?,
+            filter,
             visibility_ms: self.visibility_ms,
             attempts_max: self.attempts_max,
             hook: None,

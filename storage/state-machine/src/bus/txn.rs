@@ -84,7 +84,7 @@ pub fn is_allowed(command: &Command) -> bool {
     match command {
         Command::CreateUser(it) => it.password_hash.is_none(),
         Command::UpdateUser(it) => it.password_hash == Patch::Keep,
-        Command::UpdateGuest(it) => it.update.password_hash == Patch::Keep,
+        Command::UpdateUserFlags(it) => it.update.password_hash == Patch::Keep,
         Command::AcquireLock(it) => it.wait_ms == 0,
         Command::ShareLock(it) => it.asked.wait_ms == 0,
         Command::CreateRoom(_)
@@ -97,7 +97,9 @@ pub fn is_allowed(command: &Command) -> bool {
         | Command::Invite(_)
         | Command::MuteRoom(_)
         | Command::SendMessages(_)
+        | Command::StartStreaming(_)
         | Command::EditMessage(_)
+        | Command::UpdateMessage(_)
         | Command::RedactMessage(_)
         | Command::RedactAllOf(_)
         | Command::PinMessage(_)
@@ -266,6 +268,7 @@ fn check_branch(succeeded: bool, operations: &mut [Command]) -> Result<(), Rejec
     check_count("operations", operations.len(), OPERATIONS_MAX)?;
     let messages = operations.iter().map(|operation| match operation {
         Command::SendMessages(send) => send.messages.len(),
+        Command::StartStreaming(_) => 1,
         _ => 0,
     });
     let messages: usize = messages.sum();

@@ -7,24 +7,28 @@
 
 use bincode::{Decode, Encode};
 
-use crate::accounts::blocks;
+use crate::accounts::{blocks, users};
+use crate::chat::files::FileId;
 use crate::chat::mentions::{Mentions, MessageLocation};
+use crate::chat::refusal::ChatRefusal;
+use crate::chat::streaming::{self, Streaming};
 use crate::chat::{files, mentions, posting, receipts, threads};
 use crate::engine::apply::{
     Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, RoomAccess, Rules,
 };
 use crate::engine::codec::Since;
+use crate::engine::command::Patch;
 use crate::engine::keys::{self, KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::engine::refusal::{EntityKind, Refusal};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::rows::{MessageRevisionRow, MessageRow, Row, StoredResult};
-use crate::engine::version::{LOCKS_SESSIONS_EDITS, MODERATION_TOOLS, RECEIPTS, UNCOUNTED_REDACTIONS};
+use crate::engine::version::{LOCKS_SESSIONS_EDITS, MODERATION_TOOLS, RECEIPTS, STREAMING, UNCOUNTED_REDACTIONS};
 use crate::engine::view::View;
 use crate::entity::{Message, MessageRevision};
 use crate::event::EventBody;
 use crate::ids::{Revision, RoomId, Seq};
-use crate::limits::MESSAGE_REVISIONS_MAX;
+use crate::limits::{MESSAGE_ATTRIBUTES_BYTES_MAX, MESSAGE_REVISIONS_MAX};
 use crate::policy::quota;
 use crate::{fields, names};
 
@@ -46,16 +50,17 @@ impl Rules for EditMessage {
     };
 
     fn check(&mut self) -> Result<(), Rejection> {
-        names::check("room", &self.room)?;
-        self.mentions
-            .0
-            .as_ref()
-            .map_or(Ok(()), |mentions| mentions.check(false))?;
+        check_target(&self.room, self.mentions.0.as_ref())?;
         fields::text(&self.text)
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Box<Message>>, Stop> {
-        edit(context, self)
+        let update = UpdateMessage {
+            text: Some(self.text),
+            mentions: self.mentions.0,
+            ..UpdateMessage::new(self.room, self.seq)
+        };
+        edit(context, update)
     }
 }
 
@@ -64,24 +69,74 @@ impl Idempotent for EditMessage {
         StoredResult::MessageEdited { rev: message.rev }
     }
 
-    /// Answers a retry with the message's current state, because the original response is not stored. So the caller must still
-    /// be allowed to read it.
     fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Box<Message>, Stop> {
-        let StoredResult::MessageEdited { rev } = kept else {
-            return Err(Refusal::KeyUsed.into());
-        };
-        let read = now.read();
-        if let Some(found) = read.find_room(now.who, &self.room)? {
-            read.check_room_access(now.who, &self.room, &found)?;
+        replay_edit(&self.room, self.seq, kept, now)
+    }
+}
+
+/// Like [`EditMessage`], but can also change the attributes and files, and end a streaming message. A field that is
+/// `None` stays unchanged.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct UpdateMessage {
+    pub room: String,
+    pub seq: Seq,
+    pub text: Option<String>,
+    pub mentions: Option<Mentions>,
+    /// A merge patch for the attributes: `Set` holds a JSON object as text that is merged in.
+    pub attributes: Patch<String>,
+    pub files: Option<Vec<FileId>>,
+    /// Whether `text` is the final text of a streaming message.
+    pub finishes: bool,
+}
+
+impl UpdateMessage {
+    /// Creates an update that changes nothing.
+    pub fn new(room: String, seq: Seq) -> Self {
+        Self {
+            room,
+            seq,
+            text: None,
+            mentions: None,
+            attributes: Patch::Keep,
+            files: None,
+            finishes: false,
         }
-        match read.message_named(now.who, &self.room, self.seq, rev)? {
-            Some(message) => Ok(Box::new(message)),
-            None => Err(Refusal::GoneSince {
-                what: EntityKind::Message,
-                rev,
-            }
-            .into()),
+    }
+}
+
+impl Rules for UpdateMessage {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: STREAMING,
+        ..EditMessage::PROPERTIES
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        check_target(&self.room, self.mentions.as_ref())?;
+        fields::optional(&self.text, fields::text)?;
+        // Appended text that is not stored yet may be on another node, so only the writer knows the final text.
+        if self.finishes && self.text.is_none() {
+            let detail = "text: send the whole final text together with `streaming: false`";
+            return Err(Rejection::new(Code::BadRequest, detail));
         }
+        if let Patch::Set(text) = &mut self.attributes {
+            *text = fields::canonical_attributes(text, MESSAGE_ATTRIBUTES_BYTES_MAX)?;
+        }
+        self.files.as_deref().map_or(Ok(()), files::check_list)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Box<Message>>, Stop> {
+        edit(context, self)
+    }
+}
+
+impl Idempotent for UpdateMessage {
+    fn to_record(message: &Box<Message>, now_ms: u64) -> StoredResult {
+        EditMessage::to_record(message, now_ms)
+    }
+
+    fn replay<V: View>(&self, kept: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<Box<Message>, Stop> {
+        replay_edit(&self.room, self.seq, kept, now)
     }
 }
 
@@ -150,15 +205,43 @@ impl TypedQuery for ListRevisions {
 
 // ---- Helpers ----
 
-fn edit<V: View>(context: &mut Context<'_, V>, command: EditMessage) -> Result<Applied<Box<Message>>, Stop> {
-    let EditMessage {
+fn check_target(room: &str, mentions: Option<&Mentions>) -> Result<(), Rejection> {
+    names::check("room", room)?;
+    mentions.map_or(Ok(()), |mentions| mentions.check(false))
+}
+
+/// Answers a retry with the message's current state, because the original response is not stored. So the caller must
+/// still be allowed to read it.
+fn replay_edit<V: View>(
+    room: &str,
+    seq: Seq,
+    kept: StoredResult,
+    now: &mut ReplayContext<'_, V>,
+) -> Result<Box<Message>, Stop> {
+    let StoredResult::MessageEdited { rev } = kept else {
+        return Err(Refusal::KeyUsed.into());
+    };
+    let read = now.read();
+    if let Some(found) = read.find_room(now.who, room)? {
+        read.check_room_access(now.who, room, &found)?;
+    }
+    let what = EntityKind::Message;
+    let message = read.message_named(now.who, room, seq, rev)?;
+    Ok(Box::new(message.ok_or(Refusal::GoneSince { what, rev })?))
+}
+
+fn edit<V: View>(context: &mut Context<'_, V>, command: UpdateMessage) -> Result<Applied<Box<Message>>, Stop> {
+    let UpdateMessage {
         room: room_name,
         seq,
         text,
         mentions,
+        attributes,
+        files,
+        finishes,
     } = command;
     let (needed, version) = (RECEIPTS, context.version);
-    if version < needed && mentions.0.is_some() {
+    if version < needed && mentions.is_some() {
         return Err(Refusal::VersionTooLow { needed, version }.into());
     }
     let read = context.read();
@@ -168,42 +251,44 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: EditMessage) -> Result<A
     RoomAccess::of(&read, &context.caller, &room_name, &found)?.check_edit(own)?;
     blocks::check_direct(&read, &context.caller, &found)?;
     posting::check_sender(&read, &context.caller, &found)?;
-    mentions::check_mention_room(context, &room_name, &found, mentions.0.iter())?;
+    mentions::check_mention_room(context, &room_name, &found, mentions.iter())?;
     context.check_conditions(Some(row.rev))?;
-    let Some(before) = row.text.take() else {
+    if row.text.is_none() {
         return Err(Refusal::EditOfRedacted { room: room_name, seq }.into());
+    }
+    let (room, before) = (found.room, row.clone());
+    row.text = text.or(row.text.take());
+    row.streaming.0 = match before.streaming.0 {
+        Streaming::Running if finishes => Streaming::Finished(context.rev),
+        Streaming::Running if row.text != before.text => return Err(ChatRefusal::StillStreaming { seq }.into()),
+        Streaming::Interrupted(rev) if finishes => Streaming::Finished(rev),
+        unchanged => unchanged,
     };
-
-    let room = found.room;
-    let called = match mentions.0 {
+    let called = match mentions {
         Some(Mentions::Room) if row.thread.0.is_some() => return Err(Refusal::RoomMentionInThread.into()),
         Some(mentions) => Some(mentions::resolve(context, &room_name, &found, mentions, false)?),
         None => None,
     };
     let called = called.filter(|called| called.text != row.mentions.0);
-    if before == text && called.is_none() {
-        row.text = Some(before);
+    users::patch_attributes_within(&mut row.attributes, attributes, MESSAGE_ATTRIBUTES_BYTES_MAX)?;
+    if let Some(files) = files {
+        replace_files(context, room, &mut row, &files)?;
+    }
+    if row == before && called.is_none() {
         return Ok(Applied::new(Box::new(row.entity(room_name, seq))));
     }
 
-    let number = match row.edited_at_ms {
-        Some(_) => last_number(context, room, seq)? + 1,
-        None => 1,
-    };
-    if number as usize > MESSAGE_REVISIONS_MAX {
-        let edits_max = MESSAGE_REVISIONS_MAX as u64;
-        let room = room_name;
-        return Err(Refusal::TooManyEdits { room, seq, edits_max }.into());
+    let was_streaming = before.streaming.0 == Streaming::Running;
+    let mut bytes = row.text.as_ref().map_or(0, String::len);
+    if (&row.attributes, &row.files) != (&before.attributes, &before.files) {
+        row.has_edited_extras.0 = true;
+        bytes += row.attributes.as_ref().map_or(0, String::len) + row.files.0.len();
     }
-    quota::charge_messages(context, 1, text.len())?;
-    let revision = MessageRevisionRow {
-        number,
-        text: before,
-        at_ms: row.edited_at_ms.unwrap_or(row.sent_at_ms),
-    };
-    // The first text is always stored under the revision of the send, even if the message was amended since.
-    let rev = if number == 1 { row.head.created_rev } else { row.rev };
-    context.put(at::MessageRevision { room, seq, rev }, &revision);
+    if !was_streaming {
+        keep_revision(context, (room, &room_name), seq, before)?;
+        row.edited_at_ms = Some(context.wall_ms);
+    }
+    quota::charge_messages(context, 1, bytes)?;
     if context.version >= MODERATION_TOOLS {
         // Those who have reported the earlier text can report the new one too.
         context.delete_if_any(&KeyGroup::of::<at::Reported>((room, seq)))?;
@@ -216,12 +301,64 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: EditMessage) -> Result<A
         threads::follow_on_edit(context, (room, seq), &row, &called.users)?;
         row.mentions = Since(called.text);
     }
-    row.rev = context.rev;
-    row.text = Some(text);
-    row.edited_at_ms = Some(context.wall_ms);
-    context.put(at::Message { room, seq }, &row);
-    context.emit_and_record(room, EventBody::Edited { seq })?;
+    if was_streaming {
+        streaming::store(context, room, seq, row.clone())?;
+        row.rev = context.rev;
+    } else {
+        row.rev = context.rev;
+        context.put(at::Message { room, seq }, &row);
+        context.emit_and_record(room, EventBody::Edited { seq })?;
+    }
     Ok(Applied::new(Box::new(row.entity(room_name, seq))))
+}
+
+fn replace_files<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    row: &mut MessageRow,
+    wanted: &[FileId],
+) -> Result<(), Stop> {
+    if files::unpack(&row.files.0)?.iter().map(|file| &file.id).eq(wanted) {
+        return Ok(());
+    }
+    // Add before removing, so that a file which stays never loses its last reference.
+    let last_seq = context.read().tail(room)?.last_seq;
+    let packed = files::add_references(context, room, last_seq, wanted, &mut 0)?;
+    Ok(files::remove_references(
+        context,
+        room,
+        &std::mem::replace(&mut row.files.0, packed),
+    )?)
+}
+
+/// Adds the text that a message had before an edit to its revisions.
+fn keep_revision<V: View>(
+    context: &mut Context<'_, V>,
+    (room, room_name): (RoomId, &str),
+    seq: Seq,
+    before: MessageRow,
+) -> Result<(), Stop> {
+    let number = match before.edited_at_ms {
+        Some(_) => last_number(context, room, seq)? + 1,
+        None => 1,
+    };
+    if number as usize > MESSAGE_REVISIONS_MAX {
+        let (room, edits_max) = (room_name.to_owned(), MESSAGE_REVISIONS_MAX as u64);
+        return Err(Refusal::TooManyEdits { room, seq, edits_max }.into());
+    }
+    // The first text is always stored under the revision of the send, even if the message was amended since.
+    let rev = if number == 1 {
+        before.head.created_rev
+    } else {
+        before.rev
+    };
+    let revision = MessageRevisionRow {
+        number,
+        text: before.text.unwrap_or_default(),
+        at_ms: before.edited_at_ms.unwrap_or(before.sent_at_ms),
+    };
+    context.put(at::MessageRevision { room, seq, rev }, &revision);
+    Ok(())
 }
 
 fn redact<V: View>(context: &mut Context<'_, V>, room_name: &str, seq: Seq) -> Result<Applied<Deleted>, Stop> {
@@ -266,6 +403,9 @@ pub(crate) fn store_redacted<V: View>(
     row.rev = context.rev;
     row.text = None;
     row.attributes = None;
+    if row.streaming.0 == Streaming::Running {
+        row.streaming.0 = Streaming::Finished(context.rev);
+    }
     row.redacted_at_ms.get_or_insert(context.wall_ms);
     context.put(at::Message { room, seq }, &row);
     context.emit_and_record(room, EventBody::Redacted { seq })

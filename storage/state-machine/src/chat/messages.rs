@@ -11,6 +11,7 @@ use bincode::{Decode, Encode};
 use crate::accounts::blocks;
 use crate::chat::files::{self, FileId};
 use crate::chat::mentions::{Mentions, MessageLocation};
+use crate::chat::streaming::Streaming;
 use crate::chat::{hiding, mentions, posting, push, receipts, threads};
 use crate::engine::apply::{
     Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules, SendResponse, Sent, SentBatch,
@@ -431,6 +432,8 @@ fn send_one<V: View>(
         mentions: Since(called.text),
         count: tail.count,
         files: Since(files::add_references(context, room, seq, &message.files.0, forwarded)?),
+        streaming: Since::default(),
+        has_edited_extras: Since(false),
     };
     let texts = [&row.text, &row.attributes, &row.client_id, &row.mentions.0];
     *sent_bytes += texts.into_iter().flatten().map(String::len).sum::<usize>() + row.files.0.len();
@@ -459,7 +462,7 @@ fn find_duplicate<V: View>(
         let client_id = client_id.to_owned();
         return Err(Refusal::ClientIdUsed { client_id, seq }.into());
     }
-    if row.text.is_some() && !files::are_same(&context.read(), &row.files.0, files)? {
+    if row.text.is_some() && !row.has_edited_extras.0 && !files::are_same(&context.read(), &row.files.0, files)? {
         let client_id = client_id.to_owned();
         return Err(Refusal::ClientIdOfOtherFiles { client_id, seq }.into());
     }
@@ -471,14 +474,17 @@ fn find_duplicate<V: View>(
     })
 }
 
-/// Returns the original text of a message. `None` after a redaction: the text is unknown, so any retry counts as a
-/// match.
+/// Returns the original text of a message. `None` after a redaction and for a streaming message: the text is unknown,
+/// so any retry counts as a match.
 pub(crate) fn original_text<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
     seq: Seq,
     row: &MessageRow,
 ) -> Result<Option<String>, Stop> {
+    if row.streaming.0 != Streaming::Never {
+        return Ok(None);
+    }
     if row.text.is_none() || row.edited_at_ms.is_none() {
         return Ok(row.text.clone());
     }

@@ -16,10 +16,11 @@ use crate::accounts::password_reset::{AllowPassword, SetPassword};
 use crate::accounts::proofs::{CountGuess, SignInWithFactor};
 use crate::accounts::sessions::{CreateSession, EndOneSession, EndSession, OpenSession};
 use crate::accounts::user_data::PutData;
-use crate::accounts::users::{CreateUser, DeleteUser, UpdateGuest, UpdateUser};
+use crate::accounts::users::{CreateUser, DeleteUser, UpdateUser, UpdateUserFlags};
 use crate::bucket_files::{FinishFileMove, RecordObject, SetFileLocation};
 use crate::bus::consumers::{
-    DeleteQueue, PutGroup, QueueInfo, Requeue, Requeued, SettleDeliveries, TakeDeliveries, Taken,
+    AckDeliveries, DeleteQueue, ExtendDeliveries, Late, PutGroup, QueueInfo, Requeue, Requeued, SettleDeliveries,
+    TakeDeliveries, Taken,
 };
 use crate::bus::elections::{DeleteCandidate, Election, PutCandidate};
 use crate::bus::hooks::{PauseHook, PutHook};
@@ -29,7 +30,7 @@ use crate::bus::records::{DeleteRecord, PutRecord, Record};
 use crate::bus::services::{DeleteInstance, Instance, PutInstance};
 use crate::bus::txn::{Transact, Transacted};
 use crate::chat::direct::OpenDirect;
-use crate::chat::edits::{EditMessage, RedactMessage};
+use crate::chat::edits::{EditMessage, RedactMessage, UpdateMessage};
 use crate::chat::files::DeleteFile;
 use crate::chat::files::{AddFile, File, SweepFiles};
 use crate::chat::invitations::Invite;
@@ -44,6 +45,7 @@ use crate::chat::reactions::{React, RemoveReaction};
 use crate::chat::receipts::PutReceipts;
 use crate::chat::removed_reactions::EraseReactionKeys;
 use crate::chat::rooms::{CreateRoom, DeleteRoom, UpdateRoom};
+use crate::chat::streaming::{Checkpoint, RequestStop, StartStreaming};
 use crate::chat::threads::{FollowThread, ReadThread};
 use crate::disk_erasure::{EraseDisks, PrepareDiskErasure};
 use crate::engine::apply::timers::Tick;
@@ -396,7 +398,7 @@ commands! {
     RemoveReaction -> Changed, keyed;
     ContinueCleanup -> Swept, once;
     UpdatePolicy -> Box<Policy>, keyed;
-    UpdateGuest -> User, keyed;
+    UpdateUserFlags -> User, keyed;
     SuspendUser -> Changed, keyed;
     UpdatePosting -> Room, keyed;
     DismissReport -> Deleted, keyed;
@@ -426,4 +428,10 @@ commands! {
     AddKey -> SessionCreated, once;
     RevokeKey -> Deleted, keyed;
     NoteKeyUse -> Changed, once;
+    StartStreaming -> SendResponse, keyed;
+    Checkpoint -> Changed, once;
+    RequestStop -> Changed, keyed;
+    UpdateMessage -> Box<Message>, keyed;
+    AckDeliveries -> Late, once;
+    ExtendDeliveries -> Late, once;
 }

@@ -39,6 +39,7 @@ use crate::chat::push::{
     PushKeyRow, PushSettingsRow,
 };
 use crate::chat::reactions::{ReactionsRow, UserReactionsRow};
+use crate::chat::streaming::StreamingRow;
 use crate::chat::threads::{FollowRow, FollowerRow, LastReplyRow, ReplyRow, ThreadReadRow, ThreadRow};
 use crate::chat::uncounted::UncountedRow;
 use crate::disk_erasure::DiskErasure as DiskErasureRow;
@@ -335,6 +336,9 @@ keys! {
     /// An earlier text of a message, keyed by the revision that set the text.
     MessageRevision { room: RoomId, seq: Seq, rev: Revision } = 0x33, MessageRevisionRow = 32, Message;
 
+    /// The timer and the stop request of a message that is streaming.
+    Streaming { room: RoomId, seq: Seq } = 0xc9, StreamingRow = 250, Message;
+
     /// The reactions to a message, each with its count.
     Reactions { room: RoomId, seq: Seq } = 0x34, ReactionsRow = 42, Message;
     /// One user's reactions to a message.
@@ -471,6 +475,8 @@ pub enum Expiring {
     Record(Revision),
     /// A service instance. The revision is the key of its [`at::InstanceTimer`].
     Instance(Revision),
+    /// A streaming message.
+    Message(RoomId, Seq),
 }
 
 /// The tags of the `Expiring` variants in the expiry queue's keys. Tags are never reused.
@@ -482,6 +488,7 @@ mod expiring {
     pub(super) const CANDIDATE: u8 = 5;
     pub(super) const RECORD: u8 = 6;
     pub(super) const INSTANCE: u8 = 7;
+    pub(super) const MESSAGE: u8 = 8;
 }
 
 /// Joins a name and a text, because a key can have only one text field. Names cannot contain `/`, so all keys with the
@@ -690,6 +697,10 @@ impl KeyField<'_> for Expiring {
                 writer.bytes(&[expiring::INSTANCE]);
                 rev.write(writer);
             }
+            Expiring::Message(room, seq) => {
+                writer.bytes(&[expiring::MESSAGE]);
+                (room, seq).write_first(writer);
+            }
         }
     }
 
@@ -702,6 +713,7 @@ impl KeyField<'_> for Expiring {
             expiring::CANDIDATE => Expiring::Candidate(KeyField::read(reader)?, KeyField::read(reader)?),
             expiring::RECORD => Expiring::Record(KeyField::read(reader)?),
             expiring::INSTANCE => Expiring::Instance(KeyField::read(reader)?),
+            expiring::MESSAGE => Expiring::Message(KeyField::read(reader)?, KeyField::read(reader)?),
             _ => return None,
         })
     }

@@ -14,8 +14,9 @@
 
 use crate::bus::consumers;
 use crate::bus::records::RecordTimerRow;
+use crate::chat::streaming::StreamingRow;
 use crate::engine::apply::dedup;
-use crate::engine::keys::{Expiring, KeyGroup, RowKey, at};
+use crate::engine::keys::{Expiring, Key, KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::Fatal;
@@ -24,7 +25,7 @@ use crate::engine::version::JOURNAL;
 use crate::engine::view::{Change, Overlay, View, successor};
 use crate::ids::{Epoch, Revision, RoomId, SpaceId, UserId};
 
-/// Lock waiters and records with a ttl are processed in batches of this size, so that memory stays bounded.
+/// Lock waiters and timers are processed in batches of this size, so that memory stays bounded.
 const BATCH_ROWS: usize = 1000;
 
 /// Produces the changes for a new epoch, batch by batch. After an interruption, a new instance can continue from the
@@ -33,8 +34,8 @@ const BATCH_ROWS: usize = 1000;
 pub struct NewEpoch {
     space: SpaceId,
     begins_us: u64,
-    /// The key at which the next batch of records with a ttl begins. `None` until the old expiry queue is deleted.
-    records_from: Option<Vec<u8>>,
+    /// The key at which the next batch of timers begins. `None` until the old expiry queue is deleted.
+    timers_from: Option<Vec<u8>>,
     is_done: bool,
 }
 
@@ -44,7 +45,7 @@ impl NewEpoch {
         Self {
             space: SpaceId::MAIN,
             begins_us,
-            records_from: None,
+            timers_from: None,
             is_done: false,
         }
     }
@@ -82,24 +83,39 @@ impl NewEpoch {
         Ok(!waiters.is_empty())
     }
 
-    /// Rebuilds the expiry queue so that it holds only the records that have a ttl, one batch per call. Returns false
-    /// when the queue is complete.
+    /// Rebuilds the expiry queue so that it holds only the records that have a ttl and the streaming messages, one
+    /// batch per call. Returns false when the queue is complete.
     fn rebuild_expiry_queue(&mut self, state: &mut Overlay<&dyn View>) -> Result<bool, Fatal> {
         let space = self.space;
-        let range = KeyGroup::all::<at::RecordTimer>().range(space);
-        if self.records_from.is_none() {
+        if self.timers_from.is_none() {
             let old = KeyGroup::all::<at::Expiry>().range(space);
             state.delete_range(old.start, old.end);
         }
-        let from = self.records_from.get_or_insert(range.start);
-        let timers = state.scan(from, &range.end, false, BATCH_ROWS)?;
-        for (key, value) in &timers {
-            let what = Expiring::Record(at::RecordTimer::decode(key)?.rev);
-            let at_ms = RecordTimerRow::from_bytes(value)?.expires_ms;
-            state.put(at::Expiry { at_ms, what }.encode(space), ExpiryRow {}.to_bytes());
-            *from = successor(key);
+        let from = self.timers_from.get_or_insert_default();
+        // The groups are in the order of their keys.
+        for group in [KeyGroup::all::<at::RecordTimer>(), KeyGroup::all::<at::Streaming>()] {
+            let range = group.range(space);
+            let start = from.clone().clamp(range.start, range.end.clone());
+            let timers = state.scan(&start, &range.end, false, BATCH_ROWS)?;
+            for (key, value) in &timers {
+                let (what, at_ms) = match Key::decode(key) {
+                    Some((_, Key::Streaming(at::Streaming { room, seq }))) => (
+                        Expiring::Message(room, seq),
+                        StreamingRow::from_bytes(value)?.expires_ms(),
+                    ),
+                    _ => (
+                        Expiring::Record(at::RecordTimer::decode(key)?.rev),
+                        RecordTimerRow::from_bytes(value)?.expires_ms,
+                    ),
+                };
+                state.put(at::Expiry { at_ms, what }.encode(space), ExpiryRow {}.to_bytes());
+                *from = successor(key);
+            }
+            if !timers.is_empty() {
+                return Ok(true);
+            }
         }
-        Ok(!timers.is_empty())
+        Ok(false)
     }
 
     fn begin(&self, state: &mut Overlay<&dyn View>) -> Result<(), Fatal> {

@@ -11,6 +11,7 @@ use crate::accounts::refusal::AccountRefusal;
 use crate::bus::consumers::QueueRefusal;
 use crate::bus::txn::operation_name;
 use crate::chat::files::FileId;
+use crate::chat::refusal::ChatRefusal;
 use crate::engine::codec::Since;
 use crate::engine::rejection::{Cause, Code, Rejection};
 use crate::ids::{FencingToken, Position, Revision, Seq};
@@ -374,6 +375,7 @@ pub enum Refusal {
     },
     Moderation(ModerationRefusal),
     Account(AccountRefusal),
+    Chat(ChatRefusal),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -531,6 +533,7 @@ impl Refusal {
             Refusal::InOperation { refusal, .. } => refusal.code(),
             Refusal::Queue(refusal) => refusal.code(),
             Refusal::Moderation(refusal) => refusal.code(),
+            Refusal::Chat(refusal) => refusal.code(),
             Refusal::Account(refusal) => refusal.code(),
             Refusal::IfMatch { .. } | Refusal::IfMatchAny { .. } | Refusal::IfNoneMatch { .. } => {
                 Code::PreconditionFailed
@@ -690,6 +693,7 @@ impl Refusal {
             }
             Refusal::Queue(refusal) => refusal.text(),
             Refusal::Moderation(refusal) => refusal.text(),
+            Refusal::Chat(refusal) => refusal.text(),
             Refusal::Account(refusal) => refusal.text(),
             Refusal::NotAllowed { rule, room } => rule.text(room),
             Refusal::OnlyRoot { what } => what.text().to_owned(),

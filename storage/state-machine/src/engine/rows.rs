@@ -15,6 +15,7 @@ use crate::bus::consumers::Requeued;
 use crate::bus::locks::{Break, Sharers};
 use crate::bus::ttl::Ttl;
 use crate::chat::files::FileId;
+use crate::chat::streaming::Streaming;
 use crate::engine::codec::{self, DecodeError, Kind, Since};
 use crate::engine::command::WaiterNode;
 use crate::engine::refusal::Refusal;
@@ -85,6 +86,7 @@ pub(crate) struct UserRow {
     pub(crate) is_guest: Since<5, bool>,
     /// Whether the user has a `Suspension` row.
     pub(crate) is_suspended: Since<5, bool>,
+    pub(crate) is_bot: Since<5, bool>,
 }
 
 impl UserRow {
@@ -105,6 +107,7 @@ impl UserRow {
             role: self.role,
             avatar: self.avatar,
             guest: self.is_guest,
+            bot: self.is_bot,
         }
     }
 }
@@ -338,6 +341,9 @@ pub(crate) struct MessageRow {
     pub(crate) count: Since<4, u64>,
     /// The attached files in packed form: see [`crate::chat::files::unpack`].
     pub(crate) files: Since<4, Vec<u8>>,
+    pub(crate) streaming: Since<5, Streaming>,
+    /// Whether an edit has ever changed the attributes or the files.
+    pub(crate) has_edited_extras: Since<5, bool>,
 }
 
 /// The first fields of a message's row, used for binary search. Neither decreases as the seq increases.
@@ -376,6 +382,8 @@ impl MessageRow {
             mentions: self.mentions,
             count: self.count,
             files: self.files,
+            streaming: self.streaming,
+            has_edited_extras: self.has_edited_extras,
         }
     }
 }

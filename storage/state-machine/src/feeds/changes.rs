@@ -14,8 +14,10 @@ use bincode::{Decode, Encode};
 pub use self::follower::GetFollowerTopics;
 pub(crate) use self::follower::{WAKE_INTERVAL_REVISIONS, topics};
 pub use self::views::{ChangeView, Content, RenderChanges};
-use crate::bus::consumers::{DELIVERIES_MAX, QueueRefusal, check_range};
+use crate::bus::consumers::{DELIVERIES_MAX, QueueRefusal, bots, check_range};
+use crate::chat::streaming;
 use crate::engine::apply::Context;
+use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
@@ -27,7 +29,7 @@ use crate::engine::view::View;
 use crate::event::{EventBody, Topic};
 use crate::feeds::journal::{self, Touched};
 use crate::feeds::user_feed;
-use crate::ids::{Position, Revision, RoomId, Seq};
+use crate::ids::{Position, Revision, RoomId, Seq, UserId};
 use crate::names;
 
 /// The maximum number of revisions that one query scans. At the limit, the response reports that there is more.
@@ -135,6 +137,7 @@ impl ChangeSelector {
         Ok(Filter {
             room: room.map(|found| found.room),
             wanted: self,
+            bot: Since(None),
         })
     }
 }
@@ -143,6 +146,8 @@ impl ChangeSelector {
 pub(crate) struct Filter {
     pub(crate) room: Option<RoomId>,
     pub(crate) wanted: ChangeSelector,
+    /// The bot whose group this is. It gets only the changes of its rooms.
+    pub(crate) bot: Since<5, Option<UserId>>,
 }
 
 impl Filter {
@@ -155,7 +160,28 @@ impl Filter {
     }
 
     fn matches_kind(&self, kind: ChangeKind) -> bool {
-        self.wanted.events.as_ref().is_none_or(|events| events.contains(&kind))
+        match &self.wanted.events {
+            Some(events) => events.contains(&kind),
+            None => self.bot.0.is_none() || bots::KINDS.contains(&kind),
+        }
+    }
+
+    /// Returns whether a change that matches is still left out, because of what the state says about it.
+    fn leaves_out<V: View + ?Sized>(
+        &self,
+        read: &Reader<'_, V>,
+        rev: Revision,
+        change: Touched,
+    ) -> Result<bool, Fatal> {
+        if let (Some(bot), Some(room)) = (self.bot.0, room_of(change))
+            && (!bots::is_member(read, bot, room, rev)? || bots::is_own(read, bot, change)?)
+        {
+            return Ok(true);
+        }
+        match change {
+            Touched::Edited { room, seq } => streaming::is_superseded(read, room, seq, rev),
+            _ => Ok(false),
+        }
     }
 }
 
@@ -307,6 +333,9 @@ fn scan_revision<V: View + ?Sized>(
                 }
                 other => other,
             };
+            if filter.leaves_out(read, whole.revision, touched)? {
+                continue;
+            }
             let position = if index == all {
                 whole
             } else {

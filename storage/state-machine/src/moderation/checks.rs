@@ -268,8 +268,7 @@ impl TypedQuery for PlanChecks {
         }
         let found = read.require_room(who, &self.room)?;
         let room = found.room;
-        let mut checks = all(read)?;
-        checks.retain(|row| row.room.is_none_or(|only| only == room));
+        let checks = applying(read, who, room)?;
         if checks.is_empty() {
             return Ok(None);
         }
@@ -314,6 +313,17 @@ impl TypedQuery for PlanChecks {
 /// Returns whether the store has any check.
 pub fn has_checks<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
     Ok(Reader { view, space }.first(&KeyGroup::all::<at::Check>())?.is_some())
+}
+
+/// Returns the checks that the caller's messages in a room must pass.
+pub(crate) fn applying<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    room: RoomId,
+) -> Result<Vec<CheckRow>, Fatal> {
+    let mut checks = if who.may_use_bus() { Vec::new() } else { all(read)? };
+    checks.retain(|row| row.room.is_none_or(|only| only == room));
+    Ok(checks)
 }
 
 fn all<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<Vec<CheckRow>, Fatal> {

@@ -4,6 +4,7 @@
 use bincode::{Decode, Encode};
 
 use crate::chat::messages::KIND_SYSTEM;
+use crate::chat::streaming::StartStreaming;
 use crate::engine::command::{Command, Patch};
 use crate::engine::keys::{KeyGroup, at};
 use crate::engine::read::{AuthenticatedCaller, Reader};
@@ -71,7 +72,7 @@ impl Restriction {
 /// listed here, so a new command is closed to them.
 pub(crate) fn check_command(who: &AuthenticatedCaller, command: &Command) -> Result<(), Stop> {
     match command {
-        Command::SendMessages(send) => {
+        Command::SendMessages(send) | Command::StartStreaming(StartStreaming { send }) => {
             let mut kinds = send.messages.iter().map(|message| message.kind.as_deref());
             Restriction::SystemMessages
                 .unless(who.rights.system_messages || kinds.all(|kind| kind != Some(KIND_SYSTEM)))
@@ -100,6 +101,9 @@ pub(crate) fn check_command(who: &AuthenticatedCaller, command: &Command) -> Res
         | Command::Invite(_)
         | Command::MuteRoom(_)
         | Command::EditMessage(_)
+        | Command::UpdateMessage(_)
+        | Command::Checkpoint(_)
+        | Command::RequestStop(_)
         | Command::RedactMessage(_)
         | Command::RedactAllOf(_)
         | Command::React(_)

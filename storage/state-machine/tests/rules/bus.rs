@@ -103,6 +103,28 @@ fn instances_and_candidates_are_bounded() {
 }
 
 #[test]
+fn after_a_restore_streaming_messages_are_still_interrupted() {
+    let mut old = world();
+    for line in [
+        "raise-version 5",
+        "create-room tea public",
+        "start tea a",
+        "put-record carts a 1 ttl=90000",
+    ] {
+        run(&mut old, 0, line).response.unwrap();
+    }
+    let mut world = begin_new_epoch(&old, 1_800_000_000_000_000);
+    let streaming = |world: &World| count(world, |key| matches!(key, Key::Streaming(_)));
+    sweep(&mut world, 59_999);
+    assert_eq!(streaming(&world), 1);
+    sweep(&mut world, 60_000);
+    assert_eq!(
+        (streaming(&world), store_status(&world).next_expiry_ms),
+        (0, Some(90_000))
+    );
+}
+
+#[test]
 fn after_a_restore_records_still_expire_and_nobody_leads() {
     let mut old = world();
     // Write more records than a restore handles in one batch.

@@ -16,6 +16,7 @@ mod moderation;
 mod push;
 mod runner;
 mod sign_in;
+mod streaming;
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -46,6 +47,7 @@ scripts! {
     audit
     bans
     bot_keys
+    bots
     bucket_files
     changes
     checks
@@ -104,6 +106,7 @@ scripts! {
     sessions
     shared_locks
     strangers
+    streaming
     suspensions
     threads
     transactions

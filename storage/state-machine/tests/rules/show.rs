@@ -75,7 +75,7 @@ pub(crate) fn response(response: &Response) -> String {
         Response::Instance(instance) => bus::instance(instance),
         Response::Election(election) => bus::election(election),
         Response::Transacted(done) => bus::transacted(done),
-        Response::Queue(_) | Response::Taken(_) | Response::Requeued(_) | Response::Incoming(_) => {
+        Response::Queue(_) | Response::Taken(_) | Response::Late(_) | Response::Requeued(_) | Response::Incoming(_) => {
             consumers::response(response)
         }
         Response::File(added) => file(added),
@@ -308,6 +308,9 @@ pub(crate) fn user(user: &User) -> String {
     if user.guest.0 {
         line.push_str(" guest");
     }
+    if user.bot.0 {
+        line.push_str(" bot");
+    }
     line
 }
 
@@ -374,6 +377,9 @@ pub(crate) fn message(message: &Message) -> String {
     optional(&mut line, "attributes", message.attributes.as_ref());
     optional(&mut line, "edited_at", message.edited_at_ms);
     optional(&mut line, "redacted_at", message.redacted_at_ms);
+    if message.streaming.0.flag().is_some() {
+        write!(line, " {:?}", message.streaming.0).unwrap();
+    }
     optional(&mut line, "thread", message.thread.0);
     optional(&mut line, "mentions", message.mentions.0.as_ref());
     line.extend(

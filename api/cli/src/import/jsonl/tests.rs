@@ -25,6 +25,8 @@ fn message(seq: u64, text: &str, reply_to: Option<u64>) -> Message {
         files: Vec::new(),
         count: 0,
         edited_at: None,
+        streaming: None,
+        interrupted: false,
         redacted_at: None,
         attributes: None,
     }

@@ -142,6 +142,8 @@ fn batch(body: &[u8], state: &mut State) -> FakeResponse {
                 files: Vec::new(),
                 count: 0,
                 edited_at: None,
+                streaming: None,
+                interrupted: false,
                 redacted_at: None,
                 attributes: None,
             });
@@ -406,6 +408,8 @@ async fn a_log_that_an_earlier_build_imported_is_not_doubled() {
                 files: Vec::new(),
                 count: 0,
                 edited_at: None,
+                streaming: None,
+                interrupted: false,
                 redacted_at: None,
                 attributes: None,
             })

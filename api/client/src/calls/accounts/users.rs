@@ -52,6 +52,9 @@ pub struct User {
     /// Whether the policy's rights of guests apply. It is absent if they do not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub guest: bool,
+    /// Whether an admin has marked the user as a bot. It is absent otherwise.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub bot: bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]

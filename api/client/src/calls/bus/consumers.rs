@@ -135,6 +135,28 @@ pub struct Acknowledge {
     pub ids: Vec<String>,
 }
 
+/// A request for more time to handle deliveries.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct ExtendDeliveries {
+    #[schemars(with = "Vec<schema::DeliveryId>", length(max = 1000))]
+    pub ids: Vec<String>,
+    #[schemars(with = "schema::Visibility")]
+    pub visibility_ms: u64,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Extended {
+    /// The ids that were not extended, because their deliveries were settled or have been delivered again.
+    #[schemars(with = "Vec<schema::DeliveryId>")]
+    pub late: Vec<String>,
+}
+
+/// The response header of `ack` that counts the ids whose deliveries were no longer in flight.
+pub const LATE_HEADER: &str = "x-quorate-late";
+
 /// A request that rejects deliveries, so that they are delivered again together with the later deliveries from the same
 /// rooms.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -217,9 +239,26 @@ impl Client {
 
     /// Acknowledges deliveries as processed. The ids of expired deliveries are ignored.
     pub async fn ack(&self, group: &str, ids: Vec<String>) -> Result<(), Error> {
+        self.ack_counting_late(group, ids).await.map(drop)
+    }
+
+    /// Like [`Client::ack`], and returns how many of the deliveries were no longer in flight. Another member may have
+    /// handled those too.
+    pub async fn ack_counting_late(&self, group: &str, ids: Vec<String>) -> Result<u64, Error> {
         let path = path(&["consumers", group, "ack"])?;
         let request = self.repeatable(Method::POST, path, Some(json(&Acknowledge { ids })));
-        self.execute(&request).await.map(drop)
+        let headers = self.execute_for_headers(&request).await?;
+        let late = headers
+            .get(LATE_HEADER)
+            .and_then(|late| late.to_str().ok()?.parse().ok());
+        Ok(late.unwrap_or(0))
+    }
+
+    /// Keeps deliveries from being delivered again for `visibility_ms` from now.
+    pub async fn extend(&self, group: &str, ids: Vec<String>, visibility_ms: u64) -> Result<Extended, Error> {
+        let body = json(&ExtendDeliveries { ids, visibility_ms });
+        let request = self.repeatable(Method::POST, path(&["consumers", group, "extend"])?, Some(body));
+        decode(&self.execute(&request).await?, true)
     }
 
     pub async fn nack(&self, group: &str, nack: &Nack) -> Result<(), Error> {

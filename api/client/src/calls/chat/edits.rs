@@ -8,7 +8,7 @@ use crate::calls::{json, list};
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::path;
-use crate::wire::{Mentions, Message, schema};
+use crate::wire::{Attributes, Mentions, Message, schema};
 
 /// The new text of a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -52,9 +52,21 @@ pub struct Edited {
     /// The users that the message currently mentions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mentions: Option<Mentions>,
-    /// The message's files, if one of them was deleted.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub files: Vec<crate::wire::File>,
+    /// The message's files, if they may differ from those that it was sent with.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Vec<crate::wire::File>")]
+    pub files: Option<Vec<crate::wire::File>>,
+    /// The message's attributes, if they may differ from those that it was sent with.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Attributes")]
+    pub attributes: Option<Attributes>,
+    /// `true` while a streaming message grows, and `false` in the one event that ends it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "bool")]
+    pub streaming: Option<bool>,
+    /// Whether a streaming message ended because nothing was appended for a minute.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub interrupted: bool,
 }
 
 /// The `redact` event of a stream.

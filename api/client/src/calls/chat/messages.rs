@@ -138,6 +138,13 @@ pub struct Message {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Time")]
     pub redacted_at: Option<String>,
+    /// `true` while a streaming message grows, and `false` when it has ended. Absent for other messages.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "bool")]
+    pub streaming: Option<bool>,
+    /// Whether a streaming message ended because nothing was appended for a minute.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub interrupted: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Attributes")]
     pub attributes: Option<Attributes>,

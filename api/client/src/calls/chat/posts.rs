@@ -120,6 +120,9 @@ pub struct Post {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Vec<schema::FileId>", length(max = 10))]
     pub files: Vec<String>,
+    /// Whether text will be appended to the message until an edit finishes it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub streaming: bool,
 }
 
 impl Post {
@@ -202,6 +205,7 @@ impl From<Post> for BatchPost {
             thread,
             mentions,
             files,
+            streaming: _,
         } = post;
         Self {
             text,
@@ -253,7 +257,6 @@ pub struct PostBatch {
 /// The new text and mentions of a message. It may gain fields, so create it with [`Edit::new`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(rename = "MessageEdit")]
 #[non_exhaustive]
 pub struct Edit {
     #[schemars(with = "schema::Text")]
@@ -271,7 +274,41 @@ impl Edit {
     }
 }
 
+/// A merge patch (RFC 7396) for a message. Omitted fields are unchanged.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[schemars(rename = "MessageEdit", extend("minProperties" = 1, "examples" = [{"text": "hello, everyone"}]))]
+#[schemars(extend("x-merge-patch" = true))]
+#[non_exhaustive]
+pub struct MessagePatch {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Text")]
+    pub text: Option<String>,
+    /// An empty list removes the mentions.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Mentions")]
+    pub mentions: Option<Mentions>,
+    /// Attributes to merge into those of the message. Null removes one of them, or all.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Attributes>")]
+    pub attributes: Option<Option<Attributes>>,
+    /// The ids of all files that the message is to have.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Vec<schema::FileId>", length(max = 10))]
+    pub files: Option<Vec<String>>,
+    /// `false` finishes a streaming message, and needs its final `text`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "bool", extend("enum" = [false]))]
+    pub streaming: Option<bool>,
+}
+
 impl Client {
+    /// Like [`Client::edit_post`], but can also change attributes and files, and finish a streaming message.
+    pub async fn patch_message(&self, room: &str, seq: u64, patch: &MessagePatch) -> Result<Message, Error> {
+        let path = path(&["rooms", room, "messages", &seq.to_string()])?;
+        self.write(Method::PATCH, path, Some(json(patch))).await
+    }
+
     /// Like [`Client::send`], but also supports threads, mentions and files.
     pub async fn post(&self, room: &str, post: &Post) -> Result<Sent, Error> {
         self.write(Method::POST, path(&["rooms", room, "messages"])?, Some(json(post)))

@@ -1,9 +1,11 @@
 //! An event as the hub queues it: encoded once, by the protocol, for all its recipients.
 
 use bytes::Bytes;
+use quorate_client::wire::{Delta, FeedExtra};
 use quorate_state_machine::{FeedEvent, FeedEventBody, Message, Position, RoomChangeBody};
 
 use crate::sync::presence::PresenceChange;
+use crate::sync::signals::Signal;
 
 /// How a protocol encodes the events of a user feed.
 #[derive(Clone, Copy)]
@@ -13,6 +15,52 @@ pub struct Encoding {
     /// Encodes that a user has started or stopped typing in a room.
     pub typing: fn(room: &str, user: &str, typing: bool) -> Bytes,
     pub presence: fn(&PresenceChange) -> Bytes,
+    pub delta: fn(&Delta) -> Bytes,
+    pub signal: fn(&Signal) -> Bytes,
+}
+
+/// A kind of event that is not stored.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Ephemeral {
+    Typing,
+    Presence,
+    Delta,
+    Signal,
+}
+
+impl Ephemeral {
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Typing => "typing",
+            Self::Presence => "presence",
+            Self::Delta => "delta",
+            Self::Signal => "signal",
+        }
+    }
+}
+
+/// The events that a listener gets only if it asks for them.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Extras {
+    deltas: bool,
+    signals: bool,
+}
+
+impl Extras {
+    pub fn of(wanted: &[FeedExtra]) -> Self {
+        Self {
+            deltas: wanted.contains(&FeedExtra::Deltas),
+            signals: wanted.contains(&FeedExtra::Signals),
+        }
+    }
+
+    pub(super) fn wants(self, event: Ephemeral) -> bool {
+        match event {
+            Ephemeral::Typing | Ephemeral::Presence => true,
+            Ephemeral::Delta => self.deltas,
+            Ephemeral::Signal => self.signals,
+        }
+    }
 }
 
 /// The approximate size of an event without its data: its name, position and framing.

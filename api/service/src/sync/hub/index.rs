@@ -16,7 +16,7 @@ use tokio::sync::mpsc;
 use tokio::sync::mpsc::error::TryRecvError;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::event::EncodedEvent;
+use super::event::{EncodedEvent, Ephemeral, Extras};
 use super::recent::RecentChanges;
 
 /// The maximum number of store changes that are queued for one listener. A batch of messages counts as one change. A
@@ -77,6 +77,7 @@ impl EventReceiver {
 /// The sending end of a listener's event queue.
 struct EventSender {
     channel: mpsc::Sender<EventBatch>,
+    extras: Extras,
     bytes: Arc<AtomicUsize>,
 }
 
@@ -235,13 +236,14 @@ impl Index {
     }
 
     /// Adds a listener for a user, who must already be in the index.
-    pub(super) fn listen(&mut self, user: UserId) -> EventReceiver {
+    pub(super) fn listen(&mut self, user: UserId, extras: Extras) -> EventReceiver {
         let (sender, receiver) = mpsc::channel(STEPS_MAX);
         let bytes = Arc::new(AtomicUsize::new(0));
         let known = self.users.get_mut(&user).expect("a user is added before listening");
         known.senders.retain(|listener| !listener.channel.is_closed());
         known.senders.push(EventSender {
             channel: sender,
+            extras,
             bytes: Arc::clone(&bytes),
         });
         for room in known.rooms.iter() {
@@ -428,13 +430,13 @@ impl Index {
         users.map(|(user, _)| *user).collect()
     }
 
-    /// Sends an event that is not stored, such as typing or presence. If a listener is falling behind, typing events
-    /// are dropped. For other events the listener's queue is closed, which makes it reload the current presence.
-    pub(crate) fn emit_ephemeral(&mut self, to: Recipients, event: &'static str, data: Bytes) {
+    /// Sends an event that is not stored. A listener that is falling behind misses it. If that is a presence event, the
+    /// listener's queue is closed, which makes it reload the current presence.
+    pub(crate) fn emit_ephemeral(&mut self, to: Recipients, except: &[UserId], event: Ephemeral, data: Bytes) {
         let batch = EventBatch {
             bytes: data.len(),
             events: Arc::new(vec![EncodedEvent {
-                event,
+                event: event.name(),
                 position: self.position,
                 data,
             }]),
@@ -444,16 +446,16 @@ impl Index {
             Recipients::User(user) => vec![user],
             Recipients::Members(room) => self.in_room(room),
         };
-        for user in listeners {
+        for user in listeners.into_iter().filter(|user| !except.contains(user)) {
             let Some(known) = self.users.get_mut(&user) else {
                 continue;
             };
-            known
-                .senders
-                .retain(|sender| match sender.channel.capacity() > STEPS_MAX / 2 {
+            known.senders.retain(|sender| {
+                match sender.extras.wants(event) && sender.channel.capacity() > STEPS_MAX / 2 {
                     true => sender.try_send(&batch),
-                    false => event == "typing",
-                });
+                    false => event != Ephemeral::Presence,
+                }
+            });
             if known.senders.is_empty() {
                 self.unlisten(user);
             }
@@ -580,7 +582,7 @@ mod tests {
     #[test]
     fn a_listener_receives_only_events_of_its_rooms() {
         let mut index = index();
-        let mut receiver = index.listen(USER);
+        let mut receiver = index.listen(USER, Extras::default());
         assert!(index.has_room(RoomId(1)) && !index.has_room(RoomId(2)));
         let (room, user) = (RoomId(2), USER);
         take(
@@ -611,7 +613,7 @@ mod tests {
     #[test]
     fn a_user_who_has_left_receives_only_the_leave() {
         let mut index = index();
-        let mut receiver = index.listen(USER);
+        let mut receiver = index.listen(USER, Extras::default());
         let (room, user) = (RoomId(1), USER);
         let steps = vec![
             message(41, 1),
@@ -639,7 +641,7 @@ mod tests {
     #[test]
     fn the_queue_of_a_slow_listener_is_closed() {
         let mut index = index();
-        let mut receiver = index.listen(USER);
+        let mut receiver = index.listen(USER, Extras::default());
         let steps = STEPS_MAX as u64;
         take(
             &mut index,
@@ -661,10 +663,10 @@ mod tests {
             step
         };
         // A batch may exceed the limit if the queue is empty.
-        let mut receiver = index.listen(USER);
+        let mut receiver = index.listen(USER, Extras::default());
         take(&mut index, vec![large(41, QUEUE_BYTES_MAX), large(42, 1)], at(42));
         assert!(receiver.try_recv().is_ok() && receiver.try_recv().is_err() && !index.has_room(RoomId(1)));
-        let mut receiver = index.listen(USER);
+        let mut receiver = index.listen(USER, Extras::default());
         take(&mut index, vec![large(43, QUEUE_BYTES_MAX / 2)], at(43));
         receiver.try_recv().ok().unwrap();
         take(&mut index, vec![large(44, QUEUE_BYTES_MAX / 2), large(45, 1)], at(45));
@@ -676,7 +678,7 @@ mod tests {
     #[test]
     fn the_idle_are_forgotten_first() {
         let mut index = index();
-        let _ear = index.listen(USER);
+        let _ear = index.listen(USER, Extras::default());
         let many = |from: usize, count: usize| (from..from + count).map(|room| RoomId(room as u64)).collect();
         assert!(index.add_user(UserId(2), Revision(40), many(10, WEIGHT_MAX - 3 - 2 * USER_WEIGHT)));
         assert!(index.add_user(UserId(3), Revision(40), many(10, 5)));
@@ -689,7 +691,7 @@ mod tests {
     #[test]
     fn a_change_to_a_user_closes_their_queues() {
         let mut index = index();
-        let mut receiver = index.listen(USER);
+        let mut receiver = index.listen(USER, Extras::default());
         let gone = JournalStep {
             rev: Revision(41),
             touched: Touched::User { user: USER },

@@ -11,7 +11,8 @@ mod event;
 mod index;
 mod recent;
 
-pub use self::event::{EncodedEvent, Encoding, FRAME_BYTES, bytes_of};
+pub(crate) use self::event::Ephemeral;
+pub use self::event::{EncodedEvent, Encoding, Extras, FRAME_BYTES, bytes_of};
 pub use self::index::{EventBatch, EventReceiver};
 
 use std::sync::Arc;
@@ -102,10 +103,10 @@ impl Hub {
     }
 
     /// Sends events that are not stored, such as typing, to their listeners.
-    pub(super) async fn emit_ephemeral(&self, event: &'static str, all: Vec<(Recipients, Bytes)>) {
+    pub(super) async fn emit_ephemeral(&self, event: Ephemeral, all: Vec<(Recipients, Bytes)>, except: &[UserId]) {
         if let Some(live) = self.live.lock().await.as_mut() {
             for (to, data) in all {
-                live.index.emit_ephemeral(to, event, data);
+                live.index.emit_ephemeral(to, except, event, data);
             }
         }
     }
@@ -141,6 +142,7 @@ pub struct Reader<'a> {
     pub user: UserId,
     /// A revision that the result must include.
     pub at_least: Revision,
+    pub extras: Extras,
 }
 
 fn local(deadline: Instant) -> ReadOptions {
@@ -272,7 +274,7 @@ pub async fn catch_up(
         let selected = index.recent_changes.select((user, &rooms), since, through);
         let is_near = behind < LISTEN_LAG_MAX || selected.is_some();
         let listens = stays == Listen::Immediately || (stays == Listen::WhenNear && is_near);
-        let receiver = listens.then(|| index.listen(user));
+        let receiver = listens.then(|| index.listen(user, reader.extras));
         let changed = (behind > ROOM_SCAN_LAG_MIN && selected.is_none()).then(|| index.changed(user, since));
         let changed = changed.filter(|changed| changed.len() as u64 * ROOM_SCAN_COST < behind);
         (rooms, selected, changed, through, receiver)

@@ -7,7 +7,8 @@ use http::StatusCode;
 use quorate_client::wire;
 use quorate_service::auth::token;
 use quorate_state_machine::bus::consumers::{
-    Delivery, DeliveryId, Nack, Peek, Peeked, Queue, SettleDeliveries, TakeDeliveries, Taken, VISIBILITY_MS,
+    AckDeliveries, Delivery, DeliveryId, ExtendDeliveries, Nack, Peek, Peeked, Queue, SettleDeliveries, TakeDeliveries,
+    Taken, VISIBILITY_MS,
 };
 use quorate_state_machine::feeds::changes::ChangeView;
 use quorate_state_machine::{Caller, Conditions, Position, fields};
@@ -15,7 +16,7 @@ use quorate_state_machine::{Caller, Conditions, Position, fields};
 use super::{check_range, contents, parse_list, render_lost};
 use crate::bus::poll::{self, Poll};
 use crate::bus::{acks, scope_of};
-use crate::http::header_names::IDEMPOTENCY_KEY;
+use crate::http::header_names::{IDEMPOTENCY_KEY, X_LATE};
 use crate::http::json::{Object, bodies};
 use crate::http::operation::WAIT_MS_MAX;
 use crate::http::problem::Problem;
@@ -134,10 +135,26 @@ async fn build_response(call: &Call, taken: &Taken, at: Position) -> Result<(Res
 
 pub(super) async fn ack(call: Call) -> Result<Response, Problem> {
     let bodies::Acknowledge { ids } = call.json()?;
-    let (acks, intent) = (delivery_ids(&ids.0)?, call.write_intent()?.without_key());
+    let (ids, intent) = (delivery_ids(&ids.0)?, call.write_intent()?.without_key());
     let queue = Queue::group(call.name("group")?);
-    let position = acks::ack(&call, intent, SettleDeliveries { acks, ..settle(queue) }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_position(position))
+    let (position, late) = acks::ack(&call, intent, AckDeliveries::new(queue, ids)).await?;
+    let response = reply::empty(StatusCode::NO_CONTENT).with_position(position);
+    Ok(match late {
+        0 => response,
+        late => response.with(X_LATE, late.into()),
+    })
+}
+
+pub(super) async fn extend(call: Call) -> Result<Response, Problem> {
+    let bodies::ExtendDeliveries { ids, visibility_ms } = call.json()?;
+    let (ids, intent) = (delivery_ids(&ids.0)?, call.write_intent()?.without_key());
+    let command = ExtendDeliveries::new(Queue::group(call.name("group")?), ids, visibility_ms);
+    let committed = call.write_checked(intent, command).await?;
+    let mut extended = wire::Extended::default();
+    extended
+        .late
+        .extend(committed.result.ids.iter().map(DeliveryId::to_string));
+    Ok(reply::json(StatusCode::OK, &extended)?.with_commit(&committed))
 }
 
 pub(super) async fn nack(call: Call) -> Result<Response, Problem> {

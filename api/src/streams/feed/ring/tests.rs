@@ -110,6 +110,8 @@ fn an_edit_or_redaction_clears_the_cached_frames() {
         client_id: None,
         reply_to: None,
         edited_at_ms: None,
+        streaming: Since::default(),
+        has_edited_extras: Since(false),
         redacted_at_ms: None,
         attributes: None,
         sender_id: Since(None),

@@ -119,3 +119,25 @@ async fn an_invalid_follow_is_refused_and_the_socket_stays_open() {
     let answer = root.request(json!({"id": "f", "type": "follow"})).await;
     problem(&answer, "f", "forbidden");
 }
+
+#[tokio::test]
+async fn a_socket_appends_and_gets_deltas() {
+    let node = TestServer::start(|_| {}).await;
+    node.create_hall().await;
+    node.request("POST", "/v1/users", r#"{"user":"ann"}"#).await;
+    node.request("PUT", "/v1/rooms/hall/members/ann", "").await;
+    let open = || Socket::open(&node, &[("x-quorate-user", "ann")]);
+    let (mut writer, mut reader) = (open().await, open().await);
+    let start = json!({"id": "s", "type": "send", "room": "hall", "text": "a", "streaming": true});
+    assert_eq!(writer.request(start).await["seq"], 1);
+    let follow = json!({"id": "f", "type": "follow", "with": ["deltas"]});
+    assert_eq!(reader.request(follow).await["type"], "following");
+    let append = |seq| json!({"id": "a", "type": "append", "room": "hall", "seq": seq, "offset": 1, "text": "b"});
+    assert_eq!(
+        writer.request(append(1)).await,
+        json!({"type": "appended", "id": "a", "received": 2, "committed": 1, "stop": false})
+    );
+    let delta = json!({"room": "hall", "seq": 1, "offset": 1, "text": "b"});
+    assert_eq!(event(&mut reader).await, ("delta".to_owned(), delta));
+    assert_eq!(writer.request(append(2)).await["problem"]["code"], "not_found");
+}

@@ -15,7 +15,7 @@ use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::version::BUS;
+use crate::engine::version::{BOTS, BUS};
 use crate::engine::view::View;
 use crate::feeds::changes::{self, ScanProgress, Start};
 use crate::fields;
@@ -230,6 +230,102 @@ impl Rules for SettleDeliveries {
         }
         Ok(Applied::new(Changed))
     }
+}
+
+/// Those deliveries of a command that were not outstanding.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct Late {
+    pub ids: Vec<DeliveryId>,
+}
+
+/// Like a [`SettleDeliveries`] that only acknowledges, but tells which deliveries were late.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct AckDeliveries {
+    pub queue: Queue,
+    pub ids: Vec<DeliveryId>,
+}
+
+impl AckDeliveries {
+    pub fn new(queue: Queue, ids: Vec<DeliveryId>) -> Self {
+        Self { queue, ids }
+    }
+}
+
+impl Rules for AckDeliveries {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: BOTS,
+        ..SettleDeliveries::PROPERTIES
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        check_range("the number of ids", self.ids.len(), 0..=SETTLED_MAX)?;
+        self.queue.check()
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Late>, Stop> {
+        let is_hook = self.queue.kind == QueueKind::Hook;
+        change_outstanding(context, &self.queue, self.ids, |window, numbers| {
+            window.ack(numbers, is_hook)
+        })
+    }
+}
+
+/// Lets the leases of these deliveries end `visibility_ms` from now.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct ExtendDeliveries {
+    pub queue: Queue,
+    pub ids: Vec<DeliveryId>,
+    pub visibility_ms: u64,
+}
+
+impl ExtendDeliveries {
+    pub fn new(queue: Queue, ids: Vec<DeliveryId>, visibility_ms: u64) -> Self {
+        Self {
+            queue,
+            ids,
+            visibility_ms,
+        }
+    }
+}
+
+impl Rules for ExtendDeliveries {
+    const PROPERTIES: CommandProperties = AckDeliveries::PROPERTIES;
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        check_range("the number of ids", self.ids.len(), 0..=SETTLED_MAX)?;
+        check_range("visibility_ms", self.visibility_ms, VISIBILITY_MS)?;
+        self.queue.check()
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Late>, Stop> {
+        let until_ms = context.now_ms().saturating_add(self.visibility_ms);
+        change_outstanding(context, &self.queue, self.ids, |window, numbers| {
+            window.extend(numbers, until_ms)
+        })
+    }
+}
+
+/// Calls `change` with the numbers of those deliveries that are outstanding, and returns the others.
+fn change_outstanding<V: View>(
+    context: &mut Context<'_, V>,
+    queue: &Queue,
+    ids: Vec<DeliveryId>,
+    change: impl FnOnce(&mut WindowRow, &BTreeSet<u64>),
+) -> Result<Applied<Late>, Stop> {
+    let (row, mut window) = open(&context.read(), &context.caller, queue)?;
+    context.check_conditions(Some(row.rev))?;
+    let outstanding = window.outstanding();
+    let is_in_time = |id: &DeliveryId| id.queue == row.id && outstanding.contains(&id.number);
+    let (in_time, ids): (Vec<_>, Vec<_>) = ids.into_iter().partition(is_in_time);
+    if !in_time.is_empty() {
+        change(&mut window, &in_time.iter().map(|id| id.number).collect());
+        super::save_window(context, queue, &row, &window);
+        context.persist_clock();
+    }
+    Ok(Applied::new(Late { ids }))
 }
 
 /// Checks whether it is worth proposing a `TakeDeliveries` command for the queue. [`changes::GetFollowerTopics`] gives

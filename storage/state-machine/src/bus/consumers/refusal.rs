@@ -44,6 +44,7 @@ pub enum QueueRefusal {
     OwnersOnly {
         room: String,
     },
+    NotForBots,
 }
 
 impl QueueRefusal {
@@ -55,7 +56,7 @@ impl QueueRefusal {
             | Self::TooManyIncoming { .. }
             | Self::WindowFull { .. } => Code::Conflict,
             Self::ChangesGone { .. } => Code::PositionExpired,
-            Self::NotTheRunner | Self::OwnersOnly { .. } => Code::Forbidden,
+            Self::NotTheRunner | Self::OwnersOnly { .. } | Self::NotForBots => Code::Forbidden,
             Self::SenderIsStranger { .. } => Code::Invalid,
         }
     }
@@ -85,6 +86,9 @@ impl QueueRefusal {
             Self::NotTheRunner => "only the current leader can send hook deliveries".to_owned(),
             Self::OwnersOnly { room } => {
                 format!("only room owners, admins and services can manage the hooks of room \"{room}\"")
+            }
+            Self::NotForBots => {
+                "events: a bot's group can have only message, edit, redact, reaction, pin, member and room".to_owned()
             }
             Self::NoIncoming => "there is no such incoming hook".to_owned(),
             Self::TooManyIncoming { incoming_max } => {

@@ -249,6 +249,23 @@ impl WindowRow {
         has_any
     }
 
+    /// Extends the leases that include one of these deliveries.
+    pub(super) fn extend(&mut self, numbers: &BTreeSet<u64>, until_ms: u64) {
+        for Lane { pending, lease, .. } in self.lanes.values_mut() {
+            if let Some(lease) = lease
+                .as_mut()
+                .filter(|_| pending.iter().any(|it| is_among(it, numbers)))
+            {
+                lease.until_ms = until_ms;
+            }
+        }
+    }
+
+    /// Returns the numbers of all outstanding deliveries.
+    pub(super) fn outstanding(&self) -> BTreeSet<u64> {
+        self.pending().filter_map(|it| it.outstanding).collect()
+    }
+
     /// Returns the outstanding deliveries that the request `taker` has leased, in feed order.
     pub(super) fn leased(&self, queue: Revision, taker: u128) -> Vec<Delivery> {
         let lanes = self.lanes.values();

@@ -71,8 +71,8 @@ pub(super) fn dequeue<V: View>(context: &mut Context<'_, V>, entry: at::Unnamed)
     }
 }
 
-/// Adds references to the files of a new message, and returns the packed files for the message row. The caller must be
-/// allowed to read the room. `forwarded` counts other users' files across the whole send.
+/// Adds references to the files of a message, and returns the packed files for the message row. The caller must be
+/// allowed to read the room, whose last message is `seq`. `forwarded` counts other users' files across the whole send.
 pub(crate) fn add_references<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,

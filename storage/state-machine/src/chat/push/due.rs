@@ -12,6 +12,7 @@ use crate::accounts::blocks;
 use crate::chat::files;
 use crate::chat::messages::KIND_SYSTEM;
 use crate::chat::receipts::{ReadState, is_counted};
+use crate::chat::streaming::Streaming;
 use crate::chat::{mentions, threads};
 use crate::engine::apply::Context;
 use crate::engine::keys::{KeyGroup, RowKey, at};
@@ -196,11 +197,17 @@ struct Batch {
 }
 
 /// Returns one item for each message of a change: the message's batch, and the cursor after the message. A change sends
-/// to at most one room, so the cursors increase.
+/// to or edits in at most one room, so the cursors increase.
 fn messages_of(change: &journal::Change) -> impl Iterator<Item = (Batch, PushCursor)> {
     let rev = change.rev;
     let batches = change.touched.iter().filter_map(|touched| match *touched {
         Touched::Messages { room, first, last } => Some(Batch { room, first, last }),
+        // An edit may end a streaming message.
+        Touched::Edited { room, seq } => Some(Batch {
+            room,
+            first: seq,
+            last: seq,
+        }),
         _ => None,
     });
     batches.flat_map(move |batch| {
@@ -236,7 +243,8 @@ impl Search {
                 entry.insert((room, listeners))
             }
         };
-        let Some(said) = LiveMessage::find(read, id, message.seq)? else {
+        let said = LiveMessage::find(read, id, message.seq)?;
+        let Some(said) = said.filter(|said| said.completed_rev() == Some(message.rev)) else {
             return Ok(());
         };
         let mut listeners = listeners.clone();
@@ -334,6 +342,14 @@ impl LiveMessage {
             row,
             mentioned: called,
         }))
+    }
+
+    /// Returns the revision in which the message became complete, which is when it notifies.
+    fn completed_rev(&self) -> Option<Revision> {
+        match self.row.streaming.0 {
+            Streaming::Never => Some(self.row.head.created_rev),
+            streaming => streaming.ended_rev(),
+        }
     }
 
     fn mentions_room(&self) -> bool {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use crate::chat::files;
+use crate::chat::streaming::Streaming;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::Fatal;
@@ -24,7 +25,7 @@ pub struct Text<'a> {
     pub created: Revision,
     pub sender: UserId,
     pub sent_at_ms: u64,
-    /// `None` if the message is redacted.
+    /// `None` if the message is redacted, and empty while it is streaming.
     pub text: Option<&'a str>,
     /// The names of the message's files, one on each line.
     pub file_names: &'a str,
@@ -51,7 +52,11 @@ pub fn texts(
             created: row.head.created_rev,
             sender: row.sender,
             sent_at_ms: row.sent_at_ms,
-            text: row.text,
+            text: if row.streaming.0 == Streaming::Running {
+                Some("")
+            } else {
+                row.text
+            },
             file_names: &file_names(row.files.0)?,
         });
         seen += 1;

@@ -47,6 +47,8 @@ impl RemovedRoot {
             mentions: Since(None),
             count: Since(0),
             files: Since(Vec::new()),
+            streaming: Since::default(),
+            has_edited_extras: Since(false),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use bincode::{Decode, Encode};
 
-use crate::bus::consumers::{QueueInfo, Requeued, Taken};
+use crate::bus::consumers::{Late, QueueInfo, Requeued, Taken};
 use crate::bus::elections::Election;
 use crate::bus::incoming::Incoming;
 use crate::bus::records::Record;
@@ -93,6 +93,7 @@ responses! {
     Incoming(Incoming),
     Policy(Box<Policy>),
     Check(Box<Check>),
+    Late(Late),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

@@ -3,6 +3,7 @@
 use bincode::BorrowDecode;
 
 use super::{MessageHead, MessageRow, Row};
+use crate::chat::streaming::Streaming;
 use crate::engine::codec::{self, DecodeError, Since};
 use crate::entity::MessageRef;
 use crate::ids::{Revision, Seq, UserId};
@@ -26,6 +27,8 @@ pub(crate) struct MessageRowRef<'a> {
     pub(crate) mentions: Since<4, Option<&'a str>>,
     pub(crate) count: Since<4, u64>,
     pub(crate) files: Since<4, &'a [u8]>,
+    pub(crate) streaming: Since<5, Streaming>,
+    pub(crate) has_edited_extras: Since<5, bool>,
 }
 
 impl<'a> MessageRowRef<'a> {
@@ -52,6 +55,8 @@ impl<'a> MessageRowRef<'a> {
             mentions: self.mentions.0,
             count: self.count.0,
             files: self.files.0,
+            streaming: self.streaming.0,
+            has_edited_extras: self.has_edited_extras.0,
         }
     }
 }
@@ -102,6 +107,8 @@ mod tests {
                 mentions: Since(mentions),
                 count: Since(count),
                 files: Since(vec![7; (count % 3) as usize]),
+                streaming: Since([Streaming::Never, Streaming::Finished(Revision(rev))][(sender % 2) as usize]),
+                has_edited_extras: Since(created % 4 == 0),
             }
         }
     }

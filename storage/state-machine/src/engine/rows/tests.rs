@@ -54,6 +54,8 @@ fn message(text: Option<&str>) -> MessageRow {
         mentions: Since(None),
         files: Since(Vec::new()),
         count: Since(0),
+        streaming: Since::default(),
+        has_edited_extras: Since(false),
     }
 }
 
@@ -212,6 +214,7 @@ fn rows() {
             avatar: Since(None),
             is_deleting: Since::default(),
             is_guest: Since::default(),
+            is_bot: Since::default(),
         },
         "1101016101410101650001027b7dfc7011010002",
     );
@@ -862,6 +865,7 @@ fn outcomes() {
         avatar: Since(None),
         is_deleting: Since::default(),
         is_guest: Since::default(),
+        is_bot: Since::default(),
     };
     let room = RoomRow {
         posting: Since::default(),

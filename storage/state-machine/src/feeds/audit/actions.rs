@@ -154,6 +154,7 @@ pub enum Field {
     Guest,
     Send,
     SlowMs,
+    Bot,
 }
 
 impl Field {
@@ -180,6 +181,7 @@ impl Field {
             Field::Guest => "guest",
             Field::Send => "send",
             Field::SlowMs => "slow_ms",
+            Field::Bot => "bot",
         }
     }
 }
@@ -199,8 +201,11 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
     let either = |yes: bool, (one, other): (AuditAction, AuditAction)| if yes { one } else { other };
     Some(match command {
         Command::CreateUser(it) => (AuditAction::CreateUser, vec![user(&it.user)]),
-        Command::UpdateUser(it) => (AuditAction::UpdateUser, of_update(it, false)),
-        Command::UpdateGuest(it) => (AuditAction::UpdateUser, of_update(&it.update, true)),
+        Command::UpdateUser(it) => (AuditAction::UpdateUser, of_update(it, false, false)),
+        Command::UpdateUserFlags(it) => (
+            AuditAction::UpdateUser,
+            of_update(&it.update, it.guest.is_some(), it.bot.is_some()),
+        ),
         Command::UpdatePolicy(_) => (AuditAction::UpdatePolicy, vec![]),
         Command::DeleteUser(it) => (AuditAction::DeleteUser, vec![user(&it.user)]),
         Command::CreateSession(it) => (AuditAction::SignIn, vec![user(&it.user)]),
@@ -320,6 +325,10 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
             AuditAction::EditMessage,
             vec![room(&it.room), AuditDetail::Message(it.seq)],
         ),
+        Command::UpdateMessage(it) => (
+            AuditAction::EditMessage,
+            vec![room(&it.room), AuditDetail::Message(it.seq)],
+        ),
         Command::RedactMessage(it) => (
             AuditAction::RedactMessage,
             vec![room(&it.room), AuditDetail::Message(it.seq)],
@@ -378,9 +387,16 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
         | Command::DeleteCandidate(_)
         | Command::TakeDeliveries(_)
         | Command::SettleDeliveries(_)
+        | Command::AckDeliveries(_)
+        | Command::ExtendDeliveries(_)
         | Command::Requeue(_)
         | Command::PauseHook(_) => return None,
-        Command::SendMessages(_) | Command::AddFile(_) | Command::React(_) => return None,
+        Command::SendMessages(_)
+        | Command::StartStreaming(_)
+        | Command::Checkpoint(_)
+        | Command::RequestStop(_)
+        | Command::AddFile(_)
+        | Command::React(_) => return None,
         Command::PutData(_)
         | Command::PutReceipts(_)
         | Command::ReadThread(_)
@@ -420,7 +436,7 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
     })
 }
 
-fn of_update(it: &UpdateUser, sets_guest: bool) -> Vec<AuditDetail> {
+fn of_update(it: &UpdateUser, sets_guest: bool, sets_bot: bool) -> Vec<AuditDetail> {
     let mut about = vec![AuditDetail::User(it.user.clone())];
     about.extend(it.name.0.clone().map(AuditDetail::NewName));
     about.extend(it.role.0.map(AuditDetail::UserRole));
@@ -431,6 +447,7 @@ fn of_update(it: &UpdateUser, sets_guest: bool) -> Vec<AuditDetail> {
         (Field::Attributes, it.attributes != Patch::Keep),
         (Field::Avatar, it.avatar.0 != Patch::Keep),
         (Field::Guest, sets_guest),
+        (Field::Bot, sets_bot),
     ]));
     about
 }

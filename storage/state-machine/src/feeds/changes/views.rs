@@ -1,6 +1,7 @@
 //! Adds the current content to the items of the change feed.
 
 use super::{Item, NamedObject};
+use crate::bus::consumers::bots;
 use crate::bus::records::{self, Record};
 use crate::chat::receipts::MemberReceipts;
 use crate::engine::keys::at;
@@ -72,7 +73,7 @@ impl Content {
 }
 
 /// Returns the contents of the items, in order. It always includes the first item, and stops once the response reaches
-/// 4 MiB. For admins and services.
+/// 4 MiB. For admins and services, and for bots, to whom the changes of other rooms than their own are gone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RenderChanges<'a> {
     pub items: &'a [Item],
@@ -90,8 +91,18 @@ impl TypedQuery for RenderChanges<'_> {
     }
 
     fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<Vec<ChangeView>, Stop> {
-        who.check_bus()?;
-        Ok(render_up_to_limit(read, system.elapsed_ms, self.items)?)
+        if who.may_use_bus() || !bots::is_bot(read, who)? {
+            who.check_bus()?;
+            return Ok(render_up_to_limit(read, system.elapsed_ms, self.items)?);
+        }
+        let mut views = render_up_to_limit(read, system.elapsed_ms, self.items)?;
+        for view in &mut views {
+            let is_member = |room| bots::is_member(read, who.id, room, view.item.position.revision);
+            if view.item.room().map(is_member).transpose()? != Some(true) {
+                (view.room, view.content) = (None, Content::Gone);
+            }
+        }
+        Ok(views)
     }
 }
 

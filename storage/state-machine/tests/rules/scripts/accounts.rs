@@ -2,7 +2,7 @@
 
 use quorate_state_machine::accounts::cleanup::ContinueCleanup;
 use quorate_state_machine::accounts::presence::FindWatchable;
-use quorate_state_machine::accounts::users::UpdateGuest;
+use quorate_state_machine::accounts::users::UpdateUserFlags;
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::policy::look_alikes::CheckSignUpNames;
 use quorate_state_machine::policy::{GetPolicy, Preset, UpdatePolicy};
@@ -28,7 +28,10 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
             attributes: part.take("attributes"),
         }),
         "update-user" => Command::UpdateUser(update_user(part)),
-        "make-guest" | "unmake-guest" => UpdateGuest::new(update_user(part), verb == "make-guest").into(),
+        "make-guest" | "unmake-guest" => {
+            UpdateUserFlags::new(update_user(part), Some(verb == "make-guest"), None).into()
+        }
+        "make-bot" | "unmake-bot" => UpdateUserFlags::new(update_user(part), None, Some(verb == "make-bot")).into(),
         "set-policy" => update_policy(part).into(),
         "delete-user" => Command::DeleteUser(DeleteUser { user: word(part) }),
         "continue-cleanup" => ContinueCleanup::default().into(),

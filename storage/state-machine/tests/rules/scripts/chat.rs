@@ -311,7 +311,7 @@ fn senders(part: &mut Part) -> Option<Senders> {
     })
 }
 
-fn message(part: &mut Part) -> NewMessage {
+pub(super) fn message(part: &mut Part) -> NewMessage {
     NewMessage {
         text: word(part),
         client_id: part.take("client_id"),
@@ -332,7 +332,7 @@ fn message(part: &mut Part) -> NewMessage {
 }
 
 /// Parses `mentions=ada,bob` as users, `mentions=/` as the whole room, and `mentions=` as nobody.
-fn mentions(part: &mut Part) -> Option<Mentions> {
+pub(super) fn mentions(part: &mut Part) -> Option<Mentions> {
     part.take("mentions").map(|names| match &*names {
         "" => Mentions::Nobody,
         "/" => Mentions::Room,

@@ -1,14 +1,15 @@
 //! Script verbs for the change feed, consumer groups and hooks.
 
 use quorate_state_machine::bus::consumers::{
-    ATTEMPTS_DEFAULT, DeleteQueue, Delivery, DeliveryState, GetQueue, ListDeliveries, ListQueues, Nack, Peek, PutGroup,
-    Queue, QueueInfo, QueueKind, Requeue, Runner, SettleDeliveries, TakeDeliveries, Taken,
+    ATTEMPTS_DEFAULT, AckDeliveries, DeleteQueue, Delivery, DeliveryState, ExtendDeliveries, GetQueue, ListDeliveries,
+    ListQueues, Nack, Peek, PutGroup, Queue, QueueInfo, QueueKind, Requeue, Runner, SettleDeliveries, TakeDeliveries,
+    Taken,
 };
 use quorate_state_machine::bus::hooks::{Endpoint, ListRunningHooks, PauseHook, PutHook};
 use quorate_state_machine::bus::incoming::{AddIncoming, DeleteIncoming, FindIncoming, ListIncoming};
 use quorate_state_machine::engine::apply::Response;
 use quorate_state_machine::feeds::changes::{
-    ChangeKind, ChangeSelector, ChangeView, Content, Item, ListChanges, Start,
+    ChangeKind, ChangeSelector, ChangeView, Content, Item, ListChanges, RenderChanges, Start,
 };
 use quorate_state_machine::{Caller, Command, Revision, RoomChangeBody, RoomId, TokenHash};
 
@@ -82,6 +83,13 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
                 unsent: items(part, "unsent").unwrap_or_default(),
             })
         }
+        "bus-ack" => AckDeliveries::new(queue(part), items(part, "ids").unwrap()).into(),
+        "bus-extend" => ExtendDeliveries::new(
+            queue(part),
+            items(part, "ids").unwrap(),
+            part.number("visibility").unwrap(),
+        )
+        .into(),
         "bus-requeue" => Command::Requeue(Requeue {
             queue: queue(part),
             positions: items(part, "positions"),
@@ -123,6 +131,19 @@ pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) 
             show::answer(&world.query(caller, question), |page| {
                 let next = format!("next {}{}", page.next, if page.more { " …" } else { "" });
                 page.changes.iter().map(describe_change).chain([next]).collect()
+            })
+        }
+        "bus-render" => {
+            let question = ListDeliveries {
+                queue: queue(part),
+                state: DeliveryState::Pending,
+                after: None,
+                limit: 100,
+            };
+            let pending = world.query(Caller::Root, question).answer.unwrap().items;
+            let items: Vec<Item> = pending.iter().map(|it| it.item).collect();
+            show::answer(&world.query(caller, RenderChanges { items: &items }), |all| {
+                all.iter().map(describe_change).collect()
             })
         }
         "bus-queue" => show::answer(&world.query(caller, GetQueue { queue: queue(part) }), |it| {
@@ -189,6 +210,7 @@ pub(crate) fn response(response: &Response) -> String {
             let all: Vec<String> = lost.into_iter().chain(deliveries.iter().map(one)).collect();
             format!("taken [{}]", all.join(" "))
         }
+        Response::Late(late) => format!("late {:?}", Vec::from_iter(late.ids.iter().map(ToString::to_string))),
         Response::Requeued(it) => format!("{it:?}"),
         Response::Incoming(it) => format!("{it:?}"),
         other => panic!("{other:?} is not of the bus"),

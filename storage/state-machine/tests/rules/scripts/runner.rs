@@ -14,7 +14,9 @@ use quorate_state_machine::{
     TrimJournal,
 };
 
-use super::{accounts, bucket_files, bus, chat, consumers, engine, erasure, feeds, moderation, push, sign_in, word};
+use super::{
+    accounts, bucket_files, bus, chat, consumers, engine, erasure, feeds, moderation, push, sign_in, streaming, word,
+};
 use crate::line::{Line, Part};
 use crate::moderation::{erasure_step, leader_step};
 use crate::world::{World, root};
@@ -37,6 +39,7 @@ const COMMAND_VERBS: &[ParseCommand] = &[
     moderation::command,
     push::command,
     sign_in::command,
+    streaming::command,
 ];
 const QUERY_VERBS: &[RunQuery] = &[
     accounts::query,
@@ -50,6 +53,7 @@ const QUERY_VERBS: &[RunQuery] = &[
     moderation::query,
     push::query,
     sign_in::query,
+    streaming::query,
 ];
 
 #[derive(Default)]
@@ -241,6 +245,10 @@ impl Runner {
                     | Command::CountGuess(_)
                     | Command::KeepSignInKey(_)
                     | Command::NoteKeyUse(_)
+                    | Command::Checkpoint(_)
+                    | Command::RequestStop(_)
+                    | Command::AckDeliveries(_)
+                    | Command::ExtendDeliveries(_)
             );
             assert!(
                 same || envelope.idempotency.is_some() || invisible,

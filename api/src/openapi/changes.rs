@@ -1,0 +1,40 @@
+//! Types the `data` of changes by their event. In Rust it is plain JSON, so the derived schemas say nothing about it.
+
+use serde_json::{Map, Value, json};
+
+/// The schemas that contain a change, each with the field that names the event.
+const SCHEMAS: [(&str, &str); 4] = [
+    ("BusChange", "event"),
+    ("Delivery", "event"),
+    ("DeadLetter", "event"),
+    ("HookEvent", "type"),
+];
+
+/// Replaces each of these schemas with one choice for each event. `events` has the schema of each event's data.
+///
+/// Each choice repeats the common fields, because openapi-python-client cannot combine `allOf` with choices. It uses
+/// the titles as class names, and refuses a field of a choice that is an object without a `$ref`.
+pub(super) fn type_data(schemas: &mut Map<String, Value>, events: &Map<String, Value>) {
+    let known: Vec<&String> = events.keys().collect();
+    for (name, tag) in SCHEMAS {
+        let mut common = schemas.remove(name).expect("a response or a hook has this schema");
+        let description = common.as_object_mut().and_then(|common| common.remove("description"));
+        let mut choices = Vec::new();
+        for (event, data) in events {
+            let mut choice = common.clone();
+            choice["title"] = json!(format!("{name} {event}"));
+            choice["properties"][tag] = json!({"type": "string", "const": event});
+            choice["properties"]["data"] = data.clone();
+            choices.push(choice);
+        }
+        // Without this choice, a generated client would fail on a whole page that has one new event.
+        let mut other = common;
+        other["title"] = json!(format!("{name} other"));
+        other["description"] = json!("A change whose content is gone, or an event of a later version.");
+        other["properties"]["data"] = json!({"$ref": "#/components/schemas/NoData"});
+        other["if"]["properties"][tag] = json!({"enum": known});
+        other["then"] = json!({"required": ["gone"]});
+        choices.push(other);
+        schemas.insert(name.to_owned(), json!({"description": description, "anyOf": choices}));
+    }
+}

@@ -1,0 +1,101 @@
+//! Routes that append to a streaming message, stop it, and send signals.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_service::sync::signals::Signal;
+use quorate_service::sync::streaming::Target;
+use quorate_state_machine::chat::streaming::{Chunk, RequestStop};
+use quorate_state_machine::limits::KIND_BYTES_MAX;
+use quorate_state_machine::{Code, names};
+
+use crate::http::checks;
+use crate::http::json::bodies;
+use crate::http::operation::Operation;
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::Call;
+use crate::routes::Table;
+
+pub(super) fn routes(table: Table) -> Table {
+    table
+        .section("Streaming messages and signals")
+        .add(
+            Operation::ephemeral_post(
+                "/v1/rooms/{room}/messages/{seq}/append",
+                "append",
+                "Append to a streaming message",
+            )
+            .description(
+                "For the sender. Safe to repeat. Send the next append from `received`, and finish the message with \
+                     `editMessage`.",
+            )
+            .json::<wire::Append>()
+            .responds::<wire::Appended>(200),
+            append,
+        )
+        .add(
+            Operation::post(
+                "/v1/rooms/{room}/messages/{seq}/stop",
+                "stopStreaming",
+                "Ask the writer of a streaming message to stop",
+            )
+            .description("The writer learns of it with its next append. Does nothing if the message is not streaming.")
+            .no_content()
+            .errors(&[Code::Conflict]),
+            stop,
+        )
+        .add(
+            Operation::ephemeral_post(
+                "/v1/rooms/{room}/signals",
+                "sendSignal",
+                "Send a signal to members of a room",
+            )
+            .description("It goes to feeds with `with=signals`. It is never stored, and may be lost.")
+            .json::<wire::NewSignal>()
+            .no_content()
+            .errors(&[Code::Invalid]),
+            signal,
+        )
+}
+
+async fn append(call: Call) -> Result<Response, Problem> {
+    let wire::Append { offset, text, .. } = call.json()?;
+    let chunk = Chunk::new(offset, text);
+    chunk.check().map_err(Problem::refused)?;
+    let intent = call.ephemeral_intent()?;
+    let (room, seq) = (call.name("room")?, call.seq("seq")?);
+    let target = Target {
+        caller: intent.caller()?,
+        room,
+        seq,
+    };
+    let appended = call.app.service.append(target, chunk, intent.options.deadline).await?;
+    reply::json(StatusCode::OK, &appended)
+}
+
+async fn stop(call: Call) -> Result<Response, Problem> {
+    let intent = call.write_intent()?;
+    let command = RequestStop::new(call.name("room")?, call.seq("seq")?);
+    let committed = call.write(intent, command).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+async fn signal(call: Call) -> Result<Response, Problem> {
+    let bodies::NewSignal { type_, to, data } = call.json()?;
+    let data = data.map(checks::signal_data).transpose()?;
+    names::check_length("type", &type_, KIND_BYTES_MAX).map_err(Problem::refused)?;
+    checks::optional(to.as_deref(), |to| names::check("to", to))?;
+    let intent = call.ephemeral_intent()?;
+    let signal = Signal {
+        room: call.name("room")?,
+        sender: String::new(),
+        type_,
+        to,
+        data,
+    };
+    call.app
+        .signal(&intent.caller()?, signal, intent.options.deadline)
+        .await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT))
+}

@@ -1,0 +1,66 @@
+//! The refusals of streaming messages and signals.
+
+use bincode::{Decode, Encode};
+
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Code, Rejection, Stop};
+use crate::ids::Seq;
+
+/// One kind of refusal. It is stored, so tags are never reused.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub enum ChatRefusal {
+    NotStreaming { seq: Seq },
+    StillStreaming { seq: Seq },
+    WrongOffset,
+    AppendForbidden,
+    StopForbidden,
+    UnknownRecipient { user: String },
+    TooManyRecipients { members_max: u64 },
+}
+
+impl ChatRefusal {
+    pub(crate) fn code(&self) -> Code {
+        match self {
+            Self::NotStreaming { .. }
+            | Self::StillStreaming { .. }
+            | Self::WrongOffset
+            | Self::TooManyRecipients { .. } => Code::Conflict,
+            Self::AppendForbidden | Self::StopForbidden => Code::Forbidden,
+            Self::UnknownRecipient { .. } => Code::Invalid,
+        }
+    }
+
+    pub(crate) fn text(&self) -> String {
+        match self {
+            Self::NotStreaming { seq } => {
+                format!("message {seq} is not streaming: it has ended, or was sent without `streaming: true`")
+            }
+            Self::StillStreaming { seq } => {
+                format!("message {seq} is streaming: append to it, or set its text together with `streaming: false`")
+            }
+            Self::WrongOffset => "offset: the text does not continue the message; count the bytes of UTF-8".to_owned(),
+            Self::AppendForbidden => "only its sender may append to a message".to_owned(),
+            Self::StopForbidden => {
+                "only moderators and the user to whom it replies may stop this message, or members if it is no reply"
+                    .to_owned()
+            }
+            Self::UnknownRecipient { user } => format!("to: \"{user}\" is not a member of the room"),
+            Self::TooManyRecipients { members_max } => {
+                format!("the room has more than {members_max} members: name one of them in `to`")
+            }
+        }
+    }
+}
+
+impl From<ChatRefusal> for Rejection {
+    fn from(refusal: ChatRefusal) -> Self {
+        Refusal::Chat(refusal).into()
+    }
+}
+
+impl From<ChatRefusal> for Stop {
+    fn from(refusal: ChatRefusal) -> Self {
+        Stop::Refused(Refusal::Chat(refusal))
+    }
+}
