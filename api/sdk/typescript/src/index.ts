@@ -13,7 +13,7 @@ export { type ErrorCode, QuorateError } from "./error.js";
 export type { FeedEvents } from "./events.js";
 export type { ExportOptions } from "./client/export.js";
 export type { FileInfo, Files, LinkOptions, PictureSize, TransferOptions, UploadOptions } from "./client/files.js";
-export type { Draft, PendingMessage, RoomMessage, StoredMessage } from "./chat/message.js";
+export type { Draft, MessageChange, PendingMessage, RoomMessage, StoredMessage } from "./chat/message.js";
 export type {
   Device,
   DeviceOptions,
@@ -38,5 +38,6 @@ export type {
 } from "./client/security.js";
 export type { Thread } from "./chat/thread.js";
 export type { ThreadList } from "./chat/thread-list.js";
+export type { StreamOptions, Tokens } from "./client/writer.js";
 export type * from "./types.js";
 export * from "./bus/index.js";

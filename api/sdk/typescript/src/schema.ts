@@ -1,6 +1,10 @@
 // Generated from /openapi.json by `npm run generate`. Do not edit.
 
 export interface paths {
+    "/v1/rooms/{room}/messages/{seq}/append": { get?: never; put?: never; patch?: never; delete?: never; post: { parameters: { path: { room: string; seq: number } }; requestBody: { content: { "application/json": { offset: number; text: string } } }; responses: { 200: { content: { "application/json": { received: number; committed: number; stop: boolean } } } } } };
+    "/v1/rooms/{room}/messages/{seq}/stop": { get?: never; put?: never; patch?: never; delete?: never; post: { parameters: { path: { room: string; seq: number } }; responses: { 204: { content?: never } } } };
+    "/v1/rooms/{room}/signals": { get?: never; put?: never; patch?: never; delete?: never; post: { parameters: { path: { room: string } }; requestBody: { content: { "application/json": { type: string; to?: string; data?: unknown } } }; responses: { 204: { content?: never } } } };
+    "/v1/consumers/{group}/extend": { get?: never; put?: never; patch?: never; delete?: never; post: { parameters: { path: { group: string } }; requestBody: { content: { "application/json": { ids: string[]; visibility_ms: number } } }; responses: { 200: { content: { "application/json": { late: string[] } } } } } };
     "/v1/backup": {
         parameters: {
             query?: never;
@@ -2872,6 +2876,9 @@ export interface components {
         DisplayName: string;
         /** @description The `edit` event of a stream. */
         Edited: {
+            attributes?: components["schemas"]["Attributes"];
+            interrupted?: boolean;
+            streaming?: boolean;
             /** @description The time of the message's last edit. */
             edited_at?: string;
             /** @description The message's files, if one of them was deleted. */
@@ -2970,6 +2977,8 @@ export interface components {
          *     event and describes its `data`.
          */
         FeedEvents: {
+            delta: { room: string; seq: number; offset: number; text: string };
+            signal: components["schemas"]["Signal"];
             blocked: components["schemas"]["BlockedEvent"];
             bookmark: components["schemas"]["FeedPlace"];
             data: components["schemas"]["DataEvent"];
@@ -3450,6 +3459,8 @@ export interface components {
          */
         Mentions: string[] | "room";
         Message: {
+            interrupted?: boolean;
+            streaming?: boolean;
             attributes?: components["schemas"]["Attributes"];
             client_id?: components["schemas"]["ClientId"];
             /**
@@ -3479,9 +3490,12 @@ export interface components {
         };
         /** @description The new text and mentions of a message. It may gain fields, so create it with [`Edit::new`]. */
         MessageEdit: {
+            attributes?: components["schemas"]["Attributes"] | null;
+            files?: string[];
+            streaming?: false;
             /** @description The new mentions. If absent, they stay unchanged. An empty list removes them. */
             mentions?: components["schemas"]["Mentions"];
-            text: components["schemas"]["Text"];
+            text?: components["schemas"]["Text"];
         };
         MessagePage: {
             first_seq: components["schemas"]["Seq"];
@@ -3581,6 +3595,7 @@ export interface components {
         };
         /** @description A message to send, with an optional thread, mentions and files. It may gain fields, so create it with [`Post::new`]. */
         NewMessage: {
+            streaming?: boolean;
             attributes?: components["schemas"]["Attributes"];
             client_id?: components["schemas"]["ClientId"];
             /** @description The ids of the files to attach. The sender must be allowed to read them. */
@@ -4340,6 +4355,7 @@ export interface components {
             seq: components["schemas"]["Seq"];
             status: string;
         };
+        Signal: { room: string; sender: string; type: string; to?: string; data?: unknown };
         SentBatch: {
             first_seq: components["schemas"]["Seq"];
             last_seq: components["schemas"]["Seq"];
@@ -4766,6 +4782,7 @@ export interface components {
             user: components["schemas"]["Name"];
         };
         User: {
+            bot?: boolean;
             attributes?: components["schemas"]["Attributes"];
             /** @description The URL of a picture, or the id of an uploaded file. */
             avatar?: components["schemas"]["Avatar"];
@@ -4791,6 +4808,7 @@ export interface components {
         };
         /** @description A merge patch (RFC 7396) for a user. Omitted fields are unchanged, and null removes a value. */
         UserPatch: {
+            bot?: boolean | null;
             attributes?: components["schemas"]["Attributes"] | null;
             avatar?: components["schemas"]["Avatar"] | null;
             display_name?: components["schemas"]["DisplayName"] | null;

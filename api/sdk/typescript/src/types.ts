@@ -18,6 +18,7 @@ export type Role = Schemas["Role"];
 export type RoomInfo = Schemas["Room"];
 export type Sent = Schemas["Sent"];
 export type Session = Schemas["Session"];
+export type Signal = Schemas["Signal"];
 export type Summary = Schemas["Summary"];
 export type ThreadInfo = Schemas["Thread"];
 export type ThreadPage = Schemas["ThreadPage"];

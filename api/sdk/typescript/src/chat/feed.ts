@@ -1,4 +1,4 @@
-import { QuorateError, isRefusal } from "../error.js";
+import { QuorateError, hasCode, isRefusal } from "../error.js";
 import type { FeedEvent } from "../events.js";
 import { backoffMs } from "../client/nodes.js";
 import { pathOf } from "../client/path.js";
@@ -92,10 +92,9 @@ export class Feed {
   /** Reads one connection until it ends. Returns whether any event arrived. */
   async #readConnection(signal: AbortSignal): Promise<boolean> {
     const presence = this.#presence;
-    const path = pathOf("/v1/stream", {}, { position: this.#position, presence });
     let stream: Stream;
     try {
-      stream = await this.#quorate.openStream(path, signal);
+      stream = await this.#open(presence, signal);
     } catch (error) {
       if (isRefusal(error) || !(error instanceof QuorateError)) {
         throw error;
@@ -141,6 +140,20 @@ export class Feed {
       if (!this.#pause.signal.aborted) {
         stream.lost();
       }
+    }
+  }
+
+  async #open(presence: readonly string[], signal: AbortSignal): Promise<Stream> {
+    const open = (extras?: string) =>
+      this.#quorate.openStream(pathOf("/v1/stream", {}, { position: this.#position, presence, with: extras }), signal);
+    try {
+      return await open("deltas,signals");
+    } catch (error) {
+      if (!hasCode(error, "bad_request")) {
+        throw error;
+      }
+      // Nodes of an earlier release refuse `with`. The next connection asks again, because it may reach a newer node.
+      return open();
     }
   }
 

@@ -1,15 +1,22 @@
+import type { BodyOf } from "../client/calls.js";
 import type { EventOf } from "../events.js";
 import type { QuorateError } from "../error.js";
 import type { FileInfo } from "../client/files.js";
 import type { Me, Message, NewMessage, Reaction } from "../types.js";
+import { decoder, encoder } from "../util/utf8.js";
 
 /** A message to send. The text is optional if there are files. */
-export interface Draft extends Partial<Omit<NewMessage, "files">> {
+export interface Draft extends Partial<Omit<NewMessage, "files" | "streaming">> {
   /**
    * Files from `files.upload()` or from another message. A file given only by its id appears once the feed delivers the
    * message.
    */
   files?: readonly (FileInfo | string)[];
+}
+
+/** The parts of a message to change. `attributes` are merged, and null removes one. `files` replaces the whole list. */
+export interface MessageChange extends Omit<BodyOf<"patch", "/v1/rooms/{room}/messages/{seq}">, "files" | "streaming"> {
+  files?: Draft["files"];
 }
 
 /** A message that the cluster has stored. */
@@ -22,6 +29,10 @@ export interface StoredMessage extends Message {
   readonly replies: number;
   /** The seq of the newest reply. */
   readonly last_reply?: number;
+  /** Whether the text is still growing. */
+  readonly streaming: boolean;
+  /** Whether the text is incomplete, because its writer was silent for a minute. */
+  readonly interrupted: boolean;
 }
 
 /** A message from this client that the cluster has not stored yet, or has refused. */
@@ -37,6 +48,8 @@ export interface PendingMessage extends Draft {
   /** The send time, by this machine's clock. */
   readonly sent_at: string;
   readonly seq?: undefined;
+  readonly streaming: false;
+  readonly interrupted: false;
   /** The reason why sending failed. */
   readonly error?: QuorateError;
   /**
@@ -68,6 +81,8 @@ export function toStored(message: LoadedMessage, me: CurrentUser): StoredMessage
     key: isMine ? keyOf(message.client_id) : `seq ${message.seq}`,
     reactions: message.reactions ?? [],
     replies: message.replies ?? 0,
+    streaming: message.streaming ?? false,
+    interrupted: message.interrupted ?? false,
   };
 }
 
@@ -79,14 +94,31 @@ export function keyOf(clientId: string | undefined): string {
  * Applies an edit event, unless the message is redacted or has a later revision. The same revision counts, because the
  * store removes a deleted file or the mention of an erased user without giving the message a new one.
  */
-export function applyEdit<M extends Message>(
-  message: M,
-  { rev, text, edited_at, mentions, files = message.files }: EventOf<"edit">["data"],
-): M {
+export function applyEdit<M extends Message>(message: M, edit: EventOf<"edit">["data"]): M {
+  const { rev, text, edited_at, mentions, files = message.files, attributes = message.attributes } = edit;
+  const { streaming = false, interrupted = false } = edit;
   if (rev < message.rev || message.redacted_at !== undefined) {
     return message;
   }
-  return { ...message, rev, text, edited_at, mentions, files };
+  const edited = { ...message, rev, text, edited_at, mentions, files, attributes, streaming, interrupted };
+  return keepLongerText(edited, message);
+}
+
+/** Applies a delta if it makes the text of a streaming message grow. Its `offset` counts UTF-8 bytes. */
+export function applyDelta<M extends Message>(message: M, delta: EventOf<"delta">["data"]): M {
+  const { text: before = "" } = message;
+  const bytes = encoder.encode(before);
+  if (!message.streaming || bytes.length < delta.offset) {
+    return message;
+  }
+  const text = decoder.decode(bytes.subarray(0, delta.offset)) + delta.text;
+  return text.length > before.length ? { ...message, text } : message;
+}
+
+/** Returns `stored`, but keeps the text that deltas have added to `known` while both are streaming. */
+export function keepLongerText<M extends Message>(stored: M, known: Message | undefined): M {
+  const isBehind = stored.streaming && known?.streaming && (known.text ?? "").length > (stored.text ?? "").length;
+  return isBehind ? { ...stored, text: known.text } : stored;
 }
 
 export function applyRedaction<M extends Message>(
@@ -97,6 +129,7 @@ export function applyRedaction<M extends Message>(
   return {
     ...message,
     ...cleared,
+    streaming: false,
     sender,
     rev: Math.max(rev, message.rev),
     redacted_at: redacted_at ?? message.sent_at,

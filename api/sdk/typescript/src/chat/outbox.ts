@@ -1,4 +1,5 @@
 import { QuorateError, isRefusal } from "../error.js";
+import { fileIds } from "../client/files.js";
 import {
   type Draft,
   type PendingMessage,
@@ -62,10 +63,12 @@ export class Outbox {
       ...(files
         && files.length > 0 && {
           files: files.filter((file) => typeof file !== "string"),
-          fileIds: files.map((file) => (typeof file === "string" ? file : file.id)),
+          fileIds: fileIds(files),
         }),
       client_id,
       state: "pending",
+      streaming: false,
+      interrupted: false,
       key: keyOf(client_id),
       sender: this.#room.me().user,
       sent_at: new Date().toISOString(),
@@ -219,6 +222,6 @@ function toPending(message: PendingMessage): PendingMessage {
 
 /** Returns the request body, without the fields that exist only in the client. */
 function bodyOf(message: PendingMessage): NewMessage & { client_id: string } {
-  const { text, client_id, kind, reply_to, attributes, thread, mentions, fileIds } = message;
-  return { text, client_id, kind, reply_to, attributes, thread, mentions, files: fileIds };
+  const { text, client_id, kind, reply_to, attributes, thread, mentions } = message;
+  return { text, client_id, kind, reply_to, attributes, thread, mentions, files: message.fileIds };
 }

@@ -1,7 +1,8 @@
 import type { BodyOf, ResponseOf } from "../client/calls.js";
 import type { FeedEvent } from "../events.js";
+import { fileIds } from "../client/files.js";
 import { History } from "./history.js";
-import type { Draft, RoomMessage, CurrentUser } from "./message.js";
+import type { Draft, MessageChange, RoomMessage, CurrentUser } from "./message.js";
 import { Outbox } from "./outbox.js";
 import { paginate } from "../client/paginate.js";
 import type { Quorate } from "../client/quorate.js";
@@ -11,8 +12,9 @@ import { withEdit, withMessage, withRead, withRoom, withThreadCounts } from "./s
 import { Thread } from "./thread.js";
 import { ThreadList } from "./thread-list.js";
 import type { Timeline } from "./timeline.js";
-import type { Pin, Summary } from "../types.js";
+import type { Message, Pin, Summary } from "../types.js";
 import { TypingReporter, TypingUsers } from "./typing.js";
+import type { StreamOptions, Tokens } from "../client/writer.js";
 
 export type Posting = Pick<BodyOf<"patch", "/v1/rooms/{room}">, "send" | "slow_ms">;
 export type RoomReport = ResponseOf<"get", "/v1/rooms/{room}/reports">["reports"][number];
@@ -212,6 +214,26 @@ export class Room extends Store {
     return sent;
   }
 
+  /** Sends a message that grows by each token. See `Quorate.stream`. It does not wait for pending messages. */
+  stream(tokens: Tokens, options?: StreamOptions): Promise<Message> {
+    this.#typing.sent();
+    return this.#context.quorate.stream(this.name, tokens, options);
+  }
+
+  /** Asks the writer of a streaming message to finish it. */
+  async stop(seq: number): Promise<void> {
+    await this.#context.quorate.post("/v1/rooms/{room}/messages/{seq}/stop", { path: { room: this.name, seq } });
+  }
+
+  /**
+   * Sends JSON to the member `to`, or else to all members, who get it with `chat.on("signal", …)`. It is never stored,
+   * and may be lost or arrive twice.
+   */
+  async signal(type: string, data?: unknown, { to }: { to?: string } = {}): Promise<void> {
+    const body = { type, data: data ?? undefined, to };
+    await this.#context.quorate.post("/v1/rooms/{room}/signals", { path: { room: this.name }, body });
+  }
+
   /**
    * Reports that the user is typing. Call it on every keystroke; it sends at most one request every 3 s. Sending a
    * message clears the indicator.
@@ -232,9 +254,11 @@ export class Room extends Store {
     this.#receipts.markRead(seq);
   }
 
-  async edit(seq: number, text: string): Promise<void> {
-    const path = { room: this.name, seq };
-    await this.#context.quorate.patch("/v1/rooms/{room}/messages/{seq}", { path, body: { text } });
+  /** Changes the text or other parts of a message. The text of a streaming message cannot be changed. */
+  async edit(seq: number, change: string | MessageChange): Promise<void> {
+    const { files, ...rest }: MessageChange = typeof change === "string" ? { text: change } : change;
+    const body = { ...rest, files: files && fileIds(files) };
+    await this.#context.quorate.patch("/v1/rooms/{room}/messages/{seq}", { path: { room: this.name, seq }, body });
   }
 
   /** Permanently removes the content of a message. */
@@ -403,6 +427,7 @@ export class Room extends Store {
         this.#timeline.apply(event);
         this.#setSummary(withEdit(this.#summary, event));
         break;
+      case "delta":
       case "reaction":
         this.#timeline.apply(event);
         break;

@@ -1,7 +1,8 @@
+import type { StreamOptions, Tokens } from "../client/writer.js";
 import { coalesce } from "../util/coalesce.js";
 import { hasCode } from "../error.js";
 import type { FeedEvent } from "../events.js";
-import { type Draft, type RoomMessage, applyEdit, applyRedaction } from "./message.js";
+import { type Draft, type RoomMessage, applyDelta, applyEdit, applyRedaction, keepLongerText } from "./message.js";
 import type { Outbox } from "./outbox.js";
 import { Replies } from "./replies.js";
 import type { RoomContext } from "./room.js";
@@ -133,6 +134,11 @@ export class Thread extends Store {
     return sent;
   }
 
+  /** Sends a reply that grows by each token, like `Room.stream`. */
+  stream(tokens: Tokens, options: StreamOptions = {}): Promise<Message> {
+    return this.#context.quorate.stream(this.#path.room, tokens, { ...options, thread: this.seq });
+  }
+
   /** Marks the replies up to `seq` as read, by default all. Sends no request if they are already marked. */
   async markRead(seq = this.#lastSeq): Promise<void> {
     const read = Math.min(seq, this.#lastSeq);
@@ -196,6 +202,12 @@ export class Thread extends Store {
       }
       this.#timeline.apply(event);
       this.pendingChanged();
+    } else if (event.event === "delta") {
+      this.#timeline.apply(event);
+      if (this.#root?.seq === event.data.seq) {
+        this.#root = applyDelta(this.#root, event.data);
+        this.#context.changes.add(this);
+      }
     } else if (event.event === "edit" || event.event === "redact" || event.event === "reaction") {
       const reply = this.#timeline.find(event.data.seq);
       if (event.event === "redact" && reply && this.#isUnread(reply)) {
@@ -284,7 +296,7 @@ export class Thread extends Store {
       this.#fetchState().catch(() => undefined);
     }
     if (version === this.#version || !this.#root) {
-      this.#root = page.message;
+      this.#root = keepLongerText(page.message, this.#root);
       this.#lastSeq = Math.max(this.#lastSeq, page.last_seq);
       this.#replyCount = page.replies;
       this.#isFollowing = page.last_seq === 0 ? undefined : page.following;

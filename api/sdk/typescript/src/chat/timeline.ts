@@ -4,13 +4,15 @@ import {
   type CurrentUser,
   type StoredMessage,
   applyReply,
+  applyDelta,
   applyEdit,
   applyReaction,
   applyRedaction,
+  keepLongerText,
   toStored,
 } from "./message.js";
 
-export type MessageEvent = EventOf<"message"> | EventOf<"edit"> | EventOf<"redact"> | EventOf<"reaction">;
+export type MessageEvent = EventOf<"message" | "edit" | "delta" | "redact" | "reaction">;
 
 /** How a page is joined to the loaded messages. */
 export type Join = "replace" | "before" | "after";
@@ -116,7 +118,8 @@ export class Timeline {
     }
     const messages = page.messages
       .filter(({ thread }) => thread === this.#thread)
-      .map((message) => toStored(message, this.#me()));
+      .map((message) => toStored(message, this.#me()))
+      .map((message) => (message.streaming ? keepLongerText(message, this.find(message.seq)) : message));
     const [first, last] = [page.messages[0]?.seq, page.messages.at(-1)?.seq];
     if (join === "before") {
       this.#messages = [...messages.filter(({ seq }) => seq < this.first), ...this.#messages];
@@ -141,7 +144,8 @@ export class Timeline {
   }
 
   apply(event: MessageEvent): void {
-    if (this.#loading && this.#buffered.length <= BUFFERED_EVENTS_MAX) {
+    // Deltas could overflow the buffer, and the next delta or edit repeats their text.
+    if (this.#loading && event.event !== "delta" && this.#buffered.length <= BUFFERED_EVENTS_MAX) {
       this.#buffered.push(event);
     }
     const before = this.#messages;
@@ -158,6 +162,9 @@ export class Timeline {
         break;
       case "edit":
         this.#replace(event.data.seq, (message) => applyEdit(message, event.data));
+        break;
+      case "delta":
+        this.#replace(event.data.seq, (message) => applyDelta(message, event.data));
         break;
       case "redact":
         this.#replace(event.data.seq, (message) => ({ ...applyRedaction(message, event.data), reactions: [] }));

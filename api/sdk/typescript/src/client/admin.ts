@@ -41,6 +41,11 @@ export class Admin {
     await this.#quorate.patch("/v1/users/{user}", { ...options, path: { user }, body: { guest } });
   }
 
+  /** Marks a user as a bot, which may have a consumer group with its own name. */
+  async setBot(user: string, bot: boolean, options: CallOptions = {}): Promise<void> {
+    await this.#quorate.patch("/v1/users/{user}", { ...options, path: { user }, body: { bot } });
+  }
+
   /** Pauses all that acts in the user's name. */
   async suspend(user: string, { reason, until }: SuspensionTerms, options: CallOptions = {}): Promise<void> {
     const body = { reason, until: until instanceof Date ? until.toISOString() : until };

@@ -37,6 +37,8 @@ export interface CallOptions {
   withoutKey?: boolean;
   /** @internal A time limit for one attempt, if it must be shorter than the client's `attemptMs`. */
   attemptMaxMs?: number;
+  /** @internal Receives the headers of a successful response. */
+  onHeaders?: (headers: Headers) => void;
 }
 
 /** The JSON request body of a route. */

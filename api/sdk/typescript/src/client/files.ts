@@ -136,3 +136,7 @@ function progressOf({ onProgress }: TransferOptions): Progress {
     runCallback(() => onProgress?.(bytes, total));
   };
 }
+
+export function fileIds(files: readonly (FileInfo | string)[]): string[] {
+  return files.map((file) => (typeof file === "string" ? file : file.id));
+}

@@ -1,5 +1,5 @@
 import { Admin } from "./admin.js";
-import type { ResponseOf, AnyInput, Inputs, Method, Path } from "./calls.js";
+import type { ResponseOf, AnyInput, CallOptions, Inputs, Method, Path } from "./calls.js";
 import { hasCode } from "../error.js";
 import { type ExportOptions, exportUser } from "./export.js";
 import { Files } from "./files.js";
@@ -13,8 +13,9 @@ import { type PasskeyCredentials, Security, type SignInMethods } from "./securit
 import { Store } from "../util/store.js";
 import type { Transfer } from "./transfer.js";
 import { type Request, type Stream, type Timeouts, Transport } from "./transport.js";
-import type { Credentials, NewUser, Session } from "../types.js";
+import type { Credentials, Message, NewUser, Session } from "../types.js";
 import { getCredential } from "./webauthn.js";
+import { type StreamOptions, type Tokens, streamMessage } from "./writer.js";
 
 /** Storage for the session, such as `localStorage`. */
 export interface TokenStorage {
@@ -60,7 +61,9 @@ const WITHOUT_KEY: readonly string[] = [
   "/v1/me/password",
   "/v1/presence",
   "/v1/receipts",
+  "/v1/rooms/{room}/messages/{seq}/append",
   "/v1/rooms/{room}/receipts",
+  "/v1/rooms/{room}/signals",
   "/v1/rooms/{room}/threads/{seq}/follow",
   "/v1/rooms/{room}/threads/{seq}/read",
   "/v1/rooms/{room}/typing",
@@ -207,6 +210,15 @@ export class Quorate extends Store {
   }
 
   /**
+   * Sends a message that grows by each token, and resolves with it when it has ended. A reader's stop, the `signal`, a
+   * redaction and the limit of 64 KiB end it early. If `tokens` throws, the message is finished with the text so far,
+   * and the error is rethrown. If a message with this `client_id` is finished already, no token is read.
+   */
+  stream(room: string, tokens: Tokens, options: StreamOptions = {}): Promise<Message> {
+    return streamMessage(this, room, tokens, options);
+  }
+
+  /**
    * Streams a zip of all that is stored about a user, for that user and for admins. The stream fails if the zip is
    * incomplete.
    */
@@ -258,12 +270,13 @@ export class Quorate extends Store {
     const { deadlineMs = this.#timeouts.deadlineMs + waitMs, attemptMaxMs } = input;
     const timeouts = { ...this.#timeouts, waitMs, deadlineMs, attemptMaxMs };
     // All attempts use the same idempotency key.
-    const text = await this.#withSession((token) => this.#send(withToken(request, token), timeouts, input.signal));
+    const text = await this.#withSession((token) => this.#send(withToken(request, token), timeouts, input));
     return (text === "" ? undefined : JSON.parse(text)) as ResponseOf<M, P>;
   }
 
-  async #send(request: Request, timeouts = this.#timeouts, signal?: AbortSignal): Promise<string> {
-    const { headers, text } = await this.#transport.call(request, timeouts, signal);
+  async #send(request: Request, timeouts = this.#timeouts, options: CallOptions = {}): Promise<string> {
+    const { headers, text } = await this.#transport.call(request, timeouts, options.signal);
+    options.onHeaders?.(headers);
     if (request.method !== "GET") {
       this.#lastWritePosition = laterPosition(this.#lastWritePosition, headers.get("x-quorate-position") ?? "");
     }
