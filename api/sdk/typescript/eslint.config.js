@@ -8,7 +8,7 @@ const nodeGlobals =
   );
 
 export default tseslint.config(
-  { ignores: ["dist/", "src/schema.ts", "test/released/"] },
+  { ignores: ["dist/", "src/schema.ts", "test/readme/blocks/", "test/readme/scope.d.ts", "test/released/"] },
   eslint.configs.recommended,
   {
     files: ["**/*.ts"],

@@ -17,8 +17,15 @@ async function read(from) {
   delete document.components.responses;
   delete document.components.headers;
   delete document.webhooks;
-  // These keep their released types, with any `event` and unknown `data`. `Change` in src/bus is the typed form.
   const { schemas } = document.components;
+  // `ChangeData` maps each event to its data. `Change`, `Delivery` and `Webhook` in src/bus are built from it.
+  const events = schemas.BusChange.anyOf.slice(0, -1).map(({ properties: { event, data } }) => [event.const, data]);
+  schemas.ChangeData = {
+    type: "object",
+    properties: Object.fromEntries(events),
+    required: events.map(([name]) => name),
+  };
+  // These keep their released types, with any `event` and unknown `data`.
   for (const name of ["BusChange", "Delivery", "DeadLetter", "HookEvent"]) {
     const { properties, required } = schemas[name].anyOf.at(-1);
     schemas[name] = { type: "object", properties: { ...properties, data: {} }, required };

@@ -1,10 +1,6 @@
 // Generated from /openapi.json by `npm run generate`. Do not edit.
 
 export interface paths {
-    "/v1/rooms/{room}/messages/{seq}/append": { get?: never; put?: never; patch?: never; delete?: never; post: { parameters: { path: { room: string; seq: number } }; requestBody: { content: { "application/json": { offset: number; text: string } } }; responses: { 200: { content: { "application/json": { received: number; committed: number; stop: boolean } } } } } };
-    "/v1/rooms/{room}/messages/{seq}/stop": { get?: never; put?: never; patch?: never; delete?: never; post: { parameters: { path: { room: string; seq: number } }; responses: { 204: { content?: never } } } };
-    "/v1/rooms/{room}/signals": { get?: never; put?: never; patch?: never; delete?: never; post: { parameters: { path: { room: string } }; requestBody: { content: { "application/json": { type: string; to?: string; data?: unknown } } }; responses: { 204: { content?: never } } } };
-    "/v1/consumers/{group}/extend": { get?: never; put?: never; patch?: never; delete?: never; post: { parameters: { path: { group: string } }; requestBody: { content: { "application/json": { ids: string[]; visibility_ms: number } } }; responses: { 200: { content: { "application/json": { late: string[] } } } } } };
     "/v1/backup": {
         parameters: {
             query?: never;
@@ -333,7 +329,7 @@ export interface paths {
         get: operations["getGroup"];
         /**
          * Create a group, or replace its settings
-         * @description For admins and services. `position` moves an existing group and drops its pending deliveries.
+         * @description For admins and services, and for a bot with the group's name. `position` moves an existing group and drops its pending deliveries.
          */
         put: operations["putGroup"];
         post?: never;
@@ -355,7 +351,7 @@ export interface paths {
         put?: never;
         /**
          * Acknowledge deliveries
-         * @description Safe to repeat. Deliveries that are not in flight are ignored.
+         * @description Safe to repeat. Deliveries that are not in flight are counted in `X-Quorate-Late`.
          */
         post: operations["ack"];
         delete?: never;
@@ -395,6 +391,26 @@ export interface paths {
          * @description Without `positions`, requeues the oldest 1,000, or as many as the group has capacity for.
          */
         post: operations["requeue"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/consumers/{group}/extend": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Ask for more time for deliveries
+         * @description Safe to repeat. It also holds for the member's other deliveries from the same rooms.
+         */
+        post: operations["extendDeliveries"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1562,10 +1578,30 @@ export interface paths {
         options?: never;
         head?: never;
         /**
-         * Edit a message's text
+         * Edit a message, or finish a streaming one
          * @description Allowed for the sender, root and admins. The earlier text is kept as a revision.
          */
         patch: operations["editMessage"];
+        trace?: never;
+    };
+    "/v1/rooms/{room}/messages/{seq}/append": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Append to a streaming message
+         * @description For the sender. Safe to repeat. Send the next append from `received`, and finish the message with `editMessage`.
+         */
+        post: operations["append"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
         trace?: never;
     };
     "/v1/rooms/{room}/messages/{seq}/pin": {
@@ -1675,6 +1711,26 @@ export interface paths {
         get: operations["getMessageStatus"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/rooms/{room}/messages/{seq}/stop": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Ask the writer of a streaming message to stop
+         * @description The writer learns of it with its next append. Does nothing if the message is not streaming.
+         */
+        post: operations["stopStreaming"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1794,6 +1850,26 @@ export interface paths {
         /** Change the caller's settings for a room */
         put: operations["putRoomSettings"];
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/rooms/{room}/signals": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Send a signal to members of a room
+         * @description It goes to feeds with `with=signals`. It is never stored, and may be lost.
+         */
+        post: operations["sendSignal"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2295,7 +2371,7 @@ export interface paths {
         head?: never;
         /**
          * Change a user
-         * @description Only admins and root may set `role` and `guest`. A renamed user can still be found by the old name.
+         * @description Only admins and root may set `role`, `guest` and `bot`. A renamed user can still be found by the old name.
          */
         patch: operations["updateUser"];
         trace?: never;
@@ -2521,6 +2597,12 @@ export interface paths {
 export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
+        /** @description A private part of a user's account has changed. */
+        AccountChange: {
+            /** @description `sessions`, `data` or `invitations`. */
+            part: string;
+            user_id: number;
+        };
         Acknowledge: {
             ids: components["schemas"]["DeliveryId"][];
         };
@@ -2560,8 +2642,22 @@ export interface components {
             all: boolean;
             rev: components["schemas"]["Rev"];
         };
-        /** @description Any JSON. */
+        /** @description Any JSON value whose numbers are between -2^53 and 2^53. */
         AnyValue: unknown;
+        /** @description Text to add to a streaming message. */
+        Append: {
+            /** @description The number of UTF-8 bytes of the message before `text`. */
+            offset: number;
+            text: components["schemas"]["Text"];
+        };
+        Appended: {
+            /** @description The number of bytes that are stored on a majority of the nodes. */
+            committed: number;
+            /** @description The number of bytes that this node has. It is the `offset` of the next append, and may be less than was sent. */
+            received: number;
+            /** @description Whether somebody has asked the writer to finish the message. */
+            stop: boolean;
+        };
         /**
          * @description The number of failed deliveries after which a change is moved to the list of dead letters.
          * @default 10
@@ -2652,7 +2748,6 @@ export interface components {
         BlockedList: {
             blocked: components["schemas"]["Blocked"][];
         };
-        /** @description One change to the store, with the current content of the changed object. */
         BusChange: {
             data: unknown;
             /** @description The kind of change, such as `message`. Later versions may add more. */
@@ -2715,6 +2810,8 @@ export interface components {
         CheckList: {
             checks: components["schemas"]["Check"][];
         };
+        /** @description Any frame that a client can send. */
+        ClientFrame: components["schemas"]["SocketFrame"] | components["schemas"]["FollowWith"] | components["schemas"]["SocketAppend"];
         /**
          * Format: quorate-client-id
          * @description An id that the sender chooses for a message, 1 to 128 bytes. It makes sending safe to repeat.
@@ -2799,7 +2896,6 @@ export interface components {
         DataList: {
             keys: components["schemas"]["DataKey"][];
         };
-        /** @description A change whose delivery has failed too often and is no longer retried. */
         DeadLetter: {
             attempts: number;
             data: unknown;
@@ -2828,10 +2924,6 @@ export interface components {
          * @example 100
          */
         DeliveriesMax: number;
-        /**
-         * @description A change that is assigned to one group member until the member acknowledges it, rejects it, or `visibility_ms` runs
-         *     out.
-         */
         Delivery: {
             /** @description The number of this delivery attempt, starting at 1. */
             attempt: number;
@@ -2851,6 +2943,14 @@ export interface components {
          * @example 12-1
          */
         DeliveryId: string;
+        /** @description The text of a streaming message that is not stored yet. */
+        Delta: {
+            /** @description The number of UTF-8 bytes of the message before `text`. */
+            offset: number;
+            room: components["schemas"]["Name"];
+            seq: components["schemas"]["MessageSeq"];
+            text: string;
+        };
         /**
          * Format: quorate-device
          * @description A label for a session, such as a device name: 1 to 128 bytes without control characters.
@@ -2876,19 +2976,22 @@ export interface components {
         DisplayName: string;
         /** @description The `edit` event of a stream. */
         Edited: {
+            /** @description The message's attributes, if they may differ from those that it was sent with. */
             attributes?: components["schemas"]["Attributes"];
-            interrupted?: boolean;
-            streaming?: boolean;
             /** @description The time of the message's last edit. */
             edited_at?: string;
-            /** @description The message's files, if one of them was deleted. */
+            /** @description The message's files, if they may differ from those that it was sent with. */
             files?: components["schemas"]["File"][];
+            /** @description Whether a streaming message ended because nothing was appended for a minute. */
+            interrupted?: boolean;
             /** @description The users that the message currently mentions. */
             mentions?: components["schemas"]["Mentions"];
             /** @description The revision of this edit. The message may have been edited again since. */
             rev: number;
             room: string;
             seq: number;
+            /** @description `true` while a streaming message grows, and `false` in the one event that ends it. */
+            streaming?: boolean;
             /** @description The message's text when the event is delivered. Absent if the message has since been redacted. */
             text?: string;
         };
@@ -2899,6 +3002,9 @@ export interface components {
             /** @description The current leader. Absent if there is no candidate. */
             leader?: components["schemas"]["ElectionLeader"];
             rev: components["schemas"]["Rev"];
+        };
+        ElectionChange: {
+            election: components["schemas"]["Name"];
         };
         /** @description The events of `GET /v1/elections/{election}/stream`. Each property is named after an event and describes its `data`. */
         ElectionEvents: {
@@ -2945,6 +3051,15 @@ export interface components {
             /** @description Plain text, never markup. */
             text: string;
         };
+        /** @description A request for more time to handle deliveries. */
+        ExtendDeliveries: {
+            ids: components["schemas"]["DeliveryId"][];
+            visibility_ms: components["schemas"]["Visibility"];
+        };
+        Extended: {
+            /** @description The ids that were not extended, because their deliveries were settled or have been delivered again. */
+            late: components["schemas"]["DeliveryId"][];
+        };
         /**
          * @description The six digits that an authenticator app shows, or a recovery code. Blanks and hyphens are ignored.
          * @example 123456
@@ -2977,11 +3092,11 @@ export interface components {
          *     event and describes its `data`.
          */
         FeedEvents: {
-            delta: { room: string; seq: number; offset: number; text: string };
-            signal: components["schemas"]["Signal"];
             blocked: components["schemas"]["BlockedEvent"];
             bookmark: components["schemas"]["FeedPlace"];
             data: components["schemas"]["DataEvent"];
+            /** @description Only with `with=deltas`. */
+            delta: components["schemas"]["Delta"];
             edit: components["schemas"]["Edited"];
             expired: components["schemas"]["FeedExpired"];
             invitation: components["schemas"]["InvitationEvent"];
@@ -2996,6 +3111,8 @@ export interface components {
             redact: components["schemas"]["Redacted"];
             room: components["schemas"]["RoomEvent"];
             session: components["schemas"]["SessionEvent"];
+            /** @description Only with `with=signals`. */
+            signal: components["schemas"]["Signal"];
             slow_consumer: components["schemas"]["FeedPlace"];
             typing: components["schemas"]["TypingEvent"];
             user: components["schemas"]["UserEvent"];
@@ -3005,11 +3122,19 @@ export interface components {
             oldest: string;
             rev: components["schemas"]["Rev"];
         };
+        /**
+         * @description Events that a feed has only if its reader asks for them.
+         * @enum {string}
+         */
+        FeedExtra: "deltas" | "signals";
         /** @description The revision up to which the feed's events have been delivered. */
         FeedPlace: {
             rev: components["schemas"]["Rev"];
         };
-        /** @description An uploaded file. It never changes, unless it is deleted. */
+        /**
+         * FileInfo
+         * @description An uploaded file. It never changes, unless it is deleted.
+         */
         File: {
             bytes: number;
             /** @description The SHA-256 of the content, in lower-case hexadecimal. */
@@ -3054,6 +3179,16 @@ export interface components {
         };
         /** @enum {string} */
         FollowType: "follow";
+        /** @description A `follow` that asks for further events. */
+        FollowWith: {
+            id: components["schemas"]["FrameId"];
+            /** @description The position after which events start. If absent, only new events are sent. */
+            position?: components["schemas"]["Position"];
+            /** @description The users, at most 500, for whom the feed includes `presence` events. */
+            presence?: components["schemas"]["Name"][];
+            type: components["schemas"]["FollowType"];
+            with: components["schemas"]["FeedExtra"][];
+        };
         /**
          * @description An id that the client chooses for a frame, 1 to 128 visible ASCII characters. The response has the same id.
          * @example 17
@@ -3173,6 +3308,16 @@ export interface components {
         };
         /** @enum {string} */
         HookDeliveryState: "pending" | "failed" | "delivered";
+        HookEvent: {
+            data: unknown;
+            /** @description Whether the content has since been deleted. If so, `data` is `{}`. */
+            gone?: boolean;
+            position: components["schemas"]["Position"];
+            room?: components["schemas"]["Name"];
+            timestamp: components["schemas"]["Time"];
+            /** @description The kind of change, such as `message`. */
+            type: string;
+        };
         HookList: {
             hooks: components["schemas"]["Hook"][];
             next_cursor?: string;
@@ -3285,7 +3430,10 @@ export interface components {
          * @example https://login.example.org
          */
         Issuer: string;
-        /** @description The rule for who may join a room. */
+        /**
+         * @description The rule for who may join a room. `invite`: Only users who are invited or added.
+         * @enum {string}
+         */
         Join: "open" | "invite";
         /**
          * @description A JSON Web Token (RFC 7519) from an issuer that the nodes are configured to trust.
@@ -3344,6 +3492,9 @@ export interface components {
             by: components["schemas"]["Name"];
             reason: string;
         };
+        LockChange: {
+            lock: components["schemas"]["Name"];
+        };
         /**
          * @description Any JSON value except null, at most 4 KiB as compact JSON and 64 levels deep.
          * @example {
@@ -3367,7 +3518,10 @@ export interface components {
             locks: components["schemas"]["Lock"][];
             next_cursor?: string;
         };
-        /** @description Whether a lock has one holder or can have several. */
+        /**
+         * @description Whether a lock has one holder or can have several. `shared`: Held together with other shared holders. Requires cluster version 4 or later.
+         * @enum {string}
+         */
         LockMode: "exclusive" | "shared";
         /**
          * @description The mode in which to acquire a lock: alone, or together with other shared holders.
@@ -3459,8 +3613,6 @@ export interface components {
          */
         Mentions: string[] | "room";
         Message: {
-            interrupted?: boolean;
-            streaming?: boolean;
             attributes?: components["schemas"]["Attributes"];
             client_id?: components["schemas"]["ClientId"];
             /**
@@ -3470,6 +3622,8 @@ export interface components {
             count?: number;
             edited_at?: components["schemas"]["Time"];
             files?: components["schemas"]["File"][];
+            /** @description Whether a streaming message ended because nothing was appended for a minute. */
+            interrupted?: boolean;
             kind: components["schemas"]["Kind"];
             mentions?: components["schemas"]["Mentions"];
             redacted_at?: components["schemas"]["Time"];
@@ -3484,17 +3638,30 @@ export interface components {
             sender_id?: number;
             sent_at: components["schemas"]["Time"];
             seq: components["schemas"]["Seq"];
+            /** @description `true` while a streaming message grows, and `false` when it has ended. Absent for other messages. */
+            streaming?: boolean;
             text?: components["schemas"]["Text"];
             /** @description The seq of the thread's root message, if this message is a reply in a thread. */
             thread?: components["schemas"]["MessageSeq"];
         };
-        /** @description The new text and mentions of a message. It may gain fields, so create it with [`Edit::new`]. */
+        /**
+         * @description A merge patch (RFC 7396) for a message. Omitted fields are unchanged.
+         * @example {
+         *       "text": "hello, everyone"
+         *     }
+         */
         MessageEdit: {
+            /** @description Attributes to merge into those of the message. Null removes one of them, or all. */
             attributes?: components["schemas"]["Attributes"] | null;
-            files?: string[];
-            streaming?: false;
-            /** @description The new mentions. If absent, they stay unchanged. An empty list removes them. */
+            /** @description The ids of all files that the message is to have. */
+            files?: components["schemas"]["FileId"][];
+            /** @description An empty list removes the mentions. */
             mentions?: components["schemas"]["Mentions"];
+            /**
+             * @description `false` finishes a streaming message, and needs its final `text`.
+             * @enum {boolean}
+             */
+            streaming?: false;
             text?: components["schemas"]["Text"];
         };
         MessagePage: {
@@ -3595,7 +3762,6 @@ export interface components {
         };
         /** @description A message to send, with an optional thread, mentions and files. It may gain fields, so create it with [`Post::new`]. */
         NewMessage: {
-            streaming?: boolean;
             attributes?: components["schemas"]["Attributes"];
             client_id?: components["schemas"]["ClientId"];
             /** @description The ids of the files to attach. The sender must be allowed to read them. */
@@ -3603,6 +3769,8 @@ export interface components {
             kind?: components["schemas"]["Kind"];
             mentions?: components["schemas"]["Mentions"];
             reply_to?: components["schemas"]["MessageSeq"];
+            /** @description Whether text will be appended to the message until an edit finishes it. */
+            streaming?: boolean;
             text: components["schemas"]["Text"];
             /** @description The seq of a thread's root message, to send this message as a reply in that thread. */
             thread?: components["schemas"]["MessageSeq"];
@@ -3661,6 +3829,15 @@ export interface components {
             password: components["schemas"]["Password"];
             user: components["schemas"]["Name"];
         };
+        /** @description Short-lived data for the members of a room. It is never stored. */
+        NewSignal: {
+            /** @description Any JSON of up to 16 KiB. */
+            data?: unknown;
+            /** @description The only member who gets the signal. If absent, all members do. */
+            to?: components["schemas"]["Name"];
+            /** @description A name that the app chooses. */
+            type: components["schemas"]["Kind"];
+        };
         /** @description The terms of a suspension. It may gain fields, so start from the default value. */
         NewSuspension: {
             /** @description The reason, which the suspended user sees. It must not be empty. */
@@ -3685,6 +3862,8 @@ export interface components {
             max?: components["schemas"]["DeliveriesMax"];
             wait_ms?: components["schemas"]["PollWait"];
         };
+        /** @description An object without known fields. */
+        NoData: Record<string, never>;
         NodeErasure: {
             /** @description What the node is doing, or what is wrong. Absent if it is done. */
             detail?: string;
@@ -3694,6 +3873,8 @@ export interface components {
             /** @description `done`, `working`, `blocked` or `unreachable`. */
             state: string;
         };
+        /** @description Any frame that a node can send. */
+        NodeFrame: components["schemas"]["SocketNews"] | components["schemas"]["SocketAppended"];
         NodeHash: {
             /** @description Whether this node's hash differs from the one that most nodes have. */
             differs: boolean;
@@ -3864,6 +4045,10 @@ export interface components {
         PresenceList: {
             presence: components["schemas"]["Presence"][];
         };
+        /**
+         * @description `online`: The user has a feed of events open, or had one open within the last minute. `away`: The user has set their state to away.
+         * @enum {string}
+         */
         PresenceState: "offline" | "online" | "away";
         /**
          * @description A ready-made policy: `team` for people who trust each other, `community` for strangers.
@@ -4042,6 +4227,13 @@ export interface components {
             read?: components["schemas"]["MessageSeq"];
         };
         /** @description The seqs up to which a member has received and read the room's messages. */
+        ReceiptChange: {
+            delivered: components["schemas"]["Seq"];
+            read: components["schemas"]["Seq"];
+            room: components["schemas"]["Name"];
+            user: components["schemas"]["Name"];
+        };
+        /** @description The seqs up to which a member has received and read the room's messages. */
         ReceiptEvent: {
             delivered: components["schemas"]["Seq"];
             read: components["schemas"]["Seq"];
@@ -4066,6 +4258,14 @@ export interface components {
             key: components["schemas"]["RecordKey"];
             rev: components["schemas"]["Rev"];
             value: components["schemas"]["AnyValue"];
+        };
+        /** @description The record's current value, or a notice that it was deleted. */
+        RecordChange: components["schemas"]["Record"] | components["schemas"]["RecordDeletion"];
+        RecordDeletion: {
+            collection: components["schemas"]["Name"];
+            /** @description Always `true`. */
+            deleted: boolean;
+            key: components["schemas"]["RecordKey"];
         };
         /**
          * @description The key of a record: any text of 1 to 256 bytes.
@@ -4152,16 +4352,10 @@ export interface components {
         };
         /** @description A change to a room's retention. Omitted fields are unchanged. */
         RetentionPatch: {
-            /**
-             * @description The age after which messages are deleted. At least one hour.
-             * @default null
-             */
-            age_ms: number;
-            /**
-             * @description The number of newest messages to keep.
-             * @default null
-             */
-            messages: number;
+            /** @description The age after which messages are deleted. At least one hour. */
+            age_ms?: number | null;
+            /** @description The number of newest messages to keep. */
+            messages?: number | null;
         };
         /**
          * @description A revision: the number of a change, counted over the whole store.
@@ -4204,36 +4398,21 @@ export interface components {
         };
         /** @description A change of rights. Omitted fields are unchanged, and null removes a limit. */
         RightsPatch: {
-            /** @default null */
-            add_members: boolean;
-            /** @default null */
-            bytes_per_day: number;
-            /** @default null */
-            delete_direct_rooms: boolean;
-            /** @default null */
-            direct_rooms_per_day: number;
-            /** @default null */
-            find_users: components["schemas"]["UserSearch"];
-            /** @default null */
-            invitations_per_day: number;
-            /** @default null */
-            locks: boolean;
-            /** @default null */
-            look_alike_names: boolean;
-            /** @default null */
-            messages_per_minute: number;
-            /** @default null */
-            passwords: boolean;
-            /** @default null */
-            photo_locations: boolean;
-            /** @default null */
-            profile: boolean;
-            /** @default null */
-            public_rooms: boolean;
-            /** @default null */
-            rooms_per_day: number;
-            /** @default null */
-            system_messages: boolean;
+            add_members?: boolean;
+            bytes_per_day?: number | null;
+            delete_direct_rooms?: boolean;
+            direct_rooms_per_day?: number | null;
+            find_users?: components["schemas"]["UserSearch"];
+            invitations_per_day?: number | null;
+            locks?: boolean;
+            look_alike_names?: boolean;
+            messages_per_minute?: number | null;
+            passwords?: boolean;
+            photo_locations?: boolean;
+            profile?: boolean;
+            public_rooms?: boolean;
+            rooms_per_day?: number | null;
+            system_messages?: boolean;
         };
         /** @enum {string} */
         Role: "owner" | "moderator" | "member";
@@ -4263,6 +4442,10 @@ export interface components {
             deleted: boolean;
             rev: components["schemas"]["Rev"];
             room: components["schemas"]["Name"];
+        };
+        RoomDeletion: {
+            room: components["schemas"]["Name"];
+            room_id: number;
         };
         /** @description The room's current state, or a notice that it was deleted. */
         RoomEvent: components["schemas"]["Room"] | components["schemas"]["RoomDeleted"];
@@ -4355,7 +4538,6 @@ export interface components {
             seq: components["schemas"]["Seq"];
             status: string;
         };
-        Signal: { room: string; sender: string; type: string; to?: string; data?: unknown };
         SentBatch: {
             first_seq: components["schemas"]["Seq"];
             last_seq: components["schemas"]["Seq"];
@@ -4372,6 +4554,10 @@ export interface components {
             instances: components["schemas"]["Instance"][];
             /** @description The position to pass to a later request to wait for the next change to the service. */
             position: components["schemas"]["Position"];
+            service: components["schemas"]["Name"];
+        };
+        ServiceChange: {
+            instance: components["schemas"]["Name"];
             service: components["schemas"]["Name"];
         };
         ServiceList: {
@@ -4435,6 +4621,14 @@ export interface components {
             /** @description Whether anybody may create an account. */
             sign_up: boolean;
         };
+        /** @description The `signal` event of a feed. */
+        Signal: {
+            data?: unknown;
+            room: components["schemas"]["Name"];
+            sender: components["schemas"]["Name"];
+            to?: components["schemas"]["Name"];
+            type: string;
+        };
         /** @description A node's greeting, or its response to a request frame. */
         SocketAnswer: components["schemas"]["Hello"] | {
             id: string;
@@ -4477,6 +4671,29 @@ export interface components {
             /** @constant */
             type: "error";
         };
+        /** @description Appends to a streaming message, like `POST /v1/rooms/{room}/messages/{seq}/append`. */
+        SocketAppend: {
+            id: components["schemas"]["FrameId"];
+            /** @description The number of UTF-8 bytes of the message before `text`. */
+            offset: number;
+            room: components["schemas"]["Name"];
+            seq: components["schemas"]["MessageSeq"];
+            text: components["schemas"]["Text"];
+            /** @enum {string} */
+            type: "append";
+        };
+        /** @description The response to an `append`. */
+        SocketAppended: {
+            /** @description The number of bytes that are stored on a majority of the nodes. */
+            committed: number;
+            id: string;
+            /** @description The number of bytes that this node has. It is the `offset` of the next append, and may be less than was sent. */
+            received: number;
+            /** @description Whether somebody has asked the writer to finish the message. */
+            stop: boolean;
+            /** @enum {string} */
+            type: "appended";
+        };
         SocketFeed: {
             id: string;
             position: string;
@@ -4489,9 +4706,9 @@ export interface components {
             /** @constant */
             type: "event";
         };
-        /** @description Any frame that a client can send. */
+        /** @description A frame that a client can send to a cluster of version 4. */
         SocketFrame: components["schemas"]["SocketPost"] | components["schemas"]["SocketPosts"] | components["schemas"]["Follow"] | components["schemas"]["SocketPing"];
-        /** @description Any frame that a node can send. */
+        /** @description A frame that a node of a cluster of version 4 can send. */
         SocketNews: components["schemas"]["SocketAnswer"] | components["schemas"]["SocketFeed"];
         /** @description A ping, for clients that cannot send WebSocket ping frames. */
         SocketPing: {
@@ -4515,6 +4732,8 @@ export interface components {
             mentions?: components["schemas"]["Mentions"];
             reply_to?: components["schemas"]["MessageSeq"];
             room: components["schemas"]["Name"];
+            /** @description Whether text will be appended to the message until an edit finishes it. */
+            streaming?: boolean;
             text: components["schemas"]["Text"];
             /** @description The seq of a thread's root message, to send this message as a reply in that thread. */
             thread?: components["schemas"]["MessageSeq"];
@@ -4782,10 +5001,11 @@ export interface components {
             user: components["schemas"]["Name"];
         };
         User: {
-            bot?: boolean;
             attributes?: components["schemas"]["Attributes"];
             /** @description The URL of a picture, or the id of an uploaded file. */
             avatar?: components["schemas"]["Avatar"];
+            /** @description Whether an admin has marked the user as a bot. It is absent otherwise. */
+            bot?: boolean;
             created_at: components["schemas"]["Time"];
             display_name: components["schemas"]["DisplayName"];
             email?: components["schemas"]["Email"];
@@ -4796,6 +5016,13 @@ export interface components {
             /** @default user */
             role: components["schemas"]["UserRole"];
             user: components["schemas"]["Name"];
+        };
+        /** @description The user's current profile, or a notice that the user was deleted. */
+        UserChange: components["schemas"]["User"] | components["schemas"]["UserDeletion"];
+        UserDeletion: {
+            /** @description Always `true`. */
+            deleted: boolean;
+            user_id: number;
         };
         /**
          * @description A changed user profile, or a notice that any profile may have changed. After a notice, reload the profiles that you
@@ -4808,9 +5035,10 @@ export interface components {
         };
         /** @description A merge patch (RFC 7396) for a user. Omitted fields are unchanged, and null removes a value. */
         UserPatch: {
-            bot?: boolean | null;
             attributes?: components["schemas"]["Attributes"] | null;
             avatar?: components["schemas"]["Avatar"] | null;
+            /** @description Whether the user is a bot, which may have a consumer group of its rooms. */
+            bot?: boolean | null;
             display_name?: components["schemas"]["DisplayName"] | null;
             email?: components["schemas"]["Email"] | null;
             /** @description Whether the policy's rights of guests apply to the user. */
@@ -4819,7 +5047,11 @@ export interface components {
             role?: components["schemas"]["UserRole"] | null;
             user?: components["schemas"]["Name"];
         };
-        /** @description A user's role in the whole store, as opposed to a role in a room. */
+        /**
+         * @description A user's role in the whole store, as opposed to a role in a room. `service`: A program, such as a bot. It has a user's rights, and may also use the features for backend services (the change
+         *     feed, hooks and so on). `admin`: An administrator, with the same rights as root.
+         * @enum {string}
+         */
         UserRole: "user" | "service" | "admin";
         /**
          * @description Which other users a caller can find: all, those whose name the caller knows, or those who share a room with the
@@ -4851,6 +5083,25 @@ export interface components {
         WebPushKeys: {
             auth: string;
             p256dh: string;
+        };
+        ChangeData: {
+            account: components["schemas"]["AccountChange"];
+            edit: components["schemas"]["Edited"];
+            election: components["schemas"]["ElectionChange"];
+            files: components["schemas"]["NoData"];
+            lock: components["schemas"]["LockChange"];
+            member: components["schemas"]["MemberEvent"];
+            message: components["schemas"]["Message"];
+            pin: components["schemas"]["PinEvent"];
+            reaction: components["schemas"]["ReactionEvent"];
+            receipt: components["schemas"]["ReceiptChange"];
+            record: components["schemas"]["RecordChange"];
+            redact: components["schemas"]["Redacted"];
+            report: components["schemas"]["NoData"];
+            room: components["schemas"]["RoomEvent"];
+            room_deleted: components["schemas"]["RoomDeletion"];
+            service: components["schemas"]["ServiceChange"];
+            user: components["schemas"]["UserChange"];
         };
     };
     responses: never;
@@ -5055,6 +5306,10 @@ export interface components {
         "query-width": number;
         /** @description Extra fields. `reactions` adds each message's `reactions`, as returned by `listReactions`. `replies` adds `replies` (a count) and `last_reply` (a seq) to each message that has a thread. */
         "query-with": "reactions" | "replies" | "reactions,replies";
+        /** @description Further events: `deltas` for the text of streaming messages as it is written, and `signals`. */
+        "query-with-of-streamAll": "deltas" | "signals" | "deltas,signals";
+        /** @description Further events: `deltas` for the text of streaming messages as it is written, and `signals`. */
+        "query-with-of-sync": "deltas" | "signals" | "deltas,signals";
     };
     requestBodies: never;
     headers: never;
@@ -5110,7 +5365,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/octet-stream": unknown;
+                    "application/octet-stream": string;
                 };
             };
         };
@@ -5721,6 +5976,36 @@ export interface operations {
             };
         };
     };
+    extendDeliveries: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The group's name, percent-encoded. */
+                group: components["parameters"]["path-group"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ExtendDeliveries"];
+            };
+        };
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Extended"];
+                };
+            };
+        };
+    };
     nack: {
         parameters: {
             query?: {
@@ -6008,6 +6293,7 @@ export interface operations {
                 };
                 content: {
                     "*/*": unknown;
+                    "application/octet-stream": string;
                 };
             };
             /** @description The requested range. */
@@ -6017,6 +6303,7 @@ export interface operations {
                 };
                 content: {
                     "*/*": unknown;
+                    "application/octet-stream": string;
                 };
             };
         };
@@ -8025,6 +8312,35 @@ export interface operations {
             };
         };
     };
+    append: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+                /** @description The message's number in its room. */
+                seq: components["parameters"]["path-seq"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["Append"];
+            };
+        };
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Appended"];
+                };
+            };
+        };
+    };
     pinMessage: {
         parameters: {
             query?: {
@@ -8259,6 +8575,32 @@ export interface operations {
             };
         };
     };
+    stopStreaming: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+                /** @description The message's number in its room. */
+                seq: components["parameters"]["path-seq"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
     listPins: {
         parameters: {
             query?: {
@@ -8469,6 +8811,31 @@ export interface operations {
         requestBody: {
             content: {
                 "application/json": components["schemas"]["RoomSettings"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    sendSignal: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewSignal"];
             };
         };
         responses: {
@@ -9046,6 +9413,8 @@ export interface operations {
                 position?: components["parameters"]["query-position"];
                 /** @description Also deliver the `presence` events of these users (at most 500). */
                 presence?: components["parameters"]["query-presence"];
+                /** @description Further events: `deltas` for the text of streaming messages as it is written, and `signals`. */
+                with?: components["parameters"]["query-with-of-streamAll"];
             };
             header?: never;
             path?: never;
@@ -9102,6 +9471,8 @@ export interface operations {
                 wait_ms?: components["parameters"]["query-wait_ms"];
                 /** @description Also deliver the `presence` events of these users (at most 500). */
                 presence?: components["parameters"]["query-presence"];
+                /** @description Further events: `deltas` for the text of streaming messages as it is written, and `signals`. */
+                with?: components["parameters"]["query-with-of-sync"];
             };
             header?: never;
             path?: never;
@@ -9344,6 +9715,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
+                    "application/octet-stream": string;
                     "application/zip": unknown;
                 };
             };

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { after, before, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { verifyWebhook } from "../dist/index.js";
 import { startCluster } from "./cluster.js";
 import { startProxy } from "./tcp-proxy.js";
@@ -116,15 +117,34 @@ test("a member that is too late leaves the rest of the room to the next delivery
   const { group } = await newGroup({ visibility_ms: 500 });
   await (await newRoom(bus)).send("one", "two");
   const seen = [];
-  startConsumer(t, group, async ({ data: { text }, attempt }, deadline) => {
+  const handler = async ({ data: { text }, attempt }, deadline) => {
     seen.push(text);
     if (text === "one" && attempt === 1) {
-      await eventually(t, async () => deadline.leftMs === 0 && (await group.get()).redelivered > 0);
+      await eventually(t, async () => deadline.signal.aborted && (await group.get()).redelivered > 0);
       seen.push("late");
     }
-  });
+  };
+  const member = startConsumer(t, group, handler, { extendMaxMs: 300 });
   await eventually(t, () => seen.includes("two"));
   assert.deepEqual(seen.slice(0, 3), ["one", "late", "one"]);
+  assert.match(member.errors[0].detail, /1 changes twice, because their ack was late/);
+});
+
+test("a job that runs longer than the visibility time-out keeps its room", SLOW, async (t) => {
+  const visibilityMs = 3000;
+  const { group } = await newGroup({ visibility_ms: visibilityMs });
+  await (await newRoom(bus)).send("long", "next");
+  const seen = [];
+  const member = startConsumer(t, group, async ({ data: { text }, attempt }, { signal }) => {
+    // The length of the job is the input of this test.
+    await sleep(text === "long" ? 1.5 * visibilityMs : 0, undefined, { signal });
+    seen.push([text, attempt]);
+  });
+  await eventually(t, () => seen.length === 2 || member.errors.length > 0);
+  await member.stop();
+  assert.deepEqual(member.errors, []);
+  assert.deepEqual(seen.flat(), ["long", 1, "next", 1]);
+  assert.equal((await group.get()).redelivered, 0);
 });
 
 test("deliveries from a lost response arrive at once, even after the call's deadline", SLOW, async (t) => {

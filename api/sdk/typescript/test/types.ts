@@ -36,6 +36,10 @@ export async function bus(bus: Bus): Promise<void> {
     if (change.event === "message" && !change.gone) {
       const message: Message = change.data;
       console.log(message, count, change.attempt);
+    } else if (change.event === "edit" && !change.gone) {
+      const streaming: boolean | undefined = change.data.streaming;
+      // @ts-expect-error An edit has no sender.
+      console.log(streaming, change.data.sender);
     }
   });
   const say = operation("post", "/v1/rooms/{room}/messages", { path: { room: "tea" }, body: { text: "Sold." } });

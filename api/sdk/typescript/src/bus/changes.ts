@@ -1,27 +1,18 @@
-import type { FeedEvents } from "../events.js";
 import type { Quorate } from "../client/quorate.js";
+import type { components } from "../schema.js";
 import type { User } from "../types.js";
 import { POLL_MS, type AbortOptions, withRetries } from "./retry.js";
 
+type Schemas = components["schemas"];
 type Nothing = Record<string, never>;
 
-/** The type of `data` for each kind of change. */
-export interface ChangeData extends Pick<
-  FeedEvents,
-  "message" | "edit" | "redact" | "reaction" | "pin" | "member" | "room"
-> {
-  room_deleted: { room: string; room_id: number };
-  receipt: { room: string; user: string; delivered: number; read: number };
-  user: User | { user_id: number; deleted: true };
-  account: { user_id: number; part: "sessions" | "data" | "invitations" };
-  report: Nothing;
-  files: Nothing;
+/** The type of `data` for each kind of change. Three are narrower here than in the OpenAPI document. */
+export interface ChangeData extends Omit<Schemas["ChangeData"], "user" | "account" | "record"> {
+  user: User | (Schemas["UserDeletion"] & { deleted: true });
+  account: Schemas["AccountChange"] & { part: "sessions" | "data" | "invitations" };
   record: { collection: string; key: string } & (
     { rev: number; value: unknown; deleted?: undefined } | { deleted: true }
   );
-  lock: { lock: string };
-  election: { election: string };
-  service: { service: string; instance: string };
 }
 
 /**

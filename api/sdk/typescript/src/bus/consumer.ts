@@ -3,7 +3,8 @@ import type { Quorate } from "../client/quorate.js";
 import { randomId } from "../util/random.js";
 import { runCallback } from "../util/store.js";
 import type { Change } from "./changes.js";
-import { Deadline } from "./deadline.js";
+import type { Deadline } from "./deadline.js";
+import { Lease, type LeaseTerms } from "./lease.js";
 import { POLL_MS, type AbortOptions, logError, withRetries } from "./retry.js";
 
 /** The maximum number of deliveries in one `next` or `ack` request. */
@@ -12,11 +13,7 @@ const DELIVERIES_MAX = 1000;
 const REASON_BYTES_MAX = 256;
 /** The largest `delay_ms` that nodes accept. */
 const DELAY_MS_MAX = 3_600_000;
-/**
- * The fraction of the visibility time-out (the time until an unacknowledged change is redelivered) that handlers may
- * use. The rest is a margin, because the time-out starts before the node responds and the `ack` takes time too.
- */
-const VISIBILITY_FRACTION = 0.9;
+const EXTEND_MAX_MS = 15 * 60_000;
 
 export type Delivery = Change & { id: string; attempt: number };
 
@@ -31,7 +28,7 @@ export interface Lost {
 
 /**
  * Handles one change. Returning acknowledges the change, and throwing gives it back for redelivery. After the deadline,
- * another member of the consumer group may receive the change.
+ * another member of the consumer group may receive the change. The deadline moves with each extension.
  */
 export type Handler = (delivery: Delivery, deadline: Deadline) => unknown;
 
@@ -42,6 +39,13 @@ export interface ConsumeOptions extends AbortOptions {
    * The delay before a room's failed change is redelivered. Default: 0.1 s, doubled with each attempt, up to a minute.
    */
   delayMs?: (delivery: Delivery, error: unknown) => number;
+  /** For how long the consumer extends the group's `visibility_ms` while one handler runs. Default 15 minutes. */
+  extendMaxMs?: number;
+  /**
+   * Called with the number of deliveries that were no longer in flight when they were acknowledged. Another member may
+   * have handled them too. Default: `onError` is called with a `conflict` error.
+   */
+  onLate?: (count: number) => void;
   /** Called when the group has missed changes. Default: `onError` is called with a `position_expired` error. */
   onLost?: (lost: Lost) => void;
   /** Called when the handler throws or no node can be reached. The loop continues. Default: `console.error`. */
@@ -76,7 +80,7 @@ export class Consumer {
   }
 
   async run(): Promise<void> {
-    const { max = 100, signal } = this.#options;
+    const { max = 100, extendMaxMs = EXTEND_MAX_MS, signal } = this.#options;
     if (!Number.isInteger(max) || max < 1 || max > DELIVERIES_MAX) {
       throw new RangeError(`max: ${max} is not a whole number from 1 to ${DELIVERIES_MAX}`);
     }
@@ -103,10 +107,8 @@ export class Consumer {
         if (response?.lost) {
           this.#reportLost(response.lost);
         }
-        this.#dispatch(
-          (response?.deliveries ?? []) as Delivery[],
-          new Deadline(group.visibility_ms * VISIBILITY_FRACTION),
-        );
+        const terms = { ...path, quorate: this.#quorate, visibilityMs: group.visibility_ms, extendMaxMs };
+        this.#dispatch((response?.deliveries ?? []) as Delivery[], { ...terms, onError: this.#report });
       }
     } finally {
       // Finish handling the deliveries that were already received, because giving them back would count as a failed
@@ -115,7 +117,7 @@ export class Consumer {
     }
   }
 
-  #dispatch(deliveries: readonly Delivery[], deadline: Deadline): void {
+  #dispatch(deliveries: readonly Delivery[], terms: LeaseTerms): void {
     const byRoom = new Map<string | undefined, Delivery[]>();
     for (const delivery of deliveries) {
       // The earlier changes of a deleted room arrive without a room name. Put the `room_deleted` event in the same
@@ -127,8 +129,10 @@ export class Consumer {
     }
     this.#held += deliveries.length;
     for (const [room, roomDeliveries] of byRoom) {
+      const ids = roomDeliveries.map(({ id }) => id);
+      const lease = new Lease(terms, ids);
       const work = (this.#rooms.get(room) ?? Promise.resolve())
-        .then(() => this.#handleInOrder(roomDeliveries, deadline))
+        .then(() => this.#handleInOrder(roomDeliveries, lease))
         .catch(this.#report)
         .finally(() => {
           if (this.#rooms.get(room) === work) {
@@ -141,23 +145,27 @@ export class Consumer {
     }
   }
 
-  async #handleInOrder(deliveries: readonly Delivery[], deadline: Deadline): Promise<void> {
+  async #handleInOrder(deliveries: readonly Delivery[], lease: Lease): Promise<void> {
+    lease.start();
     for (const delivery of deliveries) {
       // The deadline has passed, so the room's changes may have been redelivered to another group member. Continuing
       // here could handle them out of order.
-      if (deadline.leftMs === 0) {
+      if (lease.deadline.leftMs === 0) {
         break;
       }
       try {
-        await this.#handler(delivery, deadline);
+        await this.#handler(delivery, lease.deadline);
       } catch (error) {
+        lease.end();
         this.#report(error, delivery);
         await this.#acknowledged;
         await this.#nack(delivery, error);
         return;
       }
+      lease.advance();
       this.#acknowledge(delivery.id);
     }
+    lease.end();
     await this.#acknowledged;
   }
 
@@ -169,7 +177,8 @@ export class Consumer {
       .then(async () => {
         const body = { ids: this.#pendingAcks.splice(0) };
         const send = async () => {
-          await this.#quorate.post("/v1/consumers/{group}/ack", { path: this.#path, body, withoutKey: true });
+          const input = { path: this.#path, body, withoutKey: true, onHeaders: this.#reportLate };
+          await this.#quorate.post("/v1/consumers/{group}/ack", input);
           return true;
         };
         // Once one `ack` has been abandoned, send no more. If a later `ack` succeeded, the unacknowledged earlier
@@ -201,6 +210,19 @@ export class Consumer {
       this.#report(new QuorateError({ code: "position_expired", status: 410, detail, retryable: false }));
     }
   }
+
+  readonly #reportLate = (headers: Headers): void => {
+    const count = Number(headers.get("x-quorate-late"));
+    const { onLate } = this.#options;
+    if (count > 0 && onLate) {
+      runCallback(() => {
+        onLate(count);
+      });
+    } else if (count > 0) {
+      const detail = `the group "${this.#path.group}" may handle ${count} changes twice, because their ack was late`;
+      this.#report(new QuorateError({ code: "conflict", status: 409, detail, retryable: false }));
+    }
+  };
 
   readonly #report = (error: unknown, delivery?: Delivery): void => {
     runCallback(() => {

@@ -5,8 +5,9 @@ const TIMER_MS_MAX = 2_147_483_647;
 
 /** One time limit for several calls, also across services. It uses the monotonic clock. */
 export class Deadline {
-  readonly #endsAt: number;
-  #signal: AbortSignal | undefined;
+  #endsAt: number;
+  #expiry: AbortController | undefined;
+  #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(ms: number) {
     if (!(ms >= 0 && ms <= TIMER_MS_MAX)) {
@@ -31,15 +32,35 @@ export class Deadline {
 
   /** A signal for `fetch` and other APIs. It aborts with a `TimeoutError` at the deadline. */
   get signal(): AbortSignal {
-    this.#signal ??=
-      this.leftMs > 0
-        ? AbortSignal.timeout(this.leftMs)
-        : AbortSignal.abort(new DOMException("the deadline has passed", "TimeoutError"));
-    return this.#signal;
+    if (!this.#expiry) {
+      this.#expiry = new AbortController();
+      this.#scheduleAbort();
+    }
+    return this.#expiry.signal;
   }
 
   /** Headers that pass the remaining time on to another service. */
   get headers(): Record<string, string> {
     return { "request-timeout-ms": String(Math.min(Math.max(this.leftMs, 1), HEADER_MS_MAX)) };
+  }
+
+  /** @internal Moves the deadline to a time on the clock of `performance.now()`. */
+  moveTo(endsAt: number): void {
+    this.#endsAt = endsAt;
+    // A signal that has aborted stays so. Later callers get a new one.
+    this.#expiry = this.#expiry?.signal.aborted ? undefined : this.#expiry;
+    this.#scheduleAbort();
+  }
+
+  #scheduleAbort(): void {
+    const abort = () => this.#expiry?.abort(new DOMException("the deadline has passed", "TimeoutError"));
+    clearTimeout(this.#timer);
+    if (this.leftMs === 0) {
+      abort();
+    } else if (this.#expiry) {
+      this.#timer = setTimeout(abort, this.leftMs);
+      // In Node, this timer must not keep the process alive.
+      (this.#timer as { unref?: () => void }).unref?.();
+    }
   }
 }
