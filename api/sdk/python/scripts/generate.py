@@ -1,0 +1,120 @@
+"""Writes models.py and _routes.py from an OpenAPI document. `check-python-client --generate` runs and formats it.
+
+Usage: generate.py OPENAPI_JSON FOLDER
+"""
+
+import json
+import keyword
+import re
+import sys
+from pathlib import Path
+from typing import Any
+
+Schema = dict[str, Any]
+
+NOTE = "Generated from /openapi.json by `cluster-scripts/check-python-client --generate`. Do not edit."
+SCALARS = {"string": "str", "integer": "int", "number": "float", "boolean": "bool", "null": "None"}
+
+
+def pascal_case(words: str) -> str:
+    return "".join(word[:1].upper() + word[1:] for word in re.split(r"[\W_]+", words))
+
+
+class Models:
+    """Collects definitions, each after those that it uses."""
+
+    def __init__(self, schemas: dict[str, Schema]) -> None:
+        self.schemas = schemas
+        self.definitions: dict[str, str] = {}
+        self.references: dict[str, str] = {}
+
+    def reference(self, name: str) -> str:
+        """Defines a named schema, and returns its annotation. Plain scalars get no name."""
+        if name not in self.references:
+            # Only JSON values refer to themselves.
+            self.references[name] = "Any"
+            annotation = self.annotation(self.schemas[name], name)
+            if annotation not in (name, "Any", *SCALARS.values()):
+                annotation = self.define(name, f"{name}: TypeAlias = {annotation}")
+            self.references[name] = annotation
+        return self.references[name]
+
+    def annotation(self, schema: Schema, name: str) -> str:
+        """Returns the type of a schema. An object in it is defined as `name`."""
+        kind = schema.get("type")
+        if "$ref" in schema and "properties" not in schema:
+            return self.reference(schema["$ref"].rpartition("/")[2])
+        if "const" in schema or "enum" in schema:
+            return f"Literal[{', '.join(map(repr, schema.get('enum') or [schema['const']]))}]"
+        if "properties" not in schema and (choices := schema.get("anyOf") or schema.get("oneOf")):
+            # The choice for unknown events is left out. With it, mypy cannot narrow a change by its `event`.
+            choices = [choice for choice in choices if not choice.get("title", "").endswith(" other")]
+            names = [pascal_case(choice.get("title", f"{name} {index}")) for index, choice in enumerate(choices, 1)]
+            return union(list(map(self.annotation, choices, names)))
+        if isinstance(kind, list):
+            return union([self.annotation({**schema, "type": one}, name) for one in kind])
+        if kind == "array":
+            return f"list[{self.annotation(schema.get('items', {}), f'{name}Item')}]"
+        if schema.get("properties"):
+            return self.typed_dict(schema, name)
+        if kind == "object":
+            values = schema.get("additionalProperties")
+            return f"dict[str, {self.annotation(values, f'{name}Value') if isinstance(values, dict) else 'Any'}]"
+        return SCALARS[kind] if kind else "Any"
+
+    def typed_dict(self, schema: Schema, name: str) -> str:
+        base = self.schemas[schema["$ref"].rpartition("/")[2]] if "$ref" in schema else {}
+        required = base.get("required", []) + schema.get("required", [])
+        fields = {}
+        for key, value in sorted((base.get("properties", {}) | schema["properties"]).items()):
+            annotation = self.annotation(value, name + pascal_case(key))
+            fields[key] = annotation if key in required else f"NotRequired[{annotation}]"
+        if all(key.isidentifier() and not keyword.iskeyword(key) for key in fields):
+            lines = "".join(f"\n    {key}: {annotation}" for key, annotation in fields.items())
+            return self.define(name, f"class {name}(TypedDict):{lines}")
+        items = ", ".join(f"{key!r}: {annotation}" for key, annotation in fields.items())
+        return self.define(name, f"{name} = TypedDict({name!r}, {{{items}}})")
+
+    def define(self, name: str, source: str) -> str:
+        if self.definitions.setdefault(name, source) != source:
+            sys.exit(f"two different types are named {name}")
+        return name
+
+
+def union(annotations: list[str]) -> str:
+    return "Any" if "Any" in annotations else " | ".join(sorted(dict.fromkeys(annotations), key="None".__eq__))
+
+
+def feed_event(schemas: dict[str, Schema]) -> Schema:
+    """Returns the schema of what `feed()` yields, with one choice for each event."""
+    choices = []
+    for event, data in schemas["FeedEvents"]["properties"].items():
+        fields = {"event": {"const": event}, "position": {"type": "string"}, "data": data}
+        choices.append({"title": f"Event {event}", "properties": fields, "required": list(fields)})
+    return {"anyOf": choices}
+
+
+def models_source(document: Schema) -> str:
+    schemas = document["components"]["schemas"]
+    models = Models({**schemas, "Event": feed_event(schemas)})
+    for name in sorted(models.schemas):
+        models.reference(name)
+    header = f'"""The bodies of requests and answers. Every node explains their fields at /docs.\n\n{NOTE}\n"""'
+    imports = "from typing import Any, Literal, NotRequired, TypeAlias, TypedDict"
+    return "\n\n".join([header, imports, *models.definitions.values()]) + "\n"
+
+
+def routes_source(document: Schema) -> str:
+    routes = [
+        f"{method.upper()} {path}"
+        for path, operations in sorted(document["paths"].items())
+        for method, operation in sorted(operations.items())
+        if method not in ("get", "head") and "header-Idempotency-Key" not in json.dumps(operation["parameters"])
+    ]
+    return f'"""The writes that take no idempotency key.\n\n{NOTE}\n"""\n\nWITHOUT_KEY = {tuple(routes)!r}\n'
+
+
+if __name__ == "__main__":
+    document, folder = json.loads(Path(sys.argv[1]).read_bytes()), Path(sys.argv[2])
+    (folder / "models.py").write_text(models_source(document), encoding="utf-8")
+    (folder / "_routes.py").write_text(routes_source(document), encoding="utf-8")

@@ -1,0 +1,35 @@
+"""A client for Quorate. Start with `Quorate`, or with `AsyncQuorate` in asyncio programs.
+
+The asyncio classes are the only implementation. `_blocking` runs them on a thread. Every request goes through `_api`,
+which encodes it, and `_transport`, which retries it on other nodes.
+"""
+
+from . import models
+from ._blocking import Files, Group, Quorate, Records, Room
+from ._client import AsyncQuorate
+from ._errors import QuorateError
+from ._files import AsyncFiles
+from ._group import AsyncGroup
+from ._lock import Lock
+from ._paths import path
+from ._records import AsyncRecords
+from ._room import AsyncRoom
+from ._texts import StreamingTexts
+
+__all__ = [
+    "AsyncFiles",
+    "AsyncGroup",
+    "AsyncQuorate",
+    "AsyncRecords",
+    "AsyncRoom",
+    "Files",
+    "Group",
+    "Lock",
+    "Quorate",
+    "QuorateError",
+    "Records",
+    "Room",
+    "StreamingTexts",
+    "models",
+    "path",
+]

@@ -1,0 +1,143 @@
+"""Turns calls into requests, with credentials, idempotency keys and JSON."""
+
+import json
+import re
+import uuid
+from collections.abc import AsyncGenerator, Iterable, Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+import httpx
+
+from ._errors import QuorateError
+from ._nodes import Node
+from ._paths import Query, with_query
+from ._routes import WITHOUT_KEY
+from ._transport import Request, Transport
+
+PAGE_SIZE = 500
+# These writes create a secret and ignore idempotency keys. A second attempt could leave a secret that nobody has.
+NEVER_REPEATED = (
+    "POST /v1/me/passkeys/finish",
+    "POST /v1/me/recovery-codes",
+    "PUT /v1/me/totp",
+    "POST /v1/rooms/{room}/incoming",
+    "POST /v1/users/{user}/keys",
+)
+
+
+def _pattern(routes: Iterable[str]) -> re.Pattern[str]:
+    return re.compile("|".join(re.sub(r"\{\w+\}", "[^/]+", route) for route in routes))
+
+
+_without_key, _never_repeated = _pattern(WITHOUT_KEY), _pattern(NEVER_REPEATED)
+
+
+def present(**fields: Any) -> dict[str, Any]:
+    """Drops the fields that are None, because the API refuses null for a missing value."""
+    return {name: value for name, value in fields.items() if value is not None}
+
+
+@dataclass
+class Caller:
+    """The state that a client shares with its guarded copies."""
+
+    credentials: dict[str, str]
+    last_write: tuple[int, ...] = ()
+
+
+@dataclass(frozen=True)
+class Api:
+    transport: Transport
+    caller: Caller
+    deadline_s: float
+    attempt_s: float
+    write_headers: Mapping[str, str] = field(default_factory=dict)
+
+    def within(self, seconds: float) -> "Api":
+        """Returns a copy with a short deadline. If one node is silent, half of the time remains for another."""
+        return replace(self, deadline_s=seconds, attempt_s=min(self.attempt_s, seconds / 2))
+
+    async def call(
+        self,
+        method: str,
+        path: str,
+        body: Any = None,
+        query: Query | None = None,
+        headers: Mapping[str, str] | None = None,
+    ) -> Any:
+        response, _ = await self.send(self.build(method, path, body, query, headers))
+        if not response.content:
+            return None
+        return response.json() if "json" in response.headers.get("content-type", "") else response.content
+
+    async def pages(self, path: str, key: str, query: Query | None = None) -> AsyncGenerator[Any, None]:
+        query = {"limit": PAGE_SIZE, **(query or {})}
+        while True:
+            page = await self.call("GET", path, query=query)
+            for item in page[key]:
+                yield item
+            if "next_cursor" not in page:
+                return
+            query["cursor"] = page["next_cursor"]
+
+    def build(
+        self,
+        method: str,
+        path: str,
+        body: Any = None,
+        query: Query | None = None,
+        headers: Mapping[str, str] | None = None,
+    ) -> Request:
+        # Without the slash, the path would continue the node's host name.
+        if not path.startswith("/"):
+            raise ValueError(f"the path {path!r} must begin with a slash")
+        method, query = method.upper(), query or {}
+        route = f"{method} {path.partition('?')[0]}"
+        fields = body if isinstance(body, Mapping) else {}
+        request = Request(method, with_query(path, query), self.deadline_s, self.attempt_s)
+        request.wait_s = float(fields.get("wait_ms", query.get("wait_ms")) or 0) / 1000
+        request.repeatable = not _never_repeated.fullmatch(route)
+        if body is not None:
+            request.body = json.dumps(body, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
+            request.headers["content-type"] = "application/json"
+        if method != "GET":
+            request.headers |= self.write_headers
+            if not _without_key.fullmatch(route):
+                request.headers["idempotency-key"] = uuid.uuid4().hex
+        elif query.get("level") == "local" and self.caller.last_write:
+            # The node that answers may lag behind the node that took this client's last write.
+            request.headers["x-quorate-min-position"] = ".".join(map(str, self.caller.last_write))
+        request.headers |= {name.lower(): value for name, value in (headers or {}).items()}
+        return request
+
+    async def send(self, request: Request) -> tuple[httpx.Response, Node]:
+        try:
+            response, node = await self._send_as_caller(request)
+        except QuorateError as error:
+            if error.status != 401 or error.outcome == "unknown" or not await self._is_signed_in():
+                raise
+            response, node = await self._send_as_caller(request)
+        if request.method != "GET" and (position := response.headers.get("x-quorate-position")):
+            self.caller.last_write = max(self.caller.last_write, tuple(map(int, position.split("."))))
+        return response, node
+
+    async def _send_as_caller(self, request: Request) -> tuple[httpx.Response, Node]:
+        headers = {**self.caller.credentials, **request.headers}
+        for name, value in headers.items():
+            # The message omits the value, because it may be a token.
+            if not (value.isascii() and value.isprintable() and value == value.strip()):
+                raise ValueError(f"the header {name} must be printable ASCII without surrounding white space")
+        return await self.transport.send(replace(request, headers=headers))
+
+    async def _is_signed_in(self) -> bool:
+        """Checks the credentials with a linearizable read. A node that lags may have refused a new token."""
+        if not self.caller.credentials:
+            return False
+        try:
+            await self._send_as_caller(self.build("GET", "/v1/me"))
+        except QuorateError as error:
+            if error.status == 401:
+                return False
+            raise
+        return True

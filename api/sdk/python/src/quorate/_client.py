@@ -1,0 +1,203 @@
+"""The asyncio client."""
+
+import copy
+from collections.abc import AsyncGenerator, Iterable, Mapping, Sequence
+from contextlib import AbstractAsyncContextManager
+from dataclasses import replace
+from typing import Any, Literal, Self, cast
+
+import httpx
+
+from . import models
+from ._api import Api, Caller, present
+from ._errors import QuorateError
+from ._feed import follow_changes, follow_feed
+from ._files import AsyncFiles
+from ._group import AsyncGroup
+from ._lock import Lock, hold
+from ._nodes import Nodes
+from ._paths import Query, segment
+from ._records import AsyncRecords
+from ._room import AsyncRoom
+from ._transport import Transport
+
+# A request beyond this number waits for a connection, within its time limit.
+CONNECTIONS_MAX = 1000
+
+
+class AsyncQuorate:
+    """A client for one cluster and one user. Use it on one event loop, and close it."""
+
+    def __init__(
+        self,
+        nodes: str | Iterable[str],
+        *,
+        token: str | None = None,
+        user: str | None = None,
+        deadline_ms: int = 30_000,
+        attempt_ms: int = 5000,
+        http: httpx.AsyncClient | None = None,
+    ) -> None:
+        """
+        Args:
+            nodes: The URLs of nodes or of a proxy, as a list or with commas.
+            token: A key, the token of a session, or root's token.
+            user: The user to act as, on nodes with `--auth open`.
+            deadline_ms: The time limit of a call, with all its attempts.
+            attempt_ms: The time after which the client tries another node.
+            http: An HTTP client with your settings for TLS or proxies. It is closed with this client.
+        """
+        if token is not None and user is not None:
+            raise ValueError("give a token or a user, not both")
+        if deadline_ms <= 0 or attempt_ms <= 0:
+            raise ValueError("deadline_ms and attempt_ms must be positive")
+        credentials = {} if token is None else _bearer(token)
+        if user is not None:
+            credentials["x-quorate-user"] = segment(user)
+        limits = httpx.Limits(max_connections=CONNECTIONS_MAX, max_keepalive_connections=32)
+        transport = Transport(Nodes(nodes), http or httpx.AsyncClient(limits=limits))
+        self._api = Api(transport, Caller(credentials), deadline_ms / 1000, attempt_ms / 1000)
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        """Closes the connections. The session stays valid."""
+        await self._api.transport.http.aclose()
+
+    @property
+    def node(self) -> str:
+        """The URL of the node that answered last."""
+        return self._api.transport.nodes.preferred.url
+
+    async def sign_in(
+        self, user: str, password: str, *, code: str | None = None, device: str | None = None
+    ) -> models.Session:
+        """Starts a session, which the client uses from now on. `code` is a second factor."""
+        return await self._start_session(present(user=user, password=password, code=code, device=device))
+
+    async def sign_in_with_jwt(self, jwt: str, *, device: str | None = None) -> models.Session:
+        """Starts a session with a JSON Web Token of an issuer that the nodes know."""
+        return await self._start_session(present(jwt=jwt, device=device))
+
+    async def _start_session(self, body: Mapping[str, str]) -> models.Session:
+        # Earlier credentials are left out, because they may have expired.
+        session: models.Session = await replace(self._api, caller=Caller({})).call("POST", "/v1/sessions", body)
+        self._api.caller.credentials = _bearer(session["token"])
+        return session
+
+    async def sign_out(self) -> None:
+        """Ends the session. The client keeps the ended token, so that later calls are refused."""
+        try:
+            await self._api.call("DELETE", "/v1/sessions/current")
+        except QuorateError as error:
+            # An earlier attempt may have ended the session.
+            if error.code != "unauthenticated":
+                raise
+
+    async def me(self) -> models.Me:
+        return cast(models.Me, await self._api.call("GET", "/v1/me"))
+
+    def room(self, name: str) -> AsyncRoom:
+        """Returns the room with this name, without a request."""
+        return AsyncRoom(self._api, name)
+
+    async def direct(self, user: str) -> AsyncRoom:
+        """Returns the direct room with a user, and creates it if there is none."""
+        return self.room((await self._api.call("PUT", f"/v1/direct/{segment(user)}"))["room"])
+
+    def rooms(self) -> AsyncGenerator[models.Summary, None]:
+        """Lists the user's rooms with their unread counts. Those with the newest messages come first."""
+        return self._api.pages("/v1/overview", "rooms")
+
+    async def position(self) -> str:
+        """Returns the present position of the user's feed."""
+        return cast(str, (await self._api.call("GET", "/v1/overview", query={"limit": 1}))["position"])
+
+    def feed(
+        self, position: str | None = None, *, deltas: bool = False, signals: bool = False, presence: Sequence[str] = ()
+    ) -> AsyncGenerator[models.Event, None]:
+        """Follows all rooms of the user, after `position` or from the start of the iteration.
+
+        The feed resumes on another node by itself. An event may come twice. Raises `position_expired` if the position
+        is no longer kept.
+        """
+        extras = ",".join(name for name, wanted in (("deltas", deltas), ("signals", signals)) if wanted)
+        return follow_feed(self._api, position, {"with": extras or None, "presence": presence})
+
+    def changes(
+        self, position: str = "now", *, room: str | None = None, events: Sequence[str] = ()
+    ) -> AsyncGenerator[models.BusChange, None]:
+        """Follows all changes of the store, for services and admins. `position` may also be `start`."""
+        return follow_changes(self._api, position, {"room": room, "events": ",".join(events) or None})
+
+    @property
+    def files(self) -> AsyncFiles:
+        return AsyncFiles(self._api)
+
+    def group(self, name: str) -> AsyncGroup:
+        """Returns the consumer group with this name, without a request."""
+        return AsyncGroup(self._api, name)
+
+    def records(self, collection: str) -> AsyncRecords:
+        return AsyncRecords(self._api, collection)
+
+    async def txn(
+        self,
+        *,
+        if_: Sequence[models.TxnCondition] = (),
+        then: Sequence[models.TxnOperation],
+        else_: Sequence[models.TxnOperation] = (),
+    ) -> models.TxnOutcome:
+        """Applies `then` if all conditions hold, and otherwise `else_`. A branch is applied wholly or not at all."""
+        body = {"if": list(if_), "then": list(then), "else": list(else_)}
+        return cast(models.TxnOutcome, await self._api.call("POST", "/v1/txn", body))
+
+    def lock(
+        self,
+        name: str,
+        *,
+        ttl_ms: int = 10_000,
+        wait_ms: int = 0,
+        mode: Literal["exclusive", "shared"] = "exclusive",
+        owner: str = "python",
+        data: Any = None,
+    ) -> AbstractAsyncContextManager[Lock]:
+        """Holds a lock during a `with` block, and renews it.
+
+        Entering raises `lock_held` if the lock is not free within `wait_ms`. Leaving raises `lock_lost` if the client
+        lost the lock meanwhile.
+        """
+        return hold(self._api, name, ttl_ms, wait_ms, present(mode=mode, owner=owner, data=data))
+
+    def guarded_by(self, lock: Lock) -> Self:
+        """Returns a client whose writes are applied only while the lock is held. It shares the connections."""
+        guarded = copy.copy(self)
+        guarded._api = replace(self._api, write_headers={"if-lock": f"{segment(lock.name)};token={lock.token}"})
+        return guarded
+
+    async def request(
+        self,
+        method: str,
+        path: str,
+        body: Any = None,
+        *,
+        query: Query | None = None,
+        headers: Mapping[str, str] | None = None,
+    ) -> Any:
+        """Calls any route, with the retries of the other calls. Put names into the path with `quorate.path`.
+
+        Returns parsed JSON, bytes for another type of content, or None for an empty answer.
+        """
+        return await self._api.call(method, path, body, query, headers)
+
+    def pages(self, path: str, key: str, *, query: Query | None = None) -> AsyncGenerator[Any, None]:
+        """Yields the items of any list route. `key` is the field of the answer that has them."""
+        return self._api.pages(path, key, query)
+
+
+def _bearer(token: str) -> dict[str, str]:
+    return {"authorization": f"Bearer {token}"}

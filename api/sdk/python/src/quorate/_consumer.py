@@ -1,0 +1,171 @@
+"""The loop of one member of a consumer group."""
+
+import asyncio
+import inspect
+import uuid
+from collections import deque
+from collections.abc import Callable, Mapping
+from contextlib import closing
+from dataclasses import dataclass, field
+from functools import partial
+from time import monotonic
+from typing import Any
+
+from . import models
+from ._api import Api
+from ._errors import QuorateError
+from ._feed import POLL_MS
+from ._threads import Worker
+from ._transport import log, outlasting_outages
+
+Handler = Callable[[models.Delivery], object]
+
+# A handler that runs longer than this gets no more extensions, so its change is delivered again.
+JOB_MAX_S = 15 * 60
+# No handler starts in the rest of the visibility time-out, which begins before the deliveries arrive.
+VISIBILITY_FRACTION = 0.9
+# The loop asks for more time after this fraction of the visibility time-out.
+EXTEND_AFTER = 1 / 3
+# The pause before a failed change comes again doubles from the first value to the second.
+DELAY_MIN_MS = 100
+DELAY_MAX_MS = 60_000
+REASON_BYTES_MAX = 256
+
+
+@dataclass
+class Lease:
+    """The deliveries of one room from one answer that are not handled yet."""
+
+    renewed_at: float
+    progressed_at: float
+    deliveries: deque[models.Delivery] = field(default_factory=deque)
+    is_late: bool = False
+
+
+class Consumer:
+    def __init__(
+        self,
+        api: Api,
+        path: str,
+        handler: Handler,
+        held_max: int,
+        on_lost: Callable[[models.Lost], object] | None,
+        stopping: asyncio.Event,
+    ) -> None:
+        self._api, self._path, self._handler, self._held_max, self._stopping = api, path, handler, held_max, stopping
+        self._on_lost = on_lost or (lambda lost: log.error("%s has lost changes: %s", path, lost))
+        self._visibility_ms = 0
+        self._tasks = asyncio.TaskGroup()
+        # The last task of each room. A room's next deliveries can arrive while a slow handler still runs.
+        self._rooms: dict[str | None, asyncio.Task[None]] = {}
+        # The number of deliveries that are not settled. It bounds the tasks, the threads and `_handled`.
+        self._held = 0
+        self._settled = asyncio.Event()
+        # The ids for the next `ack`. They collect while the previous one is in flight.
+        self._handled: list[str] = []
+        self._acknowledging = asyncio.Lock()
+
+    async def run(self) -> None:
+        try:
+            async with self._tasks:
+                receiving = self._tasks.create_task(self._receive())
+                await self._stopping.wait()
+                receiving.cancel()
+        except ExceptionGroup as errors:
+            raise errors.exceptions[0] from None
+
+    async def _receive(self) -> None:
+        self._visibility_ms = (await outlasting_outages(partial(self._api.call, "GET", self._path)))["visibility_ms"]
+        while True:
+            while self._held >= self._held_max:
+                self._settled.clear()
+                await self._settled.wait()
+            # If an answer is lost, the retry with the same key gets the same deliveries.
+            headers = {"idempotency-key": uuid.uuid4().hex}
+            answer = await self._post("next", {"max": self._held_max - self._held, "wait_ms": POLL_MS}, headers)
+            if "lost" in answer:
+                self._on_lost(answer["lost"])
+            leases: dict[str | None, Lease] = {}
+            for delivery in answer["deliveries"]:
+                # The earlier changes of a deleted room have no room name, and its deletion must follow them.
+                room = None if delivery["event"] == "room_deleted" else delivery.get("room")
+                leases.setdefault(room, Lease(monotonic(), monotonic())).deliveries.append(delivery)
+            self._held += len(answer["deliveries"])
+            for room, lease in leases.items():
+                self._rooms[room] = self._tasks.create_task(self._work(room, lease, self._rooms.get(room)))
+
+    async def _work(self, room: str | None, lease: Lease, previous: asyncio.Task[None] | None) -> None:
+        count = len(lease.deliveries)
+        extending = self._tasks.create_task(self._extend(lease))
+        if previous:
+            await previous
+        await self._handle_in_order(lease)
+        extending.cancel()
+        await self._acknowledge()
+        if self._rooms[room] is asyncio.current_task():
+            del self._rooms[room]
+        self._held -= count
+        self._settled.set()
+
+    async def _handle_in_order(self, lease: Lease) -> None:
+        while lease.deliveries:
+            # Another member may have these changes by now. Going on could handle them out of order.
+            if lease.is_late or monotonic() >= lease.renewed_at + self._visibility_ms / 1000 * VISIBILITY_FRACTION:
+                return
+            delivery, lease.progressed_at = lease.deliveries[0], monotonic()
+            try:
+                await self._call_handler(delivery)
+            except (Exception, asyncio.CancelledError) as error:
+                # A handler also raises CancelledError if it awaits a task of its own that was cancelled.
+                if (task := asyncio.current_task()) and task.cancelling():
+                    raise
+                log.exception("failed to handle the change at %s of %s", delivery["position"], self._path)
+                await self._acknowledge()
+                # The nodes also take back the later deliveries of the room.
+                delay_ms = min(DELAY_MIN_MS * 2 ** (delivery["attempt"] - 1), DELAY_MAX_MS)
+                await self._post("nack", {"ids": [delivery["id"]], "delay_ms": delay_ms, "reason": _reason(error)})
+                return
+            self._handled.append(lease.deliveries.popleft()["id"])
+            self._tasks.create_task(self._acknowledge())
+
+    async def _call_handler(self, delivery: models.Delivery) -> None:
+        result: object
+        if inspect.iscoroutinefunction(self._handler):
+            result = self._handler(delivery)
+        else:
+            with closing(Worker()) as worker:
+                result = await worker.run(partial(self._handler, delivery))
+        if inspect.isawaitable(result):
+            await result
+
+    async def _extend(self, lease: Lease) -> None:
+        sent_at = lease.renewed_at
+        while not lease.is_late:
+            await asyncio.sleep(sent_at + self._visibility_ms / 1000 * EXTEND_AFTER - monotonic())
+            sent_at = monotonic()
+            if sent_at > lease.progressed_at + JOB_MAX_S:
+                continue
+            body = {"ids": [delivery["id"] for delivery in lease.deliveries], "visibility_ms": self._visibility_ms}
+            try:
+                late = (await self._api.call("POST", f"{self._path}/extend", body))["late"]
+            except QuorateError as error:
+                log.warning("failed to extend deliveries of %s: %s", self._path, error)
+                continue
+            lease.renewed_at = sent_at
+            lease.is_late = any(delivery["id"] in late for delivery in lease.deliveries)
+
+    async def _acknowledge(self) -> None:
+        async with self._acknowledging:
+            ids, self._handled = self._handled, []
+            if ids:
+                await self._post("ack", {"ids": ids})
+
+    async def _post(self, action: str, body: Any, headers: Mapping[str, str] | None = None) -> Any:
+        call = partial(self._api.call, "POST", f"{self._path}/{action}", body, headers=headers)
+        return await outlasting_outages(call, give_up=self._stopping.is_set)
+
+
+def _reason(error: BaseException) -> str:
+    """Describes an error in one short line, because nodes refuse any other reason."""
+    line = "".join(char if char.isprintable() else " " for char in f"{type(error).__name__}: {error}")
+    return line.encode()[:REASON_BYTES_MAX].decode(errors="ignore").strip()

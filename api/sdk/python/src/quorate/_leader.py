@@ -1,0 +1,43 @@
+"""Detects that a silent leader was replaced.
+
+A machine that has lost power closes no connection, so its requests would otherwise wait for their time-out.
+"""
+
+import asyncio
+from collections.abc import Iterable
+from contextlib import suppress
+
+import httpx
+
+from ._nodes import Node
+
+# With default settings, the cluster replaces a leader that is silent for this long.
+SILENCE_S = 0.4
+# The pause between questions to another node doubles from the first value to the second.
+PAUSE_MIN_S = 0.05
+PAUSE_MAX_S = 1.0
+PROBE_TIMEOUT_S = 2.0
+
+
+def record_role(node: Node, response: httpx.Response) -> None:
+    own_id = response.headers.get("x-quorate-node")
+    node.leader_id = own_id if own_id == response.headers.get("x-quorate-leader") else None
+
+
+async def watch_leader(http: httpx.AsyncClient, leader: Node, nodes: Iterable[Node], is_long_poll: bool) -> None:
+    """Abandons `leader` when another node names a new one. Cancel this when the leader answers."""
+    leader_id = leader.leader_id
+
+    async def watch(other: Node) -> None:
+        pause_s = PAUSE_MAX_S if is_long_poll else PAUSE_MIN_S
+        while True:
+            with suppress(httpx.HTTPError):
+                headers = (await http.get(f"{other.url}/livez", timeout=PROBE_TIMEOUT_S)).headers
+                # A node that names itself may be an earlier leader that was cut off.
+                if headers.get("x-quorate-leader") not in (None, "", leader_id, headers.get("x-quorate-node")):
+                    leader.abandon()
+            await asyncio.sleep(pause_s)
+            pause_s = min(pause_s * 2, PAUSE_MAX_S)
+
+    await asyncio.sleep(PAUSE_MAX_S if is_long_poll else SILENCE_S)
+    await asyncio.gather(*(watch(other) for other in nodes if other is not leader))

@@ -1,0 +1,132 @@
+"""A room, its members and its messages."""
+
+from collections.abc import AsyncGenerator, AsyncIterable, Iterable, Sequence
+from typing import Any, TypedDict, Unpack, cast
+
+from . import models
+from ._api import PAGE_SIZE, Api, present
+from ._paths import segment
+from ._writer import write_streaming
+
+
+class MessageOptions(TypedDict, total=False):
+    """The fields of a new message besides its text. None is the same as leaving a field out."""
+
+    client_id: str | None
+    kind: str | None
+    reply_to: int | None
+    thread: int | None
+    mentions: models.Mentions | None
+    files: list[str] | None
+    attributes: dict[str, Any] | None
+
+
+class AsyncRoom:
+    def __init__(self, api: Api, name: str) -> None:
+        self.name = name
+        self._api = api
+        self._path = f"/v1/rooms/{segment(name)}"
+
+    async def create(
+        self,
+        kind: models.RoomKind = "group",
+        *,
+        title: str | None = None,
+        members: Sequence[str] = (),
+        attributes: dict[str, Any] | None = None,
+    ) -> models.Room:
+        """Creates the room with the caller as its owner, or raises `already_exists`."""
+        body = present(room=self.name, kind=kind, title=title, members=members or None, attributes=attributes)
+        return cast(models.Room, await self._api.call("POST", "/v1/rooms", body))
+
+    async def get(self) -> models.Room:
+        return cast(models.Room, await self._api.call("GET", self._path))
+
+    async def update(self, **changes: Unpack[models.RoomPatch]) -> models.Room:
+        """Changes the given settings. None removes one."""
+        return cast(models.Room, await self._api.call("PATCH", self._path, changes))
+
+    async def delete(self) -> None:
+        await self._api.call("DELETE", self._path)
+
+    def members(self) -> AsyncGenerator[models.Member, None]:
+        return self._api.pages(f"{self._path}/members", "members")
+
+    async def add_member(self, user: str, role: models.Role | None = None) -> models.Member:
+        """Adds a member, or changes a member's role."""
+        path = f"{self._path}/members/{segment(user)}"
+        return cast(models.Member, await self._api.call("PUT", path, present(role=role)))
+
+    async def remove_member(self, user: str) -> None:
+        await self._api.call("DELETE", f"{self._path}/members/{segment(user)}")
+
+    async def join(self) -> models.Member:
+        return await self.add_member((await self._api.call("GET", "/v1/me"))["user"])
+
+    async def leave(self) -> None:
+        await self.remove_member((await self._api.call("GET", "/v1/me"))["user"])
+
+    async def send(self, text: str, **options: Unpack[MessageOptions]) -> models.Sent:
+        """Stores a message exactly once. With a `client_id`, that also holds if you repeat the call."""
+        return cast(models.Sent, await self._api.call("POST", f"{self._path}/messages", present(text=text, **options)))
+
+    async def stream(
+        self, tokens: Iterable[str] | AsyncIterable[str], **options: Unpack[MessageOptions]
+    ) -> models.Message:
+        """Sends a message that grows by each token, and returns it when it is finished.
+
+        The message ends early if a reader asks it to stop, or at 64 KiB. A blocking iterator runs on its own thread.
+        The iterator is closed at the end. If it raises, the message stays unfinished, and the nodes mark it as
+        interrupted a minute later.
+        """
+        sent = await self._api.call("POST", f"{self._path}/messages", present(text="", streaming=True, **options))
+        return await write_streaming(self._api, self._message(sent["seq"]), tokens)
+
+    async def stop(self, seq: int) -> None:
+        """Asks the writer of a streaming message to finish it now."""
+        await self._api.call("POST", f"{self._message(seq)}/stop")
+
+    async def message(self, seq: int) -> models.Message:
+        return cast(models.Message, await self._api.call("GET", self._message(seq)))
+
+    async def messages(
+        self, *, after: int | None = None, before: int | None = None, around: int | None = None, limit: int = 50
+    ) -> models.MessagePage:
+        """Returns one page of messages, oldest first. Without a start, it has the newest messages."""
+        query = {"after": after, "before": before, "around": around, "limit": limit}
+        return cast(models.MessagePage, await self._api.call("GET", f"{self._path}/messages", query=query))
+
+    async def history(self, after: int = 0) -> AsyncGenerator[models.Message, None]:
+        """Yields all messages after a `seq`, oldest first."""
+        while True:
+            page = await self.messages(after=after, limit=PAGE_SIZE)
+            for message in page["messages"]:
+                yield message
+            if not page["more_after"]:
+                return
+            after = page["last_seq"]
+
+    async def edit(self, seq: int, **changes: Unpack[models.MessageEdit]) -> models.Message:
+        return cast(models.Message, await self._api.call("PATCH", self._message(seq), changes))
+
+    async def redact(self, seq: int) -> None:
+        await self._api.call("DELETE", self._message(seq))
+
+    async def react(self, seq: int, key: str) -> None:
+        await self._api.call("PUT", f"{self._message(seq)}/reactions/{segment(key)}")
+
+    async def unreact(self, seq: int, key: str) -> None:
+        await self._api.call("DELETE", f"{self._message(seq)}/reactions/{segment(key)}")
+
+    async def mark_read(self, seq: int) -> None:
+        await self._api.call("PUT", f"{self._path}/receipts", {"read": seq})
+
+    async def set_typing(self, typing: bool = True) -> None:
+        await self._api.call("PUT", f"{self._path}/typing", {"typing": typing})
+
+    async def signal(self, type: str, data: Any = None, *, to: str | None = None) -> None:
+        """Sends data to the open feeds of one member or of all. It is not stored, and may be lost or arrive twice."""
+        await self._api.call("POST", f"{self._path}/signals", present(type=type, data=data, to=to))
+
+    def _message(self, seq: int) -> str:
+        return f"{self._path}/messages/{segment(seq)}"

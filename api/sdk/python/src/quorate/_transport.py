@@ -1,0 +1,157 @@
+"""Sends a request to one node after another, until it succeeds, is refused or reaches its deadline."""
+
+import asyncio
+import logging
+from collections.abc import AsyncIterator, Awaitable, Callable
+from dataclasses import dataclass, field
+from time import monotonic
+from typing import TypeVar
+
+import httpx
+
+from ._errors import QuorateError, amended, error_of, is_temporary
+from ._leader import record_role, watch_leader
+from ._nodes import Node, Nodes, backoff_s
+
+T = TypeVar("T")
+log = logging.getLogger("quorate")
+
+# The node's time-out is this much shorter than the client's, so that the node's own error arrives first.
+GRACE_S = 0.5
+NODE_TIMEOUT_MS_MAX = 60_000
+# Nodes send these statuses before they look up the idempotency key. They say nothing about an earlier attempt.
+CHECKED_BEFORE_THE_KEY = (400, 401, 405, 413, 415)
+# These errors concern one node. Their `Retry-After` is ignored, because it is longer than a failover.
+NODE_ERRORS = ("no_leader", "not_ready", "shutting_down")
+# The time in which an upload makes progress is added to its deadline, for at most this many attempts.
+UPLOADS_MAX = 5
+
+
+@dataclass
+class Request:
+    """One call. Every attempt sends the same data."""
+
+    method: str
+    target: str
+    deadline_s: float
+    attempt_s: float
+    headers: dict[str, str] = field(default_factory=dict)
+    body: bytes | None = None
+    upload: Callable[[], AsyncIterator[bytes]] | None = None
+    """Returns a streamed body from its beginning."""
+    wait_s: float = 0
+    """The time for which the node may hold the request. It is added to both time limits."""
+    repeatable: bool = True
+    streams_response: bool = False
+    """If true, the time limits end with the response's headers, and the caller closes the response."""
+
+
+class Transport:
+    def __init__(self, nodes: Nodes, http: httpx.AsyncClient) -> None:
+        self.nodes = nodes
+        self.http = http
+
+    async def send(self, request: Request) -> tuple[httpx.Response, Node]:
+        deadline = monotonic() + request.deadline_s + request.wait_s
+        last, uncertain, attempts = QuorateError({"detail": "every node has failed recently"}), False, 0
+
+        def progressed(seconds: float) -> None:
+            nonlocal deadline
+            deadline += seconds if attempts <= UPLOADS_MAX else 0
+
+        while (node := self.nodes.choose()).not_before < deadline and monotonic() < deadline:
+            if node.not_before > monotonic():
+                await asyncio.sleep(node.not_before - monotonic())
+                continue
+            attempts += 1
+            result = await self._attempt(node, request, deadline - monotonic(), progressed)
+            if isinstance(result, httpx.Response):
+                self.nodes.succeeded(node)
+                return result, node
+            error, retry_after_s = result, result.retry_after_ms / 1000
+            if _is_final(error):
+                self.nodes.succeeded(node)
+                is_decided = "idempotency-key" in request.headers and error.status not in CHECKED_BEFORE_THE_KEY
+                raise amended(error, outcome="unknown") if uncertain and not is_decided else error
+            uncertain |= request.method != "GET" and error.outcome == "unknown"
+            # The error of a running node says more than a connection error.
+            if error.status or not last.status:
+                last = amended(error, detail=f"{node.url}: {error.detail}")
+            if error.cause not in (None, "quota") or (uncertain and not request.repeatable):
+                break
+            if error.code == "rate_limited":
+                # The limit applies to the caller, so another node would not help.
+                pause_s = max(retry_after_s, backoff_s(attempts))
+                if monotonic() + pause_s >= deadline:
+                    break
+                await asyncio.sleep(pause_s)
+            else:
+                node.failed(0 if error.code in NODE_ERRORS else retry_after_s)
+        raise amended(last, outcome="unknown" if uncertain else "not_applied")
+
+    async def _attempt(
+        self, node: Node, request: Request, left_s: float, progressed: Callable[[float], None]
+    ) -> httpx.Response | QuorateError:
+        response_s = min(request.attempt_s, left_s)
+        limit_s = min(response_s + request.wait_s, left_s)
+        node_ms = min(round(max(response_s - GRACE_S, response_s / 2, 0.001) * 1000), NODE_TIMEOUT_MS_MAX)
+        # Only a request that is safe and cheap to repeat is given up when the leader changes.
+        may_abandon = request.repeatable and request.upload is None
+        watcher = None
+        if may_abandon and node.leader_id is not None:
+            watcher = asyncio.create_task(watch_leader(self.http, node, self.nodes.all, request.wait_s > 0))
+
+        async def chunks(upload: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
+            began = monotonic()
+            async for chunk in upload:
+                yield chunk
+                progressed(monotonic() - began)
+                began = monotonic()
+                if not timeout.expired():
+                    timeout.reschedule(asyncio.get_running_loop().time() + limit_s)
+
+        try:
+            async with node.timeout(limit_s) if may_abandon else asyncio.timeout(limit_s) as timeout:
+                outgoing = self.http.build_request(
+                    request.method,
+                    node.url + request.target,
+                    headers={**request.headers, "request-timeout-ms": str(node_ms)},
+                    content=chunks(request.upload()) if request.upload else request.body,
+                    timeout=None,
+                )
+                response = await self.http.send(outgoing, stream=request.streams_response, follow_redirects=False)
+                record_role(node, response)
+                if response.is_success or response.status_code == 304:
+                    return response
+                try:
+                    await response.aread()
+                finally:
+                    await response.aclose()
+                return error_of(response)
+        except TimeoutError:
+            return QuorateError({"detail": "no answer in time", "outcome": "unknown"})
+        except httpx.RequestError as error:
+            outcome = "not_applied" if isinstance(error, httpx.ConnectError) else "unknown"
+            return QuorateError({"detail": str(error) or type(error).__name__, "outcome": outcome})
+        finally:
+            if watcher:
+                watcher.cancel()
+
+
+def _is_final(error: QuorateError) -> bool:
+    # A full disk (507) needs an operator.
+    return (0 < error.status < 500 and error.status not in (408, 429)) or error.status == 507
+
+
+async def outlasting_outages(call: Callable[[], Awaitable[T]], give_up: Callable[[], bool] = lambda: False) -> T:
+    """Repeats a call until it succeeds or is refused. Endless loops use this to survive a cluster that is down."""
+    failures = 0
+    while True:
+        try:
+            return await call()
+        except QuorateError as error:
+            if not is_temporary(error) or give_up():
+                raise
+            log.warning("retrying after %s", error)
+        failures += 1
+        await asyncio.sleep(backoff_s(failures))

@@ -1,0 +1,157 @@
+"""Sign-in, rooms, messages, files and records, on a healthy cluster."""
+
+import asyncio
+import inspect
+import io
+import os
+
+import httpx
+import pytest
+import quorate
+from quorate import AsyncQuorate, QuorateError, path
+
+from support import ROOT_TOKEN, URLS, unique
+
+
+def test_a_session_works_until_sign_out(root, connect):
+    user = root.request("POST", "/v1/users", {"user": unique("小雨"), "password": "correct horse"})["user"]
+    client = connect("an-expired-token")
+    with pytest.raises(QuorateError, match="unauthenticated"):
+        client.sign_in(user, "wrong")
+    with pytest.raises(QuorateError, match="unauthenticated"):
+        client.sign_in_with_jwt("a.b.c")
+    session = client.sign_in(user, "correct horse")
+    assert client.me()["user"] == connect(session["token"]).me()["user"] == user
+    client.sign_out()
+    with pytest.raises(QuorateError, match="unauthenticated"):
+        client.me()
+
+
+def test_rooms_and_members(ada, bob):
+    room, name = ada.room(unique("room")), bob.me()["user"]
+    room.create("public", title="Tea")
+    assert "title" not in room.update(title=None)
+    bob.room(room.name).join()
+    assert room.add_member(name, "moderator")["role"] == "moderator"
+    assert name in [member["user"] for member in room.members()]
+    bob.room(room.name).leave()
+    assert room.get()["member_count"] == 1
+    room.delete()
+    direct = ada.direct(name)
+    assert [summary["room"] for summary in ada.rooms()] == [direct.name]
+
+
+def test_messages(room, bob):
+    seq = room.send("one", thread=None, attributes={"a": 1})["seq"]
+    assert room.edit(seq, text="two", attributes={"b": 2})["attributes"] == {"a": 1, "b": 2}
+    room.react(seq, "👍")
+    room.unreact(seq, "👍")
+    room.set_typing()
+    bob.room(room.name).mark_read(seq)
+    assert next(bob.rooms())["unread"] == 0
+    room.redact(seq)
+    assert "text" not in room.message(seq)
+
+
+def test_history_and_lists_have_more_than_one_page(ada, room):
+    texts = [str(number) for number in range(501)]
+    batch = path("/v1/rooms/{room}/messages/batch", room=room.name)
+    ada.request("POST", batch, {"messages": [{"text": text} for text in texts]})
+    assert [message["text"] for message in room.history()] == texts
+    assert len(list(ada.pages(path("/v1/rooms/{room}/members", room=room.name), "members", query={"limit": 1}))) == 2
+
+
+def test_names_stay_text_in_paths_queries_and_headers(ada):
+    name = unique("茶?a=b#c%2F;token=1+{x}&")
+    ada.room(name).create()
+    assert ada.room(name).get()["room"] == name
+    records, key = ada.records(name), "../a b/+&é"
+    with ada.lock(name, ttl_ms=600_000) as lock:
+        ada.guarded_by(lock).records(name).put(key, None)
+    assert [record["key"] for record in records.list("../a b/+&")] == [key]
+
+
+def test_bad_input_is_refused_before_any_request(connect, network):
+    client = connect("secret\n", network)
+    for call in (lambda: client.room(".."), lambda: client.request("GET", "v1/me"), client.me):
+        with pytest.raises(ValueError) as raised:
+            call()
+        assert "secret" not in str(raised.value)
+    assert network.exchanges == []
+
+
+def test_a_local_read_waits_for_the_last_write(ada, room, network):
+    room.send("one")
+    ada.request("GET", path("/v1/rooms/{room}", room=room.name), query={"level": "local"})
+    write, (read, _) = network.answers("/messages")[-1], network.exchanges[-1]
+    assert read.headers["x-quorate-min-position"] == write.headers["x-quorate-position"]
+
+
+def test_files(ada, tmp_path):
+    content = os.urandom(600_000)
+    (tmp_path / "茶 #1.bin").write_bytes(content)
+    file = ada.files.upload(tmp_path / "茶 #1.bin")
+    assert file["name"] == "茶 #1.bin"
+    assert b"".join(ada.files.download(file["id"])) == httpx.get(ada.files.link(file["id"])).content == content
+    rest = io.BytesIO(b"head tail")
+    rest.read(5)
+    assert b"".join(ada.files.download(ada.files.upload(rest)["id"])) == b"tail"
+    ada.files.delete(file["id"])
+    with pytest.raises(QuorateError, match="not_found"):
+        next(ada.files.download(file["id"]))
+
+
+def test_an_update_starts_over_after_a_conflict(ada, root):
+    name, seen = unique("stock"), []
+
+    def add_one(value):
+        if not seen:
+            root.records(name).put("tea", 10)
+        seen.append(value)
+        return (value or 0) + 1
+
+    assert ada.records(name).update("tea", add_one)["value"] == 11
+    assert seen == [None, 10]
+
+
+def test_a_transaction_takes_the_branch_of_its_condition(ada):
+    stock = ada.records(unique("stock"))
+    branches = {"then": [stock.to_put("tea", 1)], "else_": [stock.to_delete("tea")]}
+    assert ada.txn(if_=[stock.unchanged("tea", None)], **branches)["succeeded"]
+    record = stock.get("tea")
+    stock.put("tea", 2, rev=record["rev"])
+    with pytest.raises(QuorateError, match="precondition_failed"):
+        stock.delete("tea", rev=record["rev"])
+    assert not ada.txn(if_=[stock.unchanged("tea", record)], **branches)["succeeded"]
+    assert stock.get("tea") is None
+
+
+def test_concurrent_sends_with_asyncio():
+    async def main():
+        async with AsyncQuorate(",".join(URLS), token=ROOT_TOKEN) as client:
+            room = client.room(unique("room"))
+            await room.create()
+            await asyncio.gather(*(room.send(str(number)) for number in range(20)))
+            return sorted([int(message["text"]) async for message in room.history()])
+
+    assert asyncio.run(main()) == list(range(20))
+
+
+@pytest.mark.parametrize("name", ["Quorate", "Room", "Files", "Records", "Group"])
+def test_both_interfaces_have_the_same_methods(name):
+    def methods(kind):
+        members = inspect.getmembers(kind, inspect.isfunction)
+        return {key: inspect.signature(method).parameters for key, method in members if not key.startswith("_")}
+
+    assert methods(getattr(quorate, name)) == methods(getattr(quorate, f"Async{name}"))
+
+
+def test_the_blocking_client_raises_where_it_would_hang(ada, background):
+    with pytest.raises(RuntimeError, match="event loop"):
+        ada.records(unique("stock")).update("tea", lambda _: ada.me())
+    feed = ada.feed()
+    next(feed)
+    reading = background(list, feed)
+    ada.close()
+    with pytest.raises(RuntimeError, match="closed"):
+        reading.result()

@@ -1,0 +1,151 @@
+"""Streaming messages and signals."""
+
+import asyncio
+import itertools
+import queue
+import threading
+
+import pytest
+from quorate import QuorateError, StreamingTexts
+
+from support import WAIT_S, until
+
+
+class Reader:
+    """Follows the text of the one streaming message that a test writes."""
+
+    def __init__(self, client):
+        self._feed, self._texts, self.states = client.feed(deltas=True), StreamingTexts(), []
+        next(self._feed)
+
+    def wait_for(self, text):
+        """Reads until the text is shown, and returns the event that completed it."""
+        for event in self._feed:
+            if (state := self._texts.apply(event)) is not None:
+                self.states.append(state)
+                if state == text:
+                    return event
+
+    def wait_for_end(self):
+        return next(event for event in self._feed if event["data"].get("streaming") is False)["data"]["text"]
+
+
+@pytest.fixture
+def tokens():
+    """A queue for `iter(tokens.get, None)`, which is silent until the test adds a token."""
+    tokens = queue.SimpleQueue()
+    yield tokens
+    tokens.put(None)
+
+
+def test_a_stream_survives_the_leader_and_then_its_own_node(cluster, ada, bob, room, network, tokens, background):
+    reader, text = Reader(bob), ""
+    network.route(ada, cluster.follower())
+    writing = background(room.stream, iter(tokens.get, None))
+
+    def write(token):
+        nonlocal text
+        text += token
+        tokens.put(token)
+        return reader.wait_for(text)
+
+    write("绿茶 ")
+    cluster.kill(cluster.leader())
+    write("needs ")
+    cluster.repair()
+    write("water ")
+    cluster.kill(ada.node)
+    write("at 80 °C.")
+    tokens.put(None)
+    assert writing.result()["text"] == reader.wait_for_end() == text
+    assert all(text.startswith(state) for state in reader.states)
+
+
+def test_the_writer_resends_what_the_node_lacks(bob, room, network, tokens, background):
+    reader = Reader(bob)
+    writing = background(room.stream, iter(tokens.get, None))
+    tokens.put("绿茶")
+    reader.wait_for("绿茶")
+    # The next answer claims that the node has only a part of the second character.
+    network.rewrite = ("/append", {"received": 4})
+    until(lambda: any(sent.content == '{"offset":3,"text":"茶"}'.encode() for sent, _ in network.exchanges))
+    tokens.put(None)
+    assert writing.result()["text"] == "绿茶"
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_stop_ends_a_message_whose_iterator_is_silent(bob, room, background, is_async):
+    resume, closed = threading.Event(), threading.Event()
+
+    def blocking():
+        try:
+            yield "Green"
+            resume.wait()
+            yield " tea"
+        finally:
+            closed.set()
+
+    async def asynchronous():
+        try:
+            yield "Green"
+            await asyncio.Event().wait()
+        finally:
+            closed.set()
+
+    reader, iterator = Reader(bob), asynchronous() if is_async else blocking()
+    writing = background(room.stream, iterator)
+    bob.room(room.name).stop(reader.wait_for("Green")["data"]["seq"])
+    message = writing.result(WAIT_S)
+    assert (message["text"], message["streaming"]) == ("Green", False)
+    resume.set()
+    assert closed.wait(WAIT_S)
+
+
+def test_an_endless_iterator_is_cut_between_characters(room):
+    assert room.stream(itertools.repeat("茶" * 1000))["text"] == "茶" * (65_536 // 3)
+
+
+def test_a_failed_message_is_written_again_under_its_client_id(room):
+    def failing():
+        yield "Black"
+        raise OSError("the model is away")
+
+    with pytest.raises(OSError, match="away"):
+        room.stream(failing(), client_id="answer")
+    assert room.message(1)["streaming"]
+    for _ in range(2):
+        room.stream(["Green ", "tea"], client_id="answer")
+        assert [(message["text"], message["streaming"]) for message in room.history()] == [("Green tea", False)]
+
+
+@pytest.mark.parametrize("code", ["conflict", "not_found"])
+def test_a_writer_raises_when_its_message_is_removed(bob, room, tokens, background, code):
+    writing = background(bob.room(room.name).stream, iter(tokens.get, None))
+    until(lambda: room.messages()["messages"])
+    room.redact(1) if code == "conflict" else room.delete()
+    with pytest.raises(QuorateError, match=code):
+        writing.result(WAIT_S)
+
+
+def test_a_signal_reaches_a_feed(ada, room):
+    feed = ada.feed(signals=True)
+    next(feed)
+    room.signal("cursor", {"line": 7}, to=ada.me()["user"])
+    assert next(event for event in feed if event["event"] == "signal")["data"]["data"] == {"line": 7}
+
+
+def test_texts_follow_the_rules_for_deltas_and_edits():
+    texts = StreamingTexts()
+    for event, data, expected in [
+        ("delta", {"offset": 0, "text": "not streaming"}, None),
+        ("message", {"text": "", "streaming": True}, ""),
+        ("delta", {"offset": 0, "text": "茶"}, "茶"),
+        ("delta", {"offset": 4, "text": "after a gap"}, None),
+        ("delta", {"offset": 3, "text": "!"}, "茶!"),
+        ("delta", {"offset": 0, "text": "茶"}, None),
+        ("edit", {"text": "茶", "streaming": True}, None),
+        ("edit", {"text": "T", "streaming": False}, "T"),
+        ("delta", {"offset": 1, "text": "late"}, None),
+        ("edit", {"text": "an ordinary edit"}, None),
+    ]:
+        assert texts.apply({"event": event, "data": {"room": "tea", "seq": 1, **data}}) == expected, (event, data)
