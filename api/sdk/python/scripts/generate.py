@@ -104,14 +104,21 @@ def models_source(document: Schema) -> str:
     return "\n\n".join([header, imports, *models.definitions.values()]) + "\n"
 
 
-def routes_source(document: Schema) -> str:
-    routes = [
+def writes_without(document: Schema, header: str) -> tuple[str, ...]:
+    return tuple(
         f"{method.upper()} {path}"
         for path, operations in sorted(document["paths"].items())
         for method, operation in sorted(operations.items())
-        if method not in ("get", "head") and "header-Idempotency-Key" not in json.dumps(operation["parameters"])
-    ]
-    return f'"""The writes that take no idempotency key.\n\n{NOTE}\n"""\n\nWITHOUT_KEY = {tuple(routes)!r}\n'
+        if method not in ("get", "head") and f"header-{header}" not in json.dumps(operation["parameters"])
+    )
+
+
+def routes_source(document: Schema) -> str:
+    return (
+        f'"""The writes that take no `Idempotency-Key`, and those that take no `If-Lock`.\n\n{NOTE}\n"""\n\n'
+        f"WITHOUT_KEY = {writes_without(document, 'Idempotency-Key')!r}\n\n"
+        f"WITHOUT_LOCK = {writes_without(document, 'If-Lock')!r}\n"
+    )
 
 
 if __name__ == "__main__":

@@ -51,11 +51,13 @@ def test_a_lock_that_cannot_be_renewed_counts_as_lost(ada, network, clock):
         network.reachable = URLS
 
 
-def test_a_broken_lock_is_noticed_and_fences_writes(ada, root, clock):
+def test_a_broken_lock_is_noticed_and_fences_writes(ada, root, room, clock):
     name = unique("lock")
     with pytest.raises(QuorateError, match="lock_lost"), ada.lock(name, ttl_ms=TTL_MS) as lock:
         records = ada.guarded_by(lock).records(name)
         records.put("report", "in time")
+        # Nodes refuse `If-Lock` on a request that they do not store.
+        ada.guarded_by(lock).room(room.name).signal("progress")
         root.request("DELETE", path("/v1/locks/{lock}", lock=name), query={"force": True, "reason": "test"})
         with pytest.raises(QuorateError, match="lock_lost"):
             records.put("report", "too late")

@@ -4,7 +4,7 @@ import json
 import re
 import uuid
 from collections.abc import AsyncGenerator, Iterable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from typing import Any
 
 import httpx
@@ -12,7 +12,7 @@ import httpx
 from ._errors import QuorateError
 from ._nodes import Node
 from ._paths import Query, with_query
-from ._routes import WITHOUT_KEY
+from ._routes import WITHOUT_KEY, WITHOUT_LOCK
 from ._transport import Request, Transport
 
 PAGE_SIZE = 500
@@ -30,7 +30,7 @@ def _pattern(routes: Iterable[str]) -> re.Pattern[str]:
     return re.compile("|".join(re.sub(r"\{\w+\}", "[^/]+", route) for route in routes))
 
 
-_without_key, _never_repeated = _pattern(WITHOUT_KEY), _pattern(NEVER_REPEATED)
+_without_key, _without_lock, _never_repeated = map(_pattern, (WITHOUT_KEY, WITHOUT_LOCK, NEVER_REPEATED))
 
 
 def present(**fields: Any) -> dict[str, Any]:
@@ -52,7 +52,7 @@ class Api:
     caller: Caller
     deadline_s: float
     attempt_s: float
-    write_headers: Mapping[str, str] = field(default_factory=dict)
+    if_lock: str | None = None
 
     def within(self, seconds: float) -> "Api":
         """Returns a copy with a short deadline. If one node is silent, half of the time remains for another."""
@@ -102,7 +102,9 @@ class Api:
             request.body = json.dumps(body, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
             request.headers["content-type"] = "application/json"
         if method != "GET":
-            request.headers |= self.write_headers
+            # A change of the cluster keeps the header. The node then refuses it, and does not apply it unguarded.
+            if self.if_lock and (path.startswith("/v1/cluster") or not _without_lock.fullmatch(route)):
+                request.headers["if-lock"] = self.if_lock
             if not _without_key.fullmatch(route):
                 request.headers["idempotency-key"] = uuid.uuid4().hex
         elif query.get("level") == "local" and self.caller.last_write:

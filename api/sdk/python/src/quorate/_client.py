@@ -176,7 +176,7 @@ class AsyncQuorate:
     def guarded_by(self, lock: Lock) -> Self:
         """Returns a client whose writes are applied only while the lock is held. It shares the connections."""
         guarded = copy.copy(self)
-        guarded._api = replace(self._api, write_headers={"if-lock": f"{segment(lock.name)};token={lock.token}"})
+        guarded._api = replace(self._api, if_lock=f"{segment(lock.name)};token={lock.token}")
         return guarded
 
     async def request(

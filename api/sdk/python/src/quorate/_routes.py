@@ -1,4 +1,4 @@
-"""The writes that take no idempotency key.
+"""The writes that take no `Idempotency-Key`, and those that take no `If-Lock`.
 
 Generated from /openapi.json by `cluster-scripts/check-python-client --generate`. Do not edit.
 """
@@ -29,4 +29,25 @@ WITHOUT_KEY = (
     "PUT /v1/users/{user}/password",
     "POST /v1/users/{user}/password-reset",
     "POST /v1/users/{user}/sessions",
+)
+
+WITHOUT_LOCK = (
+    "POST /in/{token}",
+    "PUT /v1/cluster/files",
+    "POST /v1/cluster/nodes",
+    "DELETE /v1/cluster/nodes/{id}",
+    "POST /v1/cluster/nodes/{id}/promote",
+    "POST /v1/cluster/replicas",
+    "POST /v1/cluster/snapshot",
+    "POST /v1/cluster/transfer",
+    "POST /v1/files",
+    "POST /v1/files/{file}/link",
+    "POST /v1/me/confirmation/begin",
+    "POST /v1/me/passkeys/begin",
+    "POST /v1/me/totp/begin",
+    "PUT /v1/presence",
+    "POST /v1/rooms/{room}/messages/{seq}/append",
+    "POST /v1/rooms/{room}/signals",
+    "PUT /v1/rooms/{room}/typing",
+    "POST /v1/sessions/passkey/begin",
 )

@@ -1,6 +1,7 @@
 """Writes a streaming message from an iterator of text."""
 
 import asyncio
+import logging
 from collections.abc import AsyncGenerator, AsyncIterable, Iterable
 from contextlib import suppress
 from typing import cast
@@ -63,10 +64,12 @@ async def _append(api: Api, path: str, text: bytearray, grown: asyncio.Event) ->
         try:
             answer = await api.call("POST", f"{path}/append", {"offset": received, "text": text[received:].decode()})
         except QuorateError as error:
-            if error.status in (401, 403, 404) or error.code == "lock_lost" or await _is_redacted(api, path, error):
+            if error.status in (401, 403, 404) or await _is_redacted(api, path, error):
                 raise
             # A later append or the final text makes up for this one.
-            log.info("failed to append to %s: %s", path, error)
+            log.log(
+                logging.INFO if error.code == "conflict" else logging.WARNING, "failed to append to %s: %s", path, error
+            )
             await asyncio.sleep(IDLE_INTERVAL_S)
             continue
         if answer["stop"]:
