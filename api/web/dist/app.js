@@ -726,10 +726,9 @@ var Feed = class {
   /** Reads one connection until it ends. Returns whether any event arrived. */
   async #readConnection(signal) {
     const presence = this.#presence;
-    const path = pathOf("/v1/stream", {}, { position: this.#position, presence });
     let stream;
     try {
-      stream = await this.#quorate.openStream(path, signal);
+      stream = await this.#open(presence, signal);
     } catch (error) {
       if (isRefusal(error) || !(error instanceof QuorateError)) {
         throw error;
@@ -771,6 +770,17 @@ var Feed = class {
       if (!this.#pause.signal.aborted) {
         stream.lost();
       }
+    }
+  }
+  async #open(presence, signal) {
+    const open2 = (extras) => this.#quorate.openStream(pathOf("/v1/stream", {}, { position: this.#position, presence, with: extras }), signal);
+    try {
+      return await open2("deltas,signals");
+    } catch (error) {
+      if (!hasCode(error, "bad_request")) {
+        throw error;
+      }
+      return open2();
     }
   }
   #deliver(events) {
@@ -920,6 +930,10 @@ var Admin = class {
   }
   async setGuest(user, guest, options = {}) {
     await this.#quorate.patch("/v1/users/{user}", { ...options, path: { user }, body: { guest } });
+  }
+  /** Marks a user as a bot, which may have a consumer group with its own name. */
+  async setBot(user, bot, options = {}) {
+    await this.#quorate.patch("/v1/users/{user}", { ...options, path: { user }, body: { bot } });
   }
   /** Pauses all that acts in the user's name. */
   async suspend(user, { reason, until }, options = {}) {
@@ -1200,6 +1214,9 @@ function progressOf({ onProgress }) {
   return (bytes2, total) => {
     runCallback(() => onProgress?.(bytes2, total));
   };
+}
+function fileIds(files) {
+  return files.map((file) => typeof file === "string" ? file : file.id);
 }
 
 // ../sdk/typescript/src/client/notifications.ts
@@ -1614,6 +1631,155 @@ function describe(error) {
   return cause instanceof Error ? `${cause.name} ${cause.message}`.trim() : String(cause);
 }
 
+// ../sdk/typescript/src/util/utf8.ts
+var encoder = new TextEncoder();
+var decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+// ../sdk/typescript/src/client/text-buffer.ts
+var TEXT_BYTES_MAX = 64 * 1024;
+var TextBuffer = class {
+  #bytes = new Uint8Array(TEXT_BYTES_MAX);
+  /** The first half of a surrogate pair whose second half has not arrived. */
+  #highSurrogate = "";
+  /** The number of bytes. */
+  length = 0;
+  isFull = false;
+  add(token) {
+    const joined = this.#highSurrogate + token;
+    const text = joined.replace(/[\ud800-\udbff]$/, "");
+    this.#highSurrogate = joined.slice(text.length);
+    const { read, written } = encoder.encodeInto(text, this.#bytes.subarray(this.length));
+    this.length += written;
+    this.isFull = read < text.length || this.length === TEXT_BYTES_MAX;
+  }
+  /** Returns the text from the last character boundary at or before this byte, and the offset of that boundary. */
+  from(byte) {
+    let offset = Math.min(byte, this.length);
+    while (((this.#bytes[offset] ?? 0) & 192) === 128) {
+      offset -= 1;
+    }
+    return { offset, text: decoder.decode(this.#bytes.subarray(offset, this.length)) };
+  }
+};
+
+// ../sdk/typescript/src/client/writer.ts
+var APPEND_INTERVAL_MS = 100;
+var IDLE_INTERVAL_MS = 2e3;
+var FATAL_CODES = ["unauthenticated", "forbidden", "not_found"];
+async function streamMessage(quorate2, room, tokens, { signal, onStart, files, text: beginning = "", ...fields }) {
+  const iterator = typeof tokens === "object" && Symbol.asyncIterator in tokens ? tokens[Symbol.asyncIterator]() : tokens[Symbol.iterator]();
+  try {
+    signal?.throwIfAborted();
+    const text = new TextBuffer();
+    text.add(beginning);
+    const body = { ...fields, text: text.from(0).text, files: files && fileIds(files), streaming: true };
+    const { seq } = await quorate2.post("/v1/rooms/{room}/messages", { path: { room }, body });
+    const writer = new Writer(quorate2, { room, seq }, text);
+    const earlier = fields.client_id === void 0 ? void 0 : await writer.finishedMessage();
+    return earlier ?? await writer.write(iterator, signal, onStart);
+  } finally {
+    (async () => iterator.return?.())().catch(() => void 0);
+  }
+}
+var Writer = class {
+  #quorate;
+  #path;
+  #text;
+  /** Aborted when no more text is wanted. */
+  #ending = new AbortController();
+  constructor(quorate2, path, text) {
+    this.#quorate = quorate2;
+    this.#path = path;
+    this.#text = text;
+  }
+  async write(tokens, signal, onStart) {
+    const end = () => {
+      this.#ending.abort();
+    };
+    signal?.addEventListener("abort", end);
+    if (signal?.aborted) {
+      end();
+    }
+    let failure;
+    void this.#read(tokens, onStart).then(end, (error) => {
+      failure = this.#ending.signal.aborted ? void 0 : { error };
+      end();
+    });
+    const finishedElsewhere = await this.#appendAll().finally(() => {
+      signal?.removeEventListener("abort", end);
+      end();
+    });
+    if (failure) {
+      await this.#finish().catch(() => void 0);
+      throw failure.error;
+    }
+    return finishedElsewhere ?? this.#finish();
+  }
+  /** Returns the message if it was redacted, or finished by another writer with the same `client_id`. */
+  async finishedMessage() {
+    const message = await this.#quorate.get("/v1/rooms/{room}/messages/{seq}", { path: this.#path });
+    return message.redacted_at === void 0 && (message.streaming || message.interrupted) ? void 0 : message;
+  }
+  async #read(tokens, onStart) {
+    const isWanted = () => !this.#ending.signal.aborted && !this.#text.isFull;
+    onStart?.(this.#path.seq);
+    while (isWanted()) {
+      const next = await tokens.next();
+      if (next.done || !isWanted()) {
+        return;
+      }
+      if (typeof next.value !== "string") {
+        throw new TypeError(`tokens: expected a string, got ${typeof next.value}`);
+      }
+      this.#text.add(next.value);
+    }
+  }
+  /** Appends until no more text is wanted. Returns the message if it needs no final text. */
+  async #appendAll() {
+    const { signal } = this.#ending;
+    let [received, appendedAt, pauseMs] = [this.#text.length, performance.now(), APPEND_INTERVAL_MS];
+    for (; ; ) {
+      try {
+        await sleep(pauseMs, signal);
+        pauseMs = APPEND_INTERVAL_MS;
+        if (received < this.#text.length || performance.now() - appendedAt >= IDLE_INTERVAL_MS) {
+          appendedAt = performance.now();
+          const input = { path: this.#path, body: this.#text.from(received), signal };
+          const answer = await this.#quorate.post("/v1/rooms/{room}/messages/{seq}/append", input);
+          if (answer.stop) {
+            return void 0;
+          }
+          received = answer.received;
+        }
+      } catch (error) {
+        if (signal.aborted) {
+          return void 0;
+        }
+        if (FATAL_CODES.some((code) => hasCode(error, code))) {
+          throw error;
+        }
+        const finished = hasCode(error, "conflict") && await this.finishedMessage().catch(() => void 0);
+        if (finished) {
+          return finished;
+        }
+        pauseMs = IDLE_INTERVAL_MS;
+      }
+    }
+  }
+  async #finish() {
+    const body = { text: this.#text.from(0).text, streaming: false };
+    try {
+      return await this.#quorate.patch("/v1/rooms/{room}/messages/{seq}", { path: this.#path, body });
+    } catch (error) {
+      const finished = hasCode(error, "conflict") && await this.finishedMessage();
+      if (finished) {
+        return finished;
+      }
+      throw error;
+    }
+  }
+};
+
 // ../sdk/typescript/src/client/quorate.ts
 var STORAGE_KEY = "quorate.session";
 var EXTEND_AFTER = 0.8;
@@ -1625,7 +1791,9 @@ var WITHOUT_KEY = [
   "/v1/me/password",
   "/v1/presence",
   "/v1/receipts",
+  "/v1/rooms/{room}/messages/{seq}/append",
   "/v1/rooms/{room}/receipts",
+  "/v1/rooms/{room}/signals",
   "/v1/rooms/{room}/threads/{seq}/follow",
   "/v1/rooms/{room}/threads/{seq}/read",
   "/v1/rooms/{room}/typing",
@@ -1745,6 +1913,14 @@ var Quorate = class extends Store {
     return search(this, words, options);
   }
   /**
+   * Sends a message that grows by each token, and resolves with it when it has ended. A reader's stop, the `signal`, a
+   * redaction and the limit of 64 KiB end it early. If `tokens` throws, the message is finished with the text so far,
+   * and the error is rethrown. If a message with this `client_id` is finished already, no token is read.
+   */
+  stream(room, tokens, options = {}) {
+    return streamMessage(this, room, tokens, options);
+  }
+  /**
    * Streams a zip of all that is stored about a user, for that user and for admins. The stream fails if the zip is
    * incomplete.
    */
@@ -1785,11 +1961,12 @@ var Quorate = class extends Store {
     const { wait_ms: waitMs = 0 } = input.body ?? input.query ?? {};
     const { deadlineMs = this.#timeouts.deadlineMs + waitMs, attemptMaxMs } = input;
     const timeouts = { ...this.#timeouts, waitMs, deadlineMs, attemptMaxMs };
-    const text = await this.#withSession((token) => this.#send(withToken(request, token), timeouts, input.signal));
+    const text = await this.#withSession((token) => this.#send(withToken(request, token), timeouts, input));
     return text === "" ? void 0 : JSON.parse(text);
   }
-  async #send(request, timeouts = this.#timeouts, signal) {
-    const { headers, text } = await this.#transport.call(request, timeouts, signal);
+  async #send(request, timeouts = this.#timeouts, options = {}) {
+    const { headers, text } = await this.#transport.call(request, timeouts, options.signal);
+    options.onHeaders?.(headers);
     if (request.method !== "GET") {
       this.#lastWritePosition = laterPosition(this.#lastWritePosition, headers.get("x-quorate-position") ?? "");
     }
@@ -1937,23 +2114,42 @@ function toStored(message, me) {
     state: "sent",
     key: isMine ? keyOf(message.client_id) : `seq ${message.seq}`,
     reactions: message.reactions ?? [],
-    replies: message.replies ?? 0
+    replies: message.replies ?? 0,
+    streaming: message.streaming ?? false,
+    interrupted: message.interrupted ?? false
   };
 }
 function keyOf(clientId) {
   return `client ${clientId}`;
 }
-function applyEdit(message, { rev, text, edited_at, mentions, files = message.files }) {
+function applyEdit(message, edit) {
+  const { rev, text, edited_at, mentions, files = message.files, attributes = message.attributes } = edit;
+  const { streaming = false, interrupted = false } = edit;
   if (rev < message.rev || message.redacted_at !== void 0) {
     return message;
   }
-  return { ...message, rev, text, edited_at, mentions, files };
+  const edited = { ...message, rev, text, edited_at, mentions, files, attributes, streaming, interrupted };
+  return keepLongerText(edited, message);
+}
+function applyDelta(message, delta) {
+  const { text: before = "" } = message;
+  const bytes2 = encoder.encode(before);
+  if (!message.streaming || bytes2.length < delta.offset) {
+    return message;
+  }
+  const text = decoder.decode(bytes2.subarray(0, delta.offset)) + delta.text;
+  return text.length > before.length ? { ...message, text } : message;
+}
+function keepLongerText(stored, known) {
+  const isBehind = stored.streaming && known?.streaming && (known.text ?? "").length > (stored.text ?? "").length;
+  return isBehind ? { ...stored, text: known.text } : stored;
 }
 function applyRedaction(message, { rev, redacted_at, sender = message.sender }) {
   const cleared = { text: void 0, mentions: void 0, attributes: void 0, files: void 0 };
   return {
     ...message,
     ...cleared,
+    streaming: false,
     sender,
     rev: Math.max(rev, message.rev),
     redacted_at: redacted_at ?? message.sent_at
@@ -2057,7 +2253,7 @@ var Timeline = class {
     if (join !== "replace" && !this.isLoaded) {
       return;
     }
-    const messages = page.messages.filter(({ thread }) => thread === this.#thread).map((message) => toStored(message, this.#me()));
+    const messages = page.messages.filter(({ thread }) => thread === this.#thread).map((message) => toStored(message, this.#me())).map((message) => message.streaming ? keepLongerText(message, this.find(message.seq)) : message);
     const [first, last] = [page.messages[0]?.seq, page.messages.at(-1)?.seq];
     if (join === "before") {
       this.#messages = [...messages.filter(({ seq }) => seq < this.first), ...this.#messages];
@@ -2081,7 +2277,7 @@ var Timeline = class {
     }
   }
   apply(event) {
-    if (this.#loading && this.#buffered.length <= BUFFERED_EVENTS_MAX) {
+    if (this.#loading && event.event !== "delta" && this.#buffered.length <= BUFFERED_EVENTS_MAX) {
       this.#buffered.push(event);
     }
     const before = this.#messages;
@@ -2097,6 +2293,9 @@ var Timeline = class {
         break;
       case "edit":
         this.#replace(event.data.seq, (message) => applyEdit(message, event.data));
+        break;
+      case "delta":
+        this.#replace(event.data.seq, (message) => applyDelta(message, event.data));
         break;
       case "redact":
         this.#replace(event.data.seq, (message) => ({ ...applyRedaction(message, event.data), reactions: [] }));
@@ -2260,10 +2459,12 @@ var Outbox = class {
       text,
       ...files && files.length > 0 && {
         files: files.filter((file) => typeof file !== "string"),
-        fileIds: files.map((file) => typeof file === "string" ? file : file.id)
+        fileIds: fileIds(files)
       },
       client_id,
       state: "pending",
+      streaming: false,
+      interrupted: false,
       key: keyOf(client_id),
       sender: this.#room.me().user,
       sent_at: (/* @__PURE__ */ new Date()).toISOString(),
@@ -2399,8 +2600,8 @@ function toPending(message) {
   return { ...rest, state: "pending" };
 }
 function bodyOf(message) {
-  const { text, client_id, kind, reply_to, attributes, thread, mentions, fileIds } = message;
-  return { text, client_id, kind, reply_to, attributes, thread, mentions, files: fileIds };
+  const { text, client_id, kind, reply_to, attributes, thread, mentions } = message;
+  return { text, client_id, kind, reply_to, attributes, thread, mentions, files: message.fileIds };
 }
 
 // ../sdk/typescript/src/chat/receipts.ts
@@ -2720,6 +2921,10 @@ var Thread = class extends Store {
     this.#loadRest().catch(() => void 0);
     return sent;
   }
+  /** Sends a reply that grows by each token, like `Room.stream`. */
+  stream(tokens, options = {}) {
+    return this.#context.quorate.stream(this.#path.room, tokens, { ...options, thread: this.seq });
+  }
   /** Marks the replies up to `seq` as read, by default all. Sends no request if they are already marked. */
   async markRead(seq = this.#lastSeq) {
     const read = Math.min(seq, this.#lastSeq);
@@ -2775,6 +2980,12 @@ var Thread = class extends Store {
       }
       this.#timeline.apply(event);
       this.pendingChanged();
+    } else if (event.event === "delta") {
+      this.#timeline.apply(event);
+      if (this.#root?.seq === event.data.seq) {
+        this.#root = applyDelta(this.#root, event.data);
+        this.#context.changes.add(this);
+      }
     } else if (event.event === "edit" || event.event === "redact" || event.event === "reaction") {
       const reply = this.#timeline.find(event.data.seq);
       if (event.event === "redact" && reply && this.#isUnread(reply)) {
@@ -2853,7 +3064,7 @@ var Thread = class extends Store {
       this.#fetchState().catch(() => void 0);
     }
     if (version === this.#version || !this.#root) {
-      this.#root = page.message;
+      this.#root = keepLongerText(page.message, this.#root);
       this.#lastSeq = Math.max(this.#lastSeq, page.last_seq);
       this.#replyCount = page.replies;
       this.#isFollowing = page.last_seq === 0 ? void 0 : page.following;
@@ -3183,6 +3394,23 @@ var Room = class extends Store {
     }
     return sent;
   }
+  /** Sends a message that grows by each token. See `Quorate.stream`. It does not wait for pending messages. */
+  stream(tokens, options) {
+    this.#typing.sent();
+    return this.#context.quorate.stream(this.name, tokens, options);
+  }
+  /** Asks the writer of a streaming message to finish it. */
+  async stop(seq) {
+    await this.#context.quorate.post("/v1/rooms/{room}/messages/{seq}/stop", { path: { room: this.name, seq } });
+  }
+  /**
+   * Sends JSON to the member `to`, or else to all members, who get it with `chat.on("signal", …)`. It is never stored,
+   * and may be lost or arrive twice.
+   */
+  async signal(type, data, { to } = {}) {
+    const body = { type, data: data ?? void 0, to };
+    await this.#context.quorate.post("/v1/rooms/{room}/signals", { path: { room: this.name }, body });
+  }
   /**
    * Reports that the user is typing. Call it on every keystroke; it sends at most one request every 3 s. Sending a
    * message clears the indicator.
@@ -3201,9 +3429,11 @@ var Room = class extends Store {
     }
     this.#receipts.markRead(seq);
   }
-  async edit(seq, text) {
-    const path = { room: this.name, seq };
-    await this.#context.quorate.patch("/v1/rooms/{room}/messages/{seq}", { path, body: { text } });
+  /** Changes the text or other parts of a message. The text of a streaming message cannot be changed. */
+  async edit(seq, change) {
+    const { files, ...rest } = typeof change === "string" ? { text: change } : change;
+    const body = { ...rest, files: files && fileIds(files) };
+    await this.#context.quorate.patch("/v1/rooms/{room}/messages/{seq}", { path: { room: this.name, seq }, body });
   }
   /** Permanently removes the content of a message. */
   async redact(seq) {
@@ -3348,6 +3578,7 @@ var Room = class extends Store {
         this.#timeline.apply(event);
         this.#setSummary(withEdit(this.#summary, event));
         break;
+      case "delta":
       case "reaction":
         this.#timeline.apply(event);
         break;

@@ -33,8 +33,13 @@ async function newRoom(...chats) {
   return joined;
 }
 
-/** Returns an async iterable that yields what the test writes to it. */
-const newTokens = () => new PassThrough({ objectMode: true });
+/** Returns an async iterable that yields what the test writes to it. It ends with the test, so that no writer stays. */
+function newTokens(t) {
+  const tokens = new PassThrough({ objectMode: true });
+  t.after(() => tokens.end());
+  return tokens;
+}
+
 const shows = (view, text) => until(view, () => view.messages.at(-1)?.text === text && view.messages.at(-1));
 const ended = (view) => until(view, () => view.messages.at(-1)?.streaming === false && view.messages.at(-1));
 
@@ -59,7 +64,7 @@ test("a reply grows by deltas until a reader stops its silent writer", SLOW, asy
   await thread.load();
   const afterDeltas = [];
   reader.on("delta", ({ offset, text }) => afterDeltas.push([offset + Buffer.byteLength(text), thread.messages[0]]));
-  const tokens = newTokens();
+  const tokens = newTokens(t);
   const written = own.thread(seq).stream(tokens);
   tokens.write("茶 \ud83d");
   const { seq: reply, streaming } = await shows(thread, "茶 ");
@@ -83,7 +88,7 @@ test("a message is finished after an error, an abort, and at the limit", SLOW, a
   await shows(room, "Half");
   await ended(room);
 
-  const [tokens, stopping] = [newTokens(), new AbortController()];
+  const [tokens, stopping] = [newTokens(t), new AbortController()];
   const written = room.stream(tokens, { text: "So ", signal: stopping.signal });
   tokens.write("far");
   await shows(room, "So far");
@@ -107,7 +112,7 @@ test("a repeated client_id gives one answer, and a redaction ends the writer", S
   const first = await room.stream(["Green", " tea"], { client_id: "answer" });
   assert.deepEqual(await room.stream(["Black tea"], { client_id: "answer" }), first);
 
-  const tokens = newTokens();
+  const tokens = newTokens(t);
   const written = room.stream(tokens, { text: "Secret" });
   await room.redact((await shows(room, "Secret")).seq);
   tokens.write(" recipe");
@@ -154,7 +159,7 @@ test("a plain client's message survives the death of the leader and of its own n
   const bot = new Quorate({ nodes: [...followers, cluster.urls[leader - 1]], random: () => 0 });
   await bot.signUp({ user: "oracle", password: "correct horse" });
   await bot.put("/v1/rooms/{room}/members/{user}", { path: { room: room.name, user: "oracle" } });
-  const tokens = newTokens();
+  const tokens = newTokens(t);
   const written = bot.stream(room.name, tokens);
   let text = "";
   const write = (token) => (tokens.write(token), shows(room, (text += token)));
