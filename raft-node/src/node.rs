@@ -58,8 +58,8 @@ use crate::raft::compaction::trigger::CompactionTrigger;
 use crate::raft::proposer::{ProposeError, Proposer};
 use crate::raft::read_index::{ReadIndex, ReadIndexError, round_timeout};
 use crate::raft::snapshots::Snapshots;
-use crate::raft::state_machine::AppliedState;
 pub use crate::raft::state_machine::Raft;
+use crate::raft::state_machine::{AppliedState, Removed};
 use crate::raft::types::{DataMetrics, ServerMetrics, to_stored_log_id};
 use crate::raft::watchers::Watchers;
 
@@ -90,6 +90,8 @@ pub struct NodeCore<S: StateStore> {
     pub state: S,
     pub pool: Arc<Pool>,
     pub applied: watch::Receiver<AppliedState>,
+    /// The former members, as of the last applied entry. The member list learns of them a moment later.
+    pub(crate) removed: watch::Receiver<Removed>,
     /// The id of the last entry that the Raft log had when this process started.
     pub tail: Option<LogId>,
     /// The time of the next expiry. It is separate from `applied` because it changes less often.

@@ -209,8 +209,14 @@ impl<S: StateStore> NodeCore<S> {
         Ok(self.begin_contacting(node, replaces, false))
     }
 
+    /// Reads the applied state and not the member list, because a joining node may repeat its request in the moment
+    /// after its removal.
+    fn was_removed(&self, id: u64) -> bool {
+        self.removed.borrow().contains_key(&id)
+    }
+
     fn check_never_removed(&self, id: u64) -> Result<(), AdminRefusal> {
-        match self.book.was_removed(id) {
+        match self.was_removed(id) {
             true => Err(AdminRefusal::Invalid(format!(
                 "node {id} was removed from this cluster, and an id is never used again: choose a new id"
             ))),

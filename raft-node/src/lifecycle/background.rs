@@ -6,7 +6,6 @@ use std::time::Duration;
 use quorate_storage::log::LogStore;
 use quorate_storage::node_dir::NodeDir;
 use quorate_storage::state::StateStore;
-use tokio::sync::watch;
 
 use crate::backup::checkpoints::release_expired_backups;
 use crate::cluster::address_change::log_unreachable_peers;
@@ -30,7 +29,6 @@ use crate::peers::notes;
 use crate::raft::compaction::{LogBounds, keep_log_bounded};
 use crate::raft::events::{follow_membership, follow_removals, watch_core};
 use crate::raft::snapshots::Snapshots;
-use crate::raft::state_machine::Removed;
 use crate::raft::ticks::control_ticks;
 use crate::tasks::spawn_critical;
 
@@ -39,7 +37,6 @@ pub(crate) struct BackgroundTasks<L, S> {
     pub(crate) own: InitialMember,
     pub(crate) log: L,
     pub(crate) snapshots: Snapshots<S>,
-    pub(crate) removed: watch::Receiver<Removed>,
     pub(crate) free_bytes: FreeBytes,
     pub(crate) oldest_unsynced: OldestUnsynced,
     pub(crate) on_cluster_id: OnClusterId,
@@ -67,7 +64,7 @@ impl<L: LogStore, S: StateStore> BackgroundTasks<L, S> {
             follow_membership(node(), self.on_cluster_id),
         );
         begin(core, "sending heartbeats", control_ticks(node()));
-        begin(core, "following removals", follow_removals(node(), self.removed));
+        begin(core, "following removals", follow_removals(node()));
         begin(core, "collecting reports", collect_reports_regularly(node()));
         begin(
             core,

@@ -5,12 +5,10 @@ use std::sync::atomic::Ordering;
 
 use openraft::async_runtime::WatchReceiver;
 use quorate_storage::state::StateStore;
-use tokio::sync::watch;
 
 use crate::lifecycle::bootstrap::cluster_id_of;
 use crate::lifecycle::start::OnClusterId;
 use crate::node::NodeCore;
-use crate::raft::state_machine::Removed;
 use crate::raft::types::StoredMembership;
 
 /// Keeps the member list equal to the effective membership, and stores the cluster id once it is known.
@@ -61,7 +59,8 @@ fn learn_cluster_id<S: StateStore>(
 }
 
 /// Records removed nodes in the member list. Stops this node if it is one of them.
-pub(crate) async fn follow_removals<S: StateStore>(core: Arc<NodeCore<S>>, mut removed: watch::Receiver<Removed>) {
+pub(crate) async fn follow_removals<S: StateStore>(core: Arc<NodeCore<S>>) {
+    let mut removed = core.removed.clone();
     loop {
         let now = removed.borrow_and_update().clone();
         if now.contains_key(&core.book.id) {

@@ -197,3 +197,35 @@ async fn leadership_is_transferred_to_the_named_node() {
     assert!(matches!(refused, Err(AdminError::Invalid(_))), "{refused:?}");
     cluster.stop().await;
 }
+
+/// A joining node repeats its request until it hears that it has been added.
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_request_to_join_that_waits_for_the_removal_of_its_node_is_refused() {
+    let mut cluster = Cluster::start(3).await;
+    cluster.until_version(VERSION_MAX).await;
+    let leader = cluster.leader().await;
+    let node = new_node(cluster.start_non_member(4).await, None);
+    let core = cluster.nodes[leader].core.clone();
+    core.add_read_replica(node.clone(), default_deadline()).await.unwrap();
+    until("the replica is a member", || {
+        let committed = core.server.borrow_watched().committed_membership_config.clone();
+        committed.get_node(&4).map(|_| ())
+    })
+    .await;
+
+    let requests = async move {
+        let repeats = async {
+            loop {
+                match core.add_read_replica(node.clone(), default_deadline()).await {
+                    Ok(change) if change.step == ChangeStep::Done => {}
+                    other => return other,
+                }
+            }
+        };
+        tokio::join!(core.remove_node(4, default_deadline()), repeats)
+    };
+    let (removed, repeated) = tokio::spawn(requests).await.unwrap();
+    removed.unwrap();
+    assert!(matches!(repeated, Err(AdminError::Invalid(_))), "{repeated:?}");
+    cluster.stop().await;
+}

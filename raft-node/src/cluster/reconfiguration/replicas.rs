@@ -65,7 +65,7 @@ impl<S: StateStore> NodeCore<S> {
             }
             _ => {}
         }
-        match replaces.filter(|old| !self.book.was_removed(*old)) {
+        match replaces.filter(|old| !self.was_removed(*old)) {
             Some(old) if self.book.is_replica(old) => {
                 self.commit_change(ChangeMembers::RemoveNodes([old].into())).await?;
             }
