@@ -145,6 +145,7 @@ pub(crate) async fn check(method: &str, path: &str, status: u16, headers: &Heade
             "RateLimit",
             "RateLimit-Policy",
             "Retry-After",
+            "X-Quorate-Late",
             "X-Quorate-Level",
         ];
         assert!(

@@ -163,7 +163,7 @@ async fn acknowledgements_share_a_command_and_its_outcome() {
     refused.problem(403, "forbidden");
     assert!(answers.iter().all(|answer| answer.status == 204));
     assert_eq!(node.get(GROUP).await.json()["acked"], 10);
-    assert_eq!(proposed(&node, |it| matches!(it, Command::SettleDeliveries(_))), 3);
+    assert_eq!(proposed(&node, |it| matches!(it, Command::AckDeliveries(_))), 3);
 }
 
 #[tokio::test]

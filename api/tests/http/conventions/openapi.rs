@@ -314,14 +314,14 @@ fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
         ),
         (
             "POST",
-            "/v1/rooms/hall/messages/4/append",
+            "/v1/rooms/hall/messages/5/append",
             Some(json!({"offset": 0, "text": "a"})),
             200,
         ),
-        ("POST", "/v1/rooms/hall/messages/4/stop", None, 204),
+        ("POST", "/v1/rooms/hall/messages/5/stop", None, 204),
         (
             "PATCH",
-            "/v1/rooms/hall/messages/4",
+            "/v1/rooms/hall/messages/5",
             Some(json!({"text": "a", "streaming": false})),
             200,
         ),

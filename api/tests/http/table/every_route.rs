@@ -238,7 +238,8 @@ fn body(route: &Route) -> Vec<Case> {
         if name != "data" && name != "value" {
             cases.push(bad(with(name, json!([1]))));
         }
-        let is_a_value = name == "value" && route.pattern.starts_with("/v1/records/");
+        let is_a_value = (name == "value" && route.pattern.starts_with("/v1/records/"))
+            || (name == "data" && route.pattern.ends_with("/signals"));
         if schema.get("x-merge-patch").is_none() && !is_a_value {
             cases.push(bad(with(name, Value::Null)));
         }
