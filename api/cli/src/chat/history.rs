@@ -84,15 +84,16 @@ pub(crate) fn line(message: &Message) -> String {
         (None, Some(seq)) => format!("(re {seq}) "),
         (None, None) => String::new(),
     };
-    // Do not mark a redacted message as edited.
-    let edited = if message.edited_at.is_some() && message.text.is_some() {
-        " (edited)"
-    } else {
-        ""
+    let state = match message.text {
+        None => "",
+        Some(_) if message.streaming == Some(true) => " (streaming)",
+        Some(_) if message.interrupted => " (interrupted)",
+        Some(_) if message.edited_at.is_some() => " (edited)",
+        Some(_) => "",
     };
     let files: String = message.files.iter().map(file::label).collect();
     format!(
-        "{:>6}  {}  {reply}{said}{files}{edited}",
+        "{:>6}  {}  {reply}{said}{files}{state}",
         message.seq,
         time(&message.sent_at)
     )
@@ -141,6 +142,8 @@ mod tests {
         assert_eq!(line(&message), "     7  2026-01-02 03:04:05  -- waves");
         message.edited_at = Some("2026-01-02T03:05:05.678Z".into());
         assert_eq!(line(&message), "     7  2026-01-02 03:04:05  -- waves (edited)");
+        message.interrupted = true;
+        assert_eq!(line(&message), "     7  2026-01-02 03:04:05  -- waves (interrupted)");
         message.kind = "text".into();
         message.text = None;
         assert_eq!(line(&message), "     7  2026-01-02 03:04:05  <alice> (redacted)");

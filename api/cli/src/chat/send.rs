@@ -33,8 +33,8 @@ pub struct Send {
     /// Text of the message, or - to send each line of standard input as a message
     #[arg(required_unless_present_any = ["file", "file_id"])]
     text: Option<String>,
-    /// Send all of standard input as one message that readers see growing. It ends with the input, at 64 KiB, or when
-    /// a reader stops it
+    /// Send all of standard input as one message that readers see growing. It ends with the input, at 64 KiB, at ctrl-c,
+    /// or when a reader stops it
     #[arg(long, conflicts_with_all = ["file", "file_id"])]
     stream: bool,
     /// Upload this file and attach it; may be repeated, for up to 10 files
@@ -113,6 +113,7 @@ impl Send {
         let (sender, mut pieces) = tokio::sync::mpsc::channel(1);
         std::thread::spawn(move || read_pieces(std::io::stdin().lock(), |piece| sender.blocking_send(piece).is_ok()));
         let pieces = futures::stream::poll_fn(move |context| pieces.poll_recv(context));
+        let pieces = futures::StreamExt::take_until(pieces, tokio::signal::ctrl_c());
         let start = self.message(String::new(), self.client_id.clone());
         let message = client.post_streaming(&self.room, &start, pieces).await?;
         output.value(&message, || format!("{} {}", message.room, message.seq))

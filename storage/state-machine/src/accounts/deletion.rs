@@ -156,7 +156,7 @@ pub(super) fn remove_account<V: View>(context: &mut Context<'_, V>, user: UserId
     identities::delete_for_user(context, user)?;
     suspensions::forget_reason(context, user)?;
     if row.is_bot.0 {
-        bots::delete_groups(context, user)?;
+        bots::delete_group(context, user)?;
     }
     for group in keys::of_user(user) {
         context.delete_if_any(&group)?;

@@ -535,7 +535,7 @@ pub(super) fn update<V: View>(
     row.is_guest.0 = guest.unwrap_or(row.is_guest.0);
     row.is_bot.0 = bot.unwrap_or(row.is_bot.0);
     if before.is_bot.0 && (!row.is_bot.0 || row.is_guest.0) {
-        bots::delete_groups(context, id)?;
+        bots::delete_group(context, id)?;
     }
     if let Some(role) = role {
         set_role(context, id, &before, role)?;

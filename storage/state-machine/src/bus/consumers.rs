@@ -111,8 +111,8 @@ impl Queue {
             Some(row) => row.is_managed_by(who),
             None => self.kind == QueueKind::Hook || (self.name == who.name && bots::is_bot(read, who)?),
         };
-        if !is_own {
-            who.check_bus()?;
+        if !is_own && !who.may_use_bus() {
+            return Err(bots::refusal(read, who, self)?);
         }
         Ok(row)
     }
@@ -166,17 +166,14 @@ impl Rules for PutGroup {
         let (queue, read, who) = (Queue::group(self.group), context.read(), &context.caller);
         let bot = match queue.find_if_any(&read, who)? {
             Some(old) => old.filter.bot.0,
-            None => (!who.may_use_bus()).then_some(who.id),
+            None if who.may_use_bus() => None,
+            None => {
+                bots::check_has_no_group(&read, who.id)?;
+                Some(who.id)
+            }
         };
-        if bot.is_some()
-            && self
-                .wanted
-                .events
-                .iter()
-                .flatten()
-                .any(|kind| !bots::KINDS.contains(kind))
-        {
-            return Err(QueueRefusal::NotForBots.into());
+        if bot.is_some() {
+            bots::check_selector(&read, who, &self.wanted)?;
         }
         let mut filter = self.wanted.filter(&read)?;
         filter.bot.0 = bot;

@@ -259,9 +259,8 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: UpdateMessage) -> Result
     let (room, before) = (found.room, row.clone());
     row.text = text.or(row.text.take());
     row.streaming.0 = match before.streaming.0 {
-        Streaming::Running if finishes => Streaming::Finished(context.rev),
+        Streaming::Running | Streaming::Interrupted(_) if finishes => Streaming::Finished(context.rev),
         Streaming::Running if row.text != before.text => return Err(ChatRefusal::StillStreaming { seq }.into()),
-        Streaming::Interrupted(rev) if finishes => Streaming::Finished(rev),
         unchanged => unchanged,
     };
     let called = match mentions {

@@ -34,7 +34,9 @@ impl ChatRefusal {
     pub(crate) fn text(&self) -> String {
         match self {
             Self::NotStreaming { seq } => {
-                format!("message {seq} is not streaming: it has ended, or was sent without `streaming: true`")
+                format!(
+                    "message {seq} is not streaming: it has ended or was redacted, or it was sent without `streaming: true`"
+                )
             }
             Self::StillStreaming { seq } => {
                 format!("message {seq} is streaming: append to it, or set its text together with `streaming: false`")

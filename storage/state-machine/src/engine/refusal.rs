@@ -819,7 +819,9 @@ impl PrivilegedAction {
                 "only admins and root may link an identity without a token that proves it"
             }
             PrivilegedAction::WriteAudit => "only a node may write to the audit",
-            PrivilegedAction::Policy => "only admins and root may see or change the policy, or say who is a guest",
+            PrivilegedAction::Policy => {
+                "only admins and root may see or change the policy, or say who is a guest or a bot"
+            }
             PrivilegedAction::Suspend => "only admins and root may suspend users or see suspensions",
             PrivilegedAction::Checks => "only admins and root may see or change checks",
             PrivilegedAction::Erase => "only admins and root may erase users or see erasures",

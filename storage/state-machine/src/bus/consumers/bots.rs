@@ -1,12 +1,14 @@
 //! The consumer group of a bot. It has the bot's name, and delivers only what the bot may read as a member.
 
-use super::{QueueKind, all, delete};
+use super::{Queue, QueueKind, QueueRefusal, QueueRow, all, delete};
 use crate::engine::apply::Context;
 use crate::engine::keys::at;
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::Fatal;
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::version::BOTS;
 use crate::engine::view::View;
-use crate::feeds::changes::ChangeKind;
+use crate::feeds::changes::{ChangeKind, ChangeSelector};
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, UserId};
 
@@ -49,9 +51,48 @@ pub(crate) fn is_own<V: View + ?Sized>(read: &Reader<'_, V>, bot: UserId, change
         .is_some_and(|row| row.sender == bot))
 }
 
-/// Deletes the groups of a user who is no longer a bot. A bot that was renamed can have several.
-pub(crate) fn delete_groups<V: View>(context: &mut Context<'_, V>, bot: UserId) -> Result<(), Fatal> {
-    let groups = all(&context.read(), QueueKind::Group)?;
-    let mut own = groups.iter().filter(|(_, row)| row.filter.bot.0 == Some(bot));
-    own.try_for_each(|(queue, row)| delete(context, queue, row))
+/// Returns why a caller who is neither an admin nor a service may not use the queue.
+pub(super) fn refusal<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    queue: &Queue,
+) -> Result<Stop, Fatal> {
+    Ok(match queue.kind {
+        QueueKind::Group if is_bot(read, who)? => QueueRefusal::NotTheBotsGroup.into(),
+        QueueKind::Group if queue.name == who.name && read.version()? >= BOTS => QueueRefusal::NotABot.into(),
+        _ => Refusal::BusForbidden.into(),
+    })
+}
+
+/// Refuses events that a bot does not get, and a room that the caller may not know of.
+pub(super) fn check_selector<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    selector: &ChangeSelector,
+) -> Result<(), Stop> {
+    if selector.events.iter().flatten().any(|kind| !KINDS.contains(kind)) {
+        return Err(QueueRefusal::NotForBots.into());
+    }
+    if let Some(room) = &selector.room {
+        read.require_room(who, room)?;
+    }
+    Ok(())
+}
+
+/// Returns the bot's group. It has an earlier name of the bot if the bot was renamed.
+fn group_of<V: View + ?Sized>(read: &Reader<'_, V>, bot: UserId) -> Result<Option<(Queue, QueueRow)>, Fatal> {
+    let mut groups = all(read, QueueKind::Group)?.into_iter();
+    Ok(groups.find(|(_, row)| row.filter.bot.0 == Some(bot)))
+}
+
+pub(super) fn check_has_no_group<V: View + ?Sized>(read: &Reader<'_, V>, bot: UserId) -> Result<(), Stop> {
+    match group_of(read, bot)? {
+        Some((queue, _)) => Err(QueueRefusal::BotHasGroup { group: queue.name }.into()),
+        None => Ok(()),
+    }
+}
+
+/// Deletes the group of a user who is no longer a bot.
+pub(crate) fn delete_group<V: View>(context: &mut Context<'_, V>, bot: UserId) -> Result<(), Fatal> {
+    group_of(&context.read(), bot)?.map_or(Ok(()), |(queue, row)| delete(context, &queue, &row))
 }

@@ -45,6 +45,11 @@ pub enum QueueRefusal {
         room: String,
     },
     NotForBots,
+    NotABot,
+    NotTheBotsGroup,
+    BotHasGroup {
+        group: String,
+    },
 }
 
 impl QueueRefusal {
@@ -54,9 +59,12 @@ impl QueueRefusal {
             Self::TooManyQueues { .. }
             | Self::TooManyOwnHooks { .. }
             | Self::TooManyIncoming { .. }
+            | Self::BotHasGroup { .. }
             | Self::WindowFull { .. } => Code::Conflict,
             Self::ChangesGone { .. } => Code::PositionExpired,
-            Self::NotTheRunner | Self::OwnersOnly { .. } | Self::NotForBots => Code::Forbidden,
+            Self::NotTheRunner | Self::OwnersOnly { .. } | Self::NotForBots | Self::NotABot | Self::NotTheBotsGroup => {
+                Code::Forbidden
+            }
             Self::SenderIsStranger { .. } => Code::Invalid,
         }
     }
@@ -89,6 +97,15 @@ impl QueueRefusal {
             }
             Self::NotForBots => {
                 "events: a bot's group can have only message, edit, redact, reaction, pin, member and room".to_owned()
+            }
+            Self::NotABot => {
+                "a user may have a group only as a bot that is no guest: ask an admin to set `bot: true`".to_owned()
+            }
+            Self::NotTheBotsGroup => {
+                "a bot may use only a group that it has created itself, under its own name".to_owned()
+            }
+            Self::BotHasGroup { group } => {
+                format!("a bot can have one group, and yours is \"{group}\": go on with it, or delete it first")
             }
             Self::NoIncoming => "there is no such incoming hook".to_owned(),
             Self::TooManyIncoming { incoming_max } => {
