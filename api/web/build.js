@@ -9,7 +9,7 @@ const at = (path) => new URL(path, import.meta.url);
 
 /** The licences of the bundled libraries, which must be included in every copy. */
 const licences = await Promise.all(
-  ["preact", "uqr"].map(
+  ["marked", "preact", "uqr"].map(
     async (name) => `Holds ${name}:\n\n${await readFile(at(`node_modules/${name}/LICENSE`), "utf8")}`,
   ),
 );
@@ -21,6 +21,9 @@ async function bundle(entryPoints, banner, endings = {}) {
   const { outputFiles } = await build({
     absWorkingDir: at(".").pathname,
     entryPoints,
+    // Compile the components with the page's settings, and resolve their libraries in this folder.
+    tsconfig: "tsconfig.json",
+    alias: { marked: "marked", preact: "preact", react: "preact/compat" },
     outdir: "dist",
     outExtension: endings,
     bundle: true,

@@ -1,4 +1,51 @@
-/* Built from api/web/src by "npm run build". Holds preact:
+/* Built from api/web/src by "npm run build". Holds marked:
+
+# License information
+
+## Contribution License Agreement
+
+If you contribute code to this project, you are implicitly allowing your code
+to be distributed under the MIT license. You are also implicitly verifying that
+all code is your original work. `</legalese>`
+
+## Marked
+
+Copyright (c) 2018+, MarkedJS (https://github.com/markedjs/)
+Copyright (c) 2011-2018, Christopher Jeffrey (https://github.com/chjj/)
+
+Permission is hereby granted, free of charge, to any person obtaining a copy
+of this software and associated documentation files (the "Software"), to deal
+in the Software without restriction, including without limitation the rights
+to use, copy, modify, merge, publish, distribute, sublicense, and/or sell
+copies of the Software, and to permit persons to whom the Software is
+furnished to do so, subject to the following conditions:
+
+The above copyright notice and this permission notice shall be included in
+all copies or substantial portions of the Software.
+
+THE SOFTWARE IS PROVIDED "AS IS", WITHOUT WARRANTY OF ANY KIND, EXPRESS OR
+IMPLIED, INCLUDING BUT NOT LIMITED TO THE WARRANTIES OF MERCHANTABILITY,
+FITNESS FOR A PARTICULAR PURPOSE AND NONINFRINGEMENT. IN NO EVENT SHALL THE
+AUTHORS OR COPYRIGHT HOLDERS BE LIABLE FOR ANY CLAIM, DAMAGES OR OTHER
+LIABILITY, WHETHER IN AN ACTION OF CONTRACT, TORT OR OTHERWISE, ARISING FROM,
+OUT OF OR IN CONNECTION WITH THE SOFTWARE OR THE USE OR OTHER DEALINGS IN
+THE SOFTWARE.
+
+## Markdown
+
+Copyright © 2004, John Gruber
+http://daringfireball.net/
+All rights reserved.
+
+Redistribution and use in source and binary forms, with or without modification, are permitted provided that the following conditions are met:
+
+* Redistributions of source code must retain the above copyright notice, this list of conditions and the following disclaimer.
+* Redistributions in binary form must reproduce the above copyright notice, this list of conditions and the following disclaimer in the documentation and/or other materials provided with the distribution.
+* Neither the name “Markdown” nor the names of its contributors may be used to endorse or promote products derived from this software without specific prior written permission.
+
+This software is provided by the copyright holders and contributors “as is” and any express or implied warranties, including, but not limited to, the implied warranties of merchantability and fitness for a particular purpose are disclaimed. In no event shall the copyright owner or contributors be liable for any direct, indirect, incidental, special, exemplary, or consequential damages (including, but not limited to, procurement of substitute goods or services; loss of use, data, or profits; or business interruption) however caused and on any theory of liability, whether in contract, strict liability, or tort (including negligence or otherwise) arising in any way out of the use of this software, even if advised of the possibility of such damage.
+
+Holds preact:
 
 The MIT License (MIT)
 
@@ -97,27 +144,27 @@ function C(t4) {
 }
 function j() {
   try {
-    for (var t4, r3, e3, l3, c3, a4, s3, p3 = 1; i.length; ) if (n.__k && n.__k(), i.length > p3 && i.sort(o), t4 = i.shift(), p3 = i.length, t4 && 8 & t4.__g && (c3 = t4.__P) && (l3 = (r3 = t4.__v).__e, a4 = [], s3 = [], (e3 = _({ constructor: h }, r3)).__v = r3.__v + 1, n.vnode && n.vnode(e3), N(c3, e3, r3, t4.__n, c3.namespaceURI, 32 & r3.__u ? [l3] : null, a4, l3 || S(r3), 32 & r3.__u, s3), e3.__v = r3.__v, e3.__.__k[e3.__i] = e3, B(a4, e3, s3), r3.__ = r3.__e = null, e3.__e != l3)) for (; (e3 = e3.__) && e3.__c && !e3.props.__P; ) e3.__e = null, e3.__k.some(function(n2) {
+    for (var t4, r3, e3, l3, c3, a7, s3, p3 = 1; i.length; ) if (n.__k && n.__k(), i.length > p3 && i.sort(o), t4 = i.shift(), p3 = i.length, t4 && 8 & t4.__g && (c3 = t4.__P) && (l3 = (r3 = t4.__v).__e, a7 = [], s3 = [], (e3 = _({ constructor: h }, r3)).__v = r3.__v + 1, n.vnode && n.vnode(e3), N(c3, e3, r3, t4.__n, c3.namespaceURI, 32 & r3.__u ? [l3] : null, a7, l3 || S(r3), 32 & r3.__u, s3), e3.__v = r3.__v, e3.__.__k[e3.__i] = e3, B(a7, e3, s3), r3.__ = r3.__e = null, e3.__e != l3)) for (; (e3 = e3.__) && e3.__c && !e3.props.__P; ) e3.__e = null, e3.__k.some(function(n2) {
       return n2 && (e3.__e = n2.__e);
     });
   } finally {
     (u = i.length) && (f || queueMicrotask)(j);
   }
 }
-function L(n2, t4, r3, i3, f4, u3, o4, e3, l3, c3, a4) {
-  var s3, h3, v3, d3, _3, g3, k3, b = i3.__k || y;
-  for (w(t4) || (t4 = [t4]), l3 = H(r3, t4, b, l3, g3 = t4.length), s3 = 0; s3 < g3; s3++) null != (v3 = r3.__k[s3]) && (h3 = ~v3.__i && b[v3.__i] || p, v3.__i = s3, k3 = N(n2, v3, h3, f4, u3, o4, e3, l3, c3, a4), d3 = v3.__e, (h3.ref != v3.ref || 8 & h3.__u) && (h3.ref && E(h3.ref, null, v3, h3), v3.ref && a4.push(v3.ref, v3.__c || d3, v3)), _3 = _3 || d3, !(4 & v3.__u) || v3.__v && l3 && l3 == h3.__e && "function" == typeof v3.type ? "function" == typeof v3.type && void 0 !== k3 ? l3 = k3 : d3 && (l3 = d3.nextSibling) : l3 = I(v3, l3, n2, !h3.__v), h3.__ && (h3.__ = h3.__e = null), v3.__u &= -21);
-  return r3.__e = _3, l3;
+function L(n2, t4, r3, i3, f4, u3, o4, e3, l3, c3, a7) {
+  var s3, h3, v3, d3, _4, g4, k3, b2 = i3.__k || y;
+  for (w(t4) || (t4 = [t4]), l3 = H(r3, t4, b2, l3, g4 = t4.length), s3 = 0; s3 < g4; s3++) null != (v3 = r3.__k[s3]) && (h3 = ~v3.__i && b2[v3.__i] || p, v3.__i = s3, k3 = N(n2, v3, h3, f4, u3, o4, e3, l3, c3, a7), d3 = v3.__e, (h3.ref != v3.ref || 8 & h3.__u) && (h3.ref && E(h3.ref, null, v3, h3), v3.ref && a7.push(v3.ref, v3.__c || d3, v3)), _4 = _4 || d3, !(4 & v3.__u) || v3.__v && l3 && l3 == h3.__e && "function" == typeof v3.type ? "function" == typeof v3.type && void 0 !== k3 ? l3 = k3 : d3 && (l3 = d3.nextSibling) : l3 = I(v3, l3, n2, !h3.__v), h3.__ && (h3.__ = h3.__e = null), v3.__u &= -21);
+  return r3.__e = _4, l3;
 }
 function H(n2, t4, r3, i3, f4) {
-  var u3, o4, e3, l3, c3, a4, s3, p3, y3, v3 = r3.length, d3 = v3, _3 = 0, g3 = 0, k3 = n2.__k = Array(f4);
-  for (u3 = 0; u3 < f4; u3++) null != (o4 = t4[u3]) && "boolean" != typeof o4 && "function" != typeof o4 ? ("object" != typeof o4 || o4.constructor === String ? o4 = k3[u3] = m(null, o4) : w(o4) ? o4 = k3[u3] = m($, { children: o4 }) : o4.constructor === h && o4.__b ? o4 = k3[u3] = m(o4.type, o4.props, o4.key, o4.ref, o4.__v) : k3[u3] = o4, l3 = u3 + _3, o4.__ = n2, o4.__b = n2.__b + 1, e3 = null, ~(c3 = o4.__i = A(o4, r3, l3, d3)) && (d3--, (e3 = r3[c3]) && (e3.__u |= 2)), e3 && e3.__v ? (o4.__u |= 16, c3 == l3 - 1 ? _3-- : c3 == l3 + 1 ? _3++ : c3 != l3 && (c3 > l3 ? _3-- : _3++, g3 = 1)) : (~c3 || (f4 > v3 ? _3-- : f4 < v3 && _3++), "function" != typeof o4.type && (o4.__u |= 4))) : k3[u3] = null;
-  if (g3) {
-    for (a4 = [], s3 = [], u3 = 0; u3 < f4; u3++) if ((o4 = k3[u3]) && 16 & o4.__u) {
-      for (_3 = 0, p3 = a4.length; _3 < p3; ) a4[y3 = _3 + p3 >> 1] < o4.__i ? _3 = y3 + 1 : p3 = y3;
-      a4[_3] = o4.__i, s3[u3] = _3 + 1;
+  var u3, o4, e3, l3, c3, a7, s3, p3, y3, v3 = r3.length, d3 = v3, _4 = 0, g4 = 0, k3 = n2.__k = Array(f4);
+  for (u3 = 0; u3 < f4; u3++) null != (o4 = t4[u3]) && "boolean" != typeof o4 && "function" != typeof o4 ? ("object" != typeof o4 || o4.constructor === String ? o4 = k3[u3] = m(null, o4) : w(o4) ? o4 = k3[u3] = m($, { children: o4 }) : o4.constructor === h && o4.__b ? o4 = k3[u3] = m(o4.type, o4.props, o4.key, o4.ref, o4.__v) : k3[u3] = o4, l3 = u3 + _4, o4.__ = n2, o4.__b = n2.__b + 1, e3 = null, ~(c3 = o4.__i = A(o4, r3, l3, d3)) && (d3--, (e3 = r3[c3]) && (e3.__u |= 2)), e3 && e3.__v ? (o4.__u |= 16, c3 == l3 - 1 ? _4-- : c3 == l3 + 1 ? _4++ : c3 != l3 && (c3 > l3 ? _4-- : _4++, g4 = 1)) : (~c3 || (f4 > v3 ? _4-- : f4 < v3 && _4++), "function" != typeof o4.type && (o4.__u |= 4))) : k3[u3] = null;
+  if (g4) {
+    for (a7 = [], s3 = [], u3 = 0; u3 < f4; u3++) if ((o4 = k3[u3]) && 16 & o4.__u) {
+      for (_4 = 0, p3 = a7.length; _4 < p3; ) a7[y3 = _4 + p3 >> 1] < o4.__i ? _4 = y3 + 1 : p3 = y3;
+      a7[_4] = o4.__i, s3[u3] = _4 + 1;
     }
-    for (_3 = a4.length; u3--; ) s3[u3] && (s3[u3] == _3 ? _3-- : k3[u3].__u |= 4);
+    for (_4 = a7.length; u3--; ) s3[u3] && (s3[u3] == _4 ? _4-- : k3[u3].__u |= 4);
   }
   if (d3) for (u3 = 0; u3 < v3; u3++) !(e3 = r3[u3]) || 2 & e3.__u || (e3.__e == i3 && (i3 = S(e3)), F(e3, e3));
   return i3;
@@ -132,6 +179,11 @@ function I(n2, t4, r3, i3) {
   for (t4 && !t4.parentNode && (t4 = S(n2)) && !t4.parentNode && (t4 = null), e3 = n2.__e, l3 = t4; l3 && 8 == l3.nodeType; ) l3 = l3.nextSibling;
   for (e3 != l3 && (!i3 && r3.moveBefore && e3.parentNode ? r3.moveBefore(e3, t4) : r3.insertBefore(e3, t4 || null)), t4 = e3; (t4 = t4 && t4.nextSibling) && 8 == t4.nodeType && !t4.data.startsWith("$s"); ) ;
   return t4;
+}
+function q(n2, t4) {
+  return t4 = t4 || [], null != n2 && "boolean" != typeof n2 && (w(n2) ? n2.some(function(n3) {
+    q(n3, t4);
+  }) : t4.push(n2)), t4;
 }
 function A(n2, t4, r3, i3) {
   var f4, u3 = n2.key, o4 = n2.type, e3 = t4[r3], l3 = e3 && !(2 & e3.__u);
@@ -173,54 +225,54 @@ function T(t4) {
     }
   };
 }
-function N(t4, r3, i3, f4, u3, o4, e3, l3, c3, a4) {
-  var s3, p3, v3, w2, d3, k3, b, m3, M, C3, j2, H2, I2, q, A3, O3, P3, T2, N2 = r3.type;
+function N(t4, r3, i3, f4, u3, o4, e3, l3, c3, a7) {
+  var s3, p3, v3, w5, d3, k3, b2, m3, M2, C3, j4, H4, I2, q4, A4, O4, P4, T3, N2 = r3.type;
   if (r3.constructor !== h) return null;
   128 & i3.__u && (c3 = 32 & i3.__u, s3 = i3.__c.__z) && (r3.__u |= c3, p3 = o4 = [], 8 == s3.nodeType ? l3 = V(s3, o4) : o4.push(s3), l3 = o4[0] || l3), (s3 = n.__b) && s3(r3);
   n: if ("function" == typeof N2) {
     v3 = e3.length;
     try {
-      if (m3 = r3.props, M = (s3 = N2.prototype) && s3.render, C3 = (s3 = N2.contextType) && f4[s3.__c], j2 = s3 ? C3 ? C3.props.value : s3.__ : f4, (w2 = i3.__c) ? (r3.__c = w2, 2 & w2.__g && (w2.__g |= 1)) : (M ? r3.__c = w2 = new N2(m3, j2) : (r3.__c = w2 = new x(m3, j2), w2.constructor = N2, w2.render = G), C3 && C3.sub(w2), w2.state || (w2.state = {}), w2.__n = f4, w2.__g |= 8, w2.__h = [], w2.__k = []), M && (w2.__s || (w2.__s = w2.state), N2.getDerivedStateFromProps && (w2.__s == w2.state && (w2.__s = _({}, w2.__s)), _(w2.__s, N2.getDerivedStateFromProps(m3, w2.__s)))), d3 = w2.props, k3 = w2.state, w2.__v = r3, i3.__c) {
-        if (m3 !== d3 && M && !N2.getDerivedStateFromProps && w2.componentWillReceiveProps && w2.componentWillReceiveProps(m3, j2), r3.__v == i3.__v && !(8 & w2.__g) || !(4 & w2.__g) && w2.shouldComponentUpdate && false === w2.shouldComponentUpdate(m3, w2.__s, j2)) {
-          r3.__v != i3.__v && (w2.props = m3, w2.state = w2.__s, w2.__g &= -9), r3.__e = i3.__e, r3.__k = i3.__k, r3.__k.some(function(n2) {
+      if (m3 = r3.props, M2 = (s3 = N2.prototype) && s3.render, C3 = (s3 = N2.contextType) && f4[s3.__c], j4 = s3 ? C3 ? C3.props.value : s3.__ : f4, (w5 = i3.__c) ? (r3.__c = w5, 2 & w5.__g && (w5.__g |= 1)) : (M2 ? r3.__c = w5 = new N2(m3, j4) : (r3.__c = w5 = new x(m3, j4), w5.constructor = N2, w5.render = G), C3 && C3.sub(w5), w5.state || (w5.state = {}), w5.__n = f4, w5.__g |= 8, w5.__h = [], w5.__k = []), M2 && (w5.__s || (w5.__s = w5.state), N2.getDerivedStateFromProps && (w5.__s == w5.state && (w5.__s = _({}, w5.__s)), _(w5.__s, N2.getDerivedStateFromProps(m3, w5.__s)))), d3 = w5.props, k3 = w5.state, w5.__v = r3, i3.__c) {
+        if (m3 !== d3 && M2 && !N2.getDerivedStateFromProps && w5.componentWillReceiveProps && w5.componentWillReceiveProps(m3, j4), r3.__v == i3.__v && !(8 & w5.__g) || !(4 & w5.__g) && w5.shouldComponentUpdate && false === w5.shouldComponentUpdate(m3, w5.__s, j4)) {
+          r3.__v != i3.__v && (w5.props = m3, w5.state = w5.__s, w5.__g &= -9), r3.__e = i3.__e, r3.__k = i3.__k, r3.__k.some(function(n2) {
             n2 && (n2.__ = r3);
-          }), y.push.apply(w2.__h, w2.__k), w2.__k = [], w2.__h.length && e3.push(w2), l3 = S(i3);
+          }), y.push.apply(w5.__h, w5.__k), w5.__k = [], w5.__h.length && e3.push(w5), l3 = S(i3);
           break n;
         }
-        w2.componentWillUpdate && w2.componentWillUpdate(m3, w2.__s, j2), M && w2.componentDidUpdate && w2.__h.push(function() {
-          w2.componentDidUpdate(d3, k3, b);
+        w5.componentWillUpdate && w5.componentWillUpdate(m3, w5.__s, j4), M2 && w5.componentDidUpdate && w5.__h.push(function() {
+          w5.componentDidUpdate(d3, k3, b2);
         });
-      } else M && !N2.getDerivedStateFromProps && w2.componentWillMount && w2.componentWillMount(), M && w2.componentDidMount && w2.__h.push(w2.componentDidMount);
-      w2.context = j2, w2.props = m3, w2.__P = t4, w2.__g &= -5, H2 = n.__r, I2 = M ? 1 : 25;
+      } else M2 && !N2.getDerivedStateFromProps && w5.componentWillMount && w5.componentWillMount(), M2 && w5.componentDidMount && w5.__h.push(w5.componentDidMount);
+      w5.context = j4, w5.props = m3, w5.__P = t4, w5.__g &= -5, H4 = n.__r, I2 = M2 ? 1 : 25;
       do {
-        w2.__g &= -9, H2 && H2(r3), s3 = w2.render(w2.props, w2.state = w2.__s, w2.context);
-      } while (8 & w2.__g && --I2);
-      M && (y.push.apply(w2.__h, w2.__k), w2.__k = []), w2.state = w2.__s, w2.getChildContext && (f4 = _({}, f4, w2.getChildContext())), M && i3.__c && w2.getSnapshotBeforeUpdate && (b = w2.getSnapshotBeforeUpdate(d3, k3)), q = s3 && s3.type === $ && null == s3.key ? s3.props.children : s3, m3.__P && (s3 = l3, u3 = (t4 = m3.__P).namespaceURI, c3 = o4 = null, i3.props && i3.props.__P != t4 && (i3.__k.some(function(n2) {
+        w5.__g &= -9, H4 && H4(r3), s3 = w5.render(w5.props, w5.state = w5.__s, w5.context);
+      } while (8 & w5.__g && --I2);
+      M2 && (y.push.apply(w5.__h, w5.__k), w5.__k = []), w5.state = w5.__s, w5.getChildContext && (f4 = _({}, f4, w5.getChildContext())), M2 && i3.__c && w5.getSnapshotBeforeUpdate && (b2 = w5.getSnapshotBeforeUpdate(d3, k3)), q4 = s3 && s3.type === $ && null == s3.key ? s3.props.children : s3, m3.__P && (s3 = l3, u3 = (t4 = m3.__P).namespaceURI, c3 = o4 = null, i3.props && i3.props.__P != t4 && (i3.__k.some(function(n2) {
         n2 && F(n2, n2);
-      }), i3.__k = null), l3 = i3.__k && S(i3, 0)), l3 = L(t4, q, r3, i3, f4, u3, o4, e3, l3, c3, a4), m3.__P && (r3.__e = null, l3 = s3), r3.__u &= -161, p3 && p3.some(g), w2.__h.length && e3.push(w2), 1 & w2.__g && (w2.__g &= -4);
+      }), i3.__k = null), l3 = i3.__k && S(i3, 0)), l3 = L(t4, q4, r3, i3, f4, u3, o4, e3, l3, c3, a7), m3.__P && (r3.__e = null, l3 = s3), r3.__u &= -161, p3 && p3.some(g), w5.__h.length && e3.push(w5), 1 & w5.__g && (w5.__g &= -4);
     } catch (t5) {
       if (e3.length = v3, r3.__v = null, c3 || o4) if (t5 && t5.then) {
         if (r3.__u |= 128 | c3, o4) {
-          for (~(P3 = o4.indexOf(l3 || void 0)) || (P3 = o4.length); (T2 = o4[P3 - 1]) && 8 == T2.nodeType; ) P3--;
-          for (; P3 < o4.length; P3++) if (T2 = o4[P3]) if (o4[P3] = null, A3) {
-            if (T2 == O3) break;
+          for (~(P4 = o4.indexOf(l3 || void 0)) || (P4 = o4.length); (T3 = o4[P4 - 1]) && 8 == T3.nodeType; ) P4--;
+          for (; P4 < o4.length; P4++) if (T3 = o4[P4]) if (o4[P4] = null, A4) {
+            if (T3 == O4) break;
           } else {
-            if (8 != T2.nodeType) break;
-            T2.data.startsWith("$s") && (O3 = V(A3 = T2));
+            if (8 != T3.nodeType) break;
+            T3.data.startsWith("$s") && (O4 = V(A4 = T3));
           }
         }
-        if (!A3) {
+        if (!A4) {
           for (; l3 && 8 == l3.nodeType && l3.nextSibling; ) l3 = l3.nextSibling;
-          A3 = l3;
+          A4 = l3;
         }
-        (s3 = V(A3 = r3.__c.__z || (r3.__c.__z = A3))) ? (r3.__e = A3, l3 = s3) : r3.__e = l3, l3 = l3 && l3.nextSibling;
+        (s3 = V(A4 = r3.__c.__z || (r3.__c.__z = A4))) ? (r3.__e = A4, l3 = s3) : r3.__e = l3, l3 = l3 && l3.nextSibling;
       } else o4 && o4.some(g);
       else r3.__e = i3.__e;
       r3.__k || (r3.__k = i3.__k || []), r3.__k.some(function(n2) {
         n2 && (n2.__ = r3);
       }), t5 && t5.then || z(r3), (s3 = i3.__c) && s3.__v != r3 && ((r3.__c = s3).__v = r3), n.__e(t5, r3, i3);
     }
-  } else l3 = r3.__e = D(i3.__e, r3, i3, f4, u3, o4, e3, c3, a4, t4);
+  } else l3 = r3.__e = D(i3.__e, r3, i3, f4, u3, o4, e3, c3, a7, t4);
   return (s3 = n.diffed) && s3(r3), l3;
 }
 function V(n2, t4) {
@@ -247,24 +299,24 @@ function B(t4, r3, i3) {
     }
   });
 }
-function D(t4, r3, i3, f4, u3, o4, e3, l3, c3, a4) {
-  var s3, h3, y3, w2, _3, k3, b, m3, M = i3.props || p, $2 = r3.props, x3 = r3.type;
-  if ("svg" == x3 ? u3 = "http://www.w3.org/2000/svg" : "math" == x3 ? u3 = "http://www.w3.org/1998/Math/MathML" : u3 || (u3 = "http://www.w3.org/1999/xhtml"), o4) {
-    for (s3 = 0; s3 < o4.length; s3++) if ((_3 = o4[s3]) && (x3 ? _3.localName == x3 : 3 == _3.nodeType)) {
-      t4 = _3, o4[s3] = null;
+function D(t4, r3, i3, f4, u3, o4, e3, l3, c3, a7) {
+  var s3, h3, y3, w5, _4, k3, b2, m3, M2 = i3.props || p, $3 = r3.props, x4 = r3.type;
+  if ("svg" == x4 ? u3 = "http://www.w3.org/2000/svg" : "math" == x4 ? u3 = "http://www.w3.org/1998/Math/MathML" : u3 || (u3 = "http://www.w3.org/1999/xhtml"), o4) {
+    for (s3 = 0; s3 < o4.length; s3++) if ((_4 = o4[s3]) && (x4 ? _4.localName == x4 : 3 == _4.nodeType)) {
+      t4 = _4, o4[s3] = null;
       break;
     }
   }
   if (!t4) {
-    if (m3 = a4.ownerDocument || document, !x3) return m3.createTextNode($2);
-    t4 = m3.createElementNS(u3, x3, $2.is ? $2 : a4), l3 && (n.__m && n.__m(r3, o4), l3 = false), o4 = null;
+    if (m3 = a7.ownerDocument || document, !x4) return m3.createTextNode($3);
+    t4 = m3.createElementNS(u3, x4, $3.is ? $3 : a7), l3 && (n.__m && n.__m(r3, o4), l3 = false), o4 = null;
   }
-  if (x3) {
-    if (a4 = "template" == x3 && t4.content || t4, o4 = "textarea" == x3 && null != $2.defaultValue ? null : o4 && d.call(a4.childNodes), !l3 && o4) for (M = {}, s3 = 0; s3 < t4.attributes.length; s3++) M[(_3 = t4.attributes[s3]).name] = _3.value;
-    for (s3 in M) _3 = M[s3], "dangerouslySetInnerHTML" == s3 ? y3 = _3 : "children" == s3 || s3 in $2 || "value" == s3 && "defaultValue" in $2 || "checked" == s3 && "defaultChecked" in $2 || P(t4, s3, null, _3, u3);
-    for (s3 in $2) _3 = $2[s3], "children" == s3 ? w2 = _3 : "dangerouslySetInnerHTML" == s3 ? h3 = _3 : "value" == s3 ? k3 = _3 : "checked" == s3 ? b = _3 : l3 && "function" != typeof _3 || M[s3] === _3 || P(t4, s3, _3, M[s3], u3);
-    h3 ? (l3 || y3 && (h3.__html == y3.__html || h3.__html == t4.innerHTML) || (t4.innerHTML = h3.__html), r3.__k = []) : (y3 && (t4.textContent = ""), ("foreignObject" == x3 || "http://www.w3.org/1998/Math/MathML" == u3 && v.test(x3)) && (u3 = "http://www.w3.org/1999/xhtml"), L(a4, w2, r3, i3, f4, u3, o4, e3, o4 ? o4[0] : i3.__k && S(i3, 0), l3, c3), o4 && o4.some(g)), l3 && "textarea" != x3 || (s3 = "value", "progress" == x3 && null == k3 ? t4.removeAttribute(s3) : null == k3 || k3 === t4[s3] && ("progress" != x3 || k3) || P(t4, s3, k3, M[s3], u3), s3 = "checked", null != b && b != t4[s3] && P(t4, s3, b, M[s3], u3));
-  } else M === $2 || l3 && t4.data == $2 || (t4.data = $2);
+  if (x4) {
+    if (a7 = "template" == x4 && t4.content || t4, o4 = "textarea" == x4 && null != $3.defaultValue ? null : o4 && d.call(a7.childNodes), !l3 && o4) for (M2 = {}, s3 = 0; s3 < t4.attributes.length; s3++) M2[(_4 = t4.attributes[s3]).name] = _4.value;
+    for (s3 in M2) _4 = M2[s3], "dangerouslySetInnerHTML" == s3 ? y3 = _4 : "children" == s3 || s3 in $3 || "value" == s3 && "defaultValue" in $3 || "checked" == s3 && "defaultChecked" in $3 || P(t4, s3, null, _4, u3);
+    for (s3 in $3) _4 = $3[s3], "children" == s3 ? w5 = _4 : "dangerouslySetInnerHTML" == s3 ? h3 = _4 : "value" == s3 ? k3 = _4 : "checked" == s3 ? b2 = _4 : l3 && "function" != typeof _4 || M2[s3] === _4 || P(t4, s3, _4, M2[s3], u3);
+    h3 ? (l3 || y3 && (h3.__html == y3.__html || h3.__html == t4.innerHTML) || (t4.innerHTML = h3.__html), r3.__k = []) : (y3 && (t4.textContent = ""), ("foreignObject" == x4 || "http://www.w3.org/1998/Math/MathML" == u3 && v.test(x4)) && (u3 = "http://www.w3.org/1999/xhtml"), L(a7, w5, r3, i3, f4, u3, o4, e3, o4 ? o4[0] : i3.__k && S(i3, 0), l3, c3), o4 && o4.some(g)), l3 && "textarea" != x4 || (s3 = "value", "progress" == x4 && null == k3 ? t4.removeAttribute(s3) : null == k3 || k3 === t4[s3] && ("progress" != x4 || k3) || P(t4, s3, k3, M2[s3], u3), s3 = "checked", null != b2 && b2 != t4[s3] && P(t4, s3, b2, M2[s3], u3));
+  } else M2 === $3 || l3 && t4.data == $3 || (t4.data = $3);
   return t4;
 }
 function E(t4, r3, i3, f4) {
@@ -293,6 +345,27 @@ function G(n2, t4, r3) {
 function J(t4, r3) {
   var i3, f4, u3, o4;
   n.__ && n.__(t4, r3), 9 == r3.nodeType && (r3 = r3.documentElement), f4 = (i3 = t4 && 32 & t4.__u) ? null : r3.__k, r3.__k = m($, { children: [t4] }), u3 = [], o4 = [], N(r3, r3.__k, f4 || p, p, r3.namespaceURI, f4 ? null : r3.firstChild ? d.call(r3.childNodes) : null, u3, f4 ? f4.__e : r3.firstChild, i3, o4), B(u3, r3.__k, o4), r3.__k.props.children = null;
+}
+function Q(n2) {
+  function t4(n3) {
+    var r3, i3;
+    return this.getChildContext || (r3 = /* @__PURE__ */ new Set(), (i3 = {})[t4.__c] = this, this.getChildContext = function() {
+      return i3;
+    }, this.shouldComponentUpdate = function(n4) {
+      this.props.value != n4.value && r3.forEach(function(n5) {
+        n5.__g |= 4, C(n5);
+      });
+    }, this.sub = function(n4) {
+      r3.add(n4);
+      var t5 = n4.componentWillUnmount;
+      n4.componentWillUnmount = function() {
+        r3.delete(n4), t5 && t5.call(n4);
+      };
+    }), n3.children;
+  }
+  return t4.__c = "__cC" + s++, t4.__ = n2, t4.Provider = (t4.Consumer = function(n3, t5) {
+    return n3.children(t5);
+  }).contextType = t4, t4;
 }
 n = { __e: function(n2, t4, r3, i3) {
   for (var f4, o4, e3; t4 = t4.__; ) if ((f4 = t4.__c) && (t4 = f4.__v) && !(1 & f4.__g)) {
@@ -371,6 +444,17 @@ function _2(n2) {
 function A2(n2, t4) {
   var r3 = m2(7);
   return C2(r3.__H, t4) && (r3.__ = n2(), r3.__H = t4), r3.__;
+}
+function T2(n2) {
+  var t4 = r2.context[n2.__c], u3 = m2(9);
+  return u3.c = n2, t4 ? (null == u3.__ && (u3.__ = true, t4.sub(r2)), t4.props.value) : n2.__;
+}
+function j2() {
+  for (var n2 = m2(11), t4 = r2.__v; !n2.__; ) {
+    var u3 = t4.__c || t4, o4 = u3.__m || !t4.__ && (u3.__m = ["P0", 0]);
+    o4 && (n2.__ = o4[0] + "-" + o4[1]++), t4 = t4.__;
+  }
+  return n2.__;
 }
 function x2(n2) {
   for (var t4, r3 = [], u3 = function() {
@@ -462,6 +546,348 @@ function C2(n2, t4) {
 function D2(n2, t4) {
   return "function" == typeof t4 ? t4(n2) : t4;
 }
+
+// node_modules/preact/compat/dist/compat.mjs
+var w3 = Object.assign;
+function R(n2, t4) {
+  for (var e3 in n2) if ("__source" != e3 && n2[e3] !== t4[e3]) return true;
+  for (var r3 in t4) if ("__source" != r3 && !(r3 in n2)) return true;
+  return false;
+}
+var x3 = /^(-|f[lo].*[^se]$|g.{5,}[^ps]$|z|o[pr]|(W.{5})?[lL]i.*(t|mp)$|an|(bo|s).{4}Im|sca|m.{6}[ds]|ta|c.*[st]$|wido|ini|asp|fill|st)/;
+function A3(n2, t4) {
+  function r3(n3) {
+    var e3 = this.props.ref;
+    return e3 != n3.ref && e3 && ("function" == typeof e3 ? e3(null) : e3.current = null), t4 ? !t4(this.props, n3) || e3 != n3.ref : R(this.props, n3);
+  }
+  function u3(t5) {
+    return this.shouldComponentUpdate = r3, k(n2, t5);
+  }
+  return u3.displayName = "Memo(" + (n2.displayName || n2.name) + ")", u3.prototype.isReactComponent = true, u3.type = n2, u3;
+}
+var P3 = /* @__PURE__ */ Symbol.for("react.element");
+var $2 = /^(?:accent|alignment|arabic|baseline|cap|clip(?!PathU)|color|dominant|fill|flood|font|glyph(?!R)|horiz|image(?!S)|letter|lighting|marker(?!H|W|U)|overline|paint|pointer|shape|stop|strikethrough|stroke|text(?!L)|transform|underline|unicode|units|v|vector|vert|word|writing|x(?!C))[A-Z]/;
+var z3 = /[A-Z0-9]/g;
+var H2 = typeof document < "u";
+var Y = function(n2) {
+  return /fil|che|rad/.test(n2);
+};
+x.prototype.isReactComponent = true, ["componentWillMount", "componentWillReceiveProps", "componentWillUpdate"].forEach(function(n2) {
+  Object.defineProperty(x.prototype, n2, { configurable: true, get: function() {
+    return this["UNSAFE_" + n2];
+  }, set: function(t4) {
+    Object.defineProperty(this, n2, { configurable: true, writable: true, value: t4 });
+  } });
+});
+var J2 = n.event;
+n.event = function(n2) {
+  return J2 && (n2 = J2(n2)), n2.persist = function() {
+  }, n2.isPropagationStopped = function() {
+    return this.cancelBubble;
+  }, n2.isDefaultPrevented = function() {
+    return this.defaultPrevented;
+  }, n2.nativeEvent = n2;
+};
+var K2 = { configurable: true, get: function() {
+  return this.class;
+} };
+var Q2 = n.vnode;
+n.vnode = function(t4) {
+  if ("string" == typeof t4.type) !(function(t5) {
+    var e4 = t5.props, r4 = t5.type, u3 = {}, i3 = -1 == r4.indexOf("-");
+    for (var o4 in e4) {
+      var f4 = e4[o4];
+      if (!("value" == o4 && "defaultValue" in e4 && null == f4 || H2 && "children" == o4 && "noscript" == r4 || "class" == o4 || "className" == o4)) {
+        if ("style" == o4 && f4 && f4.constructor == Object) {
+          var l3 = void 0;
+          for (var a7 in f4) "number" != typeof f4[a7] || x3.test(a7) || (l3 || (l3 = f4 = w3({}, f4)), f4[a7] += "px");
+        } else if ("defaultValue" == o4 && "value" in e4 && null == e4.value) o4 = "value";
+        else if ("download" == o4 && true === f4) f4 = "";
+        else if ("translate" == o4 && "no" === f4) f4 = false;
+        else if ("o" == o4[0] && "n" == o4[1]) {
+          var c3 = o4.toLowerCase();
+          "ondoubleclick" == c3 ? o4 = "ondblclick" : "onchange" != c3 || "input" != r4 && "textarea" != r4 || Y(e4.type) ? "onfocus" == c3 ? o4 = "onfocusin" : "onblur" == c3 && (o4 = "onfocusout") : c3 = o4 = "oninput", "oninput" == c3 && u3[o4 = c3] && (o4 = "oninputCapture");
+        } else i3 && "children" != o4 && $2.test(o4) ? o4 = o4.replace(z3, "-$&").toLowerCase() : null === f4 && (f4 = void 0);
+        u3[o4] = f4;
+      }
+    }
+    "select" == r4 && (function(t6, e5) {
+      var r5 = null != e5.defaultValue ? e5.defaultValue : e5.multiple && Array.isArray(e5.value) ? e5.value : null;
+      null != r5 && (e5.value = q(t6.children).forEach(function(n2) {
+        n2.props.selected = e5.multiple ? -1 != r5.indexOf(n2.props.value) : r5 == n2.props.value;
+      }));
+    })(e4, u3), e4.class && !e4.className ? (u3.class = e4.class, Object.defineProperty(u3, "className", K2)) : e4.className && (u3.class = u3.className = e4.className), t5.props = u3;
+  })(t4);
+  else if ("function" == typeof t4.type && ("ref" in t4.props && "prototype" in t4.type && t4.type.prototype.render && (t4.ref = t4.props.ref, delete t4.props.ref), t4.type.defaultProps)) {
+    var e3 = w3({}, t4.props);
+    for (var r3 in t4.type.defaultProps) void 0 === e3[r3] && (e3[r3] = t4.type.defaultProps[r3]);
+    t4.props = e3;
+  }
+  t4.ref && !("ref" in t4.props) && Object.defineProperty(t4.props, "ref", { value: t4.ref, configurable: true, writable: true }), t4.$$typeof = P3, Q2 && Q2(t4);
+};
+
+// node_modules/preact/jsx-runtime/dist/jsxRuntime.mjs
+var f3 = /* @__PURE__ */ Symbol.for("pv");
+var o3 = 0;
+function a3(t4, e3, n2, u3, a7, i3) {
+  e3 || (e3 = {});
+  var c3, l3, p3 = e3;
+  if ("ref" in p3 && "function" != typeof t4) for (l3 in p3 = {}, e3) "ref" == l3 ? c3 = e3[l3] : p3[l3] = e3[l3];
+  var s3 = { type: t4, props: p3, key: n2, ref: c3, __k: null, __: null, __b: 0, __e: null, __c: null, constructor: f3, __v: --o3, __i: -1, __u: 0 };
+  return (a7 || i3) && (s3.__source = a7, s3.__self = i3), n.vnode && n.vnode(s3), s3;
+}
+
+// ../sdk/react/src/context/navigation.tsx
+var NavigationContext = Q(void 0);
+function Link({ to, ...attributes }) {
+  const navigation2 = T2(NavigationContext);
+  if (!navigation2) {
+    return null;
+  }
+  return "hrefOf" in navigation2 ? /* @__PURE__ */ a3("a", { ...attributes, href: navigation2.hrefOf(to) }) : /* @__PURE__ */ a3(
+    "button",
+    {
+      ...attributes,
+      type: "button",
+      onClick: () => {
+        navigation2.go(to);
+      }
+    }
+  );
+}
+
+// ../sdk/react/src/ui/observable.ts
+function useStore(store) {
+  const [, setVersion] = s2(0);
+  d2(() => {
+    const changed = () => {
+      setVersion((version) => version + 1);
+    };
+    changed();
+    return store?.subscribe(changed);
+  }, [store]);
+}
+var Observable = class {
+  #value;
+  #listeners = /* @__PURE__ */ new Set();
+  constructor(value) {
+    this.#value = value;
+  }
+  get value() {
+    return this.#value;
+  }
+  set value(value) {
+    this.#value = value;
+    for (const listener of [...this.#listeners]) {
+      listener();
+    }
+  }
+  get isWatched() {
+    return this.#listeners.size > 0;
+  }
+  subscribe = (listener) => {
+    this.#listeners.add(listener);
+    return () => {
+      this.#listeners.delete(listener);
+    };
+  };
+};
+
+// ../sdk/react/src/files/attachments.ts
+var FILES_MAX = 10;
+var keys = 0;
+var Attachments = class extends Observable {
+  /** True if the user has pressed send and the message is waiting for its uploads. */
+  isSendPending = false;
+  /** Sends the message with its current text. */
+  send;
+  /** Set while a voice message is being recorded. */
+  stopRecording;
+  #owner;
+  constructor(owner) {
+    super([]);
+    this.#owner = owner;
+  }
+  get isFull() {
+    return this.value.length >= FILES_MAX;
+  }
+  add(files) {
+    this.cancelSend();
+    for (const content of files) {
+      if (this.isFull) {
+        this.#owner.showNotice((t4) => t4.tooManyFiles(FILES_MAX));
+        break;
+      }
+      this.value = [...this.value, { key: keys++, content, abort: new AbortController(), state: "waiting", bytes: 0 }];
+    }
+    this.#owner.uploadNext();
+  }
+  remove(attachment) {
+    attachment.abort.abort();
+    this.isSendPending = false;
+    this.value = this.value.filter((one) => one !== attachment);
+  }
+  /** Cancels the pending send, so that the message is a draft again. */
+  cancelSend() {
+    this.isSendPending = false;
+    this.value = [...this.value];
+  }
+  retry(attachment) {
+    this.change(attachment, { state: "waiting", bytes: 0 });
+    this.#owner.uploadNext();
+  }
+  /**
+   * Removes and returns the uploaded files. Returns `undefined` if some are not uploaded yet; `send` is then called
+   * when they are, unless one fails.
+   */
+  take() {
+    if (this.stopRecording) {
+      this.stopRecording();
+      this.cancelSend();
+      return void 0;
+    }
+    const files = this.value.flatMap(({ file }) => file ?? []);
+    const isReady = files.length === this.value.length;
+    const hasFailed = this.value.some(({ state }) => state === "failed");
+    if (hasFailed) {
+      this.#owner.showNotice((t4) => t4.uploadsFailed);
+    }
+    this.isSendPending = !isReady && !hasFailed;
+    this.value = isReady ? [] : this.value;
+    return isReady ? files : void 0;
+  }
+  change(attachment, change) {
+    Object.assign(attachment, change);
+    this.value = [...this.value];
+  }
+};
+
+// ../sdk/react/src/files/uploads.ts
+var UPLOADS_MAX = 2;
+var Uploads = class {
+  constructor(chat2, showNotice2) {
+    this.chat = chat2;
+    this.showNotice = showNotice2;
+  }
+  chat;
+  showNotice;
+  /** The attachments by room or thread. An entry exists while it has files or its composer is shown. */
+  #byDraft = /* @__PURE__ */ new Map();
+  #running = 0;
+  get hasAttachments() {
+    return [...this.#byDraft.values()].some(({ value }) => value.length > 0);
+  }
+  of(draftId) {
+    const attachments = this.#byDraft.get(draftId) ?? new Attachments(this);
+    this.#byDraft.set(draftId, attachments);
+    return attachments;
+  }
+  /** Drops the entry of a composer that has been closed, unless it has files. */
+  leave(draftId) {
+    const attachments = this.#byDraft.get(draftId);
+    queueMicrotask(() => {
+      if (attachments?.value.length === 0 && !attachments.isWatched) {
+        this.#byDraft.delete(draftId);
+      }
+    });
+  }
+  /** Drops all attachments, and aborts their uploads. */
+  clear() {
+    for (const attachments of this.#byDraft.values()) {
+      for (const attachment of attachments.value) {
+        attachments.remove(attachment);
+      }
+    }
+    this.#byDraft.clear();
+  }
+  uploadNext() {
+    for (const attachments of this.#byDraft.values()) {
+      for (const attachment of attachments.value) {
+        if (attachment.state === "waiting" && this.#running < UPLOADS_MAX) {
+          void this.#upload(attachments, attachment);
+        }
+      }
+    }
+  }
+  async #upload(attachments, attachment) {
+    this.#running += 1;
+    attachments.change(attachment, { state: "uploading" });
+    try {
+      const file = await this.chat.files.upload(attachment.content, {
+        signal: attachment.abort.signal,
+        onProgress: (bytes2) => {
+          attachments.change(attachment, { bytes: bytes2 });
+        }
+      });
+      attachments.change(attachment, { state: "stored", file });
+    } catch (error) {
+      attachments.change(attachment, { state: "failed", error });
+    }
+    this.#running -= 1;
+    this.uploadNext();
+    if (attachments.isSendPending) {
+      attachments.send?.();
+    }
+  }
+};
+
+// ../sdk/react/src/context/state.ts
+var NOTICE_MS = 6e3;
+var WATCHED_MAX = 500;
+var BATCH_MS = 300;
+var UiState = class {
+  constructor(chat2) {
+    this.chat = chat2;
+    this.uploads = new Uploads(chat2, (text) => {
+      this.showNotice(text);
+    });
+  }
+  chat;
+  dialog = new Observable(void 0);
+  notice = new Observable(void 0);
+  /** The message that the user is editing. */
+  editing = new Observable(void 0);
+  /** The error of the last `connect()`, if it failed. */
+  connectError = new Observable(void 0);
+  uploads;
+  #hasConnected = false;
+  #noticeTimer;
+  #watched = [];
+  #watchTimer;
+  /** Connects a chat that the app has not connected itself. Later calls do nothing, so that `chat.close()` holds. */
+  connectOnce() {
+    if (!this.#hasConnected && this.chat.status === "closed") {
+      this.connect();
+    }
+    this.#hasConnected = true;
+  }
+  connect() {
+    this.connectError.value = void 0;
+    this.chat.resume().catch((error) => {
+      this.connectError.value = error;
+    });
+  }
+  /** Shows a notice that disappears by itself. */
+  showNotice(text) {
+    this.notice.value = text;
+    clearTimeout(this.#noticeTimer);
+    this.#noticeTimer = setTimeout(() => {
+      this.notice.value = void 0;
+    }, NOTICE_MS);
+  }
+  /** Opens the editor of a message, or closes it if `seq` is undefined. */
+  edit(room, seq) {
+    this.editing.value = seq === void 0 ? void 0 : { room, seq };
+  }
+  /** Adds these users to those whose presence is shown. */
+  watchPresence(users) {
+    this.#watched = [.../* @__PURE__ */ new Set([...users, ...this.#watched])].slice(0, WATCHED_MAX);
+    clearTimeout(this.#watchTimer);
+    this.#watchTimer = setTimeout(() => {
+      this.chat.watchPresence(this.#watched);
+    }, BATCH_MS);
+  }
+};
 
 // ../sdk/typescript/src/error.ts
 var QuorateError = class extends Error {
@@ -566,7 +992,7 @@ function parse(text) {
 
 // ../sdk/typescript/src/client/path.ts
 function pathOf(template, names = {}, query = {}) {
-  const path = template.replace(/\{(\w+)\}/g, (_3, key) => {
+  const path = template.replace(/\{(\w+)\}/g, (_4, key) => {
     const name = String(names[key] ?? "");
     if (name === "" || name === "." || name === "..") {
       throw new TypeError(`${key}: ${JSON.stringify(name)} cannot be used in a path`);
@@ -1264,9 +1690,9 @@ function subscriptionOf({ endpoint, keys: { p256dh, auth } = {} }) {
 
 // ../sdk/typescript/src/client/position.ts
 function laterPosition(one, other) {
-  const [a4, b] = [one, other].map((position) => position.split(".").map(Number));
+  const [a7, b2] = [one, other].map((position) => position.split(".").map(Number));
   for (let index = 0; index < 3; index += 1) {
-    const difference = (a4?.[index] ?? 0) - (b?.[index] ?? 0);
+    const difference = (a7?.[index] ?? 0) - (b2?.[index] ?? 0);
     if (difference !== 0) {
       return difference > 0 ? one : other;
     }
@@ -1281,9 +1707,9 @@ function randomId() {
 }
 
 // ../sdk/typescript/src/client/search.ts
-async function search(quorate2, q, options) {
+async function search(quorate2, q4, options) {
   const { before, after, signal, ...rest } = options;
-  return quorate2.get("/v1/search", { query: { ...rest, q, before: timeOf(before), after: timeOf(after) }, signal });
+  return quorate2.get("/v1/search", { query: { ...rest, q: q4, before: timeOf(before), after: timeOf(after) }, signal });
 }
 function timeOf(time) {
   return time instanceof Date ? time.toISOString() : time;
@@ -1458,8 +1884,8 @@ var Transport = class {
     });
   }
   #closeStreamsAt(node) {
-    for (const [close2, at] of this.#streams) {
-      if (at === node) {
+    for (const [close2, at2] of this.#streams) {
+      if (at2 === node) {
         close2();
       }
     }
@@ -2074,9 +2500,9 @@ var Quorate = class extends Store {
     };
     const schedule = async () => {
       const { sessions } = await this.get("/v1/sessions");
-      const current2 = sessions.find((one) => one.current);
-      if (current2 && this.#session === session) {
-        const waitMs = Math.max(current2.expires_in_ms * EXTEND_AFTER, EXTEND_PAUSE_MIN_MS);
+      const current = sessions.find((one) => one.current);
+      if (current && this.#session === session) {
+        const waitMs = Math.max(current.expires_in_ms * EXTEND_AFTER, EXTEND_PAUSE_MIN_MS);
         this.#extendTimer = setTimeout(
           () => {
             extend().catch(() => {
@@ -2107,8 +2533,8 @@ function parseSession(text) {
 }
 
 // ../sdk/typescript/src/chat/message.ts
-function toStored(message, me) {
-  const isMine = message.sender_id === me.id && message.client_id !== void 0;
+function toStored(message, me2) {
+  const isMine = message.sender_id === me2.id && message.client_id !== void 0;
   return {
     ...message,
     state: "sent",
@@ -2155,10 +2581,10 @@ function applyRedaction(message, { rev, redacted_at, sender = message.sender }) 
     redacted_at: redacted_at ?? message.sent_at
   };
 }
-function applyReaction(message, event, me) {
+function applyReaction(message, event, me2) {
   const { key, count, user, removed = false } = event;
   const before = message.reactions.find((reaction2) => reaction2.key === key);
-  const mine = user === me.user ? !removed : before?.mine ?? false;
+  const mine = user === me2.user ? !removed : before?.mine ?? false;
   const others = message.reactions.filter((reaction2) => reaction2 !== before);
   if (count === 0) {
     return { ...message, reactions: others };
@@ -2198,9 +2624,9 @@ var Timeline = class {
    * `max` is the maximum number of messages. Loading more evicts those at the opposite end. The timeline keeps only the
    * replies in `thread`, or without it only the messages outside of threads.
    */
-  constructor(me, max, thread, changed) {
+  constructor(me2, max, thread, changed) {
     this.#thread = thread;
-    this.#me = me;
+    this.#me = me2;
     this.#max = max;
     this.#changed = changed;
   }
@@ -2566,7 +2992,7 @@ var Outbox = class {
     }
   }
   #toStored(message, sent) {
-    const { status: _3, ...known } = sent;
+    const { status: _4, ...known } = sent;
     return toStored(
       { kind: "text", ...bodyOf(message), files: message.files, ...known, sender_id: this.#room.me().id },
       this.#room.me()
@@ -2596,7 +3022,7 @@ function failedUnreachable(message) {
   return message.state === "failed" && !isRefusal(message.error);
 }
 function toPending(message) {
-  const { error: _3, ...rest } = message;
+  const { error: _4, ...rest } = message;
   return { ...rest, state: "pending" };
 }
 function bodyOf(message) {
@@ -2691,7 +3117,7 @@ var Receipts = class {
 
 // ../sdk/typescript/src/chat/summary.ts
 var MENTIONS_MAX = 100;
-function withMessage(summary, message, me) {
+function withMessage(summary, message, me2) {
   const before = summary.last_message;
   const last_message = before && before.seq > message.seq ? before : message;
   if (message.seq <= summary.last_seq) {
@@ -2699,10 +3125,10 @@ function withMessage(summary, message, me) {
   }
   const counted = { ...summary, last_message, last_seq: message.seq };
   const counts = (message.count ?? 0) > (before?.count ?? 0);
-  if (message.sender_id === me.id) {
+  if (message.sender_id === me2.id) {
     return counts ? { ...counted, read: message.seq, unread: 0, mentions: 0 } : counted;
   }
-  const isMentioned = message.mentions === "room" || (message.mentions?.includes(me.user) ?? false);
+  const isMentioned = message.mentions === "room" || (message.mentions?.includes(me2.user) ?? false);
   return {
     ...counted,
     unread: summary.unread + (counts ? 1 : 0),
@@ -3265,7 +3691,7 @@ var Room = class extends Store {
     super();
     const { quorate: quorate2 } = context;
     const path = { room: summary.room };
-    const me = () => context.me();
+    const me2 = () => context.me();
     const changed = () => {
       this.#messages = void 0;
       context.changes.add(this);
@@ -3274,7 +3700,7 @@ var Room = class extends Store {
     this.#context = context;
     this.#summary = summary;
     this.#outbox = new Outbox({
-      me,
+      me: me2,
       post: (body) => quorate2.post("/v1/rooms/{room}/messages", { path, body }),
       lastSeq: () => this.#summary.last_message?.seq ?? 0,
       changed: () => {
@@ -3561,14 +3987,14 @@ var Room = class extends Store {
   }
   /** @internal Applies a feed event for this room. */
   apply(event) {
-    const me = this.#context.me();
+    const me2 = this.#context.me();
     switch (event.event) {
       case "message":
         this.#timeline.apply(event);
         this.#outbox.arrived(event.data);
         this.#typingUsers.set(event.data.sender, false);
         this.#receipts.sent(event.data);
-        this.#setSummary(withMessage(this.#summary, event.data, me));
+        this.#setSummary(withMessage(this.#summary, event.data, me2));
         break;
       case "edit":
       case "redact":
@@ -3591,7 +4017,7 @@ var Room = class extends Store {
         this.#setSummary(withRoom(this.#summary, event.data));
         break;
       case "member":
-        if (event.data.user === me.user && event.data.role) {
+        if (event.data.user === me2.user && event.data.role) {
           this.#setSummary({ ...this.#summary, role: event.data.role });
         }
         break;
@@ -3605,7 +4031,7 @@ var Room = class extends Store {
         this.#receipts.apply(event.data);
         break;
       case "typing":
-        if (event.data.user !== me.user) {
+        if (event.data.user !== me2.user) {
           this.#typingUsers.set(event.data.user, event.data.typing);
         }
     }
@@ -3862,7 +4288,7 @@ var Rooms = class {
 
 // ../sdk/typescript/src/chat/chat.ts
 var OVERVIEW_PAGE = 200;
-var WATCHED_MAX = 500;
+var WATCHED_MAX2 = 500;
 var WATCHED_LENGTH_MAX = 24e3;
 var PAUSE_MAX_MS4 = 1e4;
 var Chat = class extends Store {
@@ -3893,7 +4319,7 @@ var Chat = class extends Store {
     const { roomsMax = 1e3, loadedRoomsMax = 20, messagesMax = 1e3 } = options;
     const quorate2 = new Quorate(options);
     const changes = this.#changes;
-    const me = () => this.#me;
+    const me2 = () => this.#me;
     const changed = () => {
       changes.add(this);
     };
@@ -3903,7 +4329,7 @@ var Chat = class extends Store {
     const senderErased = (id) => {
       this.#people.forget(id);
     };
-    this.#rooms = new Rooms({ quorate: quorate2, changes, roomsMax, loadedRoomsMax, messagesMax, me, changed, senderErased });
+    this.#rooms = new Rooms({ quorate: quorate2, changes, roomsMax, loadedRoomsMax, messagesMax, me: me2, changed, senderErased });
   }
   get status() {
     return this.#status;
@@ -4031,12 +4457,12 @@ var Chat = class extends Store {
   /** Sets the users whose presence the feed reports, at most 500. */
   watchPresence(users) {
     let length = 0;
-    const watched2 = [...new Set(users)].sort().filter((user) => {
+    const watched = [...new Set(users)].sort().filter((user) => {
       length += encodeURIComponent(user).length + "&presence=".length;
       return length <= WATCHED_LENGTH_MAX;
     });
-    if (watched2.join("/") !== this.#watched.join("/")) {
-      this.#watched = watched2.slice(0, WATCHED_MAX);
+    if (watched.join("/") !== this.#watched.join("/")) {
+      this.#watched = watched.slice(0, WATCHED_MAX2);
       this.#people.watch(this.#watched);
       this.#feed?.watch(this.#watched);
     }
@@ -4113,7 +4539,7 @@ var Chat = class extends Store {
    * overview was read.
    */
   async #loadOverview(signal) {
-    const me = await this.quorate.get("/v1/me", { signal });
+    const me2 = await this.quorate.get("/v1/me", { signal });
     const first = await this.quorate.get("/v1/overview", { query: { limit: OVERVIEW_PAGE }, signal });
     const rooms = [...first.rooms];
     for (let cursor = first.next_cursor; cursor !== void 0 && rooms.length < this.#roomsMax; ) {
@@ -4122,7 +4548,7 @@ var Chat = class extends Store {
       cursor = page.next_cursor;
     }
     signal.throwIfAborted();
-    this.#me = me;
+    this.#me = me2;
     this.#lastEmittedSeq.clear();
     this.#invitations = first.invitations ?? [];
     this.#changes.batch(() => {
@@ -4248,7 +4674,982 @@ function takeTicket() {
   return pending ? { ticket, verifier: pending.verifier } : void 0;
 }
 
-// src/storage.ts
+// ../sdk/react/src/ui/time.ts
+var DAY_MS = 864e5;
+var UNITS = [
+  ["day", DAY_MS],
+  ["hour", 36e5],
+  ["minute", 6e4]
+];
+var formats = /* @__PURE__ */ new Map();
+function timeFormats(locale) {
+  const format = (date, options) => {
+    const { language: language2 } = locale;
+    const key = language2 + JSON.stringify(options);
+    let found = formats.get(key);
+    if (!found) {
+      const preferred = typeof navigator === "undefined" ? [] : navigator.languages;
+      found = new Intl.DateTimeFormat(preferred.find((name) => name.startsWith(language2)) ?? language2, options);
+      formats.set(key, found);
+    }
+    return found.format(date);
+  };
+  const timeOf3 = (at2) => format(new Date(at2), { hour: "2-digit", minute: "2-digit" });
+  return {
+    timeOf: timeOf3,
+    timeWithSecondsOf: (at2) => format(new Date(at2), { hour: "2-digit", minute: "2-digit", second: "2-digit" }),
+    fullTimeOf: (at2) => format(new Date(at2), { dateStyle: "full", timeStyle: "short" }),
+    dayOf: (at2) => {
+      const date = new Date(at2);
+      const days = daysAgo(date);
+      if (days === 0 || days === 1) {
+        return days === 0 ? locale.t.today : locale.t.yesterday;
+      }
+      const year = date.getFullYear() === (/* @__PURE__ */ new Date()).getFullYear() ? {} : { year: "numeric" };
+      return format(date, { weekday: "long", month: "long", day: "numeric", ...year });
+    },
+    /** Returns the time for today's messages, and the day for older ones. */
+    shortTimeOf: (at2) => {
+      const date = new Date(at2);
+      const days = daysAgo(date);
+      if (days <= 0) {
+        return timeOf3(at2);
+      }
+      return format(date, days < 7 ? { weekday: "short" } : { month: "short", day: "numeric" });
+    }
+  };
+}
+function inTime(ms, language2) {
+  const [unit, unitMs] = UNITS.find(([, length]) => ms >= 2 * length) ?? ["second", 1e3];
+  return new Intl.RelativeTimeFormat(language2).format(Math.ceil(ms / unitMs), unit);
+}
+function daysAgo(date) {
+  const midnight = (day) => new Date(day.getFullYear(), day.getMonth(), day.getDate()).getTime();
+  return Math.round((midnight(/* @__PURE__ */ new Date()) - midnight(date)) / DAY_MS);
+}
+
+// ../sdk/react/src/texts/errors.ts
+function errorText(error, locale) {
+  const { t: t4 } = locale;
+  if (error instanceof QuorateError) {
+    return causeText(error, locale) ?? t4.errors[error.code] ?? t4.failed(error.detail);
+  }
+  return t4.failed(String(error));
+}
+function causeText({ cause, code, detail, retryAfterMs = 1e3 }, { t: t4, language: language2 }) {
+  const reason = detail.replace(/^[^:]*: ?/, "");
+  switch (cause) {
+    case "quota":
+      return t4.quotaUsed;
+    case "slow_mode":
+      return t4.slowMode(inTime(retryAfterMs, language2));
+    case "guesses":
+      return t4.tooManyGuesses(inTime(retryAfterMs, language2));
+    case "read_only":
+      return t4.readOnly;
+    case "check":
+      return code === "forbidden" ? t4.checkRefused(reason) : t4.checkFailed;
+    case "suspended": {
+      const [, count, unit] = /^[^:]* (\d+) (min|hours|days):/.exec(detail) ?? [];
+      const minutes = Number(count) * (unit === "days" ? 1440 : unit === "hours" ? 60 : 1);
+      return t4.suspended(reason, count === void 0 ? void 0 : inTime(minutes * 6e4, language2));
+    }
+    default:
+      return void 0;
+  }
+}
+
+// ../sdk/react/src/files/format.ts
+var PICTURES = ["image/jpeg", "image/png", "image/webp", "image/gif"];
+var UNITS2 = ["B", "kB", "MB", "GB"];
+function kindOf({ type }) {
+  if (type.startsWith("video/")) {
+    return "video";
+  }
+  return type.startsWith("audio/") ? "audio" : PICTURES.includes(type) ? "picture" : "other";
+}
+function fileFormats(locale) {
+  const fileName = ({ name = locale.t.file }) => name.replace(/\p{Bidi_Control}/gu, "");
+  return {
+    fileName,
+    sizeOf: (bytes2) => {
+      const power = Math.max(
+        UNITS2.findLastIndex((_4, index) => bytes2 >= 1e3 ** index),
+        0
+      );
+      return `${(bytes2 / 1e3 ** power).toLocaleString(locale.language, { maximumFractionDigits: 1 })} ${UNITS2[power]}`;
+    },
+    /** Returns a short summary of a message: its text, or else the names of its files. */
+    summaryOf: ({ text = "", files = [] }) => {
+      if (text !== "" || files.length === 0) {
+        return text;
+      }
+      const kept = files.filter(({ removed }) => !removed);
+      return kept.length > 0 ? kept.map(fileName).join(", ") : locale.t.fileRemoved;
+    },
+    uploadErrorText: (error) => {
+      const { t: t4 } = locale;
+      if (error instanceof QuorateError && error.status === 413) {
+        return t4.fileTooLarge;
+      }
+      if (error instanceof QuorateError && error.code === "conflict") {
+        return t4.fileQuota;
+      }
+      return error instanceof DOMException ? t4.fileUnreadable : errorText(error, locale);
+    }
+  };
+}
+
+// ../sdk/react/src/context/ui.ts
+var UiContext = Q(void 0);
+function useUi() {
+  const ui2 = T2(UiContext);
+  if (!ui2) {
+    throw new Error("the components and hooks of @quorate/react must be inside a <QuorateProvider>");
+  }
+  return ui2;
+}
+function createUi(state, locale, components = {}) {
+  const { chat: chat2 } = state;
+  const nameOf2 = (idOrName, fallback) => (idOrName === void 0 ? void 0 : chat2.person(idOrName)?.display_name) ?? fallback;
+  return {
+    chat: chat2,
+    state,
+    components,
+    get t() {
+      return locale.t;
+    },
+    ...timeFormats(locale),
+    ...fileFormats(locale),
+    errorText: (error) => errorText(error, locale),
+    nameOf: nameOf2,
+    /** Returns the room's title. A direct room is named after the other user. */
+    titleOf: (room) => room.peer === void 0 ? room.title : nameOf2(room.peer, room.peer),
+    /** Whether the user may remove others' messages, invite, and change the room. */
+    canModerate: (room) => room.summary.role !== "member" && !chat2.me?.guest,
+    open: (dialog) => {
+      state.dialog.value = dialog;
+    },
+    close: () => {
+      state.dialog.value = void 0;
+    },
+    showNotice: (text) => {
+      state.showNotice(() => text);
+    },
+    /** Runs a user's action and shows a notice if it fails. Returns whether it succeeded. */
+    runAction: async (work) => {
+      try {
+        await work();
+        return true;
+      } catch (error) {
+        state.showNotice(() => errorText(error, locale));
+        return false;
+      }
+    }
+  };
+}
+
+// ../sdk/react/src/ui/icons.tsx
+var paths = {
+  back: "M15 5l-7 7 7 7",
+  close: "M6 6l12 12M18 6L6 18",
+  plus: "M12 5v14M5 12h14",
+  find: "M11 4a7 7 0 1 0 0 14 7 7 0 0 0 0-14zM16 16l4.5 4.5",
+  send: "M4 12l16-8-6 16-3-7z",
+  smile: "M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18zM8.5 14c1.8 2.6 5.2 2.6 7 0M9 9.5v.5M15 9.5v.5",
+  thread: "M4 5h16v11H10l-4 4v-4H4zM8 9h8M8 12h5",
+  edit: "M4 20l1-4L16 5l3 3L8 19z",
+  remove: "M5 7h14M10 7V4h4v3M7 7l1 13h8l1-13",
+  removeFile: "M6 3h8l4 4v14H6zM9.5 11l5 5M14.5 11l-5 5",
+  people: "M9 5a3.5 3.5 0 1 0 0 7 3.5 3.5 0 0 0 0-7zM3 20c0-7 12-7 12 0M16 5.5a3.5 3.5 0 0 1 0 6.2M18 14.5c2 .8 3 2.6 3 5.5",
+  cluster: "M4 4h16v6H4zM4 14h16v6H4zM7.5 7v.1M7.5 17v.1",
+  help: "M9 9c0-4 6.5-4 6.5 0 0 2.5-3.5 2.5-3.5 5.5M12 18.5v.1",
+  down: "M12 5v14M6 13l6 6 6-6",
+  attach: "M17 8v8a5 5 0 0 1-10 0V6.5a3.3 3.3 0 0 1 6.6 0V16a1.6 1.6 0 0 1-3.2 0V8",
+  download: "M12 4v11M7 10l5 5 5-5M5 20h14",
+  microphone: "M9 6a3 3 0 0 1 6 0v5a3 3 0 0 1-6 0zM6 11a6 6 0 0 0 12 0M12 17v4",
+  copy: "M9 9h11v11H9zM5 15H4V4h11v1",
+  stop: "M6 6h12v12H6z",
+  muted: "M4 4l16 16M6 16h9M18 16c-2-2-2-4-2-6a4 4 0 0 0-6-3.5M8 9c0 3 0 5-2 7M10 19c1 1.5 3 1.5 4 0"
+};
+function Icon({ name }) {
+  return /* @__PURE__ */ a3("svg", { className: "qr-icon", viewBox: "0 0 24 24", "aria-hidden": "true", children: /* @__PURE__ */ a3("path", { d: paths[name] }) });
+}
+
+// ../sdk/react/src/ui/touch.ts
+var noHover;
+function isTouchDevice() {
+  noHover ??= matchMedia("(hover: none)");
+  return noHover.matches;
+}
+
+// ../sdk/react/src/ui/text-field.ts
+function fitToText(field) {
+  if (field) {
+    field.style.height = "auto";
+    field.style.height = `${field.scrollHeight + field.offsetHeight - field.clientHeight}px`;
+  }
+}
+function isComposing(keyEvent) {
+  const event = "nativeEvent" in keyEvent ? keyEvent.nativeEvent : keyEvent;
+  return event.isComposing || event.keyCode === 229;
+}
+function isSubmit(event) {
+  return event.key === "Enter" && !event.shiftKey && !isComposing(event) && !isTouchDevice();
+}
+function fieldValue(form, name) {
+  const value = new FormData(form).get(name);
+  return typeof value === "string" ? value : "";
+}
+function focusField(field) {
+  if (!isTouchDevice()) {
+    field?.focus();
+  }
+}
+
+// ../sdk/react/src/ui/dialog.tsx
+function Dialog({ title, children }) {
+  const { t: t4, close: close2 } = useUi();
+  const dialog = _2(null);
+  d2(() => {
+    const element = dialog.current;
+    element?.showModal();
+    return () => element?.close();
+  }, []);
+  return /* @__PURE__ */ a3(
+    "dialog",
+    {
+      ref: dialog,
+      className: "qr-modal",
+      "aria-label": title,
+      onCancel: (event) => {
+        event.preventDefault();
+        close2();
+      },
+      onClick: (event) => {
+        if (event.target === dialog.current) {
+          close2();
+        }
+      },
+      children: /* @__PURE__ */ a3("div", { className: "qr-dialog", children: [
+        /* @__PURE__ */ a3("header", { children: [
+          /* @__PURE__ */ a3("h2", { children: title }),
+          /* @__PURE__ */ a3("button", { className: "qr-plain", type: "button", "aria-label": t4.close, onClick: close2, children: /* @__PURE__ */ a3(Icon, { name: "close" }) })
+        ] }),
+        children
+      ] })
+    }
+  );
+}
+function Confirm({ question, confirmLabel, onConfirm }) {
+  const { t: t4, close: close2 } = useUi();
+  return /* @__PURE__ */ a3(Dialog, { title: question, children: /* @__PURE__ */ a3("div", { className: "qr-choices", children: [
+    /* @__PURE__ */ a3("button", { type: "button", onClick: close2, children: t4.cancel }),
+    /* @__PURE__ */ a3(
+      "button",
+      {
+        className: "qr-danger",
+        type: "button",
+        onClick: () => {
+          close2();
+          onConfirm();
+        },
+        children: confirmLabel
+      }
+    )
+  ] }) });
+}
+
+// ../sdk/react/src/files/link.ts
+var RENEWALS_MAX = 3;
+var RENEWALS_MS = 6e4;
+var RENEWAL_PAUSE_MS = 1e3;
+function useLink(id, element, size = {}) {
+  const { chat: chat2 } = useUi();
+  const [url, setUrl] = s2(void 0);
+  const [hasFailed, setHasFailed] = s2(false);
+  const renewals = _2([]);
+  const pause = _2(void 0);
+  const request = (fresh) => {
+    chat2.files.link(id, { ...size, fresh }).then(setUrl, () => {
+      setHasFailed(true);
+    });
+  };
+  const renew = () => {
+    const now = Date.now();
+    renewals.current = [...renewals.current.filter((at2) => at2 > now - RENEWALS_MS), now];
+    setUrl(void 0);
+    clearTimeout(pause.current);
+    if (renewals.current.length > RENEWALS_MAX) {
+      setHasFailed(true);
+    } else {
+      pause.current = setTimeout(request, (renewals.current.length - 1) * RENEWAL_PAUSE_MS, true);
+    }
+  };
+  const retry = () => {
+    renewals.current = [];
+    setHasFailed(false);
+    setUrl(void 0);
+    request(true);
+  };
+  y2(() => {
+    const observer = new IntersectionObserver(
+      (entries) => {
+        if (entries.some(({ isIntersecting }) => isIntersecting)) {
+          observer.disconnect();
+          request(false);
+        }
+      },
+      { root: element.current?.closest(".qr-scroll-area"), rootMargin: "600px" }
+    );
+    if (element.current) {
+      observer.observe(element.current);
+    }
+    return () => {
+      clearTimeout(pause.current);
+      observer.disconnect();
+    };
+  }, []);
+  y2(() => {
+    if (!hasFailed) {
+      return;
+    }
+    let before = chat2.status;
+    return chat2.subscribe(() => {
+      if (before !== "online" && chat2.status === "online") {
+        retry();
+      }
+      before = chat2.status;
+    });
+  }, [hasFailed]);
+  return { url, hasFailed, renew, retry };
+}
+
+// ../sdk/react/src/files/message-files.tsx
+var SIDE = 320;
+function MessageFiles({ files }) {
+  const views = { picture: Picture, audio: Player, video: Player, other: Download };
+  return /* @__PURE__ */ a3("div", { className: "qr-files", children: files.map((file, index) => {
+    const View = file.removed ? Removed : views[kindOf(file)];
+    return /* @__PURE__ */ a3(View, { file }, `${index}/${file.id}`);
+  }) });
+}
+function Removed() {
+  const { t: t4 } = useUi();
+  return /* @__PURE__ */ a3("p", { className: "qr-file-removed", children: t4.fileRemoved });
+}
+function Picture({ file }) {
+  const { fileName, open: open2 } = useUi();
+  const box = _2(null);
+  const { width = SIDE, height = SIDE } = file;
+  const { url, hasFailed, renew, retry } = useLink(file.id, box, { width: 2 * SIDE, height: 2 * SIDE });
+  if (hasFailed) {
+    return /* @__PURE__ */ a3(LoadFailed, { file, retry });
+  }
+  const scale = Math.min(SIDE / width, SIDE / height, 1);
+  return /* @__PURE__ */ a3(
+    "button",
+    {
+      ref: box,
+      className: "qr-picture",
+      type: "button",
+      "aria-label": fileName(file),
+      style: { width: `${width * scale}px`, aspectRatio: `${width} / ${height}`, maxHeight: `${SIDE}px` },
+      onClick: () => {
+        open2(/* @__PURE__ */ a3(FullPicture, { file }, file.id));
+      },
+      children: url !== void 0 && /* @__PURE__ */ a3("img", { src: url, alt: "", draggable: false, onError: renew })
+    }
+  );
+}
+function FullPicture({ file }) {
+  const { fileName } = useUi();
+  const box = _2(null);
+  const { url, hasFailed, renew, retry } = useLink(file.id, box);
+  return /* @__PURE__ */ a3(Dialog, { title: fileName(file), children: [
+    /* @__PURE__ */ a3("div", { ref: box, className: "qr-full-picture", children: url !== void 0 && /* @__PURE__ */ a3("img", { src: url, alt: fileName(file), onError: renew }) }),
+    hasFailed ? /* @__PURE__ */ a3(LoadFailed, { file, retry }) : /* @__PURE__ */ a3(Download, { file })
+  ] });
+}
+function Player({ file, hidesDownload = false }) {
+  const { chat: chat2, fileName } = useUi();
+  const box = _2(null);
+  const { url, hasFailed, renew, retry } = useLink(file.id, box);
+  const resumeFrom = _2(void 0);
+  d2(() => {
+    const player = box.current?.querySelector("audio, video");
+    if (player && url !== void 0) {
+      player.defaultPlaybackRate = player.playbackRate;
+      player.src = url;
+    }
+  }, [url]);
+  if (hasFailed) {
+    return /* @__PURE__ */ a3(LoadFailed, { file, retry });
+  }
+  const switchLink = (player) => {
+    resumeFrom.current ??= { time: player.currentTime, isPlaying: !player.paused };
+    renew();
+  };
+  const check = ({ currentTarget: player }) => {
+    const before = player.getAttribute("src");
+    chat2.files.link(file.id).then(
+      (currentLink) => {
+        const isStuck = player.readyState < player.HAVE_FUTURE_DATA && player.getAttribute("src") === before;
+        if (isStuck && before !== null && currentLink !== before) {
+          switchLink(player);
+        }
+      },
+      () => void 0
+    );
+  };
+  const properties = {
+    controls: true,
+    preload: "metadata",
+    "aria-label": fileName(file),
+    onWaiting: check,
+    onStalled: check,
+    onError: ({ currentTarget }) => {
+      switchLink(currentTarget);
+    },
+    onLoadedMetadata: ({ currentTarget: player }) => {
+      if (resumeFrom.current) {
+        player.currentTime = resumeFrom.current.time;
+        if (resumeFrom.current.isPlaying) {
+          player.play().catch(() => void 0);
+        }
+        resumeFrom.current = void 0;
+      }
+    }
+  };
+  return /* @__PURE__ */ a3("div", { ref: box, className: "qr-player", children: [
+    kindOf(file) === "audio" ? /* @__PURE__ */ a3("audio", { ...properties }) : /* @__PURE__ */ a3("video", { ...properties, playsInline: true }),
+    !hidesDownload && /* @__PURE__ */ a3(Download, { file })
+  ] });
+}
+function LoadFailed({ file, retry }) {
+  const { t: t4 } = useUi();
+  return /* @__PURE__ */ a3("div", { children: [
+    /* @__PURE__ */ a3(Download, { file }),
+    /* @__PURE__ */ a3("small", { children: [
+      t4.notShown,
+      " ",
+      /* @__PURE__ */ a3("button", { className: "qr-link", type: "button", onClick: retry, children: t4.retry })
+    ] })
+  ] });
+}
+function Download({ file }) {
+  const { chat: chat2, t: t4, fileName, sizeOf, runAction: runAction2 } = useUi();
+  const name = fileName(file);
+  const save = async () => {
+    const href = await chat2.files.link(file.id, { fresh: true });
+    Object.assign(document.createElement("a"), { href, download: name, target: "_blank", rel: "noreferrer" }).click();
+  };
+  return /* @__PURE__ */ a3(
+    "button",
+    {
+      className: "qr-download",
+      type: "button",
+      "aria-label": t4.download(`${name} ${sizeOf(file.bytes)}`),
+      title: name,
+      onClick: () => void runAction2(save),
+      children: [
+        /* @__PURE__ */ a3(Icon, { name: "download" }),
+        /* @__PURE__ */ a3("span", { className: "qr-file-name", children: name }),
+        " ",
+        /* @__PURE__ */ a3("small", { children: sizeOf(file.bytes) })
+      ]
+    }
+  );
+}
+
+// ../sdk/react/src/files/thumbnail.tsx
+var SIZE = { width: 128, height: 128 };
+function Thumbnail({ id }) {
+  const box = _2(null);
+  const { url, renew } = useLink(id, box, SIZE);
+  return /* @__PURE__ */ a3("span", { ref: box, className: "qr-thumbnail", children: url !== void 0 && /* @__PURE__ */ a3("img", { src: url, alt: "", onError: renew }) });
+}
+
+// ../sdk/react/src/files/attach.tsx
+var hasFiles = (event) => event.dataTransfer?.types.includes("Files") === true;
+function useAttachments(draftId) {
+  const { uploads } = useUi().state;
+  const attachments = uploads.of(draftId);
+  useStore(attachments);
+  d2(
+    () => () => {
+      uploads.leave(draftId);
+    },
+    [uploads, draftId]
+  );
+  return attachments;
+}
+function Attach({ attachments, field }) {
+  const { t: t4 } = useUi();
+  const chooser = _2(null);
+  const [isDraggedOver, setIsDraggedOver] = s2(false);
+  const add = (files) => {
+    attachments.add(files ?? []);
+    focusField(field.current);
+  };
+  d2(() => {
+    const area = chooser.current?.closest(".qr-pane") ?? chooser.current?.form;
+    const listening = new AbortController();
+    const { signal } = listening;
+    const drag = (event) => {
+      if (hasFiles(event)) {
+        event.preventDefault();
+        setIsDraggedOver(event.type === "dragover" || area?.contains(event.relatedTarget) === true);
+        if (event.type === "drop") {
+          add(event.dataTransfer?.files);
+        }
+      }
+    };
+    const paste = (event) => {
+      const { files, types = [] } = event.clipboardData ?? {};
+      const isText = types.includes("text/plain") && types.includes("text/html");
+      if (files && files.length > 0 && !isText) {
+        event.preventDefault();
+        add(files);
+      }
+    };
+    for (const type of ["dragover", "dragleave", "drop"]) {
+      area?.addEventListener(type, drag, { signal });
+    }
+    chooser.current?.form?.addEventListener("paste", paste, { signal });
+    return () => {
+      listening.abort();
+    };
+  }, [attachments]);
+  return /* @__PURE__ */ a3($, { children: [
+    /* @__PURE__ */ a3(
+      "input",
+      {
+        ref: chooser,
+        type: "file",
+        multiple: true,
+        hidden: true,
+        onChange: ({ currentTarget }) => {
+          add(currentTarget.files);
+          currentTarget.value = "";
+        }
+      }
+    ),
+    /* @__PURE__ */ a3(
+      "button",
+      {
+        className: "qr-plain",
+        type: "button",
+        "aria-label": t4.attach,
+        title: t4.attach,
+        onClick: () => chooser.current?.click(),
+        children: /* @__PURE__ */ a3(Icon, { name: "attach" })
+      }
+    ),
+    isDraggedOver && /* @__PURE__ */ a3("p", { className: "qr-drop-here", children: t4.dropHere })
+  ] });
+}
+function Attached(properties) {
+  const { t: t4 } = useUi();
+  const { value, isSendPending } = properties.attachments;
+  return value.length === 0 ? null : /* @__PURE__ */ a3("div", { className: "qr-attached", children: [
+    /* @__PURE__ */ a3("ul", { "aria-label": t4.attached, children: value.map((attachment) => /* @__PURE__ */ a3(Item, { ...properties, attachment }, attachment.key)) }),
+    /* @__PURE__ */ a3("small", { role: "status", children: isSendPending && /* @__PURE__ */ a3($, { children: [
+      t4.sentAfterUpload,
+      " ",
+      /* @__PURE__ */ a3(
+        "button",
+        {
+          className: "qr-link",
+          type: "button",
+          onClick: () => {
+            properties.attachments.cancelSend();
+            focusField(properties.field.current);
+          },
+          children: t4.cancel
+        }
+      )
+    ] }) })
+  ] });
+}
+function Item({ attachments, field, attachment }) {
+  const { t: t4, fileName, sizeOf, uploadErrorText: uploadErrorText2 } = useUi();
+  const { content, state, bytes: bytes2, file, error } = attachment;
+  const name = fileName(content);
+  return /* @__PURE__ */ a3("li", { children: [
+    /* @__PURE__ */ a3("span", { className: "qr-preview", children: [
+      /* @__PURE__ */ a3(Icon, { name: "attach" }),
+      file && kindOf(file) === "picture" && /* @__PURE__ */ a3(Thumbnail, { id: file.id })
+    ] }),
+    /* @__PURE__ */ a3("div", { children: [
+      /* @__PURE__ */ a3("p", { className: "qr-file-name", children: name }),
+      state === "failed" ? /* @__PURE__ */ a3("small", { className: "qr-problem", role: "alert", children: [
+        uploadErrorText2(error),
+        " ",
+        /* @__PURE__ */ a3(
+          "button",
+          {
+            className: "qr-link",
+            type: "button",
+            onClick: () => {
+              attachments.retry(attachment);
+              focusField(field.current);
+            },
+            children: t4.retry
+          }
+        )
+      ] }) : file ? /* @__PURE__ */ a3("small", { children: sizeOf(file.bytes) }) : /* @__PURE__ */ a3("progress", { "aria-label": t4.uploading(name), max: Math.max(content.size, 1), value: bytes2 })
+    ] }),
+    /* @__PURE__ */ a3(
+      "button",
+      {
+        className: "qr-plain",
+        type: "button",
+        "aria-label": t4.detach(name),
+        title: t4.detach(name),
+        onClick: () => {
+          attachments.remove(attachment);
+          focusField(field.current);
+        },
+        children: /* @__PURE__ */ a3(Icon, { name: "close" })
+      }
+    ),
+    file && kindOf(file) === "audio" && /* @__PURE__ */ a3(Player, { file, hidesDownload: true })
+  ] });
+}
+
+// ../sdk/react/src/messages/parse-text.ts
+var URL_PATTERN = /https?:\/\/(?:\([^\s()<>"]*\)|[^\s()<>"'，。；！？（）“”])*(?:\([^\s()<>"]*\)|[^\s()<>"'，。；！？（）“”.,;:!?\]])/gu;
+function segmentsOf(text, mentions = []) {
+  const names = mentions === "room" ? ["room"] : mentions;
+  const segments = [];
+  let end = 0;
+  for (const match of text.matchAll(URL_PATTERN)) {
+    segments.push(...withMentions(text.slice(end, match.index), names), { text: match[0], href: match[0] });
+    end = match.index + match[0].length;
+  }
+  return [...segments, ...withMentions(text.slice(end), names)];
+}
+function withMentions(text, names) {
+  const segments = [];
+  let end = 0;
+  for (const { start, name } of findMentions(text, names)) {
+    segments.push({ text: text.slice(end, start) }, { text: `@${name}`, isMention: true });
+    end = start + 1 + name.length;
+  }
+  segments.push({ text: text.slice(end) });
+  return segments.filter((segment) => segment.text !== "");
+}
+function mentionsIn(text, names) {
+  return [...new Set(findMentions(text, names).map(({ name }) => name))];
+}
+function findMentions(text, names) {
+  const longestFirst = [...names].sort((one, other) => other.length - one.length);
+  return [...text.matchAll(/(?<![\w.])@/gu)].flatMap(({ index: start }) => {
+    const rest = text.slice(start + 1);
+    const name = longestFirst.find((one) => rest.startsWith(one) && !continuesWord(one, rest.slice(one.length)));
+    return name === void 0 ? [] : [{ start, name }];
+  });
+}
+function continuesWord(name, rest) {
+  return /[\p{Script=Latin}\p{N}_]$/u.test(name) && /^-?[\p{Script=Latin}\p{N}_]/u.test(rest);
+}
+function partialMentionAt(text, caret) {
+  const match = /(?<![\w.])[@＠]([^\s@＠]{0,40})$/u.exec(text.slice(0, caret));
+  return match ? { start: match.index, typed: match[1] ?? "" } : void 0;
+}
+function isOnlyEmoji(text) {
+  return text.length <= 24 && /^(?:\p{Extended_Pictographic}|\p{Emoji_Modifier}|\uFE0F|\u200D|\s)+$/u.test(text);
+}
+function mentionsUser({ mentions }, user = "") {
+  return mentions === "room" || (mentions?.includes(user) ?? false);
+}
+
+// ../sdk/react/src/messages/announcer.tsx
+var ANNOUNCEMENTS_MAX = 10;
+function Announcer({ open: open2, withMentions: withMentions2 = false }) {
+  const ui2 = useUi();
+  const [announcements, setAnnouncements] = s2([]);
+  y2(() => {
+    const { chat: chat2, nameOf: nameOf2, titleOf: titleOf2, summaryOf: summaryOf2 } = ui2;
+    const announce = (message) => {
+      const { room: name, seq, sender, sender_id } = message;
+      const text = summaryOf2(message);
+      const room = chat2.room(name);
+      const isWanted = name === open2 || withMentions2 && mentionsUser(message, chat2.me?.user);
+      if (text === "" || sender_id === chat2.me?.id || !room || !isWanted) {
+        return;
+      }
+      const who = nameOf2(sender_id, sender);
+      const line = name === open2 ? `${who}: ${text}` : `${who} (${titleOf2(room)}): ${text}`;
+      setAnnouncements((before) => [...before, { key: `${name}/${seq}`, text: line }].slice(-ANNOUNCEMENTS_MAX));
+    };
+    const stopMessages = chat2.on("message", (message) => {
+      if (!message.streaming) {
+        announce(message);
+      }
+    });
+    const stopEdits = chat2.on("edit", ({ room: name, seq, streaming }) => {
+      const room = streaming === false ? chat2.room(name) : void 0;
+      const stored = room?.messages.filter((message) => message.state === "sent") ?? [];
+      const ended = [...stored, room?.summary.last_message].find((message) => message?.seq === seq);
+      if (ended) {
+        announce(ended);
+      }
+    });
+    return () => {
+      stopMessages();
+      stopEdits();
+    };
+  }, [ui2, open2, withMentions2]);
+  return /* @__PURE__ */ a3("div", { className: "qr-visually-hidden", role: "log", "aria-live": "polite", children: announcements.map(({ key, text }) => /* @__PURE__ */ a3("p", { children: text }, key)) });
+}
+
+// ../sdk/react/src/messages/thread-badges.tsx
+function ThreadBadges({ unread, mentions, following }) {
+  const { t: t4 } = useUi();
+  return /* @__PURE__ */ a3("span", { className: "qr-badges", children: [
+    mentions > 0 && /* @__PURE__ */ a3("span", { className: "qr-badge is-mention", role: "img", "aria-label": t4.mentions(mentions), children: "@" }),
+    following && unread > 0 && /* @__PURE__ */ a3("span", { className: "qr-badge", role: "img", "aria-label": t4.unreadReplies(unread), children: unread > 99 ? "99+" : unread })
+  ] });
+}
+
+// ../sdk/react/src/rooms/side-panel.tsx
+function SidePanel({ room, title, action, onClose, children }) {
+  const { t: t4 } = useUi();
+  const navigation2 = T2(NavigationContext);
+  const panel = _2(null);
+  d2(() => {
+    if (!panel.current?.contains(document.activeElement)) {
+      panel.current?.querySelector("header .qr-plain")?.focus();
+    }
+    const parent = panel.current?.parentElement;
+    return () => {
+      focusField(parent?.querySelector(".qr-conversation > .qr-composer textarea"));
+    };
+  }, []);
+  return /* @__PURE__ */ a3("aside", { ref: panel, className: "quorate qr-pane qr-side-panel", "aria-label": title, children: [
+    /* @__PURE__ */ a3("header", { className: "qr-header", children: [
+      /* @__PURE__ */ a3("h2", { children: title }),
+      action,
+      /* @__PURE__ */ a3(NavigationContext.Provider, { value: onClose ? { go: onClose } : navigation2, children: /* @__PURE__ */ a3(Link, { className: "qr-plain", to: { room: room.name }, "aria-label": t4.close, title: t4.close, children: /* @__PURE__ */ a3(Icon, { name: "close" }) }) })
+    ] }),
+    children
+  ] });
+}
+
+// ../sdk/react/src/ui/avatar.tsx
+var GOLDEN_ANGLE = 137.5;
+function initials(name) {
+  const words = name.split(/[\s_.-]+/u).filter((word) => word !== "");
+  return words.slice(0, 2).map((word) => /^./su.exec(word)?.[0] ?? "").join("").toUpperCase();
+}
+function Avatar({ id, name, isRoom = false, avatar }) {
+  return /* @__PURE__ */ a3(
+    "span",
+    {
+      className: isRoom ? "qr-avatar is-room" : "qr-avatar",
+      style: { background: `oklch(0.52 0.11 ${id * GOLDEN_ANGLE % 360})` },
+      "aria-hidden": true,
+      children: [
+        initials(name),
+        avatar !== void 0 && !avatar.includes("://") && /* @__PURE__ */ a3(Thumbnail, { id: avatar }, avatar)
+      ]
+    }
+  );
+}
+function UserAvatar({
+  user,
+  fallback = "?"
+}) {
+  const { chat: chat2, components } = useUi();
+  const View = components.Avatar ?? Avatar;
+  const person = user === void 0 ? void 0 : chat2.person(user);
+  return /* @__PURE__ */ a3(View, { id: person?.id ?? 0, name: person?.display_name ?? fallback, avatar: person?.avatar });
+}
+function RoomAvatar({ room }) {
+  const { components, titleOf: titleOf2 } = useUi();
+  const View = components.Avatar ?? Avatar;
+  return /* @__PURE__ */ a3("span", { className: "qr-with-presence", children: room.peer === void 0 ? /* @__PURE__ */ a3(View, { id: room.summary.id, name: titleOf2(room), isRoom: true }) : /* @__PURE__ */ a3($, { children: [
+    /* @__PURE__ */ a3(UserAvatar, { user: room.peer, fallback: room.peer }),
+    /* @__PURE__ */ a3(Presence, { user: room.peer })
+  ] }) });
+}
+function Presence({ user }) {
+  const { chat: chat2, t: t4 } = useUi();
+  const state = chat2.presence(user)?.state ?? "offline";
+  return /* @__PURE__ */ a3("span", { className: `qr-presence is-${state}`, role: "img", "aria-label": t4[state], title: t4[state] });
+}
+function UserName({ user }) {
+  const name = useUi().nameOf(user, user);
+  return /* @__PURE__ */ a3("span", { className: "qr-name", children: [
+    name,
+    name !== user && /* @__PURE__ */ a3("small", { children: [
+      " @",
+      user
+    ] })
+  ] });
+}
+
+// ../sdk/react/src/files/voice.tsx
+var RECORDING_MAX_S = 900;
+var BITS_PER_S = 32e3;
+function Voice({ draftId }) {
+  const { chat: chat2, t: t4, state, showNotice: showNotice2 } = useUi();
+  const button = _2(null);
+  const [isRecording, setIsRecording] = s2(false);
+  const [startedAt, setStartedAt] = s2(void 0);
+  const [seconds2, setSeconds] = s2(0);
+  const shouldKeep = _2(true);
+  d2(() => {
+    if (!isRecording) {
+      return;
+    }
+    const stop = new AbortController();
+    const user = chat2.me?.id;
+    shouldKeep.current = true;
+    const attachments = state.uploads.of(draftId);
+    attachments.cancelSend();
+    attachments.stopRecording = () => {
+      setIsRecording(false);
+    };
+    void record(t4.voice, stop.signal, setStartedAt).then(
+      (file) => {
+        if (file && shouldKeep.current && chat2.me?.id === user) {
+          state.uploads.of(draftId).add([file]);
+        }
+      },
+      () => {
+        showNotice2(t4.noMicrophone);
+      }
+    ).then(() => {
+      if (!stop.signal.aborted) {
+        setIsRecording(false);
+      }
+    });
+    return () => {
+      stop.abort();
+      attachments.stopRecording = void 0;
+      setStartedAt(void 0);
+    };
+  }, [isRecording]);
+  y2(() => {
+    setSeconds(0);
+    if (startedAt === void 0) {
+      return;
+    }
+    const timer = setInterval(() => {
+      const passed = Math.round((performance.now() - startedAt) / 1e3);
+      setSeconds(passed);
+      if (passed >= RECORDING_MAX_S) {
+        setIsRecording(false);
+      }
+    }, 1e3);
+    return () => {
+      clearInterval(timer);
+    };
+  }, [startedAt]);
+  if (typeof MediaRecorder === "undefined" || !("mediaDevices" in navigator)) {
+    return null;
+  }
+  const label = isRecording ? t4.stopRecording : t4.record;
+  return /* @__PURE__ */ a3($, { children: [
+    startedAt !== void 0 && /* @__PURE__ */ a3($, { children: [
+      /* @__PURE__ */ a3("span", { className: "qr-recording", role: "timer", "aria-label": t4.recording, children: [
+        Math.floor(seconds2 / 60),
+        ":",
+        String(seconds2 % 60).padStart(2, "0")
+      ] }),
+      /* @__PURE__ */ a3(
+        "button",
+        {
+          className: "qr-plain",
+          type: "button",
+          "aria-label": t4.discardRecording,
+          title: t4.discardRecording,
+          onClick: () => {
+            shouldKeep.current = false;
+            setIsRecording(false);
+            button.current?.focus();
+          },
+          children: /* @__PURE__ */ a3(Icon, { name: "remove" })
+        }
+      )
+    ] }),
+    /* @__PURE__ */ a3(
+      "button",
+      {
+        ref: button,
+        className: "qr-plain",
+        type: "button",
+        "aria-label": label,
+        title: label,
+        disabled: !isRecording && state.uploads.of(draftId).isFull,
+        onClick: () => {
+          setIsRecording(!isRecording);
+        },
+        children: /* @__PURE__ */ a3(Icon, { name: isRecording ? "stop" : "microphone" })
+      }
+    )
+  ] });
+}
+async function record(name, stop, startedAt) {
+  const microphone = await navigator.mediaDevices.getUserMedia({ audio: true });
+  try {
+    if (stop.aborted) {
+      return void 0;
+    }
+    const recorder = new MediaRecorder(microphone, { audioBitsPerSecond: BITS_PER_S });
+    stop.addEventListener("abort", () => {
+      recorder.stop();
+    });
+    const { data } = await new Promise((resolve) => {
+      recorder.ondataavailable = resolve;
+      recorder.start();
+      startedAt(performance.now());
+    });
+    const extension = data.type.includes("mp4") ? "m4a" : data.type.includes("ogg") ? "ogg" : "weba";
+    return data.size === 0 ? void 0 : new File([data], `${name}.${extension}`);
+  } finally {
+    for (const track of microphone.getTracks()) {
+      track.stop();
+    }
+  }
+}
+
+// ../sdk/react/src/rooms/members.ts
+var MEMBERS_MAX = 500;
+function useMembers(of) {
+  const { chat: chat2 } = useUi();
+  const room = of?.name;
+  const [members, setMembers] = s2([]);
+  y2(() => {
+    if (room === void 0) {
+      return;
+    }
+    const loading = new AbortController();
+    const { signal } = loading;
+    chat2.quorate.get("/v1/rooms/{room}/members", { path: { room }, query: { limit: MEMBERS_MAX }, signal }).then((response) => {
+      setMembers(response.members);
+    }).catch(() => void 0);
+    const stop = chat2.on("member", ({ room: where, user, role, was }) => {
+      if (where === room) {
+        setMembers((before) => {
+          const others = before.filter((member) => member.user !== user && member.user !== was);
+          return role === void 0 ? others : [...others, { user, role }];
+        });
+      }
+    });
+    return () => {
+      loading.abort();
+      stop();
+      setMembers([]);
+    };
+  }, [chat2, room]);
+  return members;
+}
+
+// ../sdk/react/src/ui/storage.ts
 function storage(kind) {
   try {
     return window[kind];
@@ -4256,359 +5657,3258 @@ function storage(kind) {
     return void 0;
   }
 }
-var localStore = storage("localStorage");
-var tabStore = storage("sessionStorage");
 
-// src/account/texts.ts
-var en = {
-  signInWith: (issuer) => `Sign in with ${issuer}`,
-  signInWithPasskey: "Sign in with a passkey",
-  usePasskey: "Use a passkey or security key",
-  secondFactorNeeded: "This account has a second factor.",
-  code: "Code from your app, or a recovery code",
-  wrongCode: "The code is wrong, or was used before.",
-  tooManyGuesses: (when) => `Too many wrong codes. Try again ${when}, or use a recovery code.`,
-  answerLost: "The server's answer was lost, so this may have worked. Check, and try again if it has not.",
-  passkeyFailed: "The browser did not use a passkey.",
-  passkeyKnown: "This device has a passkey for you already.",
-  passkeysAt: "Passkeys work only at this address:",
-  security: "Sign-in and security",
-  secondFactorRequired: "You have an administrator's rights only after you have shown a second factor. Then reload the page.",
-  onlyThroughIssuer: "You cannot add a way to sign in to this account.",
-  confirmTitle: "Confirm that it is you",
-  confirm: "Confirm",
-  wrongOldPassword: "The password is wrong.",
-  changePassword: "Change password",
-  setPassword: "Set a password",
-  oldPassword: "Old password",
-  newPassword: "New password",
-  passwordEnds: "A new password ends your other sessions and your keys.",
-  passwordChanged: "Your password is changed.",
-  authenticatorApp: "Authenticator app",
-  isOn: "On",
-  setUp: "Set up",
-  scan: "Scan this with your authenticator app, or type the secret into it.",
-  appCode: "Code from your app",
-  passkeys: "Passkeys and security keys",
-  passkeyName: "Name of the new passkey",
-  addPasskey: "Add passkey",
-  recoveryCodes: "Recovery codes",
-  codesLeft: (count) => `${count} left`,
-  newCodes: "Make new codes",
-  keepCodes: "Keep these codes in a safe place. Each stands in for your second factor once. They are not shown again.",
-  sessions: "Sessions",
-  thisSession: "This browser",
-  unnamedSession: "Unnamed",
-  endSession: "End",
-  programKeys: "Keys for programs",
-  keyName: "Name of the new key",
-  addKey: "Create key",
-  keepKey: "A program with this key can do all that you can. It is not shown again.",
-  revoke: "Revoke",
-  removeIt: "Remove",
-  since: (time) => `Since ${time}`,
-  lastUsed: (time) => `Last used ${time}`,
-  neverUsed: "Never used",
-  done: "Done"
-};
-var zh = {
-  signInWith: (issuer) => `使用 ${issuer} 登录`,
-  signInWithPasskey: "使用通行密钥登录",
-  usePasskey: "使用通行密钥或安全密钥",
-  secondFactorNeeded: "此账号已启用两步验证。",
-  code: "验证器应用中的验证码，或恢复码",
-  wrongCode: "验证码错误，或已被使用。",
-  tooManyGuesses: (when) => `验证码错误次数过多。请${when}再试，或使用恢复码。`,
-  answerLost: "服务器的响应已丢失，操作可能已生效。请先检查，如未生效再重试。",
-  passkeyFailed: "浏览器未使用通行密钥。",
-  passkeyKnown: "此设备上已有你的通行密钥。",
-  passkeysAt: "通行密钥只能在此地址使用：",
-  security: "登录与安全",
-  secondFactorRequired: "完成两步验证后，你才拥有管理员权限。完成后请刷新页面。",
-  onlyThroughIssuer: "你不能为此账号添加其他登录方式。",
-  confirmTitle: "确认是你本人",
-  confirm: "确认",
-  wrongOldPassword: "密码错误。",
-  changePassword: "修改密码",
-  setPassword: "设置密码",
-  oldPassword: "旧密码",
-  newPassword: "新密码",
-  passwordEnds: "修改密码后，你的其他会话和程序密钥都会失效。",
-  passwordChanged: "密码已修改。",
-  authenticatorApp: "验证器应用",
-  isOn: "已启用",
-  setUp: "设置",
-  scan: "请用验证器应用扫描此二维码，或手动输入密钥。",
-  appCode: "应用中的验证码",
-  passkeys: "通行密钥和安全密钥",
-  passkeyName: "新通行密钥的名称",
-  addPasskey: "添加通行密钥",
-  recoveryCodes: "恢复码",
-  codesLeft: (count) => `剩余 ${count} 个`,
-  newCodes: "生成新的恢复码",
-  keepCodes: "请妥善保存这些恢复码。每个可代替两步验证使用一次，之后不会再显示。",
-  sessions: "会话",
-  thisSession: "此浏览器",
-  unnamedSession: "未命名",
-  endSession: "结束",
-  programKeys: "程序密钥",
-  keyName: "新密钥的名称",
-  addKey: "创建密钥",
-  keepKey: "持有此密钥的程序拥有你的全部权限。之后不会再显示。",
-  revoke: "撤销",
-  removeIt: "移除",
-  since: (time) => `始于 ${time}`,
-  lastUsed: (time) => `上次使用：${time}`,
-  neverUsed: "从未使用",
-  done: "完成"
-};
+// ../sdk/react/src/messages/unsent.ts
+var repliedThreads = /* @__PURE__ */ new WeakMap();
+function trackReply(room, thread) {
+  repliedThreads.set(room, (repliedThreads.get(room) ?? /* @__PURE__ */ new Set()).add(thread));
+}
+function hasUnsent(room) {
+  const threads = [...repliedThreads.get(room) ?? []].map((seq) => room.thread(seq));
+  return [room, ...threads].some(({ messages }) => messages.some(({ state }) => state !== "sent"));
+}
+function useUnsent() {
+  const { chat: chat2, state } = useUi();
+  y2(() => {
+    const warn = (event) => {
+      if (chat2.rooms.some(hasUnsent) || state.uploads.hasAttachments) {
+        event.preventDefault();
+      }
+    };
+    addEventListener("beforeunload", warn);
+    const stop = chat2.subscribe(() => {
+      if (!chat2.me) {
+        state.uploads.clear();
+      }
+    });
+    return () => {
+      removeEventListener("beforeunload", warn);
+      stop();
+    };
+  }, [chat2, state]);
+}
 
-// src/files/texts.ts
-var en2 = {
-  attach: "Attach files",
-  attached: "Attached files",
-  dropHere: "Drop files to attach them",
-  detach: (name) => `Remove ${name}`,
-  uploading: (name) => `Uploading ${name}`,
-  sentAfterUpload: "The message is sent when the files are uploaded.",
-  uploadsFailed: "Try the failed files again, or remove them.",
-  tooManyFiles: (max) => `A message can have up to ${max} files.`,
-  fileTooLarge: "This file is larger than the server permits.",
-  fileQuota: "You have no room for more files.",
-  fileUnreadable: "This is a folder, or a file that cannot be read.",
-  file: "File",
-  download: (name) => `Download ${name}`,
-  notShown: "This file cannot be shown here.",
-  fileRemoved: "This file was deleted.",
-  removeFile: "Delete a file",
-  removeFileQuestion: "Delete a file for everybody?",
-  removeNamedFile: (name) => `Delete ${name}`,
-  voice: "Voice message",
-  record: "Record a voice message",
-  recording: "Recording",
-  stopRecording: "Stop recording",
-  discardRecording: "Discard the recording",
-  noMicrophone: "There is no microphone, or this page may not use it.",
-  chooseAvatar: "Choose a picture",
-  removeAvatar: "Remove the picture",
-  notAPicture: "Choose a JPEG, PNG, WebP or GIF picture."
-};
-var zh2 = {
-  attach: "添加附件",
-  attached: "附件",
-  dropHere: "松开即可添加文件",
-  detach: (name) => `移除 ${name}`,
-  uploading: (name) => `正在上传 ${name}`,
-  sentAfterUpload: "文件上传完成后会自动发送。",
-  uploadsFailed: "请重试或移除上传失败的文件。",
-  tooManyFiles: (max) => `每条消息最多 ${max} 个文件。`,
-  fileTooLarge: "文件大小超过了服务器的限制。",
-  fileQuota: "你的文件存储空间已满。",
-  fileUnreadable: "这是文件夹，或者文件无法读取。",
-  file: "文件",
-  download: (name) => `下载 ${name}`,
-  notShown: "无法在这里显示此文件。",
-  fileRemoved: "此文件已删除。",
-  removeFile: "删除文件",
-  removeFileQuestion: "要为所有人删除文件吗？",
-  removeNamedFile: (name) => `删除 ${name}`,
-  voice: "语音消息",
-  record: "录制语音消息",
-  recording: "正在录音",
-  stopRecording: "结束录音",
-  discardRecording: "放弃录音",
-  noMicrophone: "没有麦克风，或者此页面无权使用麦克风。",
-  chooseAvatar: "选择头像",
-  removeAvatar: "移除头像",
-  notAPicture: "请选择 JPEG、PNG、WebP 或 GIF 图片。"
-};
-
-// src/ui/observable.ts
-function useStore(store) {
-  const [, changed] = p2((count) => count + 1, 0);
-  d2(
-    () => store?.subscribe(() => {
-      changed(void 0);
-    }),
-    [store]
+// ../sdk/react/src/messages/composer.tsx
+var SUGGESTED_MAX = 6;
+var EVERYBODY = "room";
+function Composer(props) {
+  const { t: t4 } = useUi();
+  const { room, thread } = props;
+  useStore(room);
+  const draftId = thread === void 0 ? room.name : `${room.name}/${thread}`;
+  return room.maySend ? /* @__PURE__ */ a3(Form, { ...props, draftId }, draftId) : /* @__PURE__ */ a3("p", { className: "quorate qr-hint", children: t4.readOnly });
+}
+function Form({ room, thread, autoFocus = false, members, draftId }) {
+  const ui2 = useUi();
+  const { chat: chat2, t: t4, state, titleOf: titleOf2, canModerate: canModerate2, runAction: runAction2 } = ui2;
+  const loadedMembers = useMembers(members ? void 0 : room);
+  const field = _2(null);
+  const tabStore2 = storage("sessionStorage");
+  const draft = `quorate.draft.${chat2.me?.id}/${draftId}`;
+  const [text, setText] = s2(tabStore2?.getItem(draft) ?? "");
+  const [caret, setCaret] = s2(0);
+  const [chosen, setChosen] = s2(0);
+  const [dismissedAt, setDismissedAt] = s2(-1);
+  const attachments = useAttachments(draftId);
+  const mayMentionAll = canModerate2(room);
+  const roomLabel = room.peer === void 0 ? t4.messageTo(titleOf2(room)) : t4.messageToPerson(titleOf2(room));
+  const label = thread === void 0 ? roomLabel : t4.replyHere;
+  const source = () => thread === void 0 ? room : room.thread(thread);
+  const names = [...(members ?? loadedMembers).map(({ user }) => user), ...mayMentionAll ? [EVERYBODY] : []];
+  const mention = partialMentionAt(text, caret);
+  const suggested = mention && mention.start !== dismissedAt ? suggest(mention.typed, names, ui2) : [];
+  const id = j2();
+  d2(() => {
+    if (autoFocus) {
+      focusField(field.current);
+    }
+  }, []);
+  const change = (changed, at2) => {
+    setText(changed);
+    setCaret(at2);
+    setChosen(0);
+    tabStore2?.setItem(draft, changed);
+    room.setTyping(changed !== "");
+  };
+  const submit = () => {
+    const message = text.trim();
+    const files = attachments.take();
+    if (files && (message !== "" || files.length > 0)) {
+      const mentioned = mentionsIn(message, names);
+      const mentions = mentioned.includes(EVERYBODY) && mayMentionAll ? EVERYBODY : [...mentioned];
+      if (thread !== void 0) {
+        trackReply(room, thread);
+      }
+      void runAction2(() => source().send({ text: message, files, ...mentions.length > 0 ? { mentions } : {} }));
+      change("", 0);
+    }
+  };
+  attachments.send = submit;
+  const editLast = () => {
+    const own = source().messages.findLast(
+      (message) => message.state === "sent" && message.sender_id === chat2.me?.id && message.redacted_at === void 0
+    );
+    state.edit(room, own?.seq);
+  };
+  const complete = (name) => {
+    if (mention) {
+      const before = `${text.slice(0, mention.start)}@${name} `;
+      change(before + text.slice(caret).trimStart(), before.length);
+      field.current?.focus();
+    }
+  };
+  const handleKeyDown = (event) => {
+    if (isComposing(event)) {
+      return;
+    }
+    const name = suggested[chosen];
+    const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+    if (name !== void 0 && step !== void 0) {
+      event.preventDefault();
+      setChosen((chosen + step + suggested.length) % suggested.length);
+    } else if (name !== void 0 && (event.key === "Tab" || isSubmit(event))) {
+      event.preventDefault();
+      complete(name);
+    } else if (name !== void 0 && event.key === "Escape") {
+      event.preventDefault();
+      setDismissedAt(mention?.start ?? -1);
+    } else if (isSubmit(event)) {
+      event.preventDefault();
+      submit();
+    } else if (event.key === "ArrowUp" && text === "" && !event.altKey) {
+      event.preventDefault();
+      editLast();
+    }
+  };
+  const updateCaret = () => {
+    setCaret(field.current?.selectionStart ?? 0);
+  };
+  d2(() => {
+    const element = field.current;
+    fitToText(element);
+    if (element && document.activeElement === element && element.selectionStart !== caret) {
+      element.setSelectionRange(caret, caret);
+    }
+  }, [text]);
+  return /* @__PURE__ */ a3(
+    "form",
+    {
+      className: "quorate qr-composer",
+      onSubmit: (event) => {
+        event.preventDefault();
+        submit();
+        field.current?.focus();
+      },
+      children: [
+        suggested.length > 0 && /* @__PURE__ */ a3("ul", { className: "qr-suggested", role: "listbox", id: `${id}-names`, "aria-label": t4.peopleHere, children: suggested.map((name, index) => /* @__PURE__ */ a3(
+          "li",
+          {
+            id: `${id}-${index}`,
+            role: "option",
+            "aria-selected": index === chosen,
+            onMouseDown: (event) => {
+              event.preventDefault();
+              complete(name);
+            },
+            children: name === EVERYBODY ? /* @__PURE__ */ a3("span", { className: "qr-name", children: [
+              "@",
+              EVERYBODY,
+              " ",
+              /* @__PURE__ */ a3("small", { children: t4.everyoneHere })
+            ] }) : /* @__PURE__ */ a3($, { children: [
+              /* @__PURE__ */ a3(UserAvatar, { user: name, fallback: name }),
+              " ",
+              /* @__PURE__ */ a3(UserName, { user: name })
+            ] })
+          },
+          name
+        )) }),
+        /* @__PURE__ */ a3(Attached, { attachments, field }),
+        /* @__PURE__ */ a3(
+          "textarea",
+          {
+            ref: field,
+            id,
+            rows: 1,
+            readOnly: attachments.isSendPending,
+            value: text,
+            placeholder: label,
+            "aria-label": label,
+            "aria-autocomplete": "list",
+            "aria-controls": suggested.length > 0 ? `${id}-names` : void 0,
+            "aria-activedescendant": suggested.length > 0 ? `${id}-${chosen}` : void 0,
+            onChange: ({ currentTarget }) => {
+              change(currentTarget.value, currentTarget.selectionStart);
+            },
+            onKeyDown: handleKeyDown,
+            onKeyUp: updateCaret,
+            onClick: updateCaret,
+            onBlur: () => {
+              setDismissedAt(mention?.start ?? -1);
+            }
+          }
+        ),
+        /* @__PURE__ */ a3(Attach, { attachments, field }),
+        /* @__PURE__ */ a3(Voice, { draftId }),
+        /* @__PURE__ */ a3(
+          "button",
+          {
+            className: "qr-main",
+            type: "submit",
+            "aria-label": t4.send,
+            title: t4.send,
+            disabled: text.trim() === "" && attachments.value.length === 0,
+            children: /* @__PURE__ */ a3(Icon, { name: "send" })
+          }
+        )
+      ]
+    }
   );
 }
-var Observable = class {
-  #value;
-  #listeners = /* @__PURE__ */ new Set();
-  constructor(value) {
-    this.#value = value;
-  }
-  get value() {
-    return this.#value;
-  }
-  set value(value) {
-    this.#value = value;
-    for (const listener of [...this.#listeners]) {
-      listener();
-    }
-  }
-  get isWatched() {
-    return this.#listeners.size > 0;
-  }
-  subscribe = (listener) => {
-    this.#listeners.add(listener);
-    return () => {
-      this.#listeners.delete(listener);
-    };
-  };
-};
-function memo(component) {
-  class Memo extends x {
-    shouldComponentUpdate(next) {
-      const keys2 = Object.keys({ ...this.props, ...next });
-      return keys2.some((key) => this.props[key] !== next[key]);
-    }
-    render() {
-      return k(component, this.props);
-    }
-  }
-  return Memo;
+function suggest(typed, names, { chat: chat2, nameOf: nameOf2 }) {
+  const needle = typed.toLowerCase();
+  const matches = names.flatMap((name) => {
+    const mentioned = [name, nameOf2(name === EVERYBODY ? void 0 : name, name)];
+    const at2 = Math.min(...mentioned.map((one) => one.toLowerCase().indexOf(needle)).filter((index) => index >= 0));
+    return at2 === Infinity || name === chat2.me?.user ? [] : [{ name, at: at2 }];
+  });
+  return matches.sort((one, other) => one.at - other.at).slice(0, SUGGESTED_MAX).map(({ name }) => name);
 }
 
-// src/push/texts.ts
-var en3 = {
-  notifications: "Notifications",
-  notifyOf: "Notify me of",
-  levels: { all: "All messages", mentions: "Mentions and direct messages", nothing: "Nothing" },
-  quietHours: "Quiet hours",
-  quietFrom: "From",
-  quietTo: "Until",
-  timeZone: "Time zone",
-  sameTimes: "Quiet hours need two different times.",
-  saved: "Saved for all your devices.",
-  onThisDevice: "On this device",
-  notify: "While this page is open",
-  pushHere: "When it is closed, through the browser's push service",
-  notifyRefused: "Your browser does not permit notifications from this page.",
-  noPush: "This needs https, and a browser with web push.",
-  pushFailed: "The browser could not subscribe at its push service."
-};
-var zh3 = {
-  notifications: "通知",
-  notifyOf: "通知范围",
-  levels: { all: "所有消息", mentions: "提到我的消息和私信", nothing: "不通知" },
-  quietHours: "免打扰时段",
-  quietFrom: "开始",
-  quietTo: "结束",
-  timeZone: "时区",
-  sameTimes: "开始时间和结束时间不能相同。",
-  saved: "已保存，对你的所有设备生效。",
-  onThisDevice: "在此设备上",
-  notify: "页面打开时通知",
-  pushHere: "页面关闭后，通过浏览器的推送服务通知",
-  notifyRefused: "浏览器不允许此页面发送通知。",
-  noPush: "需要 https，并且浏览器支持网页推送。",
-  pushFailed: "浏览器无法订阅推送服务。"
-};
+// ../sdk/react/src/ui/list-navigation.ts
+var ITEMS = "[data-item]";
+function moveFocus(event, columns = 0) {
+  const target = event.target;
+  const hasModifier = event.altKey || event.ctrlKey || event.metaKey || event.shiftKey;
+  if (event.defaultPrevented || hasModifier || target.matches("input, textarea, select, audio, video")) {
+    return;
+  }
+  const items = [...event.currentTarget.querySelectorAll(ITEMS)];
+  const index = items.findIndex((item) => item.contains(target));
+  const steps = {
+    ArrowUp: -(columns || 1),
+    ArrowDown: columns || 1,
+    Home: -index,
+    End: items.length - 1 - index,
+    ...columns > 0 ? { ArrowLeft: -1, ArrowRight: 1 } : {}
+  };
+  const step = steps[event.key];
+  if (step !== void 0 && index >= 0) {
+    event.preventDefault();
+    items[Math.min(Math.max(index + step, 0), items.length - 1)]?.focus();
+  }
+}
+function updateTabStop({ target, currentTarget }) {
+  for (const item of currentTarget.querySelectorAll(ITEMS)) {
+    item.tabIndex = target instanceof Node && item.contains(target) ? 0 : -1;
+  }
+}
 
-// src/search/texts.ts
-var en4 = {
-  search: "Search messages",
-  searchHere: "Search in this room",
-  searchHint: 'Type words, or "a phrase" in quotes.',
-  filters: "Filters",
-  inRoom: "Room",
-  allRooms: "All rooms",
-  fromSender: "Sender (user name)",
-  firstDay: "First day",
-  lastDay: "Last day",
-  order: "Order",
-  bestFirst: "Best first",
-  newestFirst: "Newest first",
-  results: "Results",
-  resultCount: (count) => count === 1 ? "1 message is shown." : `${count} messages are shown.`,
-  moreResults: "Show more",
-  narrowSearch: "There are more. Add words or filters to find them.",
-  incomplete: "The server could not search everything yet, so some messages may be missing.",
-  messageGone: "This message is no longer there."
-};
-var zh4 = {
-  search: "搜索消息",
-  searchHere: "在此聊天室中搜索",
-  searchHint: '输入关键词，或用引号搜索"完整短语"。',
-  filters: "筛选",
-  inRoom: "聊天室",
-  allRooms: "所有聊天室",
-  fromSender: "发送者（用户名）",
-  firstDay: "开始日期",
-  lastDay: "结束日期",
-  order: "排序",
-  bestFirst: "最相关",
-  newestFirst: "最新",
-  results: "搜索结果",
-  resultCount: (count) => `已显示 ${count} 条消息。`,
-  moreResults: "显示更多",
-  narrowSearch: "还有更多结果，请增加关键词或筛选条件。",
-  incomplete: "服务器暂时未能搜索全部消息，结果可能不完整。",
-  messageGone: "这条消息已不存在。"
-};
+// ../sdk/react/src/messages/editor.tsx
+function Editor({ text, save, close: close2 }) {
+  const { t: t4 } = useUi();
+  const field = _2(null);
+  d2(() => {
+    const before = document.activeElement?.closest("textarea") ?? field.current?.closest("[data-item]");
+    fitToText(field.current);
+    field.current?.focus();
+    field.current?.setSelectionRange(text.length, text.length);
+    return () => {
+      if (field.current?.form?.contains(document.activeElement)) {
+        before?.focus();
+      }
+    };
+  }, []);
+  const finish = async () => {
+    const changed = field.current?.value.trim() ?? "";
+    if (changed === "" || changed === text || await save(changed)) {
+      close2();
+    }
+  };
+  return /* @__PURE__ */ a3(
+    "form",
+    {
+      className: "qr-editor",
+      onSubmit: (event) => {
+        event.preventDefault();
+        void finish();
+      },
+      children: [
+        /* @__PURE__ */ a3(
+          "textarea",
+          {
+            ref: field,
+            rows: 1,
+            defaultValue: text,
+            "aria-label": t4.editMessage,
+            onInput: ({ currentTarget }) => {
+              fitToText(currentTarget);
+            },
+            onKeyDown: (event) => {
+              if (event.key === "Escape" && !isComposing(event)) {
+                event.preventDefault();
+                close2();
+              } else if (isSubmit(event)) {
+                event.preventDefault();
+                void finish();
+              }
+            }
+          }
+        ),
+        /* @__PURE__ */ a3("div", { className: "qr-choices", children: [
+          /* @__PURE__ */ a3("button", { type: "button", onClick: close2, children: t4.cancel }),
+          /* @__PURE__ */ a3("button", { className: "qr-main", type: "submit", children: t4.save })
+        ] })
+      ]
+    }
+  );
+}
 
-// src/texts.ts
-var en5 = {
-  /** The language's own name for itself. */
-  language: "English",
-  ...en,
-  ...en2,
-  ...en4,
-  ...en3,
-  // Sign in
-  welcome: "Chat that stays up when a server goes down.",
-  userName: "User name",
-  password: "Password",
-  signIn: "Sign in",
-  signUp: "Create account",
-  noAccount: "New here?",
-  hasAccount: "You have an account?",
-  wrongPassword: "Wrong user name or password.",
-  signUpClosed: "People cannot create accounts here. Ask an administrator for one.",
-  nameTaken: "Somebody has this name already.",
-  badName: "A user name has no spaces and no slashes.",
+// ../sdk/react/src/files/remove.tsx
+function RemoveFile({ files }) {
+  const { chat: chat2, t: t4, fileName, close: close2, runAction: runAction2 } = useUi();
+  return /* @__PURE__ */ a3(Dialog, { title: t4.removeFileQuestion, children: files.map((file) => /* @__PURE__ */ a3(
+    "button",
+    {
+      className: "qr-danger qr-file-name",
+      type: "button",
+      onClick: () => {
+        close2();
+        void runAction2(() => chat2.files.delete(file.id));
+      },
+      children: t4.removeNamedFile(fileName(file))
+    },
+    file.id
+  )) });
+}
+
+// ../sdk/react/src/messages/reactions.tsx
+var QUICK = ["👍", "❤️", "😂"];
+var COLUMNS = 8;
+var EMOJI = `
+  👍 👎 👏 🙌 🙏 💪 👌 👀
+  😀 😂 🤣 😊 😍 😘 😎 🤔
+  😮 😢 😭 😡 😴 🤯 🥳 🤗
+  🎉 🎂 🎁 🔥 💯 ✅ ❌ ❓
+  ❤️ 💔 💡 🚀 🐛 🍵 🍻 🌟
+`.trim().split(/\s+/u);
+function toggleReaction(room, message, key) {
+  const isMine = message.reactions.some((reaction) => reaction.key === key && reaction.mine);
+  return isMine ? room.unreact(message.seq, key) : room.react(message.seq, key);
+}
+function Reactions({ room, message }) {
+  const { t: t4, runAction: runAction2 } = useUi();
+  return /* @__PURE__ */ a3("div", { className: "qr-reactions", children: message.reactions.map(({ key, count, mine }) => /* @__PURE__ */ a3(
+    "button",
+    {
+      type: "button",
+      "aria-pressed": mine,
+      "aria-label": t4.reaction(key, count),
+      onClick: () => void runAction2(() => toggleReaction(room, message, key)),
+      children: [
+        /* @__PURE__ */ a3("span", { className: "qr-emoji", children: key }),
+        " ",
+        count
+      ]
+    },
+    key
+  )) });
+}
+function EmojiPicker({ choose, close: close2 }) {
+  const { t: t4 } = useUi();
+  const grid = _2(null);
+  const [isAbove, setIsAbove] = s2(false);
+  d2(() => {
+    const before = document.activeElement;
+    const { top = 0 } = grid.current?.parentElement?.getBoundingClientRect() ?? {};
+    const list = grid.current?.closest(".qr-scroll-area")?.getBoundingClientRect();
+    setIsAbove(list !== void 0 && top > list.top + list.height / 2);
+    grid.current?.querySelector("button")?.focus();
+    return () => {
+      if (before instanceof HTMLElement && grid.current?.contains(document.activeElement)) {
+        before.focus();
+      }
+    };
+  }, []);
+  const handleKeyDown = (event) => {
+    moveFocus(event, COLUMNS);
+    if (event.key === "Escape") {
+      event.preventDefault();
+      close2();
+    }
+  };
+  return /* @__PURE__ */ a3(
+    "div",
+    {
+      ref: grid,
+      className: isAbove ? "qr-picker is-above" : "qr-picker",
+      role: "group",
+      "aria-label": t4.react,
+      onKeyDown: handleKeyDown,
+      onFocus: updateTabStop,
+      children: EMOJI.map((key, index) => /* @__PURE__ */ a3(
+        "button",
+        {
+          type: "button",
+          "data-item": true,
+          tabIndex: index === 0 ? 0 : -1,
+          onClick: () => {
+            close2();
+            choose(key);
+          },
+          children: key
+        },
+        key
+      ))
+    }
+  );
+}
+
+// ../sdk/react/src/messages/message-actions.tsx
+function MessageActions({ room, message }) {
+  const { chat: chat2, t: t4, state, open: open2, canModerate: canModerate2, runAction: runAction2 } = useUi();
+  const isMine = message.sender_id === chat2.me?.id;
+  const mayRemove = isMine || canModerate2(room) && room.summary.kind !== "direct";
+  const [isPicking, setIsPicking] = s2(false);
+  const files = message.files?.filter(({ removed }) => !removed) ?? [];
+  const react = (key) => {
+    void runAction2(() => toggleReaction(room, message, key));
+  };
+  return /* @__PURE__ */ a3("div", { className: "qr-actions", role: "group", "aria-label": t4.actions, children: [
+    QUICK.map((key) => /* @__PURE__ */ a3(
+      "button",
+      {
+        className: "qr-plain qr-emoji",
+        type: "button",
+        onClick: () => {
+          react(key);
+        },
+        children: key
+      },
+      key
+    )),
+    /* @__PURE__ */ a3(
+      "button",
+      {
+        className: "qr-plain",
+        type: "button",
+        "aria-label": t4.react,
+        title: t4.react,
+        "aria-expanded": isPicking,
+        onClick: () => {
+          setIsPicking(!isPicking);
+        },
+        children: /* @__PURE__ */ a3(Icon, { name: "smile" })
+      }
+    ),
+    message.thread === void 0 && /* @__PURE__ */ a3(Link, { className: "qr-plain", to: { room: room.name, side: message.seq }, "aria-label": t4.reply, title: t4.reply, children: /* @__PURE__ */ a3(Icon, { name: "thread" }) }),
+    isMine && room.maySend && !message.streaming && /* @__PURE__ */ a3(
+      "button",
+      {
+        className: "qr-plain",
+        type: "button",
+        "aria-label": t4.edit,
+        title: t4.edit,
+        onClick: () => {
+          state.edit(room, message.seq);
+        },
+        children: /* @__PURE__ */ a3(Icon, { name: "edit" })
+      }
+    ),
+    isMine && files.length > 0 && /* @__PURE__ */ a3(
+      "button",
+      {
+        className: "qr-plain",
+        type: "button",
+        "aria-label": t4.removeFile,
+        title: t4.removeFile,
+        onClick: () => {
+          open2(/* @__PURE__ */ a3(RemoveFile, { files }));
+        },
+        children: /* @__PURE__ */ a3(Icon, { name: "removeFile" })
+      }
+    ),
+    mayRemove && /* @__PURE__ */ a3(
+      "button",
+      {
+        className: "qr-plain",
+        type: "button",
+        "aria-label": t4.remove,
+        title: t4.remove,
+        onClick: () => {
+          const onConfirm = () => void runAction2(() => room.redact(message.seq));
+          open2(/* @__PURE__ */ a3(Confirm, { question: t4.removeQuestion, confirmLabel: t4.remove, onConfirm }));
+        },
+        children: /* @__PURE__ */ a3(Icon, { name: "remove" })
+      }
+    ),
+    isPicking && /* @__PURE__ */ a3(
+      EmojiPicker,
+      {
+        choose: react,
+        close: () => {
+          setIsPicking(false);
+        }
+      }
+    )
+  ] });
+}
+
+// node_modules/marked/lib/marked.esm.js
+function fe() {
+  return { async: false, breaks: false, extensions: null, gfm: true, hooks: null, pedantic: false, renderer: null, silent: false, tokenizer: null, walkTokens: null };
+}
+var j3 = fe();
+function Ue(a7) {
+  j3 = a7;
+}
+var ge = { exec: () => null };
+function le(a7) {
+  let e3 = [];
+  return (n2) => {
+    let t4 = Math.max(0, Math.min(3, n2 - 1)), s3 = e3[t4];
+    return s3 || (s3 = a7(t4), e3[t4] = s3), s3;
+  };
+}
+var Ot = /(^|[^\[])\^/g;
+function g3(a7, e3 = "") {
+  let n2 = typeof a7 == "string" ? a7 : a7.source, t4 = { replace: (s3, r3) => {
+    let i3 = typeof r3 == "string" ? r3 : r3.source;
+    return i3 = i3.replace(Ot, "$1"), n2 = n2.replace(s3, i3), t4;
+  }, getRegex: () => new RegExp(n2, e3) };
+  return t4;
+}
+var Ke = ((a7 = "") => {
+  try {
+    return !!new RegExp("(?<=1)(?<!1)" + a7);
+  } catch {
+    return false;
+  }
+})();
+var Tt = /(?!-[ \t])(?:\|[ \t]*)?:?-+:?[ \t]*(?:\|[ \t]*:?-+:?[ \t]*)*(?:\|[ \t]*)?/;
+var wt = g3(/^ *([^\n ].*)\n {0,3}(delimiter)/).replace("delimiter", Tt).getRegex();
+var Qe = /\[[\t\fxX\p{Z}]\]/u;
+var Pt = { codeRemoveIndent: /^(?: {0,3}\t| {1,4})/gm, listInterruptsParagraph: /^ {0,3}(?:[*+-]|0{0,8}1[.)])[ \t]+[^ \t\n]/, indentCodeCompensation: /^( {1,3})(?:`{3}|~{3})/, beginningSpace: /^[ \t]{1,3}/, endingHash: /#$/, startingSpaceChar: /^ /, endingSpaceChar: / $/, endingSpaceTabChar: /[ \t]$/, nonSpaceChar: /[^ ]/, newLineCharGlobal: /\n/g, tabCharGlobal: /\t/g, leadingSpaceTab: /^[ \t]+/, leadingSpaceTabGlobal: /^[ \t]+/gm, multipleSpaceGlobal: /\s+/g, multipleSpaceTabGlobal: /[ \t\r\n]+/g, blankLine: /^[ \t]*$/, doubleBlankLine: /\n[ \t]*\n[ \t]*$/, textIndentedContinuation: /^(?:\n(?: {4}| {0,3}\t)[ \t]*[^ \t\n][^\n]*)+/, blockquoteStart: /^ {0,3}>/, blockquoteSetextReplace: /\n {0,3}((?:=+|-+)[ \t]*)(?=\n|$)/g, blockquoteSetextReplace2: /^ {0,3}>[ \t]?/gm, blockquoteMarkerWhitespace: /^( {0,3}>)(\t[ \t]*)/gm, blockquoteFenceOpen: /^ {0,3}(`{3,}(?=[^`]*$)|~{3,})/, blockquoteFenceClose: /^ {0,3}(`{3,}|~{3,})[ \t]*$/, blockquoteListItemStart: /^ {0,3}(?:[*+-]|\d{1,9}[.)])(?:[ \t]|$)/, nestedBlockMarker: /^ {0,3}(?:(?:[*+-]|\d{1,9}[.)])(?: |$)|> ?)/, listSetextUnderline: /^ {0,3}(?:=+|-+)[ \t]*$/, setextContinuationIndent: /\n[ \t]+/g, listReplaceNesting: /^ {1,4}(?=( {4})*[^ ])/g, listIsTask: g3(/^marker[ \t]+\S/, "u").replace("marker", Qe).getRegex(), listReplaceTask: g3(/^marker[ \t]+/, "u").replace("marker", Qe).getRegex(), listTaskCheckbox: Qe, anyLine: /\n.*\n/, hrefBrackets: /^<(.*)>$/, tableHeader: g3(/^header(?:\n|$)/).replace("header", wt).getRegex(), tableDelimiter: /[:|]/, tableDelimiterRow: g3(/^(?=[- \t]*[:|])[ \t]*delimiter$/).replace("delimiter", Tt).getRegex(), tableContent: /[^ \t\r\n]/, tableRowBlankLine: /\n[ \t]*$/, tableAlignChars: /^\||\|[ \t]*$/g, tableAlignRight: /^[ \t]*-+:[ \t]*$/, tableAlignCenter: /^[ \t]*:-+:[ \t]*$/, tableAlignLeft: /^[ \t]*:-+[ \t]*$/, startATag: /^<a /i, endATag: /^<\/a>/i, startPreScriptTag: /^<(pre|code|kbd|script)(\s|>)/i, endPreScriptTag: /^<\/(pre|code|kbd|script)(\s|>)/i, startAngleBracket: /^</, endAngleBracket: />$/, pedanticHrefTitle: /^([^'"]*[^\s])\s+(['"])(.*)\2/, unicodeAlphaNumeric: /[\p{L}\p{N}\p{M}\p{Cf}]/u, numericCharacterReference: /&#(?:(\d{1,7})|[Xx]([A-Fa-f0-9]{1,6}));/, numericCharacterReferenceOrAmpersand: /&#(?:(\d{1,7})|[Xx]([A-Fa-f0-9]{1,6}));|&(?!(#\d{1,7}|#[Xx][a-fA-F0-9]{1,6}|\w+);)/g, escapeTest: /[&<>"']/, escapeReplace: /[&<>"']/g, escapeTestNoEncode: /[<>"']|&(?!(#\d{1,7}|#[Xx][a-fA-F0-9]{1,6}|\w+);)/, escapeReplaceNoEncode: /[<>"']|&(?!(#\d{1,7}|#[Xx][a-fA-F0-9]{1,6}|\w+);)/g, caret: Ot, percentDecode: /%25/g, findPipe: /\|/g, splitPipe: / \|/, slashPipe: /\\\|/g, carriageReturn: /\r\n|\r/g, spaceLine: /^ +$/gm, notSpaceStart: /^\S*/, endingNewline: /\n$/, listItemRegex: (a7) => new RegExp(`^( {0,3}${a7})((?:[	 ][^\\n]*)?(?:\\n|$))`), nextBulletRegex: le((a7) => new RegExp(`^ {0,${a7}}(?:[*+-]|\\d{1,9}[.)])((?:[ 	][^\\n]*)?(?:\\n|$))`)), hrRegex: le((a7) => new RegExp(`^ {0,${a7}}((?:-[ 	]*){3,}|(?:_[ 	]*){3,}|(?:\\*[ 	]*){3,})(?:\\n+|$)`)), fencesBeginRegex: le((a7) => new RegExp(`^ {0,${a7}}(?:\`{3,}(?=[^\`\\n]*(?:\\n|$))|~~~)`)), headingBeginRegex: le((a7) => new RegExp(`^ {0,${a7}}#{1,6}(?:[ \\t\\n]|$)`)), pedanticHeadingBeginRegex: le((a7) => new RegExp(`^ {0,${a7}}#`)), htmlBeginRegex: le((a7) => new RegExp(`^ {0,${a7}}(?:</?(?:${Ve})(?:[ \\t]+|\\n|$|/?>)|<(?:(?:script|pre|style|textarea)(?:[\\s>]|$)|!--)|<\\?|<![A-Za-z]|<!\\[CDATA\\[)`, "i")), blockquoteBeginRegex: le((a7) => new RegExp(`^ {0,${a7}}>`)), nestedContainerMarkers: /^(?: {0,3}(?:(?:[*+-]|\d{1,9}[.)])[ \t]+|>[ \t]?))+/, listTextInterrupt: /^(?:[><]|#{1,6}(?:[ \t]|$)|```|~~~|(?:[*+-]|\d{1,9}[.)])(?:[ \t]|$)|(?:=+|-+)[ \t]*$|(?:[-*_][ \t]*){3,}$)|\|/ };
+var on = /^(?:[ \t]*(?:\n|$))+/;
+var an = /^((?: {4}| {0,3}\t)[^\n]+(?:\n(?:[ \t]*(?:\n|$))*)?)+/;
+var ln = /^ {0,3}(`{3,}(?=[^`\n]*(?:\n|$))|~{3,})([^\n]*)(?:\n|$)(?:|([\s\S]*?)(?:\n|$))(?: {0,3}(?:(?=`)\1`*|(?=~)\1~*)[ \t]*(?=\n|$)|$)/;
+var Le = /^ {0,3}((?:-[\t ]*){3,}|(?:_[ \t]*){3,}|(?:\*[ \t]*){3,})(?:\n+|$)/;
+var un = /^ {0,3}(#{1,6})(?=[ \t\n]|$)(.*)(?:\n+|$)/;
+var ue = / {0,3}#{1,6}(?:[ \t\n]|$)/;
+var yt = / {0,3}(?:[*+-]|\d{1,9}[.)])/;
+var Ve = "address|article|aside|base|basefont|blockquote|body|caption|center|col|colgroup|dd|details|dialog|dir|div|dl|dt|fieldset|figcaption|figure|footer|form|frame|frameset|h[1-6]|head|header|hr|html|iframe|legend|li|link|main|menu|menuitem|meta|nav|noframes|ol|optgroup|option|p|param|search|section|summary|table|tbody|td|tfoot|th|thead|title|tr|track|ul";
+var Je = g3(" {0,3}(?:</?(?:tag)(?:[ \\t]+|\\n|/?>)|<(?:(?:script|pre|style|textarea)(?:[\\s>]|$)|!--)|<\\?|<![A-Za-z]|<!\\[CDATA\\[)").replace("tag", Ve).getRegex();
+var St = /^(?!bull |blockCode|fences|blockquote|heading|html)((?:.|\n(?![ \t]*\n|listInterrupt|fences|blockquote|heading|hr|html))+?)\n {0,3}(=+|-+)[ \t]*(?:\n+|$)/;
+var Re = (a7, e3, n2 = Pt.listInterruptsParagraph) => g3(a7).replace("listInterrupt", n2).replace(/bull/g, yt).replace(/blockCode/g, /(?: {4}| {0,3}\t)/).replace(/fences/g, / {0,3}(?:`{3,}(?=[^`\n]*(?:\n|$))|~{3,})/).replace(/blockquote/g, / {0,3}>/).replace(/heading/g, e3).replace(/hr/g, / {0,3}(?:(?:-[\t ]*){3,}|(?:_[ \t]*){3,}|(?:\*[ \t]*){3,})(?:\n+|$)/).replace(/html/g, Je).getRegex();
+var xt = Re(St, ue);
+var cn = /^(?:bull |blockCode)/;
+var pn = /^(?:[ \t]*(?:\n|$)|listInterrupt|fences|blockquote|heading|hr|html)/;
+var hn = /\n(?:[ \t]*\n|listInterrupt|fences|blockquote|heading|hr|html)/;
+var O3 = { ...Pt, lheadingStartBlocker: Re(cn, ue), lheadingLineInterrupt: Re(pn, ue), lheadingContInterrupt: Re(hn, ue) };
+var Ct = /^([^\n]+(?:\n(?!hr|heading|lheading|blockquote|fences|list|html|table|[ \t]+\n)[^\n]+)*)/;
+var dn = /^[^\n]+/;
+var Ye = /(?!\s*\])(?:\\[\s\S]|[^\[\]\\\n]|\n(?![ \t]*\n))+/;
+var fn = g3(/^ {0,3}\[(label)\]: *(?:\n[ \t]*)?([^<\s][^\s]*|<(?:\\.|[^\n<>\\])*>)(?:(?: +(?:\n[ \t]*)?| *\n[ \t]*)(title))? *(?:\n+|$)/).replace("label", Ye).replace("title", /(?:"(?:\\[^\n]|\\(?=\n)|[^"\\\n]|\n(?![ \t]*\n))*"|'(?:\\[^\n]|\\(?=\n)|[^'\\\n]|\n(?![ \t]*\n))*'|\((?:\\[^\n]|\\(?=\n)|[^()\\\n]|\n(?![ \t]*\n))*\))/).getRegex();
+var gn = g3(/^(bull)([ \t][^\n]*?)?(?:\n|$)/).replace(/bull/g, yt).getRegex();
+var et = /<!--(?:-?>|[\s\S]*?(?:-->|$))/;
+var kn = g3("^ {0,3}(?:<(script|pre|style|textarea)(?:[\\s>]|$)[\\s\\S]*?(?:</(?:script|pre|style|textarea)>[^\\n]*\\n*|$)|comment[^\\n]*(\\n+|$)|<(?=\\?)[\\s\\S]*?(?:\\?>[^\\n]*\\n*|$)|<![A-Z][\\s\\S]*?(?:>[^\\n]*\\n*|$)|<!\\[CDATA\\[[\\s\\S]*?(?:\\]\\]>[^\\n]*\\n*|$)|</?(tag)(?:[ \\t]+|\\n|/?>|$)[\\s\\S]*?(?:(?:\\n[ 	]*)+\\n|$)|<(?!(?:script|pre|style|textarea)(?![a-z0-9-]))([a-z][a-z0-9-]*)(?:attribute)*?[ \\t]*/?>(?=[ \\t]*(?:\\n|$))[\\s\\S]*?(?:(?:\\n[ 	]*)+\\n|$)|</[a-z][a-z0-9-]*[ \\t]*>(?=[ \\t]*(?:\\n|$))[\\s\\S]*?(?:(?:\\n[ 	]*)+\\n|$))", "i").replace("comment", et).replace("tag", Ve).replace("attribute", /[ \t]+[a-zA-Z:_][\w.:-]*(?:[ \t]*=[ \t]*"[^"\n]*"|[ \t]*=[ \t]*'[^'\n]*'|[ \t]*=[ \t]*[^\s"'=<>`]+)?/).getRegex();
+var Ee = (a7, e3 = ue, n2 = false) => g3(Ct).replace("hr", Le).replace("heading", e3).replace("|lheading", "").replace(n2 ? "table" : "|table", n2 ? O3.tableHeader : "").replace("blockquote", " {0,3}>").replace("fences", " {0,3}(?:`{3,}(?=[^`\\n]*(?:\\n|$))|~~~)[^\\n]*(?:\\n|$)").replace("list", a7).replace("html", Je).getRegex();
+var It = Ee(O3.listInterruptsParagraph);
+var _t = Ee(O3.listInterruptsParagraph, ue, true);
+function Lt(a7) {
+  return a7 === _t ? It : a7;
+}
+var tt = / {0,3}(?:[*+-]|\d{1,9}[.)])(?:[ \t]|\n|$)/;
+var mn = Ee(tt);
+var bt = / {0,3}> ?(?:(?!blank)(paragraph)|[^\n]*)(?:\n|$)/;
+var Et = (a7) => g3(/^(first)(?:next)*/).replace("first", g3(bt).replace("blank", /[ \t]*(?:\n|$)| {4}/).getRegex()).replace("next", g3(bt).replace("blank", /[ \t]*(?:\n|$)/).getRegex()).replace(/paragraph/g, a7).getRegex();
+var xn = Et(mn);
+var nt = { blockquote: xn, code: an, def: fn, fences: ln, heading: un, hr: Le, html: kn, lheading: xt, lheadingAfterDef: g3(xt).replace("(?: {4}| {0,3}\\t)|", "").getRegex(), list: gn, newline: on, paragraph: It, table: ge, text: dn };
+var bn = g3(/^header(?:\n((?:(?! *\n|hr|heading|blockquote|code|fences|list|html).*(?:\n|$))*)\n*|$)/).replace("header", wt).replace("hr", Le).replace("heading", ue).replace("blockquote", " {0,3}>").replace("code", "(?: {4}| {0,3}	)[^\\n]").replace("fences", " {0,3}(?:`{3,}(?=[^`\\n]*(?:\\n|$))|~~~)[^\\n]*(?:\\n|$)").replace("list", tt).replace("html", Je).getRegex();
+var Rn = { ...nt, table: bn, paragraph: _t };
+var At = / {0,3}#{1,6}(?:\s|$)/;
+var On = Re(St, At, /bull /);
+var Tn = { ...nt, blockquote: Et(Ee(tt, At)), html: g3(`^ *(?:comment(?: *\\n|\\s*$)|<(tag)[\\s\\S]+?</\\1>(?: *\\n{2,}|\\s*$)|<tag(?:"[^"]*"|'[^']*'|\\s[^'"/>\\s]*)*?/?>(?: *\\n{2,}|\\s*$))`).replace("comment", et).replace(/tag/g, "(?!(?:a|em|strong|small|s|cite|q|dfn|abbr|data|time|code|var|samp|kbd|sub|sup|i|b|u|mark|ruby|rt|rp|bdi|bdo|span|br|wbr|ins|del|img)\\b)\\w+(?!:|[^\\w\\s@]*@)\\b").getRegex(), def: /^ *\[([^\]]+)\]: *<?([^\s>]+)>?(?: +(["(][^\n]+[")]))? *(?:\n+|$)/, heading: /^(#{1,6})(.*)(?:\n+|$)/, fences: ge, lheading: /^(.+?)\n {0,3}(=+|-+) *(?:\n+|$)/, paragraph: g3(Ct).replace("hr", Le).replace("heading", ` *#{1,6} *[^
+]`).replace("|table", "").replace("blockquote", " {0,3}>").replace("|fences", "").replace("|list", "").replace("|html", "").replace("lheading", On).getRegex() };
+var wn = /^\\([!"#$%&'()*+,\-./:;<=>?@\[\]\\^_`{|}~])/;
+var Pn = /^(`+)([^`]|[^`][\s\S]*?[^`])\1(?!`)/;
+var $t = /^( {2,}|\\)\n(?!\s*$)[ \t]*/;
+var yn = /^(`+|[^`])(?:(?= {2,}\n)|[\s\S]*?(?:(?=[\\<!\[`*_]|\b_|$)|[^ ](?= {2,}\n)))/;
+var V2 = /[\p{P}\p{S}]/u;
+var ke = /[\s\p{P}\p{S}]/u;
+var me = /[^\s\p{P}\p{S}]/u;
+var Sn = g3(/^((?![*_])punctSpace)/, "u").replace(/punctSpace/g, ke).getRegex();
+var Cn = /[\p{Pi}\p{Ps}"']/u;
+var zt = /(?!~)[\p{P}\p{S}]/u;
+var In = /(?!~)[\s\p{P}\p{S}]/u;
+var _n = /(?:[^\s\p{P}\p{S}]|~)/u;
+var Ln = g3(/link|precode-code|html/, "g").replace("link", /\[(?:[^\[\]`]|(?<a>`+)[^`]+\k<a>(?!`))*?\]\((?:\\[\s\S]|[^\\\(\)]|\((?:\\[\s\S]|[^\\\(\)])*\))*\)/).replace("precode-", Ke ? "(?<!`)()" : "(^^|[^`])").replace("code", /(?<b>`+)[^`]+\k<b>(?!`)/).replace("html", /<(?! )(?:[^<>]*?>|(?=[^<>]*<))/).getRegex();
+var Mt = /^(?:\*+(?:((?!\*)punct)|([^\s*]))?)|^_+(?:((?!_)punct)|([^\s_]))?/;
+var En = g3(Mt, "u").replace(/punct/g, V2).getRegex();
+var An = g3(Mt, "u").replace(/punct/g, zt).getRegex();
+var $n = /^(?:\*+(?:((?!\*)(?!openQuote)punct)|([^\s*]))?)|^_+(?:((?!_)(?!openQuote)punct)|([^\s_]))?/;
+var zn = g3($n, "u").replace(/openQuote/g, Cn).replace(/punct/g, V2).getRegex();
+var Bt = "^[^_*]*?__[^_*]*?\\*[^_*]*?(?=__)|[^*]+(?=[^*])|(?!\\*)punct(\\*+)(?=[\\s]|$)|notPunctSpace(\\*+)(?!\\*)(?=punctSpace|$)|(?!\\*)punctSpace(\\*+)(?=notPunctSpace)|[\\s](\\*+)(?!\\*)(?=punct)|(?!\\*)punct(\\*+)(?!\\*)(?=punct)|notPunctSpace(\\*+)(?=notPunctSpace)";
+var Mn = g3(Bt, "gu").replace(/notPunctSpace/g, me).replace(/punctSpace/g, ke).replace(/punct/g, V2).getRegex();
+var Bn = g3(Bt, "gu").replace(/\(\?=\[\\s\]\|\$\)/g, "(?=~*(?:[\\s]|$))").replace(/\(\?=punctSpace\|\$\)/g, "(?=~*(?:punctSpace|$))").replace(/\(\?=notPunctSpace\)/g, `(?=~*${me.source})`).replace(/\(\?=punct\)/g, "(?=~*punct)").replace(/notPunctSpace/g, _n).replace(/punctSpace/g, In).replace(/punct/g, zt).getRegex();
+var Dn = "^[^_*]*?__[^_*]*?\\*[^_*]*?(?=__)|[^*]+(?=[^*])|(?!\\*)punct(\\*+)(?=[\\s]|$)|notPunctSpace(\\*+)(?!\\*)(?=punctSpace|$)|(?!\\*)[\\s](\\*+)(?=notPunctSpace)|[\\s](\\*+)(?!\\*)(?=punct)|(?!\\*)punct(\\*+)(?!\\*)(?=punct)|(?:(?!\\*)punct|notPunctSpace)(\\*+)(?!\\*)(?=notPunctSpace)";
+var qn = g3(Dn, "gu").replace(/notPunctSpace/g, me).replace(/punctSpace/g, ke).replace(/punct/g, V2).getRegex();
+var Hn = g3("^[^_*]*?\\*\\*[^_*]*?_[^_*]*?(?=\\*\\*)|[^_]+(?=[^_])|(?!_)punct(_+)(?=[\\s]|$)|notPunctSpace(_+)(?!_)(?=punctSpace|$)|(?!_)punctSpace(_+)(?=notPunctSpace)|[\\s](_+)(?!_)(?=punct)|(?!_)punct(_+)(?!_)(?=punct)", "gu").replace(/notPunctSpace/g, me).replace(/punctSpace/g, ke).replace(/punct/g, V2).getRegex();
+var jn = "^[^_*]*?\\*\\*[^_*]*?_[^_*]*?(?=\\*\\*)|[^_]+(?=[^_])|(?!_)punct(_+)(?=[\\s]|$)|notPunctSpace(_+)(?!_)(?=punctSpace|$)|(?!_)[\\s](_+)(?=notPunctSpace)|[\\s](_+)(?!_)(?=punct)|(?!_)punct(_+)(?!_)(?=punct)|(?:(?!_)punct|notPunctSpace)(_+)(?!_)(?=notPunctSpace)";
+var Fn = g3(jn, "gu").replace(/notPunctSpace/g, me).replace(/punctSpace/g, ke).replace(/punct/g, V2).getRegex();
+var Nn = g3(/^~~?(?:((?!~)punct)|[^\s~])/, "u").replace(/punct/g, V2).getRegex();
+var vn = "^[^~]+(?=[^~])|(?!~)punct(~~?)(?=[\\s]|$)|notPunctSpace(~~?)(?!~)(?=punctSpace|$)|(?!~)punctSpace(~~?)(?=notPunctSpace)|[\\s](~~?)(?!~)(?=punct)|(?!~)punct(~~?)(?!~)(?=punct)|notPunctSpace(~~?)(?=notPunctSpace)";
+var Zn = g3(vn, "gu").replace(/notPunctSpace/g, me).replace(/punctSpace/g, ke).replace(/punct/g, V2).getRegex();
+var Gn = /\\([!"#$%&'()*+,\-./:;<=>?@\[\]\\^_`{|}~])/g;
+var Wn = g3(/(`+)(?:[^`]|[^`][\s\S]*?[^`])\1(?!`)|`+|\\(punct)/, "gu").replace(/punct/g, V2).getRegex();
+var Un = g3(/^<(scheme:[^ \x00-\x1f<>]*|email)>/).replace("scheme", /[a-zA-Z][a-zA-Z0-9+.-]{1,31}/).replace("email", /[a-zA-Z0-9.!#$%&'*+/=?^_`{|}~-]+(@)[a-zA-Z0-9](?:[a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?(?:\.[a-zA-Z0-9](?:[a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?)+(?![-_])/).getRegex();
+var Qn = g3(et).replace("(?:-->|$)", "-->").getRegex();
+var Kn = g3("^comment|^</[a-zA-Z][a-zA-Z0-9-]*\\s*>|^<[a-zA-Z][a-zA-Z0-9-]*(?:attribute)*?\\s*/?>|^<\\?[\\s\\S]*?\\?>|^<![a-zA-Z]+\\s[\\s\\S]*?>|^<!\\[CDATA\\[[\\s\\S]*?\\]\\]>").replace("comment", Qn).replace("attribute", /\s+[a-zA-Z:_][\w.:-]*(?:\s*=\s*"[^"]*"|\s*=\s*'[^']*'|\s*=\s*[^\s"'=<>`]+)?/).getRegex();
+var Dt = /\[(?:\\[\s\S]|[^\[\]\\])*\]/;
+var _e = g3(/(?:\[(?:brackets|\\[\s\S]|[^\[\]\\])*\]|\\[\s\S]|`+(?!`)[^`]*?`+(?!`)|``+(?=\])|[^\[\]\\`])*?/).replace("brackets", Dt).getRegex();
+var Ae = /\\[^ \t\n\x00-\x1f]|\\(?=[ \t\n])|[^ \t\n\x00-\x1f\\()]/;
+var Xn = g3(/\((?:char)*\)/).replace("char", Ae).getRegex();
+var Vn = g3(/\((?:char|p1)*\)/).replace("char", Ae).replace("p1", Xn).getRegex();
+var Jn = g3(/\((?:char|p2)*\)/).replace("char", Ae).replace("p2", Vn).getRegex();
+var Yn = g3(/(?!<)(?:char|p3)+/).replace("char", Ae).replace("p3", Jn).getRegex();
+var er = g3(/^!?\[(label)\]\([ \t\n]*(href)(?:(?:[ \t]+(?:\n[ \t]*)?|\n[ \t]*)(title))?[ \t\n]*\)/).replace("label", _e).replace("href", g3(/<(?:\\.|[^\n<>\\])*>|bareHref|(?=\))/).replace("bareHref", Yn).getRegex()).replace("title", /"(?:\\[\s\S]|[^"\\])*"|'(?:\\[\s\S]|[^'\\])*'|\((?:\\[\s\S]|[^()\\])*\)/).getRegex();
+var tr = g3(/^!?\[(label)\]\[(ref)\]/).replace("label", _e).replace("ref", Ye).getRegex();
+var nr = g3(/^!?\[(ref)\](?:\[\])?/).replace("ref", Ye).getRegex();
+var Rt = /(?!\s*\])(?:\\[\s\S]|[^\[\]\\]){1,999}/;
+var rr = g3(/(?:[^\[\]\\`]*(?:\[(?:brackets|\\[\s\S]|[^\[\]\\])*\]|\\[\s\S]|`+(?!`)[^`]*?`+(?!`)|``+(?=\]))){0,999}?[^\[\]\\`]*?/).replace("brackets", Dt).getRegex();
+var sr = g3("reflink|nolink(?!\\()", "g").replace("reflink", g3(/^!?\[(label)\]\[(ref)\]/).replace("label", rr).replace("ref", Rt).getRegex()).replace("nolink", g3(/^!?\[(ref)\](?:\[\])?/).replace("ref", Rt).getRegex()).getRegex();
+var rt = /[hH][tT][tT][pP][sS]?|[fF][tT][pP]/;
+var qt = /[a-zA-Z0-9-_]+(?:\.[a-zA-Z0-9-_]*[a-zA-Z0-9])+(?![\w-])/;
+var Ht = g3(/[A-Za-z0-9._+-]+@domain/).replace("domain", qt).getRegex();
+var ir = g3(/(?:mailto:email|xmpp:email(?:\/[A-Za-z0-9@.]+)?)/).replace(/email/g, Ht).getRegex();
+var st = { anyPunctuation: Gn, anyPunctuationOutsideCode: Wn, autolink: Un, blockSkip: Ln, br: $t, code: Pn, del: ge, delLDelim: ge, delRDelim: ge, emStrongLDelim: En, emStrongRDelimAst: Mn, emStrongRDelimUnd: Hn, escape: wn, link: er, nolink: nr, punctuation: Sn, reflink: tr, reflinkSearch: sr, tag: Kn, text: yn, url: ge };
+var or = { ...st, emStrongLDelim: zn, emStrongRDelimAst: qn, emStrongRDelimUnd: Fn, link: g3(/^!?\[(label)\]\((.*?)\)/).replace("label", _e).getRegex(), reflink: g3(/^!?\[(label)\]\s*\[([^\]]*)\]/).replace("label", _e).getRegex() };
+function jt(a7) {
+  return g3(/^(?:emailHead[^a-zA-Z0-9](?=emailProtocol)|(`+|~+|[^`~])(?:(?=[`~])|(?= {2,}\n)|emailAhead[\s\S]*?(?:(?=[\\<!\[`*~_]|\b_|protocolStart(?:protocol):\/\/|wwwStart|$)|[^ ](?= {2,}\n)|[^a-zA-Z0-9](?=emailProtocol)emailTail)))/).replace("emailHead", a7 ? /[A-Za-z0-9.+-]+(?=@)|/ : "").replace("emailAhead", a7 ? /(?=[a-zA-Z0-9.!#$%&'*+\/=?_`{\|}~-]+@)|/ : "").replace("emailTail", a7 ? /|[^a-zA-Z0-9.!#$%&'*+\/=?_`{\|}~-](?=[a-zA-Z0-9.!#$%&'*+\/=?_`{\|}~-]+@)/ : "").replace("protocolStart", Ke ? "(?<![a-zA-Z])" : "").replace("protocol", rt).replace(/emailProtocol/g, /(?:mailto|xmpp):/).replace("wwwStart", Ke ? "(?<![^\\s*_~(])www\\." : "www\\.").getRegex();
+}
+function Ft(a7) {
+  return g3(a7).replace("\\b_", "\\b_| {2,}\\n").replace(/\{2,\}/g, "*").getRegex();
+}
+var Oe = { ...st, emStrongRDelimAst: Bn, emStrongLDelim: An, delLDelim: Nn, delRDelim: Zn, url: g3(/^emailProtocol|^((?:protocol):\/\/|www\.)(?:[a-zA-Z0-9\-]+\.?)+[^\s<]*|^email/).replace("emailProtocol", ir).replace("protocol", rt).replace("email", g3(Ht).replace("@", "(@)").getRegex()).getRegex(), del: /^(~~?)(?=[^\s~])((?:\\[\s\S]|[^\\])*?(?:\\[\s\S]|[^\s~\\]))\1(?=[^~]|$)/, text: jt(true) };
+var Nt = { ...Oe, br: g3($t).replace("{2,}", "*").getRegex(), text: Ft(Oe.text) };
+var Xe = { bare: g3(/(^|[^A-Za-z0-9._+-])[A-Za-z0-9._+-]+(?=@domain)/, "g").replace("domain", qt).getRegex(), urlStart: g3(/^(?:(?:protocol):\/\/|www\.[a-zA-Z0-9-]|(?:mailto|xmpp):)/).replace("protocol", rt).getRegex(), text: jt(false) };
+var ar = { ...Xe, text: Ft(Xe.text) };
+function vt(a7) {
+  if (a7.url === Oe.url) {
+    if (a7.text === Oe.text) return Xe;
+    if (a7.text === Nt.text) return ar;
+  }
+}
+var Te = { normal: nt, gfm: Rn, pedantic: Tn };
+var J3 = { normal: st, gfm: Oe, breaks: Nt, pedantic: or };
+var lr = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;", "'": "&#39;" };
+var Zt = (a7) => lr[a7];
+function D3(a7, e3) {
+  if (e3) {
+    if (O3.escapeTest.test(a7)) return a7.replace(O3.escapeReplace, Zt);
+  } else if (O3.escapeTestNoEncode.test(a7)) return a7.replace(O3.escapeReplaceNoEncode, Zt);
+  return a7;
+}
+function Wt(a7) {
+  return O3.numericCharacterReference.test(a7) ? a7.replace(O3.numericCharacterReferenceOrAmpersand, (e3, n2, t4) => {
+    if (n2 === void 0 && t4 === void 0) return "&amp;";
+    let s3 = n2 === void 0 ? Number.parseInt(t4, 16) : Number.parseInt(n2, 10);
+    return s3 === 0 || s3 > 1114111 || s3 >= 55296 && s3 <= 57343 ? "�" : s3 === 38 ? "&amp;" : String.fromCodePoint(s3);
+  }) : a7;
+}
+function it(a7) {
+  try {
+    a7 = encodeURI(a7).replace(O3.percentDecode, "%");
+  } catch {
+    return null;
+  }
+  return a7;
+}
+function $e(a7, e3) {
+  let t4 = a7.replace(O3.findPipe, (s3, r3, i3) => {
+    let o4 = r3;
+    for (; i3[o4 - 1] === "\\"; ) o4--;
+    return (r3 - o4) % 2 ? "|" : " |";
+  }).split(O3.splitPipe);
+  if (O3.tableContent.test(t4[0]) || t4.shift(), t4.length > 0 && !O3.tableContent.test(t4[t4.length - 1]) && t4.pop(), e3) for (t4.length > e3 && (t4.length = e3); t4.length < e3; ) t4.push("");
+  for (let s3 = 0; s3 < t4.length; s3++) {
+    let r3 = t4[s3], i3 = r3.search(O3.tableContent);
+    if (i3 === -1) {
+      t4[s3] = "";
+      continue;
+    }
+    let o4 = r3.length;
+    for (; !O3.tableContent.test(r3[o4 - 1]); ) o4--;
+    t4[s3] = r3.slice(i3, o4).replace(O3.slashPipe, "|");
+  }
+  return t4;
+}
+function Q3(a7, e3) {
+  let n2 = a7.length;
+  for (; n2 > 0 && a7[n2 - 1] === e3; ) n2--;
+  return a7.slice(0, n2);
+}
+function ze(a7) {
+  let e3 = a7.length;
+  for (; e3 > 0; ) {
+    let n2 = a7.charCodeAt(e3 - 1);
+    if (n2 !== 32 && n2 !== 9 && n2 !== 10) break;
+    e3--;
+  }
+  return a7.slice(0, e3);
+}
+function ot(a7) {
+  let e3 = a7.split(`
+`), n2 = e3.length - 1;
+  for (; n2 >= 0 && O3.blankLine.test(e3[n2]); ) n2--;
+  return e3.length - n2 <= 2 ? a7 : e3.slice(0, n2 + 1).join(`
+`);
+}
+function xe(a7, e3 = false) {
+  let n2 = e3 ? O3.multipleSpaceGlobal : O3.multipleSpaceTabGlobal, t4 = a7.trim().replace(n2, " ").toLowerCase();
+  return t4.includes("ı") ? t4.split("ı").map((s3) => s3.toUpperCase().toLowerCase()).join("ı") : t4.toUpperCase().toLowerCase();
+}
+function at(a7, e3) {
+  if (a7.indexOf(e3[0]) === -1 && a7.indexOf(e3[1]) === -1) return -1;
+  let n2 = 0;
+  for (let t4 = 0; t4 < a7.length; t4++) if (a7[t4] === "\\") t4++;
+  else if (a7[t4] === e3[0]) n2++;
+  else if (a7[t4] === e3[1] && (n2--, n2 < 0)) return t4;
+  return n2 > 0 ? -2 : -1;
+}
+var ur = `?!.,:*_'"~`;
+function cr(a7) {
+  return a7 >= 48 && a7 <= 57 || a7 >= 65 && a7 <= 90 || a7 >= 97 && a7 <= 122;
+}
+function Ut(a7) {
+  let e3 = a7.length, n2;
+  for (; e3 > 0; ) {
+    let t4 = a7[e3 - 1];
+    if (t4 === ")") {
+      if (n2 === void 0) {
+        n2 = 0;
+        for (let s3 = 0; s3 < e3; s3++) a7[s3] === "(" ? n2-- : a7[s3] === ")" && n2++;
+      }
+      if (n2 <= 0) break;
+      n2--, e3--;
+    } else if (t4 === ";") {
+      let s3 = e3 - 2;
+      for (; s3 >= 0 && cr(a7.charCodeAt(s3)); ) s3--;
+      e3 = s3 >= 0 && s3 < e3 - 2 && a7[s3] === "&" ? s3 : e3 - 1;
+    } else if (ur.includes(t4)) e3--;
+    else break;
+  }
+  return e3;
+}
+var te = /* @__PURE__ */ new WeakMap();
+function lt(a7) {
+  let e3 = { "*": -1, _: -1 }, n2 = -1, t4 = a7.length;
+  for (let s3 = 0; s3 < t4; s3++) {
+    let r3 = a7[s3];
+    if (r3 !== "*" && r3 !== "_" && r3 !== "~") continue;
+    let i3 = s3 === 0 ? `
+` : a7[s3 - 1], o4 = s3 + 1;
+    for (; o4 < t4 && a7[o4] === r3; ) o4++;
+    i3 !== " " && i3 !== "	" && i3 !== `
+` && i3 !== "\r" && i3 !== "\f" && (r3 === "~" ? n2 = s3 : e3[r3] = s3), s3 = o4 - 1;
+  }
+  return { maskedSrc: a7, lastPossibleEmStrongCloserIndex: e3, lastPossibleDelCloserIndex: n2 };
+}
+function Gt(a7) {
+  let e3 = { "*": [], _: [] }, n2 = { "*": [], _: [] }, t4 = a7.length;
+  for (let r3 = 0; r3 < t4; r3++) {
+    let i3 = a7[r3];
+    if (i3 !== "*" && i3 !== "_") continue;
+    let o4 = r3 === 0 ? `
+` : a7[r3 - 1], u3 = r3 + 1;
+    for (; u3 < t4 && a7[u3] === i3; ) u3++;
+    o4 !== " " && o4 !== "	" && o4 !== `
+` && o4 !== "\r" && o4 !== "\f" && (e3[i3].push(r3), n2[i3].push(u3 - r3)), r3 = u3 - 1;
+  }
+  let s3 = { "*": [], _: [] };
+  for (let r3 of ["*", "_"]) {
+    let i3 = n2[r3], o4 = new Array(i3.length), u3 = 0;
+    for (let c3 = i3.length - 1; c3 >= 0; c3--) u3 += i3[c3], o4[c3] = u3;
+    s3[r3] = o4;
+  }
+  return { closerRunStarts: e3, closerCharSuffix: s3 };
+}
+function Qt(a7, e3, n2) {
+  let t4 = e3 === void 0 ? {} : lt(e3);
+  n2 && (t4.tag = n2);
+  let s3 = te.get(a7);
+  s3 ? s3.push(t4) : te.set(a7, [t4]);
+}
+function Kt(a7) {
+  let e3 = te.get(a7);
+  e3 && (e3.pop(), e3.length === 0 && te.delete(a7));
+}
+function Me(a7, e3, n2) {
+  let t4 = te.get(a7)?.at(-1);
+  return t4?.maskedSrc === e3 ? t4.lastPossibleEmStrongCloserIndex[n2] : lt(e3).lastPossibleEmStrongCloserIndex[n2];
+}
+function Xt(a7, e3, n2, t4) {
+  let s3 = te.get(a7)?.at(-1), r3;
+  s3 && s3.maskedSrc === e3 ? (s3.closerRunIndex || (s3.closerRunIndex = Gt(e3)), r3 = s3.closerRunIndex) : r3 = Gt(e3);
+  let i3 = r3.closerRunStarts[n2], o4 = 0, u3 = i3.length;
+  for (; o4 < u3; ) {
+    let c3 = o4 + u3 >>> 1;
+    i3[c3] < t4 ? o4 = c3 + 1 : u3 = c3;
+  }
+  return o4 < i3.length ? r3.closerCharSuffix[n2][o4] : 0;
+}
+function Be(a7, e3) {
+  let n2 = te.get(a7)?.at(-1);
+  return n2?.maskedSrc === e3 ? n2.lastPossibleDelCloserIndex : lt(e3).lastPossibleDelCloserIndex;
+}
+function ut(a7, e3) {
+  let n2 = te.get(a7)?.at(-1)?.tag;
+  return n2 && n2.currentSrc === e3 ? n2 : void 0;
+}
+function we(a7, e3) {
+  let n2 = a7.lastGt ??= a7.src.lastIndexOf(">");
+  if (n2 <= e3) return false;
+  let t4 = a7.src, s3 = t4.charCodeAt(e3 + 1);
+  return s3 === 63 ? (a7.lastPiEnd ??= t4.lastIndexOf("?>")) >= e3 + 2 : s3 === 33 ? t4.charCodeAt(e3 + 2) === 45 && t4.charCodeAt(e3 + 3) === 45 ? (a7.lastCommentEnd ??= t4.lastIndexOf("-->")) >= e3 + 2 : t4.startsWith("<![CDATA[", e3) ? (a7.lastCdataEnd ??= t4.lastIndexOf("]]>")) >= e3 + 9 : n2 >= e3 + 3 : true;
+}
+function De(a7, e3 = 0) {
+  let n2 = e3, t4 = "";
+  for (let s3 of a7) if (s3 === "	") {
+    let r3 = 4 - n2 % 4;
+    t4 += " ".repeat(r3), n2 += r3;
+  } else t4 += s3, n2++;
+  return t4;
+}
+function ct(a7, e3, n2) {
+  let t4 = n2.blockquoteFenceClose.exec(a7)?.[1];
+  return t4 && t4[0] === e3[0] && t4.length >= e3.length;
+}
+function Vt(a7, e3) {
+  let n2 = 0, t4 = 0;
+  for (; a7[t4] === " " || a7[t4] === "	"; ) {
+    let s3 = a7[t4] === "	" ? 4 - n2 % 4 : 1;
+    if (n2 + s3 > e3) return n2 < e3 ? " ".repeat(n2 + s3 - e3) + a7.slice(t4 + 1) : a7.slice(t4);
+    n2 += s3, t4++;
+  }
+  return a7.slice(t4);
+}
+function Jt(a7) {
+  let e3 = "", n2 = 0;
+  for (let t4 = 0; t4 < a7.length; t4++) {
+    let s3 = a7[t4], r3 = "", i3 = 0, o4 = 0, u3 = 0, c3 = 0, l3 = 0;
+    for (; l3 < s3.length && u3 < c3 + 4; l3++) if (s3[l3] === " " || s3[l3] === "	") u3 += s3[l3] === " " ? 1 : 4 - u3 % 4;
+    else if (s3[l3] === ">" && (!e3 || i3 < n2)) r3 += " ".repeat(u3 - r3.length) + ">", u3++, i3++, o4 = l3 + 1, c3 = u3 + +(s3[o4] === " " || s3[o4] === "	");
+    else break;
+    i3 !== n2 && (e3 = "");
+    let h3 = i3 ? r3 + " ".repeat(u3 - r3.length) + s3.slice(l3) : s3, p3 = h3.slice(c3);
+    if (e3) {
+      if (!ct(p3, e3, O3)) {
+        s3[o4] === "	" && r3.length % 4 !== 3 && (r3 += " ".repeat(4 - r3.length % 4), o4++), a7[t4] = r3 + s3.slice(o4);
+        continue;
+      }
+      e3 = "";
+    } else {
+      if (O3.blockquoteListItemStart.test(p3)) break;
+      e3 = O3.blockquoteFenceOpen.exec(p3)?.[1] ?? "", n2 = i3;
+    }
+    a7[t4] = h3;
+  }
+}
+var Ne = J3.normal.tag;
+var ht = J3.normal.autolink;
+function pr(a7, e3) {
+  let n2 = "";
+  for (let t4 = 0; t4 < a7.length; t4++) {
+    if (a7[t4] === "`") {
+      let s3 = e3.inline.code.exec(a7.slice(t4));
+      if (s3) {
+        n2 += s3[0], t4 += s3[0].length - 1;
+        continue;
+      }
+    }
+    if (a7[t4] === "\\" && (a7[t4 + 1] === "[" || a7[t4 + 1] === "]")) {
+      n2 += a7[t4 + 1], t4++;
+      continue;
+    }
+    n2 += a7[t4];
+  }
+  return n2;
+}
+function Yt(a7, e3, n2, t4, s3) {
+  let r3 = e3.href, i3 = e3.title || null, o4 = pr(a7[1], s3), u3 = a7[0].charAt(0) === "!", c3 = t4.state.inLink, l3 = t4.state.linkEmitted, h3 = t4.state.inRawBlock;
+  t4.state.inLink = true, t4.state.linkEmitted = false;
+  let p3 = t4.inlineTokens(a7[1]), f4 = t4.state.linkEmitted;
+  if (t4.state.linkEmitted = l3, t4.state.inLink = c3, !u3) {
+    if (f4) {
+      t4.state.inRawBlock = h3;
+      return;
+    }
+    t4.state.linkEmitted = true;
+  }
+  return { type: u3 ? "image" : "link", raw: n2, href: r3, title: i3, text: o4, tokens: p3 };
+}
+function hr(a7, e3, n2, t4) {
+  let s3 = n2.other.indentCodeCompensation.exec(a7);
+  if (s3 === null) return e3;
+  let r3 = s3[1].length;
+  return e3.split(`
+`).map((i3) => {
+    let o4 = n2.other.beginningSpace.exec(i3);
+    if (o4 === null) return i3;
+    let [u3] = o4, c3 = u3.indexOf("	");
+    if (c3 !== -1 && c3 < r3) {
+      if (t4) return " ".repeat(4 - r3) + i3.slice(c3 + 1);
+      if (a7[r3] === "~") return i3;
+    }
+    return i3.slice(Math.min(u3.length, r3));
+  }).join(`
+`);
+}
+function qe(a7, e3, n2) {
+  return a7.includes("	") ? a7.replace(n2.leadingSpaceTab, (t4) => De(t4, e3)) : a7;
+}
+function He(a7) {
+  let e3 = a7.indexOf(`
+`);
+  return e3 < 0 ? a7 : a7.slice(0, e3);
+}
+function en(a7, e3, n2) {
+  let t4 = e3.listTextInterrupt.exec(a7);
+  return !t4 || n2 && t4[0] === "|";
+}
+function tn(a7, e3, { other: n2 }) {
+  if (a7 === "?") return a7;
+  if (a7) return ct(e3, a7, n2) ? "" : a7;
+  let t4 = 0;
+  for (; t4 < 3 && e3[t4] === " "; ) t4++;
+  return e3[t4] === "<" || e3[t4] === ">" || n2.blockquoteListItemStart.test(e3) ? "?" : e3[t4] !== "`" && e3[t4] !== "~" ? "" : n2.blockquoteFenceOpen.exec(e3)?.[1] ?? "";
+}
+function dr(a7, e3, n2, t4, s3) {
+  let r3 = n2.split(`
+`), i3 = 0, o4 = 0;
+  for (let u3 of a7) {
+    if (!e3.startsWith(u3.raw, i3)) return;
+    let c3 = o4, l3 = u3.raw.split(`
+`);
+    if (i3 += u3.raw.length, o4 += l3.length - 1, u3.type !== "code" || u3.codeBlockStyle === "indented") continue;
+    let h3 = l3.at(-1) ? l3 : l3.slice(0, -1), p3 = s3.blockquoteFenceOpen.exec(h3[0])?.[1], f4 = s3.blockquoteFenceClose.exec(h3.at(-1))?.[1];
+    if (!p3) continue;
+    let d3 = s3.indentCodeCompensation.exec(u3.raw)?.[1].length ?? 0, P4 = r3.slice(c3 + 1, c3 + h3.length - (f4?.[0] === p3[0] && f4.length >= p3.length ? 1 : 0));
+    if (!P4.some((L2) => L2.includes("	"))) continue;
+    let x4 = P4.map((L2) => Vt(L2, t4 + d3)).join(`
+`);
+    u3.text = !x4 || x4.endsWith(`
+`) ? x4 + `
+` : x4;
+  }
+}
+function nn(a7, e3, n2) {
+  let t4 = a7, s3;
+  for (; !e3.test(t4) && (s3 = n2.other.nestedBlockMarker.exec(t4)); ) t4 = t4.slice(s3[0].length);
+  return t4;
+}
+function rn(a7, e3, n2, t4, s3) {
+  if (!e3.includes("<")) return false;
+  let r3 = t4.inline.tag === Ne, i3 = t4.inline.autolink === ht, o4 = r3 || i3 ? ut(s3, a7) ?? { src: a7, currentSrc: a7 } : void 0, u3 = o4 ? o4.src.length - a7.length : 0, c3 = o4 ? o4.lastGt ??= o4.src.lastIndexOf(">") : 0;
+  if (r3 && i3 && c3 <= u3 + n2) return false;
+  for (let l3 = 0; l3 < e3.length; l3++) {
+    if (e3[l3] === "\\") {
+      l3++;
+      continue;
+    }
+    if (e3[l3] === "`") {
+      let d3 = t4.inline.code.exec(e3.slice(l3));
+      if (d3) {
+        l3 += d3[0].length - 1;
+        continue;
+      }
+    }
+    if (e3[l3] !== "<") continue;
+    let h3 = u3 + n2 + l3;
+    if (r3 && i3 && c3 <= h3) return false;
+    let p3 = a7.slice(n2 + l3), f4 = (!r3 || we(o4, h3) ? t4.inline.tag.exec(p3) : null) || (!i3 || c3 > h3 ? t4.inline.autolink.exec(p3) : null);
+    if (f4) {
+      if (f4[0].length > e3.length - l3) return true;
+      l3 += f4[0].length - 1;
+    }
+  }
+  return false;
+}
+function pt(a7) {
+  if (!a7) return false;
+  let e3 = a7.length - 1;
+  for (; e3 >= 0 && a7[e3].type === "space"; ) {
+    if (a7[e3].raw.includes(`
+`)) return false;
+    e3--;
+  }
+  let n2 = a7[e3];
+  return !n2 || n2.raw.endsWith(`
+`) ? false : n2.type === "paragraph" || n2.type === "text" || n2.type === "def" ? true : n2.type === "list" ? pt(n2.items.at(-1)?.tokens) : n2.type === "blockquote" ? pt(n2.tokens) : false;
+}
+function je(a7, e3) {
+  return e3?.lineColumn?.(a7.length - a7.indexOf(`
+`) - 1) === -1;
+}
+function Fe(a7, e3) {
+  if (!a7 || !e3.other.tableDelimiter.test(a7[2])) return;
+  let n2 = $e(a7[1]), t4 = $e(a7[2]);
+  if (n2.length === t4.length) return [n2, t4];
+}
+var fr = /* @__PURE__ */ new Set(["code", "heading", "hr", "html", "table"]);
+var w4 = class a4 {
+  options;
+  rules;
+  lexer;
+  constructor(e3) {
+    this.options = e3 || j3;
+  }
+  space(e3) {
+    let n2 = this.rules.block.newline.exec(e3);
+    if (n2 && n2[0].length > 0) return { type: "space", raw: n2[0] };
+  }
+  code(e3) {
+    let n2 = this.lexer?.state.lastToken?.type;
+    if (!this.options.pedantic && (n2 === "def" || this.options.gfm && (n2 === "paragraph" || n2 === "text"))) return;
+    let t4 = this.rules.block.code.exec(e3);
+    if (t4) {
+      let s3 = this.options.pedantic ? t4[0] : ot(t4[0]), r3 = s3.replace(this.rules.other.codeRemoveIndent, "");
+      return { type: "code", raw: s3, codeBlockStyle: "indented", text: r3 };
+    }
+  }
+  fences(e3) {
+    let n2 = this.rules.block.fences.exec(e3);
+    if (n2) {
+      let t4 = n2[0], s3 = hr(t4, n2[3] || "", this.rules, this.lexer.state.top && !this.lexer.state.inBlockquote);
+      n2[3] !== void 0 && (s3 === "" || s3.endsWith(`
+`)) && (s3 += `
+`);
+      let r3 = n2[2];
+      if (r3) {
+        let i3 = 0, o4 = r3.length;
+        for (; i3 < o4 && (r3[i3] === " " || r3[i3] === "	"); ) i3++;
+        for (; o4 > i3 && (r3[o4 - 1] === " " || r3[o4 - 1] === "	"); ) o4--;
+        r3 = r3.slice(i3, o4).replace(this.rules.inline.anyPunctuation, "$1");
+      }
+      return { type: "code", raw: t4, lang: r3, text: s3 };
+    }
+  }
+  heading(e3) {
+    let n2 = this.rules.block.heading.exec(e3);
+    if (n2) {
+      let t4 = n2[2].trim();
+      if (this.rules.other.endingHash.test(t4)) {
+        let s3 = Q3(t4, "#");
+        (this.options.pedantic || !s3 || this.rules.other.endingSpaceTabChar.test(s3)) && (t4 = s3.trim());
+      }
+      return { type: "heading", raw: Q3(n2[0], `
+`), depth: n2[1].length, text: t4, tokens: this.lexer.inline(t4) };
+    }
+  }
+  hr(e3) {
+    let n2 = this.rules.block.hr.exec(e3);
+    if (n2) return { type: "hr", raw: Q3(n2[0], `
+`) };
+  }
+  blockquote(e3) {
+    let n2 = this.rules.block.blockquote.exec(e3);
+    if (n2) {
+      let t4 = Q3(n2[0], `
+`).split(`
+`), s3 = t4.length, r3 = [], i3 = [], { pedantic: o4, gfm: u3 } = this.options, c3 = u3 && !o4, { state: l3 } = this.lexer, { other: h3 } = this.rules, { top: p3, lineColumn: f4, inBlockquote: d3, lastToken: P4 } = l3, x4 = n2[0].includes("	"), L2 = f4 && x4 ? /* @__PURE__ */ new Map() : void 0, $3 = 0, k3 = 0, E2 = 0, m3, z4 = "";
+      l3.inBlockquote = true, l3.lineColumn = L2 && ((b2) => L2.get($3 - 1 - b2) ?? 0);
+      try {
+        for (; k3 < s3; ) {
+          let b2 = m3 ? s3 : k3;
+          for (; b2 < s3 && !h3.blockquoteStart.test(t4[b2]) && !(b2 > k3 && c3 && h3.tableDelimiterRow.test(t4[b2])); ) b2++;
+          for (; b2 < s3 && h3.blockquoteStart.test(t4[b2]); ) b2++;
+          let R2 = t4.slice(k3, b2);
+          x4 && !m3 && p3 && !d3 && Jt(R2);
+          let S2 = E2;
+          for (let I2 = 0; I2 < R2.length; I2++) {
+            let y3 = R2[I2];
+            if (y3[0] === ">" || h3.blockquoteStart.test(y3)) {
+              let T3 = y3.indexOf(">") + 1;
+              y3 = y3.slice(T3);
+              let F3 = y3[0] === " " || y3[0] === "	";
+              if (x4) {
+                let A4 = (f4?.(e3.length - S2) ?? 0) + T3;
+                y3[0] === "	" && m3?.type !== "blockquote" && (y3 = qe(y3, A4, h3)), L2?.set($3, A4 + Number(F3));
+              }
+              F3 && (y3 = y3.slice(1));
+            } else !m3 && I2 && h3.listSetextUnderline.test(y3) ? y3 = "    " + y3.trimStart() : m3?.type === "list" && c3 && h3.tableDelimiterRow.test(y3) && (y3 = y3.trimStart());
+            S2 += t4[k3 + I2].length + 1, $3 += y3.length + 1, R2[I2] = y3;
+          }
+          let M2 = R2.join(`
+`);
+          if (m3) {
+            let I2 = m3.raw + z4, y3 = I2 + `
+` + M2;
+            l3.lastToken = i3.at(-1), l3.top = p3;
+            let T3 = this[m3.type](y3);
+            i3.push(T3);
+            let F3 = T3.raw.slice(I2.length).split(`
+`).length - 1;
+            if (m3.type === "blockquote") {
+              y3.slice(T3.raw.length) === `
+` && (F3 = R2.length);
+              let A4 = r3.pop();
+              r3.push(A4.slice(0, Math.max(0, A4.length - z4.length - m3.text.length)) + T3.text);
+            }
+            for (let A4 = 0; A4 < F3; A4++) {
+              let pe = t4[k3++];
+              E2 += pe.length + 1, m3.type === "list" && r3.push(h3.blockquoteStart.test(pe) ? R2[A4] : pe);
+            }
+            if (m3 = void 0, k3 === s3 || !h3.blockquoteStart.test(t4[k3])) break;
+            continue;
+          }
+          if (k3 = b2, E2 = S2, r3.push(M2), l3.top = true, l3.lastToken = P4, this.lexer.blockTokens(M2, i3, true), b2 === s3) break;
+          let C3 = i3.length - 1;
+          if (z4 = "", !o4) for (; i3[C3]?.type === "space"; ) z4 = i3[C3--].raw + z4;
+          let G2 = i3[C3]?.type;
+          if (fr.has(G2) || G2 === "list" && !o4 && !pt(i3[C3].items.at(-1)?.tokens)) break;
+          (G2 === "blockquote" || G2 === "list") && (m3 = i3[C3], i3.length = C3);
+        }
+      } finally {
+        l3.lineColumn = f4, l3.top = p3, l3.inBlockquote = d3, l3.lastToken = P4;
+      }
+      return { type: "blockquote", raw: e3.slice(0, E2 - 1), tokens: i3, text: r3.join(`
+`) };
+    }
+  }
+  list(e3) {
+    let { block: n2, other: t4 } = this.rules, s3 = n2.list.exec(e3);
+    if (s3) {
+      let { state: r3, inlineQueue: i3 } = this.lexer, { pedantic: o4, gfm: u3 } = this.options, c3 = u3 && !o4;
+      if (!o4 && r3.lastToken?.type === "text" && !t4.listInterruptsParagraph.test(e3)) return;
+      let l3 = e3, h3 = s3[1].trim(), p3 = h3.length > 1, f4 = { type: "list", raw: "", ordered: p3, start: p3 ? +h3.slice(0, -1) : "", loose: false, items: [] }, d3 = t4.listItemRegex(p3 ? "\\d{1,9}\\" + h3.slice(-1) : o4 ? "[*+-]" : "\\" + h3), { lineColumn: P4, top: x4 } = r3, L2 = [], $3 = false, k3 = !this.options.pedantic && this.fences === a4.prototype.fences && !this.options.extensions?.block?.length, E2 = [];
+      for (; e3 && (s3 = d3.exec(e3)) && !n2.hr.test(e3); ) {
+        let b2 = "", R2, S2 = P4?.(e3.length) ?? 0, M2 = e3;
+        e3 = e3.slice(s3[0].length);
+        let C3 = He(s3[2]), G2 = s3[1].length, I2 = o4 ? De(C3, G2) : qe(C3, S2 + G2, t4), y3 = t4.blankLine.test(I2), T3 = y3 ? He(e3) : "", F3 = y3 ? 1 : I2.search(t4.nonSpaceChar);
+        F3 > 4 && (F3 = 1);
+        let A4 = o4 ? 2 : G2 + F3;
+        if (o4 ? b2 = I2.replace(t4.leadingSpaceTab, "") : y3 || (I2 = I2.slice(F3), b2 = I2), y3 && t4.blankLine.test(T3)) do
+          e3 = e3.slice(T3.length + 1), T3 = He(e3);
+        while (e3 && t4.blankLine.test(T3));
+        else if (e3) {
+          let he = t4.nextBulletRegex(A4), de = t4.hrRegex(A4), gt = t4.fencesBeginRegex(A4), kt = (o4 ? t4.pedanticHeadingBeginRegex : t4.headingBeginRegex)(A4), mt = t4.htmlBeginRegex(A4), sn = t4.blockquoteBeginRegex(A4), re = false, B3 = o4 ? -2 : -1, be = 0, ye = 0, Se = "";
+          for (; e3; ) {
+            let ve = He(e3);
+            if (T3 = o4 ? ve.replace(t4.listReplaceNesting, "  ") : ve, he.test(T3) || sn.test(T3) || gt.test(T3) || kt.test(T3) || mt.test(T3) || de.test(T3)) break;
+            let se = o4 ? T3 : qe(T3, 0, t4);
+            if (se.search(t4.nonSpaceChar) >= A4 || t4.blankLine.test(T3)) b2 += `
+` + se.slice(A4), re = false;
+            else {
+              if (y3) break;
+              let ee = c3 && t4.tableDelimiterRow.test(T3);
+              if (!o4 && !re) {
+                let N2 = false, W = "";
+                for (let v3 of b2.slice(ye).split(`
+`)) {
+                  if (Se = tn(Se, v3, this.rules), B3 === -2) continue;
+                  let oe = v3.search(t4.nonSpaceChar);
+                  if (ye += v3.length + 1, W && (oe < 0 || oe >= B3)) {
+                    W = tn(W, v3.slice(B3), this.rules);
+                    continue;
+                  }
+                  if (W = "", ee && oe < 0 && B3 > 0 && !be) {
+                    N2 = true;
+                    continue;
+                  }
+                  if (N2 && oe >= B3 + 4) continue;
+                  if (N2 = false, B3 >= 0 && oe >= 0) {
+                    let U2 = v3.slice(oe);
+                    if (oe >= B3 + 4 || en(U2, t4, ee) || ee && t4.blockquoteListItemStart.test(U2) && !t4.listInterruptsParagraph.test(U2)) continue;
+                  }
+                  B3 = -1;
+                  let X = ee ? De(v3, S2 + A4) : v3, ae = X.includes("	") ? X : nn(X, de, this.rules), Ce = ae.search(t4.nonSpaceChar);
+                  if (Ce < 0) continue;
+                  let Ie = ae.slice(Ce);
+                  if (Ce < 4 && en(Ie, t4, ee)) {
+                    B3 = X.length - Ie.length;
+                    let U2 = X.indexOf(">");
+                    ee && U2 >= 0 && U2 < B3 && (B3 = U2), be = ae === X ? B3 + 4 : 0;
+                  } else if (ee && ae !== X && !t4.blockquoteStart.test(X)) {
+                    if (Ie[0] === "<") {
+                      let U2 = ae + b2.slice(ye - 1);
+                      n2.html.exec(U2)?.[0] === U2 && (W = "?");
+                    } else W = t4.blockquoteFenceOpen.exec(ae)?.[1] ?? "";
+                    B3 = X.length - ae.length, be = 0, N2 = true;
+                  } else Ce < 4 && "`~<".includes(Ie[0]) && (B3 = -2);
+                }
+                if (W || Se && Se !== "?") break;
+                N2 && (B3 = -1);
+              }
+              let ie = I2;
+              if (!o4 && !b2.includes(`
+`) && !I2.includes("	") && (ie = nn(I2, de, this.rules), t4.blankLine.test(ie))) break;
+              let Ze = !re && ie.replace(t4.tabCharGlobal, "    ").search(t4.nonSpaceChar) >= 4;
+              if (!re) {
+                if (Ze && B3 < 0 || gt.test(ie) || kt.test(ie) || mt.test(ie) || de.test(ie)) break;
+                if (!o4) {
+                  let N2 = I2.replace(t4.nestedContainerMarkers, "");
+                  if (n2.fences.test(N2) || n2.heading.test(N2) || n2.hr.test(N2)) break;
+                }
+              }
+              let Ge = !o4 && t4.listSetextUnderline.test(T3) && (Ze || re || !T3.includes("	") && n2.lheading.test(`${I2}
+${T3}`)) ? " ".repeat(Ze ? be : B3 >= 0 && !be ? 0 : 4) + T3.trimStart() : T3;
+              ee && ((R2 ??= /* @__PURE__ */ new Set()).add(b2.length + 1), Ge = T3.trimStart());
+              let We = !o4 && !re && se.startsWith("    ") ? n2.list.exec(I2) : null;
+              if (We?.[2]) {
+                let N2 = We[1].length, W = qe(We[2], N2, t4), v3 = W.search(t4.nonSpaceChar);
+                v3 > 0 && v3 <= 4 && !t4.nestedBlockMarker.test(W.slice(v3)) && se.search(t4.nonSpaceChar) >= N2 + v3 && t4.listInterruptsParagraph.test(se.slice(N2 + v3)) && (Ge = `    ${se}`);
+              }
+              b2 += `
+` + Ge, ye = b2.length + 1, re = true;
+            }
+            y3 = t4.blankLine.test(T3), e3 = e3.slice(ve.length + 1), I2 = se.slice(A4);
+          }
+        }
+        let pe = M2.slice(0, M2.length - e3.length);
+        if (f4.loose || (f4.loose = $3, $3 = t4.doubleBlankLine.test(pe)), R2 || c3 && b2.includes("	") && b2.split(`
+`).some((he) => t4.tableDelimiterRow.test(he.trimStart().replace(t4.nestedContainerMarkers, "")))) {
+          let he = f4.items.length;
+          L2[he] = (de) => R2?.has(f4.items[he].text.length - de) ? -1 : S2 + A4;
+        }
+        f4.items.push({ type: "list_item", raw: pe, task: !!u3 && t4.listIsTask.test(b2), loose: false, text: b2, tokens: [] }), k3 && E2.push(A4);
+      }
+      let m3 = f4.items.at(-1);
+      if (m3) m3.raw = ze(m3.raw), m3.text = ze(m3.text);
+      else return;
+      f4.raw = ze(l3.slice(0, l3.length - e3.length));
+      let z4 = [];
+      for (let b2 = 0; b2 < f4.items.length; b2++) {
+        let R2 = f4.items[b2];
+        r3.top = false, z4.push(i3.length), r3.lineColumn = L2[b2];
+        try {
+          R2.tokens = this.lexer.blockTokens(R2.text, []);
+        } finally {
+          r3.lineColumn = P4, r3.top = x4;
+        }
+        if (k3 && R2.raw.includes("	") && R2.tokens.some((S2) => S2.type === "code") && dr(R2.tokens, R2.text, R2.raw, E2[b2], t4), !f4.loose) {
+          for (let S2 of R2.tokens) if (S2.type === "space" && t4.anyLine.test(S2.raw)) {
+            f4.loose = true;
+            break;
+          }
+        }
+      }
+      for (let b2 = 0; b2 < f4.items.length; b2++) {
+        let R2 = f4.items[b2], S2 = R2.tokens[0];
+        if (R2.task && (S2?.type === "text" || S2?.type === "paragraph")) {
+          R2.text = R2.text.replace(t4.listReplaceTask, ""), S2.raw = S2.raw.replace(t4.listReplaceTask, ""), S2.text = S2.text.replace(t4.listReplaceTask, "");
+          for (let C3 = z4[b2]; C3 < i3.length; C3++) if (i3[C3].tokens === S2.tokens) {
+            i3[C3].src = i3[C3].src.replace(t4.listReplaceTask, "");
+            break;
+          }
+          let M2 = t4.listTaskCheckbox.exec(R2.raw);
+          if (M2) {
+            let C3 = { type: "checkbox", raw: M2[0] + " ", checked: M2[0][1] === "x" || M2[0][1] === "X" };
+            R2.checked = C3.checked, f4.loose ? S2.tokens ? (S2.raw = C3.raw + S2.raw, S2.text = C3.raw + S2.text, S2.tokens.unshift(C3)) : R2.tokens.unshift({ type: "paragraph", raw: C3.raw, text: C3.raw, tokens: [C3] }) : R2.tokens.unshift(C3);
+          }
+        } else R2.task && (R2.task = false);
+        if (f4.loose) {
+          R2.loose = true;
+          for (let M2 of R2.tokens) M2.type === "text" && (M2.type = "paragraph");
+        }
+      }
+      return f4;
+    }
+  }
+  html(e3) {
+    let n2 = this.rules.block.html.exec(e3);
+    if (n2) {
+      let t4 = this.lexer.state.lastToken?.type;
+      if (!this.options.pedantic && (t4 === "paragraph" || t4 === "text") && !this.rules.other.htmlBeginRegex(4).test(e3)) return;
+      let s3 = ot(n2[0]);
+      return { type: "html", block: true, raw: s3, pre: n2[1] === "pre" || n2[1] === "script" || n2[1] === "style", text: s3 };
+    }
+  }
+  def(e3) {
+    let n2 = this.rules.block.def.exec(e3);
+    if (n2) {
+      if (!this.rules.other.startAngleBracket.test(n2[2]) && at(n2[2], "()") !== -1) return;
+      let t4 = xe(n2[1], this.options.pedantic), s3 = n2[2] ? n2[2].replace(this.rules.other.hrefBrackets, "$1").replace(this.rules.inline.anyPunctuation, "$1") : "", r3 = n2[3] ? n2[3].substring(1, n2[3].length - 1).replace(this.rules.inline.anyPunctuation, "$1") : n2[3];
+      return { type: "def", tag: t4, raw: Q3(n2[0], `
+`), href: s3, title: r3 };
+    }
+  }
+  table(e3) {
+    let { block: n2, other: t4 } = this.rules, s3;
+    if (this.options.gfm && !this.options.pedantic) {
+      let h3 = e3.includes(`
+`) && t4.tableHeader.exec(e3);
+      if (!h3) return;
+      if (s3 = Fe(h3, this.rules), !s3 || je(e3, this.lexer?.state)) {
+        this.lexer && (this.lexer.state.rejectedTable = h3[0]);
+        return;
+      }
+    }
+    let r3 = n2.table.exec(e3);
+    if (!r3 || (s3 ??= Fe(r3, this.rules), !s3)) return;
+    let [i3, o4] = s3, u3 = r3[3] && t4.tableContent.test(r3[3]) ? r3[3].replace(t4.tableRowBlankLine, "").split(`
+`) : [], c3 = o4.map((h3) => t4.tableAlignRight.test(h3) ? "right" : t4.tableAlignCenter.test(h3) ? "center" : t4.tableAlignLeft.test(h3) ? "left" : null), l3 = (h3, p3) => h3.map((f4, d3) => ({ text: f4, tokens: this.lexer.inline(f4), header: p3, align: c3[d3] }));
+    return { type: "table", raw: Q3(r3[0], `
+`), header: l3(i3, true), align: c3, rows: u3.map((h3) => l3($e(h3, i3.length), false)) };
+  }
+  lheading(e3) {
+    let { block: n2, other: t4 } = this.rules, r3 = (!this.options.pedantic && this.lexer?.state.lastToken?.type === "def" ? n2.lheadingAfterDef : n2.lheading).exec(e3);
+    if (r3) {
+      if (this.options.gfm && !this.options.pedantic && t4.tableDelimiter.test(r3[1])) for (let o4 = 0, u3; (u3 = r3[1].indexOf(`
+`, o4)) >= 0; o4 = u3 + 1) {
+        let c3 = t4.tableHeader.exec(r3[1].slice(o4));
+        if (c3 && !je(e3.slice(o4), this.lexer?.state)) {
+          if (Fe(c3, this.rules)) {
+            this.lexer && (this.lexer.state.lheadingTableStop = e3.length - o4);
+            return;
+          }
+          break;
+        }
+      }
+      let i3 = r3[1].trim();
+      return !this.options.pedantic && i3.includes(`
+`) && (i3 = i3.replace(t4.setextContinuationIndent, `
+`)), { type: "heading", raw: Q3(r3[0], `
+`), depth: r3[2].charAt(0) === "=" ? 1 : 2, text: i3, tokens: this.lexer.inline(i3) };
+    }
+  }
+  paragraph(e3) {
+    let { block: n2, other: t4 } = this.rules, s3 = this.lexer.state.rejectedTable, i3 = (s3 && e3.startsWith(s3) ? Lt(n2.paragraph) : n2.paragraph).exec(e3);
+    if (i3) {
+      let o4 = i3[1].endsWith(`
+`) ? i3[1].slice(0, -1) : i3[1], u3 = o4.indexOf(`
+`) === -1 && o4.charCodeAt(0) > 32 ? o4 : o4.replace(t4.leadingSpaceTabGlobal, "");
+      return { type: "paragraph", raw: i3[0], text: u3, tokens: this.lexer.inline(u3) };
+    }
+  }
+  text(e3) {
+    let { block: n2, other: t4 } = this.rules, s3 = n2.text.exec(e3);
+    if (s3) {
+      let r3 = this.lexer?.state, i3 = this.options.gfm && !this.options.pedantic, o4 = t4.textIndentedContinuation.exec(e3.slice(s3[0].length))?.[0] ?? "", u3 = s3[0] + o4;
+      if (o4 && i3) {
+        let l3 = u3.lastIndexOf(`
+`), h3 = e3.slice(l3 + 1);
+        Fe(t4.tableHeader.exec(h3), this.rules) && !je(h3, r3) && (u3 = u3.slice(0, l3));
+      }
+      let c3 = u3;
+      return i3 && (o4 || je(e3, r3) || r3?.inBlockquote && r3.lastToken?.type === "text") ? c3 = u3.replace(t4.leadingSpaceTabGlobal, "") : o4 && (c3 = s3[0] + o4.replace(t4.codeRemoveIndent, "")), { type: "text", raw: u3, text: c3, tokens: this.lexer.inline(c3) };
+    }
+  }
+  escape(e3) {
+    if (e3.charCodeAt(0) !== 92) return;
+    let n2 = this.rules.inline.escape.exec(e3);
+    if (n2) return { type: "escape", raw: n2[0], text: n2[1] };
+  }
+  tag(e3) {
+    if (e3.charCodeAt(0) !== 60) return;
+    if (this.rules.inline.tag === Ne) {
+      let t4 = ut(this, e3);
+      if (t4 && !we(t4, t4.src.length - e3.length)) return;
+    }
+    let n2 = this.rules.inline.tag.exec(e3);
+    if (n2) return !this.lexer.state.inLink && this.rules.other.startATag.test(n2[0]) ? this.lexer.state.inLink = true : this.lexer.state.inLink && this.rules.other.endATag.test(n2[0]) && (this.lexer.state.inLink = false), !this.lexer.state.inRawBlock && this.rules.other.startPreScriptTag.test(n2[0]) ? this.lexer.state.inRawBlock = true : this.lexer.state.inRawBlock && this.rules.other.endPreScriptTag.test(n2[0]) && (this.lexer.state.inRawBlock = false), { type: "html", raw: n2[0], inLink: this.lexer.state.inLink, inRawBlock: this.lexer.state.inRawBlock, block: false, text: n2[0] };
+  }
+  link(e3) {
+    if (this.lexer.state.linkParenPossible === false) return;
+    let n2 = e3.charCodeAt(0);
+    if (n2 !== 91 && n2 !== 33) return;
+    let t4 = this.rules.inline.link.exec(e3);
+    if (t4) {
+      let s3 = t4[0].charAt(0) === "!" ? 2 : 1;
+      if (!this.options.pedantic && rn(e3, t4[1], s3, this.rules, this)) return;
+      let r3 = t4[2].trim();
+      if (!this.options.pedantic && this.rules.other.startAngleBracket.test(r3)) {
+        if (!this.rules.other.endAngleBracket.test(r3)) return;
+        let c3 = Q3(r3.slice(0, -1), "\\");
+        if ((r3.length - c3.length) % 2 === 0) return;
+      } else {
+        let c3 = at(t4[2], "()");
+        if (c3 === -2) return;
+        if (c3 > -1) {
+          let h3 = (t4[0].charAt(0) === "!" ? 5 : 4) + t4[1].length + c3;
+          t4[2] = t4[2].substring(0, c3), t4[0] = t4[0].substring(0, h3).trim(), t4[3] = "";
+        }
+      }
+      let i3 = Q3(t4[0].slice(0, -1), "\\");
+      if ((t4[0].length - i3.length) % 2 === 0) return;
+      let o4 = t4[2], u3 = "";
+      if (this.options.pedantic) {
+        let c3 = this.rules.other.pedanticHrefTitle.exec(o4);
+        c3 && (o4 = c3[1], u3 = c3[3]);
+      } else u3 = t4[3] ? t4[3].slice(1, -1) : "";
+      return this.options.pedantic && (o4 = o4.trim()), this.rules.other.startAngleBracket.test(o4) && (this.options.pedantic && !this.rules.other.endAngleBracket.test(r3) ? o4 = o4.slice(1) : o4 = o4.slice(1, -1)), Yt(t4, { href: o4 && o4.replace(this.rules.inline.anyPunctuation, "$1"), title: u3 && u3.replace(this.rules.inline.anyPunctuation, "$1") }, t4[0], this.lexer, this.rules);
+    }
+  }
+  reflink(e3, n2) {
+    let t4 = e3.charCodeAt(0);
+    if (t4 !== 91 && t4 !== 33) return;
+    let s3;
+    if ((s3 = this.rules.inline.reflink.exec(e3)) || (s3 = this.rules.inline.nolink.exec(e3))) {
+      let r3 = s3[0].charAt(0) === "!" ? 2 : 1;
+      if (!this.options.pedantic && rn(e3, s3[1], r3, this.rules, this)) return;
+      let i3 = n2[xe(s3[2] || s3[1], this.options.pedantic)];
+      if (!i3) {
+        let o4 = s3[0].charAt(0);
+        return { type: "text", raw: o4, text: o4 };
+      }
+      return Yt(s3, i3, s3[0], this.lexer, this.rules);
+    }
+  }
+  emStrong(e3, n2, t4 = "") {
+    let s3 = e3[0];
+    if (s3 !== "*" && s3 !== "_") return;
+    let r3 = n2.length - e3.length, i3 = Me(this, n2, s3);
+    if (i3 <= r3) return;
+    let o4 = this.rules.inline.emStrongLDelim.exec(e3);
+    if (!o4 || !o4[1] && !o4[2] && !o4[3] && !o4[4]) return;
+    let u3 = t4 === s3, c3 = r3;
+    for (; !this.options.pedantic && c3 > 0 && n2[c3 - 1] === s3; ) c3--;
+    let l3 = [...n2.slice(Math.max(0, c3 - 2), c3)].at(-1) ?? "", h3 = l3 === "*" || l3 === "_" || this.rules.inline.punctuation.test(l3);
+    c3 < r3 && (t4 = l3);
+    let p3 = c3 < r3 ? h3 : t4 === "*" || t4 === "_" || this.rules.inline.punctuation.test(t4);
+    if (o4[4] && this.rules.other.unicodeAlphaNumeric.test(t4)) return;
+    let f4 = o4[1] || o4[3] || "";
+    if (!f4 || !t4 || p3) {
+      let d3 = [...o4[0]].length - 1, P4, x4, L2 = d3, $3 = 0, k3 = 0, E2 = 0, m3 = 0, z4 = s3 === "*" ? "_" : "*", b2 = r3 - c3 + d3, R2 = !this.options.pedantic && !!l3.trim() && (!!f4 || s3 === "*" && !h3), S2 = s3 === "*" ? this.rules.inline.emStrongRDelimAst : this.rules.inline.emStrongRDelimUnd, M2 = r3 + d3;
+      if (i3 < M2) return;
+      n2 = n2.slice(-1 * e3.length + d3);
+      let C3 = i3 - M2;
+      for (S2.lastIndex = 0; (o4 = S2.exec(n2)) !== null && !(o4.index > C3); ) {
+        if (P4 = o4[1] || o4[2] || o4[3] || o4[4] || o4[5] || o4[6], !P4) continue;
+        x4 = [...P4].length;
+        let G2 = x4 > L2 - d3, I2 = x4 <= k3 && !!((E2 + x4) % 3 || !(E2 % 3 || x4 % 3));
+        if (I2) {
+          for (; m3 < o4.index && n2[m3] !== z4; ) m3++;
+          I2 = m3 >= o4.index;
+        }
+        if (o4[3] || o4[4]) {
+          L2 += x4;
+          continue;
+        } else if ((o4[5] || o4[6] || R2 && G2) && b2 % 3 && !((b2 + x4) % 3)) {
+          if (u3 && (o4[5] || o4[6])) break;
+          I2 ? ($3 -= x4, k3 -= x4) : ($3 += x4, !this.options.pedantic && (o4[5] || o4[6]) && (k3 += x4, E2 = x4));
+          continue;
+        }
+        if (I2 && L2 <= x4) {
+          if (x4 !== k3 || S2.lastIndex > C3) break;
+          k3 = 0, $3 -= x4, C3 = n2.indexOf(s3, S2.lastIndex);
+          continue;
+        }
+        if (L2 -= x4, G2 && (k3 = 0), L2 > 0) continue;
+        x4 = Math.min(x4, x4 + L2 + $3);
+        let y3 = [...o4[0]][0].length, T3 = e3.slice(0, d3 + o4.index + y3 + x4);
+        if (Math.min(d3, x4) % 2) {
+          let A4 = T3.slice(1, -1);
+          return { type: "em", raw: T3, text: A4, tokens: this.lexer.inlineTokens(A4) };
+        }
+        let F3 = T3.slice(2, -2);
+        return { type: "strong", raw: T3, text: F3, tokens: this.lexer.inlineTokens(F3) };
+      }
+    }
+  }
+  codespan(e3) {
+    if (e3.charCodeAt(0) !== 96) return;
+    let n2 = this.rules.inline.code.exec(e3);
+    if (n2) {
+      let t4 = n2[2].replace(this.rules.other.newLineCharGlobal, " "), s3 = this.rules.other.nonSpaceChar.test(t4), r3 = this.rules.other.startingSpaceChar.test(t4) && this.rules.other.endingSpaceChar.test(t4);
+      return s3 && r3 && (t4 = t4.substring(1, t4.length - 1)), { type: "codespan", raw: n2[0], text: t4 };
+    }
+  }
+  br(e3) {
+    let n2 = e3.charCodeAt(0);
+    if (n2 !== 32 && n2 !== 92 && n2 !== 10) return;
+    let t4 = this.rules.inline.br.exec(e3);
+    if (t4) return { type: "br", raw: t4[0] };
+  }
+  del(e3, n2, t4 = "") {
+    if (e3.charCodeAt(0) !== 126) return;
+    let s3 = n2.length - e3.length, r3 = Be(this, n2);
+    if (r3 <= s3) return;
+    let i3 = this.rules.inline.delLDelim.exec(e3);
+    if (!i3) return;
+    if (!(i3[1] || "") || !t4 || t4 === "*" || t4 === "_" || s3 > 0 && n2[s3 - 1] === "_" || this.rules.inline.punctuation.test(t4)) {
+      let u3 = [...i3[0]].length - 1, c3, l3, h3 = u3, p3 = this.rules.inline.delRDelim, f4 = s3 + u3;
+      if (r3 < f4) return;
+      n2 = n2.slice(-1 * e3.length + u3);
+      let d3 = r3 - f4;
+      for (p3.lastIndex = 0; (i3 = p3.exec(n2)) !== null && !(i3.index > d3); ) {
+        if (c3 = i3[1] || i3[2] || i3[3] || i3[4] || i3[5] || i3[6], !c3 || (l3 = [...c3].length, l3 !== u3)) continue;
+        if (i3[3] || i3[4]) {
+          h3 += l3;
+          continue;
+        }
+        if (h3 -= l3, h3 > 0) continue;
+        l3 = Math.min(l3, l3 + h3);
+        let P4 = [...i3[0]][0].length, x4 = e3.slice(0, u3 + i3.index + P4 + l3), L2 = x4.slice(u3, -u3);
+        return { type: "del", raw: x4, text: L2, tokens: this.lexer.inlineTokens(L2) };
+      }
+    }
+  }
+  autolink(e3) {
+    if (e3.charCodeAt(0) !== 60) return;
+    let n2 = this.rules.inline.autolink.exec(e3);
+    if (n2) {
+      let t4, s3;
+      return n2[2] === "@" ? (t4 = n2[1], s3 = "mailto:" + t4) : (t4 = n2[1], s3 = t4), { type: "link", raw: n2[0], text: t4, href: s3, autolink: true, tokens: [{ type: "text", raw: t4, text: t4 }] };
+    }
+  }
+  url(e3) {
+    let n2;
+    if (n2 = this.rules.inline.url.exec(e3)) {
+      let t4, s3;
+      return n2[2] === "@" ? (t4 = n2[0], s3 = "mailto:" + t4) : (t4 = n2[0].slice(0, Ut(n2[0])), n2[1] === "www." ? s3 = "http://" + t4 : s3 = t4), { type: "link", raw: t4, text: t4, href: s3, autolink: true, tokens: [{ type: "text", raw: t4, text: t4 }] };
+    }
+  }
+  inlineText(e3) {
+    return dt(e3, this.rules.inline.text, this.lexer.state.inRawBlock);
+  }
+};
+function dt(a7, e3, n2) {
+  let t4 = e3.exec(a7);
+  if (t4) return { type: "text", raw: t4[0], text: n2 ? t4[0] : Wt(t4[0]), escaped: n2 };
+}
+var q3 = class a5 {
+  tokens;
+  options;
+  state;
+  inlineQueue;
+  tokenizer;
+  #e;
+  #t;
+  #n = false;
+  constructor(e3) {
+    this.tokens = [], this.tokens.links = /* @__PURE__ */ Object.create(null), this.options = e3 || j3, this.options.tokenizer = this.options.tokenizer || new w4(), this.tokenizer = this.options.tokenizer, this.tokenizer.options = this.options, this.tokenizer.lexer = this, this.inlineQueue = [], this.state = { inLink: false, inRawBlock: false, linkEmitted: false, linkParenPossible: true, top: true, inBlockquote: false };
+    let n2 = { other: O3, block: Te.normal, inline: J3.normal };
+    this.options.pedantic ? (n2.block = Te.pedantic, n2.inline = J3.pedantic) : this.options.gfm && (n2.block = Te.gfm, this.options.breaks ? n2.inline = J3.breaks : n2.inline = J3.gfm), this.tokenizer.rules = n2;
+  }
+  #r(e3, n2) {
+    let t4 = e3 === this.#t ? this.#n : e3.raw.endsWith(`
+`);
+    e3.raw += (t4 ? "" : `
+`) + n2, this.#t = e3, this.#n = n2.length > 0 ? n2.endsWith(`
+`) : true;
+  }
+  static get rules() {
+    return { block: Te, inline: J3 };
+  }
+  static lex(e3, n2) {
+    return new a5(n2).lex(e3);
+  }
+  static lexInline(e3, n2) {
+    let t4 = new a5(n2);
+    return e3.includes("\r") && (e3 = e3.replace(O3.carriageReturn, `
+`)), t4.inlineTokens(e3);
+  }
+  lex(e3) {
+    e3 = e3.replace(O3.carriageReturn, `
+`), this.blockTokens(e3, this.tokens);
+    for (let n2 = 0; n2 < this.inlineQueue.length; n2++) {
+      let t4 = this.inlineQueue[n2];
+      this.state.inRawBlock = false, this.inlineTokens(t4.src, t4.tokens);
+    }
+    return this.inlineQueue = [], this.tokens;
+  }
+  blockTokens(e3, n2 = [], t4 = false) {
+    this.tokenizer.lexer = this;
+    let s3 = this.state.lastToken;
+    this.options.pedantic && (e3 = e3.replace(O3.tabCharGlobal, "    ").replace(O3.spaceLine, ""));
+    let r3 = false, i3 = 0, o4 = 1 / 0, u3, c3 = this.options.gfm && !this.options.pedantic && this.tokenizer.paragraph === w4.prototype.paragraph;
+    for (; e3; ) {
+      if (e3.length < o4) o4 = e3.length;
+      else {
+        this.#s(e3.charCodeAt(0));
+        break;
+      }
+      this.state.lastToken = n2.at(-1);
+      let l3;
+      if (this.options.extensions?.block?.some((p3) => (l3 = p3.call({ lexer: this }, e3, n2)) ? (e3 = e3.substring(l3.raw.length), n2.push(l3), r3 = false, true) : false)) continue;
+      if (l3 = this.tokenizer.space(e3)) {
+        e3 = e3.substring(l3.raw.length);
+        let p3 = n2.at(-1);
+        l3.raw.length === 1 && p3 !== void 0 ? (p3.raw += l3.raw, p3 === this.#t && (this.#n = l3.raw === `
+`)) : (n2.push(l3), r3 = false);
+        continue;
+      }
+      if (l3 = this.tokenizer.code(e3)) {
+        e3 = e3.substring(l3.raw.length);
+        let p3 = n2.at(-1);
+        p3?.type === "paragraph" || p3?.type === "text" ? (this.#r(p3, l3.raw), p3.text += `
+` + l3.text, this.inlineQueue.at(-1).src = p3.text, r3 && l3.raw.includes(`
+`) && O3.lheadingContInterrupt.test(l3.raw) && (r3 = false)) : (n2.push(l3), r3 = false);
+        continue;
+      }
+      if (l3 = this.tokenizer.fences(e3)) {
+        e3 = e3.substring(l3.raw.length), n2.push(l3), r3 = false;
+        continue;
+      }
+      if (l3 = this.tokenizer.heading(e3)) {
+        e3 = e3.substring(l3.raw.length), n2.push(l3), r3 = false;
+        continue;
+      }
+      if (l3 = this.tokenizer.hr(e3)) {
+        e3 = e3.substring(l3.raw.length), n2.push(l3), r3 = false;
+        continue;
+      }
+      if (l3 = this.tokenizer.blockquote(e3)) {
+        e3 = e3.substring(l3.raw.length), n2.push(l3), r3 = false;
+        continue;
+      }
+      if (l3 = this.tokenizer.list(e3)) {
+        e3 = e3.substring(l3.raw.length), n2.push(l3), r3 = false;
+        continue;
+      }
+      if (l3 = this.tokenizer.html(e3)) {
+        e3 = e3.substring(l3.raw.length), n2.push(l3), r3 = false;
+        continue;
+      }
+      if (l3 = this.tokenizer.def(e3)) {
+        e3 = e3.substring(l3.raw.length);
+        let p3 = n2.at(-1);
+        p3?.type === "paragraph" || p3?.type === "text" ? (this.#r(p3, l3.raw), p3.text += `
+` + l3.raw, this.inlineQueue.at(-1).src = p3.text, r3 && l3.raw.includes(`
+`) && O3.lheadingContInterrupt.test(l3.raw) && (r3 = false)) : (this.tokens.links[l3.tag] || (this.tokens.links[l3.tag] = { href: l3.href, title: l3.title }), n2.push(l3), r3 = false);
+        continue;
+      }
+      if (l3 = this.tokenizer.table(e3)) {
+        e3 = e3.substring(l3.raw.length), n2.push(l3), r3 = false;
+        continue;
+      }
+      if (r3 && e3.length < i3 && (r3 = false, i3 = 0), !r3) {
+        if (l3 = this.tokenizer.lheading(e3)) {
+          e3 = e3.substring(l3.raw.length), n2.push(l3), i3 = 0;
+          continue;
+        }
+        this.state.lheadingTableStop ? (i3 = this.state.lheadingTableStop, this.state.lheadingTableStop = void 0) : i3 = 0;
+      }
+      let h3 = e3;
+      if (this.options.extensions?.startBlock) {
+        let p3 = 1 / 0, f4 = e3.slice(1), d3;
+        this.options.extensions.startBlock.forEach((P4) => {
+          d3 = P4.call({ lexer: this }, f4), typeof d3 == "number" && d3 >= 0 && (p3 = Math.min(p3, d3));
+        }), p3 < 1 / 0 && p3 >= 0 && (h3 = e3.substring(0, p3 + 1));
+      }
+      if (this.state.top && (l3 = this.tokenizer.paragraph(h3))) {
+        let p3 = n2.at(-1);
+        (t4 || p3 === u3 && c3) && p3?.type === "paragraph" ? (this.#r(p3, l3.raw), p3.text += `
+` + l3.text, this.inlineQueue.pop(), this.inlineQueue.at(-1).src = p3.text, u3 = p3) : (n2.push(l3), u3 = l3), t4 = h3.length !== e3.length, e3 = e3.substring(l3.raw.length), r3 = false;
+        continue;
+      }
+      if (l3 = this.tokenizer.text(e3)) {
+        e3 = e3.substring(l3.raw.length), e3.indexOf(`
+`, 1) !== -1 && (this.#e ??= !this.options.pedantic && this.tokenizer.lheading === w4.prototype.lheading && this.tokenizer.space === w4.prototype.space && this.tokenizer.code === w4.prototype.code && this.tokenizer.hr === w4.prototype.hr && this.tokenizer.list === w4.prototype.list && this.tokenizer.html === w4.prototype.html && this.tokenizer.def === w4.prototype.def && this.tokenizer.table === w4.prototype.table && this.tokenizer.text === w4.prototype.text, this.#e && (r3 ? O3.lheadingLineInterrupt.test(l3.raw) && (r3 = false) : !O3.lheadingStartBlocker.test(l3.raw) && !O3.lheadingLineInterrupt.test(l3.raw) && (r3 = true)));
+        let p3 = n2.at(-1);
+        p3?.type === "text" ? (this.#r(p3, l3.raw), p3.text += `
+` + l3.text, this.inlineQueue.pop(), this.inlineQueue.at(-1).src = p3.text) : n2.push(l3);
+        continue;
+      }
+      if (e3) {
+        this.#s(e3.charCodeAt(0));
+        break;
+      }
+    }
+    return this.state.top = true, this.state.rejectedTable = void 0, this.state.lastToken = s3, n2;
+  }
+  inline(e3, n2 = []) {
+    return this.inlineQueue.push({ src: e3, tokens: n2 }), n2;
+  }
+  #o(e3) {
+    if (!e3.includes("[")) return false;
+    let n2 = this.tokenizer.rules.inline.link;
+    for (let t4 of e3.matchAll(this.tokenizer.rules.inline.blockSkip)) if (n2.test(t4[0]) && e3.charAt(t4.index - 1) !== "!") return true;
+    for (let t4 of e3.matchAll(this.tokenizer.rules.inline.reflinkSearch)) {
+      let s3 = t4[0], r3 = s3.lastIndexOf("[");
+      if (!(s3.charAt(0) === "!" || !Object.hasOwn(this.tokens.links, xe(s3.slice(r3 + 1, -1), this.options.pedantic))) && !(r3 > 1 && this.#o(s3.slice(1, r3 - 1)))) return true;
+    }
+    return false;
+  }
+  inlineTokens(e3, n2 = []) {
+    this.tokenizer.lexer = this;
+    let t4 = this.state.linkParenPossible;
+    this.state.linkParenPossible = e3.includes(")");
+    try {
+      return this.#l(e3, n2);
+    } finally {
+      this.state.linkParenPossible = t4;
+    }
+  }
+  #l(e3, n2) {
+    let t4 = e3.includes("*") || e3.includes("_") || e3.includes("~"), s3 = e3.indexOf("<"), r3 = s3 !== -1 && e3.indexOf("<", s3 + 1) !== -1 ? { src: e3, currentSrc: e3 } : void 0, i3 = this.tokenizer.emStrong === w4.prototype.emStrong && this.tokenizer.del === w4.prototype.del, o4 = t4 || this.options.hooks?.emStrongMask || !i3 ? this.#c(e3, r3) : e3;
+    if (!t4 && !r3) return this.#a(e3, o4, n2, false);
+    let u3 = t4 && i3 && !this.options.extensions?.inline?.length && this.tokenizer.escape === w4.prototype.escape && this.tokenizer.tag === w4.prototype.tag && this.tokenizer.link === w4.prototype.link && this.tokenizer.reflink === w4.prototype.reflink && this.tokenizer.codespan === w4.prototype.codespan && this.tokenizer.br === w4.prototype.br && this.tokenizer.autolink === w4.prototype.autolink && this.tokenizer.url === w4.prototype.url && this.tokenizer.inlineText === w4.prototype.inlineText, c3 = this.tokenizer;
+    Qt(c3, t4 ? o4 : void 0, r3);
+    try {
+      return this.#a(e3, o4, n2, u3, r3);
+    } finally {
+      Kt(c3);
+    }
+  }
+  #i(e3, n2) {
+    let t4 = e3.at(-1);
+    t4?.type === "text" && !!t4.escaped === this.state.inRawBlock ? (t4.raw += n2, t4.text += n2) : e3.push({ type: "text", raw: n2, text: n2, escaped: this.state.inRawBlock });
+  }
+  #a(e3, n2, t4, s3, r3) {
+    let i3 = this.tokenizer.url === w4.prototype.url && this.tokenizer.inlineText === w4.prototype.inlineText && vt(this.tokenizer.rules.inline), o4 = e3.length, u3 = i3 && e3.includes("@") ? e3.matchAll(i3.bare) : void 0, c3 = u3?.next().value, l3 = false, h3 = "", p3 = 1 / 0, f4 = -1;
+    for (; e3; ) {
+      if (r3 && (r3.currentSrc = e3), e3.length < p3) p3 = e3.length;
+      else {
+        this.#s(e3.charCodeAt(0));
+        break;
+      }
+      l3 || (h3 = ""), l3 = false;
+      let d3;
+      if (this.options.extensions?.inline?.some((k3) => (d3 = k3.call({ lexer: this }, e3, t4)) ? (e3 = e3.substring(d3.raw.length), t4.push(d3), true) : false)) continue;
+      if (d3 = this.tokenizer.escape(e3)) {
+        e3 = e3.substring(d3.raw.length), t4.push(d3);
+        continue;
+      }
+      if (d3 = this.tokenizer.tag(e3)) {
+        e3 = e3.substring(d3.raw.length), t4.push(d3);
+        continue;
+      }
+      if (d3 = this.tokenizer.link(e3)) {
+        e3 = e3.substring(d3.raw.length), t4.push(d3);
+        continue;
+      }
+      if (d3 = this.tokenizer.reflink(e3, this.tokens.links)) {
+        e3 = e3.substring(d3.raw.length);
+        let k3 = t4.at(-1);
+        d3.type === "text" && k3?.type === "text" ? (k3.raw += d3.raw, k3.text += d3.text) : t4.push(d3);
+        continue;
+      }
+      let P4 = s3 ? e3[0] : "";
+      if (P4 === "*" || P4 === "_") {
+        let k3 = n2.length - e3.length;
+        if (Me(this.tokenizer, n2, P4) <= k3) {
+          let m3 = 1;
+          for (; m3 < e3.length && e3.charCodeAt(m3) === P4.charCodeAt(0); ) m3++;
+          this.#i(t4, e3.substring(0, m3)), e3 = e3.substring(m3), h3 = P4, l3 = true;
+          continue;
+        } else if (k3 >= f4) {
+          let m3 = false;
+          if (P4 === "_" && u3 && !this.state.inLink) {
+            for (; c3 && c3.index + c3[0].length <= k3; ) c3 = u3.next().value;
+            m3 = !!c3 && c3.index + c3[1].length <= k3;
+          }
+          if (!m3) {
+            let z4 = 1;
+            for (; z4 < e3.length && e3.charCodeAt(z4) === P4.charCodeAt(0); ) z4++;
+            if (f4 = k3 + z4, z4 > 2) {
+              let b2 = Xt(this.tokenizer, n2, P4, k3 + z4), R2 = z4 - b2;
+              if (R2 > 0) {
+                this.#i(t4, e3.slice(0, R2)), e3 = e3.slice(R2), P4 !== "_" && (h3 = P4), l3 = true;
+                continue;
+              }
+            }
+          }
+        }
+      } else if (P4 === "~") {
+        let k3 = n2.length - e3.length;
+        if (Be(this.tokenizer, n2) <= k3) {
+          let m3 = 1;
+          for (; m3 < e3.length && e3.charCodeAt(m3) === 126; ) m3++;
+          this.#i(t4, e3.substring(0, m3)), e3 = e3.substring(m3), h3 = P4, l3 = true;
+          continue;
+        }
+      }
+      if (d3 = this.tokenizer.emStrong(e3, n2, h3)) {
+        e3 = e3.substring(d3.raw.length), t4.push(d3);
+        continue;
+      }
+      if (d3 = this.tokenizer.codespan(e3)) {
+        e3 = e3.substring(d3.raw.length), t4.push(d3);
+        continue;
+      }
+      if (d3 = this.tokenizer.br(e3)) {
+        e3 = e3.substring(d3.raw.length), t4.push(d3);
+        continue;
+      }
+      if (d3 = this.tokenizer.del(e3, n2, h3)) {
+        e3 = e3.substring(d3.raw.length), t4.push(d3);
+        continue;
+      }
+      if (d3 = this.tokenizer.autolink(e3)) {
+        e3 = e3.substring(d3.raw.length), t4.push(d3);
+        continue;
+      }
+      let x4 = 1 / 0, L2 = 1 / 0;
+      if (u3 && !this.state.inLink) {
+        let k3 = o4 - e3.length;
+        for (; c3 && c3.index + c3[0].length <= k3; ) c3 = u3.next().value;
+        c3 && (x4 = c3.index + c3[1].length - k3, L2 = c3.index + c3[0].length - k3);
+      }
+      if (!this.state.inLink && (!i3 || x4 <= 0 || i3.urlStart.test(e3)) && (d3 = this.tokenizer.url(e3))) {
+        e3 = e3.substring(d3.raw.length), t4.push(d3);
+        continue;
+      }
+      let $3 = e3;
+      if (this.options.extensions?.startInline) {
+        let k3 = 1 / 0, E2 = e3.slice(1), m3;
+        this.options.extensions.startInline.forEach((z4) => {
+          m3 = z4.call({ lexer: this }, E2), typeof m3 == "number" && m3 >= 0 && (k3 = Math.min(k3, m3));
+        }), k3 < 1 / 0 && k3 >= 0 && ($3 = e3.substring(0, k3 + 1));
+      }
+      if (x4 > 0 && L2 < $3.length && ($3 = $3.slice(0, x4)), d3 = i3 ? dt($3, i3.text, this.state.inRawBlock) : this.tokenizer.inlineText($3), d3) {
+        if (e3 = e3.substring(d3.raw.length), d3.raw.slice(-1) !== "_") {
+          let E2 = d3.raw, m3 = E2.charCodeAt(E2.length - 1);
+          h3 = m3 >= 56320 && m3 <= 57343 && E2.length >= 2 && E2.charCodeAt(E2.length - 2) >= 55296 && E2.charCodeAt(E2.length - 2) <= 56319 ? E2.slice(-2) : E2.slice(-1);
+        }
+        l3 = true;
+        let k3 = t4.at(-1);
+        k3?.type === "text" ? (k3.raw += d3.raw, k3.text += d3.text) : t4.push(d3);
+        continue;
+      }
+      if (e3) {
+        this.#s(e3.charCodeAt(0));
+        break;
+      }
+    }
+    return t4;
+  }
+  #u(e3, n2, t4) {
+    let { blockSkip: s3, tag: r3, autolink: i3 } = this.tokenizer.rules.inline, o4 = r3 === Ne, u3 = i3 === ht, c3 = t4 && e3 !== n2, l3 = "", h3 = 0, p3;
+    for (s3.lastIndex = 0; p3 = s3.exec(e3); ) {
+      let f4 = p3.index + (p3[2] ? p3[2].length : 0), d3 = p3.index + p3[0].length;
+      if (e3.charAt(f4) === "<") {
+        let P4 = !o4 || !t4 || we(t4, f4), x4 = !u3 || !t4 || p3[0] !== "<" || c3 && (t4.lastGt ??= n2.lastIndexOf(">")) > f4;
+        if (!P4 && !x4) {
+          s3.lastIndex = f4 + 1;
+          continue;
+        }
+        let L2 = n2.slice(f4), $3 = P4 && r3.exec(L2) || x4 && i3.exec(L2);
+        if (!$3) {
+          s3.lastIndex = f4 + 1;
+          continue;
+        }
+        d3 = f4 + $3[0].length, s3.lastIndex = d3;
+      }
+      l3 += e3.slice(h3, f4) + "[" + "a".repeat(d3 - f4 - 2) + "]", h3 = d3;
+    }
+    return l3 + e3.slice(h3);
+  }
+  #c(e3, n2) {
+    let t4 = e3;
+    if (this.tokens.links && e3.includes("[")) {
+      let s3 = this.tokenizer.rules.inline.reflinkSearch, r3 = (i3) => {
+        let o4 = i3.lastIndexOf("[");
+        if (!Object.hasOwn(this.tokens.links, xe(i3.slice(o4 + 1, -1), this.options.pedantic))) return i3;
+        if (o4 > 1 && i3.charAt(0) !== "!") {
+          let u3 = i3.slice(1, o4 - 1);
+          if (this.#o(u3)) return "[" + u3.replace(s3, r3) + "][" + "a".repeat(i3.length - o4 - 2) + "]";
+        }
+        return "[" + "a".repeat(i3.length - 2) + "]";
+      };
+      t4 = t4.replace(s3, r3);
+    }
+    return t4 = t4.replace(this.tokenizer.rules.inline.anyPunctuationOutsideCode, (s3, r3, i3) => i3 ? "+".repeat(s3.length) : r3 ? r3 + s3.slice(r3.length, -r3.length).replaceAll("`", "+") + r3 : s3), t4 = this.#u(t4, e3, n2), t4 = this.options.hooks?.emStrongMask?.call({ lexer: this }, t4) ?? t4, t4;
+  }
+  #s(e3) {
+    let n2 = "Infinite loop on byte: " + e3;
+    if (this.options.silent) console.error(n2);
+    else throw new Error(n2);
+  }
+};
+function ft(a7, e3 = false) {
+  let n2;
+  for (let t4 = 0; t4 < a7.length; t4++) {
+    let s3 = a7[t4], r3 = s3;
+    if (s3.type === "codespan" || s3.type === "escape" || e3 && s3.type === "text") {
+      let i3 = D3(s3.text, true);
+      i3 !== s3.text && (r3 = { ...s3, text: i3 });
+    } else if (s3.type === "link" && s3.autolink) {
+      let i3 = D3(s3.text, true), o4 = s3.tokens, u3 = o4 && (o4.length === 1 && o4[0].type === "text" && o4[0].text === s3.text ? i3 !== s3.text ? [{ ...o4[0], text: i3 }] : o4 : ft(o4, true));
+      (i3 !== s3.text || u3 !== o4) && (r3 = u3 !== o4 ? { ...s3, text: i3, tokens: u3 } : { ...s3, text: i3 });
+    } else if ("tokens" in s3 && s3.tokens) {
+      let i3 = ft(s3.tokens, e3);
+      i3 !== s3.tokens && (r3 = { ...s3, tokens: i3 });
+    }
+    r3 !== s3 ? (n2 || (n2 = a7.slice(0, t4)), n2.push(r3)) : n2 && n2.push(s3);
+  }
+  return n2 || a7;
+}
+var K3 = class {
+  options;
+  parser;
+  constructor(e3) {
+    this.options = e3 || j3;
+  }
+  space(e3) {
+    return "";
+  }
+  code({ text: e3, lang: n2, escaped: t4 }) {
+    let s3 = (n2 || "").trim().match(O3.notSpaceStart)?.[0], r3 = e3 ? e3.replace(O3.endingNewline, "") + `
+` : "";
+    return s3 ? '<pre><code class="language-' + D3(s3) + '">' + (t4 ? r3 : D3(r3, true)) + `</code></pre>
+` : "<pre><code>" + (t4 ? r3 : D3(r3, true)) + `</code></pre>
+`;
+  }
+  blockquote({ tokens: e3 }) {
+    return `<blockquote>
+${this.parser.parse(e3)}</blockquote>
+`;
+  }
+  html({ text: e3 }) {
+    return e3;
+  }
+  def(e3) {
+    return "";
+  }
+  heading({ tokens: e3, depth: n2 }) {
+    return `<h${n2}>${this.parser.parseInline(e3)}</h${n2}>
+`;
+  }
+  hr(e3) {
+    return `<hr>
+`;
+  }
+  list(e3) {
+    let n2 = e3.ordered, t4 = e3.start, s3 = "";
+    for (let o4 = 0; o4 < e3.items.length; o4++) {
+      let u3 = e3.items[o4];
+      s3 += this.listitem(u3);
+    }
+    let r3 = n2 ? "ol" : "ul", i3 = n2 && t4 !== 1 ? ' start="' + t4 + '"' : "";
+    return "<" + r3 + i3 + `>
+` + s3 + "</" + r3 + `>
+`;
+  }
+  listitem(e3) {
+    return `<li>${this.parser.parse(e3.tokens)}</li>
+`;
+  }
+  checkbox({ checked: e3 }) {
+    return "<input " + (e3 ? 'checked="" ' : "") + 'disabled="" type="checkbox"> ';
+  }
+  paragraph({ tokens: e3 }) {
+    return `<p>${this.parser.parseInline(e3)}</p>
+`;
+  }
+  table(e3) {
+    let n2 = "", t4 = "";
+    for (let r3 = 0; r3 < e3.header.length; r3++) t4 += this.tablecell(e3.header[r3]);
+    n2 += this.tablerow({ text: t4 });
+    let s3 = "";
+    for (let r3 = 0; r3 < e3.rows.length; r3++) {
+      let i3 = e3.rows[r3];
+      t4 = "";
+      for (let o4 = 0; o4 < i3.length; o4++) t4 += this.tablecell(i3[o4]);
+      s3 += this.tablerow({ text: t4 });
+    }
+    return s3 && (s3 = `<tbody>${s3}</tbody>`), `<table>
+<thead>
+` + n2 + `</thead>
+` + s3 + `</table>
+`;
+  }
+  tablerow({ text: e3 }) {
+    return `<tr>
+${e3}</tr>
+`;
+  }
+  tablecell(e3) {
+    let n2 = this.parser.parseInline(e3.tokens), t4 = e3.header ? "th" : "td";
+    return (e3.align ? `<${t4} align="${e3.align}">` : `<${t4}>`) + n2 + `</${t4}>
+`;
+  }
+  strong({ tokens: e3 }) {
+    return `<strong>${this.parser.parseInline(e3)}</strong>`;
+  }
+  em({ tokens: e3 }) {
+    return `<em>${this.parser.parseInline(e3)}</em>`;
+  }
+  codespan({ text: e3 }) {
+    return `<code>${D3(e3, true)}</code>`;
+  }
+  br(e3) {
+    return "<br>";
+  }
+  del({ tokens: e3 }) {
+    return `<del>${this.parser.parseInline(e3)}</del>`;
+  }
+  link({ href: e3, title: n2, text: t4, tokens: s3, autolink: r3 }) {
+    let i3 = r3 ? D3(t4, true) : this.parser.parseInline(s3), o4 = it(e3);
+    if (o4 === null) return i3;
+    e3 = D3(o4, r3);
+    let u3 = '<a href="' + e3 + '"';
+    return n2 && (u3 += ' title="' + D3(n2) + '"'), u3 += ">" + i3 + "</a>", u3;
+  }
+  image({ href: e3, title: n2, text: t4, tokens: s3 }) {
+    s3 && (t4 = this.parser.parseInline(ft(s3), this.parser.textRenderer));
+    let r3 = it(e3);
+    if (r3 === null) return D3(t4);
+    e3 = r3;
+    let i3 = `<img src="${D3(e3)}" alt="${D3(t4)}"`;
+    return n2 && (i3 += ` title="${D3(n2)}"`), i3 += ">", i3;
+  }
+  text(e3) {
+    return "tokens" in e3 && e3.tokens ? this.parser.parseInline(e3.tokens) : "escaped" in e3 && e3.escaped ? e3.text : D3(e3.text);
+  }
+};
+var Y2 = class {
+  parser;
+  strong({ text: e3, tokens: n2 }) {
+    return n2 ? this.parser.parseInline(n2, this) : e3;
+  }
+  em({ text: e3, tokens: n2 }) {
+    return n2 ? this.parser.parseInline(n2, this) : e3;
+  }
+  codespan({ text: e3 }) {
+    return e3;
+  }
+  del({ text: e3, tokens: n2 }) {
+    return n2 ? this.parser.parseInline(n2, this) : e3;
+  }
+  html({ text: e3 }) {
+    return e3;
+  }
+  text({ text: e3 }) {
+    return e3;
+  }
+  link({ text: e3, tokens: n2 }) {
+    return n2 ? this.parser.parseInline(n2, this) : e3;
+  }
+  image({ text: e3, tokens: n2 }) {
+    return n2 ? this.parser.parseInline(n2, this) : e3;
+  }
+  br() {
+    return `
+`;
+  }
+  checkbox({ raw: e3 }) {
+    return e3;
+  }
+};
+var H3 = class a6 {
+  options;
+  renderer;
+  textRenderer;
+  constructor(e3) {
+    this.options = e3 || j3, this.options.renderer = this.options.renderer || new K3(), this.renderer = this.options.renderer, this.renderer.options = this.options, this.renderer.parser = this, this.textRenderer = new Y2(), this.textRenderer.parser = this;
+  }
+  static parse(e3, n2) {
+    return new a6(n2).parse(e3);
+  }
+  static parseInline(e3, n2) {
+    return new a6(n2).parseInline(e3);
+  }
+  parse(e3) {
+    this.renderer.parser = this;
+    let n2 = "";
+    for (let t4 = 0; t4 < e3.length; t4++) {
+      let s3 = e3[t4], r3 = this.options.extensions?.renderers;
+      if (r3 && Object.hasOwn(r3, s3.type) && r3[s3.type]) {
+        let o4 = s3, u3 = r3[o4.type].call({ parser: this }, o4);
+        if (u3 !== false || !["space", "hr", "heading", "code", "table", "blockquote", "list", "checkbox", "html", "def", "paragraph", "text"].includes(o4.type)) {
+          n2 += u3 === false ? "" : u3 ?? "";
+          continue;
+        }
+      }
+      let i3 = s3;
+      switch (i3.type) {
+        case "space": {
+          n2 += this.renderer.space(i3);
+          break;
+        }
+        case "hr": {
+          n2 += this.renderer.hr(i3);
+          break;
+        }
+        case "heading": {
+          n2 += this.renderer.heading(i3);
+          break;
+        }
+        case "code": {
+          n2 += this.renderer.code(i3);
+          break;
+        }
+        case "table": {
+          n2 += this.renderer.table(i3);
+          break;
+        }
+        case "blockquote": {
+          n2 += this.renderer.blockquote(i3);
+          break;
+        }
+        case "list": {
+          n2 += this.renderer.list(i3);
+          break;
+        }
+        case "checkbox": {
+          n2 += this.renderer.checkbox(i3);
+          break;
+        }
+        case "html": {
+          n2 += this.renderer.html(i3);
+          break;
+        }
+        case "def": {
+          n2 += this.renderer.def(i3);
+          break;
+        }
+        case "paragraph": {
+          n2 += this.renderer.paragraph(i3);
+          break;
+        }
+        case "text": {
+          n2 += this.renderer.text(i3);
+          break;
+        }
+        default: {
+          let o4 = 'Token with "' + i3.type + '" type was not found.';
+          if (this.options.silent) return console.error(o4), "";
+          throw new Error(o4);
+        }
+      }
+    }
+    return n2;
+  }
+  parseInline(e3, n2 = this.renderer) {
+    n2.parser = this;
+    let t4 = "";
+    for (let s3 = 0; s3 < e3.length; s3++) {
+      let r3 = e3[s3], i3 = this.options.extensions?.renderers;
+      if (i3 && Object.hasOwn(i3, r3.type) && i3[r3.type]) {
+        let u3 = i3[r3.type].call({ parser: this }, r3);
+        if (u3 !== false || !["escape", "html", "link", "image", "checkbox", "strong", "em", "codespan", "br", "del", "text"].includes(r3.type)) {
+          t4 += u3 === false ? "" : u3 ?? "";
+          continue;
+        }
+      }
+      let o4 = r3;
+      switch (o4.type) {
+        case "escape": {
+          t4 += n2.text(o4);
+          break;
+        }
+        case "html": {
+          t4 += n2.html(o4);
+          break;
+        }
+        case "link": {
+          t4 += n2.link(o4);
+          break;
+        }
+        case "image": {
+          t4 += n2.image(o4);
+          break;
+        }
+        case "checkbox": {
+          t4 += n2.checkbox(o4);
+          break;
+        }
+        case "strong": {
+          t4 += n2.strong(o4);
+          break;
+        }
+        case "em": {
+          t4 += n2.em(o4);
+          break;
+        }
+        case "codespan": {
+          t4 += n2.codespan(o4);
+          break;
+        }
+        case "br": {
+          t4 += n2.br(o4);
+          break;
+        }
+        case "del": {
+          t4 += n2.del(o4);
+          break;
+        }
+        case "text": {
+          t4 += n2.text(o4);
+          break;
+        }
+        default: {
+          let u3 = 'Token with "' + o4.type + '" type was not found.';
+          if (this.options.silent) return console.error(u3), "";
+          throw new Error(u3);
+        }
+      }
+    }
+    return t4;
+  }
+};
+var Z = class {
+  options;
+  block;
+  constructor(e3) {
+    this.options = e3 || j3;
+  }
+  static passThroughHooks = /* @__PURE__ */ new Set(["preprocess", "postprocess", "processAllTokens", "emStrongMask"]);
+  static passThroughHooksRespectAsync = /* @__PURE__ */ new Set(["preprocess", "postprocess", "processAllTokens"]);
+  preprocess(e3) {
+    return e3;
+  }
+  postprocess(e3) {
+    return e3;
+  }
+  processAllTokens(e3) {
+    return e3;
+  }
+  emStrongMask(e3) {
+    return e3;
+  }
+  provideLexer(e3 = this.block) {
+    return e3 ? q3.lex : q3.lexInline;
+  }
+  provideParser(e3 = this.block) {
+    return e3 ? H3.parse : H3.parseInline;
+  }
+};
+var gr = /* @__PURE__ */ new Set(["options", "parser"]);
+var kr = /* @__PURE__ */ new Set(["options", "rules", "lexer"]);
+var mr = /* @__PURE__ */ new Set(["options", "block"]);
+function ne(a7, e3) {
+  if (Array.isArray(e3)) for (let n2 = 0; n2 < e3.length; n2++) a7.push(e3[n2]);
+  else a7.push(e3);
+}
+var Pe = class {
+  #e = 0;
+  defaults = fe();
+  options = this.setOptions;
+  parse = this.#t(true);
+  parseInline = this.#t(false);
+  Parser = H3;
+  Renderer = K3;
+  TextRenderer = Y2;
+  Lexer = q3;
+  Tokenizer = w4;
+  Hooks = Z;
+  constructor(...e3) {
+    this.use(...e3);
+  }
+  walkTokens(e3, n2) {
+    return this.walkTokensWithExtensions(e3, n2, this.defaults.extensions);
+  }
+  walkTokensWithExtensions(e3, n2, t4) {
+    let s3 = [];
+    for (let r3 of e3) switch (ne(s3, n2.call(this, r3)), r3.type) {
+      case "table": {
+        let i3 = r3;
+        for (let o4 of i3.header) ne(s3, this.walkTokensWithExtensions(o4.tokens, n2, t4));
+        for (let o4 of i3.rows) for (let u3 of o4) ne(s3, this.walkTokensWithExtensions(u3.tokens, n2, t4));
+        break;
+      }
+      case "list": {
+        let i3 = r3;
+        ne(s3, this.walkTokensWithExtensions(i3.items, n2, t4));
+        break;
+      }
+      default: {
+        let i3 = r3, o4 = t4?.childTokens && Object.hasOwn(t4.childTokens, i3.type) ? t4.childTokens[i3.type] : void 0;
+        o4 ? o4.forEach((u3) => {
+          if (i3[u3]) {
+            let c3 = i3[u3].flat(1 / 0);
+            ne(s3, this.walkTokensWithExtensions(c3, n2, t4));
+          }
+        }) : i3.tokens && ne(s3, this.walkTokensWithExtensions(i3.tokens, n2, t4));
+      }
+    }
+    return s3;
+  }
+  use(...e3) {
+    let n2 = this.defaults.extensions || { renderers: /* @__PURE__ */ Object.create(null), childTokens: /* @__PURE__ */ Object.create(null) };
+    return e3.forEach((t4) => {
+      let s3 = { ...t4 };
+      if (s3.async = this.defaults.async || s3.async || false, t4.extensions && (t4.extensions.forEach((r3) => {
+        if (!r3.name) throw new Error("extension name required");
+        if ("renderer" in r3 && r3.renderer) {
+          let i3 = r3.renderer, o4 = n2.renderers[r3.name];
+          o4 ? n2.renderers[r3.name] = function(...u3) {
+            let c3 = i3.apply(this, u3);
+            return c3 === false && (c3 = o4.apply(this, u3)), c3;
+          } : n2.renderers[r3.name] = i3;
+        }
+        if ("tokenizer" in r3 && r3.tokenizer) {
+          if (!r3.level || r3.level !== "block" && r3.level !== "inline") throw new Error("extension level must be 'block' or 'inline'");
+          let i3 = n2[r3.level];
+          i3 ? i3.unshift(r3.tokenizer) : n2[r3.level] = [r3.tokenizer], r3.start && (r3.level === "block" ? n2.startBlock ? n2.startBlock.push(r3.start) : n2.startBlock = [r3.start] : r3.level === "inline" && (n2.startInline ? n2.startInline.push(r3.start) : n2.startInline = [r3.start]));
+        }
+        "childTokens" in r3 && r3.childTokens && (n2.childTokens[r3.name] = r3.childTokens);
+      }), s3.extensions = n2), t4.renderer) {
+        let r3 = this.defaults.renderer || new K3(this.defaults);
+        for (let i3 in t4.renderer) {
+          if (!(i3 in r3) || i3 in Object.prototype) throw new Error(`renderer '${i3}' does not exist`);
+          if (gr.has(i3)) continue;
+          let o4 = i3, u3 = t4.renderer[o4];
+          if (u3 === void 0) continue;
+          let c3 = r3[o4];
+          r3[o4] = (...l3) => {
+            let h3 = u3.apply(r3, l3);
+            return h3 === false && (h3 = c3.apply(r3, l3)), h3 === false ? "" : h3 ?? "";
+          };
+        }
+        s3.renderer = r3;
+      }
+      if (t4.tokenizer) {
+        let r3 = this.defaults.tokenizer || new w4(this.defaults);
+        for (let i3 in t4.tokenizer) {
+          if (!(i3 in r3) || i3 in Object.prototype) throw new Error(`tokenizer '${i3}' does not exist`);
+          if (kr.has(i3)) continue;
+          let o4 = i3, u3 = t4.tokenizer[o4];
+          if (u3 === void 0) continue;
+          let c3 = r3[o4];
+          r3[o4] = (...l3) => {
+            let h3 = u3.apply(r3, l3);
+            return h3 === false && (h3 = c3.apply(r3, l3)), h3;
+          };
+        }
+        s3.tokenizer = r3;
+      }
+      if (t4.hooks) {
+        let r3 = this.defaults.hooks || new Z();
+        for (let i3 in t4.hooks) {
+          if (!(i3 in r3) || i3 in Object.prototype) throw new Error(`hook '${i3}' does not exist`);
+          if (mr.has(i3)) continue;
+          let o4 = i3, u3 = t4.hooks[o4];
+          if (u3 === void 0) continue;
+          let c3 = r3[o4];
+          if (Z.passThroughHooks.has(i3)) {
+            let l3 = Z.passThroughHooksRespectAsync.has(i3);
+            r3[o4] = function(h3) {
+              let p3 = (this && typeof this == "object" ? "options" in this && this.options ? this : "lexer" in this ? this.lexer?.options?.hooks : void 0 : void 0) ?? r3;
+              if (l3 && p3.options.async) return (async () => {
+                let d3 = await u3.call(p3, h3);
+                return c3.call(p3, d3);
+              })();
+              let f4 = u3.call(p3, h3);
+              return c3.call(p3, f4);
+            };
+          } else r3[o4] = function(...l3) {
+            let h3 = this && typeof this == "object" && this.options ? this : r3;
+            if (h3.options.async) return (async () => {
+              let f4 = await u3.apply(h3, l3);
+              return f4 === false && (f4 = await c3.apply(h3, l3)), f4;
+            })();
+            let p3 = u3.apply(h3, l3);
+            return p3 === false && (p3 = c3.apply(h3, l3)), p3;
+          };
+        }
+        s3.hooks = r3;
+      }
+      if (t4.walkTokens) {
+        let r3 = this.defaults.walkTokens, i3 = t4.walkTokens;
+        s3.walkTokens = function(o4) {
+          let u3 = [];
+          return ne(u3, i3.call(this, o4)), r3 && ne(u3, r3.call(this, o4)), u3;
+        };
+      }
+      this.defaults = { ...this.defaults, ...s3 };
+    }), this;
+  }
+  setOptions(e3) {
+    return this.defaults = { ...this.defaults, ...e3 }, this;
+  }
+  lexer(e3, n2) {
+    return q3.lex(e3, n2 ?? this.defaults);
+  }
+  parser(e3, n2) {
+    return H3.parse(e3, n2 ?? this.defaults);
+  }
+  #t(e3) {
+    return (t4, s3) => {
+      let r3 = { ...s3 }, i3 = { ...this.defaults, ...r3 }, o4 = this.#n(!!i3.silent, !!i3.async);
+      if (this.defaults.async === true && r3.async === false) return o4(new Error("marked(): The async option was set to true by an extension. Remove async: false from the parse options object to return a Promise."));
+      if (typeof t4 > "u" || t4 === null) return o4(new Error("marked(): input parameter is undefined or null"));
+      if (typeof t4 != "string") return o4(new Error("marked(): input parameter is of type " + Object.prototype.toString.call(t4) + ", string expected"));
+      if (i3.hooks && ((i3.async || this.#e || i3.hooks !== this.defaults.hooks) && Object.getPrototypeOf(i3.hooks) === Z.prototype && (i3.hooks = Object.assign(Object.create(Z.prototype), i3.hooks)), i3.hooks.options = i3, i3.hooks.block = e3), i3.async) return (async () => {
+        let c3 = i3.hooks ? await i3.hooks.preprocess(t4) : t4, h3 = await (i3.hooks ? await i3.hooks.provideLexer(e3) : e3 ? q3.lex : q3.lexInline)(c3, i3), p3 = i3.hooks ? await i3.hooks.processAllTokens(h3) : h3;
+        i3.walkTokens && await Promise.all(this.walkTokensWithExtensions(p3, i3.walkTokens, i3.extensions));
+        let d3 = await (i3.hooks ? await i3.hooks.provideParser(e3) : e3 ? H3.parse : H3.parseInline)(p3, i3);
+        return i3.hooks ? await i3.hooks.postprocess(d3) : d3;
+      })().catch(o4);
+      let u3 = i3.hooks;
+      try {
+        u3 && (this.#e++, t4 = u3.preprocess(t4));
+        let l3 = (i3.hooks ? i3.hooks.provideLexer(e3) : e3 ? q3.lex : q3.lexInline)(t4, i3);
+        i3.hooks && (l3 = i3.hooks.processAllTokens(l3)), i3.walkTokens && this.walkTokensWithExtensions(l3, i3.walkTokens, i3.extensions);
+        let p3 = (i3.hooks ? i3.hooks.provideParser(e3) : e3 ? H3.parse : H3.parseInline)(l3, i3);
+        return i3.hooks && (p3 = i3.hooks.postprocess(p3)), p3;
+      } catch (c3) {
+        return o4(c3);
+      } finally {
+        u3 && this.#e--;
+      }
+    };
+  }
+  #n(e3, n2) {
+    return (t4) => {
+      let s3 = t4 instanceof Error ? t4 : new Error(String(t4)), r3 = s3.message + `
+Please report this to https://github.com/markedjs/marked.`;
+      if (e3) {
+        let i3 = "<p>An error occurred:</p><pre>" + D3(r3, true) + "</pre>";
+        return n2 ? Promise.resolve(i3) : i3;
+      }
+      try {
+        s3.message = r3;
+      } catch {
+      }
+      if (n2) return Promise.reject(s3);
+      throw s3;
+    };
+  }
+};
+var ce = new Pe();
+function _3(a7, e3) {
+  return ce.parse(a7, e3);
+}
+function xr(a7, e3) {
+  return ce.parseInline(a7, e3);
+}
+_3.options = _3.setOptions = function(a7) {
+  return ce.setOptions(a7), _3.defaults = ce.defaults, Ue(_3.defaults), _3;
+};
+_3.getDefaults = fe;
+_3.defaults = j3;
+function br(...a7) {
+  return ce.use(...a7), _3.defaults = ce.defaults, Ue(_3.defaults), _3;
+}
+_3.use = br;
+_3.walkTokens = function(a7, e3) {
+  return ce.walkTokens(a7, e3);
+};
+_3.parseInline = xr;
+_3.Parser = H3;
+_3.parser = H3.parse;
+_3.Renderer = K3;
+_3.TextRenderer = Y2;
+_3.Lexer = q3;
+_3.lexer = q3.lex;
+_3.Tokenizer = w4;
+_3.Hooks = Z;
+_3.parse = _3;
+var cs = _3.options;
+var ps = _3.setOptions;
+var hs = _3.walkTokens;
+var ds = _3.parseInline;
+var gs = H3.parse;
+var ks = q3.lex;
+
+// ../sdk/react/src/messages/code-block.tsx
+function CodeBlock({ code, language: language2 }) {
+  const { t: t4, showNotice: showNotice2, runAction: runAction2 } = useUi();
+  const copy = async () => {
+    await navigator.clipboard.writeText(code);
+    showNotice2(t4.copied);
+  };
+  return /* @__PURE__ */ a3("div", { className: "qr-code", children: [
+    /* @__PURE__ */ a3("div", { children: [
+      /* @__PURE__ */ a3("small", { children: language2 }),
+      /* @__PURE__ */ a3(
+        "button",
+        {
+          className: "qr-plain",
+          type: "button",
+          "aria-label": t4.copy,
+          title: t4.copy,
+          onClick: () => void runAction2(copy),
+          children: /* @__PURE__ */ a3(Icon, { name: "copy" })
+        }
+      )
+    ] }),
+    /* @__PURE__ */ a3("pre", { tabIndex: 0, children: /* @__PURE__ */ a3("code", { children: code }) })
+  ] });
+}
+
+// ../sdk/react/src/messages/plain-text.tsx
+function PlainText({ text, mentions }) {
+  return segmentsOf(text, mentions).map(
+    (segment, index) => segment.href !== void 0 ? /* @__PURE__ */ a3("a", { href: segment.href, target: "_blank", rel: "noopener noreferrer", children: segment.text }, index) : segment.isMention ? /* @__PURE__ */ a3("mark", { children: segment.text }, index) : segment.text
+  );
+}
+
+// ../sdk/react/src/messages/markdown.tsx
+var DEPTH_MAX = 16;
+var TOO_DEEP = /^(?:[ \t]*(?:>|(?:[*+-]|\d+[.)])[ \t])){32}/mu;
+var CELLS_MAX = 1e4;
+var SAFE_URL = /^(?:https?:\/\/|mailto:)/iu;
+var ENTITIES = { amp: "&", lt: "<", gt: ">", quot: '"', apos: "'", nbsp: " " };
+var Markdown = A3(function Markdown2({ text, mentions }) {
+  const tokens = parse2(text);
+  return tokens ? /* @__PURE__ */ a3("div", { className: "qr-markdown", children: renderAll(tokens, { mentions, depth: 0, isInLink: false }) }) : /* @__PURE__ */ a3(PlainText, { text, mentions });
+});
+function parse2(text) {
+  const cells = text.split(/\n[ \t]*\n/u).reduce((sum, block) => sum + cellsMaxOf(block), 0);
+  if (cells > CELLS_MAX || TOO_DEEP.test(text)) {
+    return void 0;
+  }
+  try {
+    return q3.lex(text, { gfm: true, breaks: true });
+  } catch {
+    return void 0;
+  }
+}
+function cellsMaxOf(block) {
+  const lines = block.split(/\r|\n/u);
+  return lines.length * lines.reduce((columns, line) => Math.max(columns, line.split("|").length), 0);
+}
+function decode(text) {
+  return text.replace(/&(amp|lt|gt|quot|apos|nbsp);/gu, (entity, name) => ENTITIES[name] ?? entity);
+}
+function renderAll(tokens, scope) {
+  const inner = { ...scope, depth: scope.depth + 1 };
+  return tokens.map((token, index) => /* @__PURE__ */ a3($, { children: scope.depth > DEPTH_MAX ? token.raw : render(token, inner) }, index));
+}
+function render(token, scope) {
+  switch (token.type) {
+    case "space":
+    case "def":
+      return null;
+    case "text":
+      if (token.tokens) {
+        return renderAll(token.tokens, scope);
+      }
+      return scope.isInLink ? decode(token.text) : /* @__PURE__ */ a3(PlainText, { text: decode(token.text), mentions: scope.mentions });
+    case "escape":
+      return token.text;
+    case "paragraph":
+      return /* @__PURE__ */ a3("p", { children: renderAll(token.tokens, scope) });
+    case "heading":
+      return /* @__PURE__ */ a3("p", { className: "qr-heading", children: renderAll(token.tokens, scope) });
+    case "blockquote":
+    case "strong":
+    case "em":
+    case "del":
+      return /* @__PURE__ */ a3(token.type, { children: renderAll(token.tokens, scope) });
+    case "br":
+    case "hr":
+      return /* @__PURE__ */ a3(token.type, {});
+    case "codespan":
+      return /* @__PURE__ */ a3("code", { children: token.text });
+    case "code":
+      return /* @__PURE__ */ a3(CodeBlock, { code: token.text, language: token.lang });
+    case "list":
+      return token.ordered ? /* @__PURE__ */ a3("ol", { start: Number(token.start), children: renderAll(token.items, scope) }) : /* @__PURE__ */ a3("ul", { children: renderAll(token.items, scope) });
+    case "list_item":
+      return /* @__PURE__ */ a3("li", { children: renderAll(token.tokens, scope) });
+    case "checkbox":
+      return token.checked ? "☑ " : "☐ ";
+    case "table":
+      return renderTable(token, scope);
+    case "link":
+      return renderLink(token.href, renderAll(token.tokens, { ...scope, isInLink: true }), scope);
+    case "image":
+      return renderLink(token.href, token.text || token.href, scope);
+    case "html":
+      return /* @__PURE__ */ a3("span", { className: "qr-source", children: token.raw });
+  }
+}
+function renderLink(url, content, { isInLink }) {
+  const href = decode(url);
+  return SAFE_URL.test(href) && !isInLink ? /* @__PURE__ */ a3("a", { href, title: href, target: "_blank", rel: "noopener noreferrer", children: content }) : content;
+}
+function renderTable({ header, rows }, scope) {
+  const renderRow = (cells, Cell) => cells.map(({ tokens, align }, index) => /* @__PURE__ */ a3(Cell, { style: { textAlign: align ?? void 0 }, children: renderAll(tokens, scope) }, index));
+  return /* @__PURE__ */ a3("div", { className: "qr-table", tabIndex: 0, children: /* @__PURE__ */ a3("table", { children: [
+    /* @__PURE__ */ a3("thead", { children: /* @__PURE__ */ a3("tr", { children: renderRow(header, "th") }) }),
+    /* @__PURE__ */ a3("tbody", { children: rows.map((cells, index) => /* @__PURE__ */ a3("tr", { children: renderRow(cells, "td") }, index)) })
+  ] }) });
+}
+
+// ../sdk/react/src/messages/message-text.tsx
+var FOLD_CHARACTERS = 2e3;
+var FOLD_LINES = 30;
+function MessageText({ message }) {
+  const { chat: chat2, t: t4, fullTimeOf: fullTimeOf2 } = useUi();
+  const { text = "", mentions, streaming = false } = message;
+  const [isExpanded, setIsExpanded] = s2(streaming);
+  if (text === "") {
+    return null;
+  }
+  const isLong = !streaming && (text.length > FOLD_CHARACTERS || text.split("\n").length > FOLD_LINES);
+  const isFolded = isLong && !isExpanded;
+  const classes = [
+    "qr-text",
+    isOnlyEmoji(text) && "is-large",
+    isFolded && "is-folded",
+    mentionsUser(message, chat2.me?.user) && "mentions-me"
+  ];
+  const editedAt = "edited_at" in message ? message.edited_at : void 0;
+  return /* @__PURE__ */ a3($, { children: [
+    /* @__PURE__ */ a3(
+      "div",
+      {
+        className: classes.filter(Boolean).join(" "),
+        onFocus: ({ target }) => {
+          setIsExpanded(isExpanded || target.matches(":focus-visible"));
+        },
+        children: [
+          message.attributes?.format === "markdown" ? /* @__PURE__ */ a3(Markdown, { text, mentions }) : /* @__PURE__ */ a3(PlainText, { text, mentions }),
+          editedAt !== void 0 && /* @__PURE__ */ a3("small", { title: fullTimeOf2(editedAt), children: [
+            " (",
+            t4.edited,
+            ")"
+          ] })
+        ]
+      }
+    ),
+    isLong && /* @__PURE__ */ a3(
+      "button",
+      {
+        className: "qr-link qr-fold",
+        type: "button",
+        "aria-expanded": isExpanded,
+        onClick: () => {
+          setIsExpanded(!isExpanded);
+        },
+        children: isExpanded ? t4.showLess : t4.showAll
+      }
+    )
+  ] });
+}
+
+// ../sdk/react/src/messages/stream-status.tsx
+function StreamStatus({ room, message, repliedTo }) {
+  const { chat: chat2, t: t4, canModerate: canModerate2, runAction: runAction2 } = useUi();
+  if (!message.streaming) {
+    return message.interrupted && /* @__PURE__ */ a3("small", { className: "qr-problem", children: t4.interrupted });
+  }
+  const hasAsked = repliedTo === void 0 || repliedTo.sender === chat2.me?.user;
+  const mayStop = message.sender_id === chat2.me?.id || canModerate2(room) || hasAsked && room.maySend;
+  return /* @__PURE__ */ a3("p", { className: "qr-streaming", children: [
+    /* @__PURE__ */ a3("span", { role: "img", "aria-label": t4.writing }),
+    mayStop && /* @__PURE__ */ a3("button", { type: "button", onClick: () => void runAction2(() => room.stop(message.seq)), children: [
+      /* @__PURE__ */ a3(Icon, { name: "stop" }),
+      " ",
+      t4.stop
+    ] })
+  ] });
+}
+
+// ../sdk/react/src/messages/message.tsx
+function Message(properties) {
+  const { t: t4, state, components, errorText: errorText3, timeOf: timeOf3, fullTimeOf: fullTimeOf2, runAction: runAction2 } = useUi();
+  const { room, message, name, isEditing, isGrouped, readers } = properties;
+  const {
+    MessageText: Text = MessageText,
+    MessageFiles: Files2 = MessageFiles,
+    MessageActions: Actions = MessageActions
+  } = components;
+  const isSystem = message.kind === "system";
+  const isStored = message.state === "sent";
+  const isRedacted = isStored && message.redacted_at !== void 0;
+  return /* @__PURE__ */ a3("article", { children: [
+    isGrouped || isSystem ? /* @__PURE__ */ a3("time", { dateTime: message.sent_at, title: fullTimeOf2(message.sent_at), children: timeOf3(message.sent_at) }) : /* @__PURE__ */ a3($, { children: [
+      /* @__PURE__ */ a3(UserAvatar, { user: properties.senderId, fallback: name }),
+      /* @__PURE__ */ a3("header", { children: [
+        /* @__PURE__ */ a3("strong", { title: `@${message.sender}`, children: name }),
+        " ",
+        properties.person?.bot && /* @__PURE__ */ a3("small", { className: "qr-bot", children: t4.bot }),
+        /* @__PURE__ */ a3("time", { dateTime: message.sent_at, title: fullTimeOf2(message.sent_at), children: timeOf3(message.sent_at) })
+      ] })
+    ] }),
+    properties.repliedTo && /* @__PURE__ */ a3(RepliedTo, { message: properties.repliedTo }),
+    isStored && isEditing ? /* @__PURE__ */ a3(
+      Editor,
+      {
+        text: message.text ?? "",
+        save: (text) => runAction2(() => room.edit(message.seq, text)),
+        close: () => {
+          state.edit(room, void 0);
+        }
+      }
+    ) : isRedacted ? /* @__PURE__ */ a3("p", { className: "qr-text is-redacted", children: t4.removed }) : /* @__PURE__ */ a3(Text, { message }),
+    isStored && !isRedacted && /* @__PURE__ */ a3(StreamStatus, { room, message, repliedTo: properties.repliedTo }),
+    message.files && /* @__PURE__ */ a3(Files2, { files: message.files }),
+    message.state === "pending" && /* @__PURE__ */ a3("span", { className: "qr-pending", role: "img", "aria-label": t4.sending }),
+    message.state === "failed" && /* @__PURE__ */ a3("p", { className: "qr-problem", role: "alert", children: [
+      t4.notSent,
+      " ",
+      errorText3(message.error),
+      " ",
+      /* @__PURE__ */ a3(
+        "button",
+        {
+          className: "qr-link",
+          type: "button",
+          onClick: () => {
+            message.retry();
+          },
+          children: t4.retry
+        }
+      ),
+      " ",
+      /* @__PURE__ */ a3(
+        "button",
+        {
+          className: "qr-link",
+          type: "button",
+          onClick: () => {
+            message.discard();
+          },
+          children: t4.discard
+        }
+      )
+    ] }),
+    isStored && message.reactions.length > 0 && /* @__PURE__ */ a3(Reactions, { room, message }),
+    isStored && message.thread === void 0 && message.replies > 0 && /* @__PURE__ */ a3(Link, { className: "qr-replies", to: { room: room.name, side: message.seq }, children: [
+      /* @__PURE__ */ a3(Icon, { name: "thread" }),
+      " ",
+      t4.replies(message.replies),
+      properties.unreadThread && /* @__PURE__ */ a3(ThreadBadges, { ...properties.unreadThread })
+    ] }),
+    readers !== void 0 && /* @__PURE__ */ a3(Readers, { users: readers.split("/") }),
+    isStored && !isRedacted && !isSystem && !isEditing && properties.isActive && /* @__PURE__ */ a3(Actions, { room, message })
+  ] });
+}
+function RepliedTo({ message }) {
+  const { t: t4, nameOf: nameOf2, summaryOf: summaryOf2 } = useUi();
+  const name = nameOf2(message.state === "sent" ? message.sender_id : void 0, message.sender);
+  return /* @__PURE__ */ a3("small", { className: "qr-replied-to", children: [
+    t4.answerTo(name),
+    ": ",
+    summaryOf2(message) || t4.removed
+  ] });
+}
+var AVATARS_MAX = 5;
+function Readers({ users }) {
+  const { t: t4, nameOf: nameOf2 } = useUi();
+  const label = t4.readBy(users.map((user) => nameOf2(user, user)).join(", "));
+  return /* @__PURE__ */ a3("span", { className: "qr-readers", role: "img", "aria-label": label, title: label, children: [
+    users.slice(0, AVATARS_MAX).map((user) => /* @__PURE__ */ a3(UserAvatar, { user, fallback: user }, user)),
+    users.length > AVATARS_MAX && `+${users.length - AVATARS_MAX}`
+  ] });
+}
+
+// ../sdk/react/src/messages/message-row.tsx
+var MessageRow = A3(function MessageRow2({ isTabStop, isTarget, ...properties }) {
+  const { t: t4, components, dayOf: dayOf2 } = useUi();
+  const { message, isGrouped } = properties;
+  const View = components.Message ?? Message;
+  const [isHovered, setIsHovered] = s2(false);
+  const [hasFocus, setHasFocus] = s2(false);
+  const item = _2(null);
+  y2(() => {
+    setHasFocus((has) => has && item.current?.matches(":focus-within") === true);
+  }, [properties.isEditing]);
+  const classes = {
+    "qr-message": true,
+    "is-grouped": isGrouped,
+    "is-first-new": properties.isFirstNew,
+    "is-target": isTarget,
+    "is-system": message.kind === "system",
+    "is-mine": properties.isMine,
+    [`is-${message.state}`]: true
+  };
+  return /* @__PURE__ */ a3(
+    "li",
+    {
+      ref: item,
+      className: Object.entries(classes).flatMap(([name, is]) => is ? name : []).join(" "),
+      "data-key": message.key,
+      "data-seq": message.seq,
+      "data-item": true,
+      "aria-busy": message.streaming,
+      tabIndex: isTabStop ? 0 : -1,
+      onPointerOver: () => {
+        setIsHovered(!isTouchDevice());
+      },
+      onPointerLeave: () => {
+        setIsHovered(false);
+      },
+      onFocus: ({ target, currentTarget }) => {
+        const isByKeyboard = target.matches(":focus-visible");
+        setHasFocus((has) => isByKeyboard || isTouchDevice() && (has || target === currentTarget));
+      },
+      onBlur: ({ currentTarget, relatedTarget }) => {
+        setHasFocus((has) => has && relatedTarget instanceof Node && currentTarget.contains(relatedTarget));
+      },
+      children: [
+        properties.isNewDay && /* @__PURE__ */ a3("h2", { className: "qr-day", children: dayOf2(message.sent_at) }),
+        properties.isFirstNew && /* @__PURE__ */ a3("h2", { className: "qr-new", children: t4.newMessages }),
+        /* @__PURE__ */ a3(View, { ...properties, isActive: isHovered || hasFocus })
+      ]
+    }
+  );
+});
+
+// ../sdk/react/src/messages/rows.ts
+var GROUP_MS = 5 * 6e4;
+function rowsOf(messages, me2, readTo) {
+  let before;
+  let hasMarked = readTo === void 0;
+  return messages.map((message) => {
+    const at2 = new Date(message.sent_at);
+    const senderId = message.state === "sent" ? message.sender_id : me2;
+    const isNewDay = before?.at.toDateString() !== at2.toDateString();
+    const isFirstNew = !hasMarked && message.state === "sent" && message.seq > (readTo ?? 0) && senderId !== me2;
+    hasMarked ||= isFirstNew;
+    const isGrouped = before !== void 0 && !isNewDay && !isFirstNew && before.senderId === senderId && before.message.kind !== "system" && at2.getTime() - before.at.getTime() < GROUP_MS;
+    before = { at: at2, senderId, message };
+    return { message, senderId, isNewDay, isFirstNew, isGrouped };
+  });
+}
+
+// ../sdk/react/src/messages/message-list.tsx
+var PRELOAD_PX = 800;
+var NEAR_END_PX = 40;
+var UNREAD_MAX = 40;
+var READERS_MAX = 100;
+function MessageList({ room, thread, at: at2 }) {
+  const source = thread === void 0 ? void 0 : room.thread(thread);
+  return /* @__PURE__ */ a3(List, { room, thread: source, at: at2 }, `${room.summary.id}/${thread}`);
+}
+function List({ room, thread, at: at2 }) {
+  const { chat: chat2, t: t4, state, nameOf: nameOf2, showNotice: showNotice2 } = useUi();
+  useStore(chat2);
+  useStore(room);
+  useStore(thread);
+  useStore(state.editing);
+  const box = _2(null);
+  const list = _2(null);
+  const anchor = _2("end");
+  const lastOwn = _2(void 0);
+  const [isAnchored, setIsAnchored] = s2(false);
+  const [isScrolledUp, setIsScrolledUp] = s2(false);
+  const [hasLoaded, setHasLoaded] = s2(false);
+  const [jumps, setJumps] = s2(0);
+  const shownJumps = _2(0);
+  const [hasFailed, setHasFailed] = s2(false);
+  const [readTo, setReadTo] = s2(thread || room.unread === 0 ? void 0 : room.summary.read);
+  const [loadedAt, setLoadedAt] = s2(void 0);
+  const shownAt = _2(void 0);
+  const isJumpPending = () => at2 !== void 0 && shownAt.current !== at2;
+  const hadRead = _2(!thread && room.unread === 0);
+  const unreadThreads = thread ? void 0 : room.unreadThreadList;
+  useStore(unreadThreads);
+  const source = thread ?? room;
+  const { messages, hasOlder, hasNewer, isLoading, unread } = source;
+  const isOnline = chat2.status === "online";
+  const me2 = chat2.me?.id ?? -1;
+  const load = (work) => {
+    setHasFailed(false);
+    work().then(
+      () => {
+        setHasLoaded(true);
+      },
+      () => {
+        setHasFailed(true);
+      }
+    );
+  };
+  const showThreadDivider = () => {
+    if (thread && thread.unread > 0) {
+      setReadTo(thread.read);
+    }
+  };
+  const loadFirst = () => {
+    if (at2 !== void 0 && isJumpPending()) {
+      load(async () => {
+        if (thread || !messages.some(({ seq }) => seq === at2)) {
+          await source.load({ around: at2 });
+        }
+        showThreadDivider();
+        setLoadedAt(at2);
+      });
+    } else if (thread) {
+      load(async () => {
+        await thread.load({ around: "unread" });
+        showThreadDivider();
+      });
+    } else if (!messages.some(({ state: state2 }) => state2 === "sent") || hasNewer && !isAnchored) {
+      const around = Math.max(room.summary.read, 1);
+      load(async () => {
+        await room.load(room.unread > 0 && room.summary.last_seq - around > UNREAD_MAX ? { around } : {});
+        setIsAnchored(false);
+      });
+    }
+    unreadThreads?.load().catch(() => void 0);
+    if (!thread && room.summary.member_count <= READERS_MAX) {
+      room.loadReceipts().catch(() => void 0);
+    }
+  };
+  y2(() => {
+    shownAt.current = void 0;
+    setLoadedAt(void 0);
+    loadFirst();
+  }, [room, thread, at2]);
+  const updateView = () => {
+    const [outer, items] = [box.current, list.current?.children];
+    if (!outer?.clientHeight || !items || !isAnchored || isJumpPending()) {
+      return;
+    }
+    const { scrollTop, clientHeight, scrollHeight } = outer;
+    const below = scrollHeight - scrollTop - clientHeight;
+    const isAtEnd = below < NEAR_END_PX && !hasNewer;
+    const inView = [...items].filter(
+      (item) => item instanceof HTMLElement && item.offsetTop + item.offsetHeight > scrollTop && item.offsetTop < scrollTop + clientHeight
+    );
+    const [first] = inView;
+    anchor.current = isAtEnd || !first ? "end" : { key: first.dataset.key ?? "", top: first.offsetTop - scrollTop };
+    setIsScrolledUp(!isAtEnd);
+    if (!isLoading && !hasFailed) {
+      if (scrollTop < PRELOAD_PX && hasOlder) {
+        load(() => source.loadOlder());
+      } else if (below < PRELOAD_PX && hasNewer) {
+        load(() => source.loadNewer());
+      }
+    }
+    if (document.visibilityState === "visible" && document.hasFocus()) {
+      const seen = isAtEnd ? void 0 : Number(inView.at(-1)?.dataset.seq ?? 0);
+      if (thread) {
+        thread.markRead(seen).catch(() => void 0);
+      } else {
+        room.markRead(seen);
+      }
+    }
+  };
+  const restoreScroll = () => {
+    const [outer, saved] = [box.current, anchor.current];
+    if (outer && saved === "end") {
+      outer.scrollTop = outer.scrollHeight;
+    } else if (outer && saved !== "end") {
+      const item = list.current?.querySelector(`[data-key="${CSS.escape(saved.key)}"]`);
+      outer.scrollTop = item ? item.offsetTop - saved.top : outer.scrollTop;
+    }
+  };
+  d2(() => {
+    const last = messages.at(-1);
+    if (last?.state === "pending" && last.key !== lastOwn.current) {
+      lastOwn.current = last.key;
+      anchor.current = "end";
+      setReadTo(void 0);
+    }
+    if (!isAnchored && !isLoading && (hasLoaded || !thread && messages.length > 0)) {
+      const firstNew = list.current?.querySelector(".is-first-new");
+      anchor.current = firstNew?.dataset.key === void 0 ? "end" : { key: firstNew.dataset.key, top: NEAR_END_PX };
+      setIsAnchored(true);
+    }
+    if (shownJumps.current !== jumps) {
+      shownJumps.current = jumps;
+      anchor.current = "end";
+    }
+    if (isJumpPending() && loadedAt === at2) {
+      shownAt.current = at2;
+      const target = list.current?.querySelector(".is-target");
+      if (target) {
+        anchor.current = { key: target.dataset.key ?? "", top: (box.current?.clientHeight ?? 0) / 3 };
+        target.focus({ preventScroll: true });
+      } else {
+        showNotice2(t4.messageGone);
+      }
+    }
+    restoreScroll();
+    if (unread === 0) {
+      hadRead.current = !thread || isAnchored;
+    } else if (hadRead.current && (anchor.current !== "end" || !document.hasFocus())) {
+      hadRead.current = false;
+      setReadTo(thread ? thread.read : room.summary.read);
+    }
+    updateView();
+  });
+  y2(() => {
+    if (isOnline && hasFailed) {
+      setHasFailed(false);
+      loadFirst();
+    }
+  }, [isOnline, room, thread]);
+  const latestUpdateView = _2(updateView);
+  latestUpdateView.current = updateView;
+  y2(() => {
+    const onVisible = () => {
+      latestUpdateView.current();
+    };
+    const sizes = new ResizeObserver(restoreScroll);
+    for (const element of [box.current, list.current]) {
+      if (element) {
+        sizes.observe(element);
+      }
+    }
+    addEventListener("focus", onVisible);
+    document.addEventListener("visibilitychange", onVisible);
+    return () => {
+      if (source.messages.some(({ seq }) => seq === state.editing.value?.seq)) {
+        state.edit(room, void 0);
+      }
+      sizes.disconnect();
+      removeEventListener("focus", onVisible);
+      document.removeEventListener("visibilitychange", onVisible);
+    };
+  }, []);
+  const toNewest = () => {
+    if (hasNewer) {
+      load(async () => {
+        await (thread ? thread.load({ around: "newest" }) : room.load());
+        setJumps((count) => count + 1);
+      });
+      return;
+    }
+    anchor.current = "end";
+    restoreScroll();
+    updateView();
+  };
+  const isEmptyThread = thread && hasLoaded && messages.length === 0;
+  const isAtBeginning = !thread && !hasOlder && (isAnchored || hasLoaded);
+  const hasOnlyReplies = messages.length === 0 && room.summary.last_message?.thread !== void 0;
+  const roomBeginning = hasOnlyReplies ? /* @__PURE__ */ a3(Link, { className: "qr-link", to: { room: room.name, side: "threads" }, children: t4.onlyReplies }) : t4.beginning;
+  const beginning = isEmptyThread ? t4.noReplies : isAtBeginning ? roomBeginning : "";
+  const threadsBySeq = new Map(unreadThreads?.threads?.map((one) => [one.message.seq, one]));
+  const unreadText = thread ? t4.unreadReplies(unread) : t4.unread(unread);
+  const editing = state.editing.value;
+  const rows = rowsOf(messages, me2, readTo);
+  const readers = thread ? void 0 : readersOf(messages, room, chat2.me?.user);
+  const repliedTo = ({ reply_to }) => reply_to === void 0 ? void 0 : messages.find(({ seq }) => seq === reply_to);
+  return /* @__PURE__ */ a3("div", { className: "quorate qr-messages", children: [
+    /* @__PURE__ */ a3("div", { className: "qr-scroll-area", ref: box, onScroll: updateView, children: [
+      /* @__PURE__ */ a3("p", { className: "qr-hint", role: "status", children: [
+        hasFailed ? t4.loadFailed : isLoading ? t4.loading : beginning,
+        hasFailed && /* @__PURE__ */ a3(
+          "button",
+          {
+            className: "qr-link",
+            type: "button",
+            onClick: () => {
+              setHasFailed(false);
+              loadFirst();
+            },
+            children: t4.retry
+          }
+        )
+      ] }),
+      /* @__PURE__ */ a3("ol", { ref: list, "aria-label": t4.conversation, onKeyDown: moveFocus, onFocus: updateTabStop, children: rows.map((row, index) => /* @__PURE__ */ a3(
+        MessageRow,
+        {
+          ...row,
+          room,
+          isTabStop: index === rows.length - 1,
+          isMine: row.senderId === me2,
+          role: room.summary.role,
+          name: nameOf2(row.senderId, row.message.sender),
+          person: row.senderId === void 0 ? void 0 : chat2.person(row.senderId),
+          isTarget: at2 !== void 0 && row.message.seq === at2,
+          isEditing: editing?.room === room && editing.seq === row.message.seq,
+          readers: readers?.get(row.message.key),
+          unreadThread: threadsBySeq.get(row.message.seq ?? 0),
+          repliedTo: repliedTo(row.message)
+        },
+        row.message.key
+      )) })
+    ] }),
+    isScrolledUp && isAnchored && /* @__PURE__ */ a3(
+      "button",
+      {
+        className: "qr-to-newest",
+        type: "button",
+        "aria-label": unread > 0 ? `${unreadText}: ${t4.toNewest}` : t4.toNewest,
+        title: t4.toNewest,
+        onClick: toNewest,
+        children: [
+          unread > 0 && /* @__PURE__ */ a3("span", { children: unreadText }),
+          /* @__PURE__ */ a3(Icon, { name: "down" })
+        ]
+      }
+    )
+  ] });
+}
+function readersOf(messages, room, me2) {
+  const readers = /* @__PURE__ */ new Map();
+  for (const [user, { read }] of room.receipts) {
+    const last = messages.findLast((message) => message.state === "sent" && message.seq <= read);
+    if (last && user !== me2 && user !== last.sender) {
+      readers.set(last.key, [readers.get(last.key), user].filter((one) => one !== void 0).join("/"));
+    }
+  }
+  return readers;
+}
+
+// ../sdk/react/src/messages/thread.tsx
+function isExpired({ sender, sender_id }) {
+  return sender === "(erased)" && sender_id === void 0;
+}
+function Thread2({ room, seq, at: at2, onClose, members }) {
+  const { chat: chat2, t: t4, components, nameOf: nameOf2, shortTimeOf, showNotice: showNotice2, runAction: runAction2 } = useUi();
+  const {
+    MessageText: Text = MessageText,
+    MessageFiles: Files2 = MessageFiles,
+    Composer: Field = Composer
+  } = components;
+  const thread = room.thread(seq);
+  useStore(chat2);
+  useStore(thread);
+  const { root, isFollowing } = thread;
+  const follow = async (wanted) => {
+    await thread.follow(wanted);
+    if (thread.isFollowing === void 0) {
+      showNotice2(wanted ? t4.followed : t4.unfollowed);
+    }
+  };
+  const actions = [true, false].filter((wanted) => root && wanted !== isFollowing).map((wanted) => /* @__PURE__ */ a3(
+    "button",
+    {
+      type: "button",
+      className: "qr-link",
+      onClick: () => void runAction2(() => follow(wanted)),
+      children: wanted ? t4.follow : t4.unfollow
+    },
+    String(wanted)
+  ));
+  return /* @__PURE__ */ a3(SidePanel, { room, title: t4.thread, action: actions, onClose, children: [
+    root && isExpired(root) && /* @__PURE__ */ a3("blockquote", { className: "qr-thread-root is-expired", children: t4.rootExpired }),
+    root && !isExpired(root) && /* @__PURE__ */ a3("blockquote", { className: "qr-thread-root", children: [
+      /* @__PURE__ */ a3(UserAvatar, { user: root.sender_id, fallback: root.sender }),
+      /* @__PURE__ */ a3("p", { children: [
+        /* @__PURE__ */ a3("strong", { children: nameOf2(root.sender_id, root.sender) }),
+        " ",
+        /* @__PURE__ */ a3("time", { dateTime: root.sent_at, children: shortTimeOf(root.sent_at) })
+      ] }),
+      root.redacted_at === void 0 ? /* @__PURE__ */ a3(Text, { message: root }) : /* @__PURE__ */ a3("p", { className: "qr-text", children: t4.removed }),
+      root.files && /* @__PURE__ */ a3(Files2, { files: root.files })
+    ] }),
+    /* @__PURE__ */ a3(MessageList, { room, thread: seq, at: at2 }),
+    /* @__PURE__ */ a3(Field, { room, thread: seq, members, autoFocus: true })
+  ] });
+}
+
+// ../sdk/react/src/messages/thread-list.tsx
+var LIST_PAGE = 50;
+function ThreadList2({ room }) {
+  const { t: t4, errorText: errorText3, runAction: runAction2 } = useUi();
+  const { threadList, unreadThreadList } = room;
+  useStore(threadList);
+  useStore(unreadThreadList);
+  const [pages, setPages] = s2(1);
+  const [problem, setProblem] = s2("");
+  const [isMarking, setIsMarking] = s2(false);
+  const unread = unreadThreadList.threads ?? [];
+  const count = (pages + Math.ceil(unread.length / LIST_PAGE)) * LIST_PAGE;
+  y2(() => {
+    setProblem("");
+    Promise.all([threadList.load(count), unreadThreadList.load()]).catch((error) => {
+      setProblem(errorText3(error));
+    });
+  }, [room, count]);
+  const unreadSeqs = new Set(unread.map(({ message }) => message.seq));
+  const others = threadList.threads?.filter(({ message }) => !unreadSeqs.has(message.seq));
+  const markAll = async () => {
+    setIsMarking(true);
+    await runAction2(() => unreadThreadList.markRead());
+    setIsMarking(false);
+  };
+  const action = unread.length > 0 && /* @__PURE__ */ a3("button", { type: "button", className: "qr-link", disabled: isMarking, onClick: () => void markAll(), children: t4.markAllRead });
+  return /* @__PURE__ */ a3(SidePanel, { room, title: t4.threads, action, children: /* @__PURE__ */ a3("div", { className: "qr-scroll-area", children: [
+    /* @__PURE__ */ a3("ul", { className: "qr-threads", children: [...unread, ...others ?? []].map((thread) => /* @__PURE__ */ a3(
+      ThreadLink,
+      {
+        room,
+        thread,
+        isUnread: unreadSeqs.has(thread.message.seq)
+      },
+      thread.message.seq
+    )) }),
+    /* @__PURE__ */ a3("p", { className: "qr-hint", children: [
+      problem || (!others ? t4.loading : others.length + unread.length === 0 ? t4.noThreads : ""),
+      threadList.hasMore && threadList.isFull && t4.olderThreads
+    ] }),
+    threadList.hasMore && !threadList.isFull && /* @__PURE__ */ a3("p", { className: "qr-hint", children: /* @__PURE__ */ a3(
+      "button",
+      {
+        type: "button",
+        onClick: () => {
+          setPages(pages + 1);
+        },
+        children: t4.moreResults
+      }
+    ) })
+  ] }) });
+}
+function ThreadLink({ room, thread, isUnread }) {
+  const { t: t4, nameOf: nameOf2, summaryOf: summaryOf2 } = useUi();
+  const { message, replies } = thread;
+  return /* @__PURE__ */ a3("li", { children: /* @__PURE__ */ a3(Link, { className: "qr-thread-link", to: { room: room.name, side: message.seq }, children: [
+    isExpired(message) ? /* @__PURE__ */ a3("span", { className: "qr-last", children: t4.rootExpired }) : /* @__PURE__ */ a3($, { children: [
+      /* @__PURE__ */ a3(UserAvatar, { user: message.sender_id, fallback: message.sender }),
+      /* @__PURE__ */ a3("strong", { children: nameOf2(message.sender_id, message.sender) }),
+      /* @__PURE__ */ a3("span", { className: "qr-last", children: message.redacted_at === void 0 ? summaryOf2(message) : t4.removed })
+    ] }),
+    /* @__PURE__ */ a3("small", { children: t4.replies(replies) }),
+    isUnread && /* @__PURE__ */ a3(ThreadBadges, { ...thread })
+  ] }) });
+}
+
+// ../sdk/react/src/rooms/room-link.tsx
+function RoomLink({ room, isOpen = false, isTabStop = true }) {
+  const ui2 = useUi();
+  const { t: t4, titleOf: titleOf2, fullTimeOf: fullTimeOf2, shortTimeOf } = ui2;
+  const { last_message: last, muted = false } = room.summary;
+  const isNew = room.unread + room.threadUnread > 0 && !muted;
+  const mentions = Math.max(room.mentions, room.threadMentions);
+  return /* @__PURE__ */ a3(
+    Link,
+    {
+      className: isNew ? "qr-room is-new" : "qr-room",
+      to: { room: room.name },
+      "aria-current": isOpen ? "page" : void 0,
+      tabIndex: isTabStop ? 0 : -1,
+      "data-item": true,
+      children: [
+        /* @__PURE__ */ a3(RoomAvatar, { room }),
+        /* @__PURE__ */ a3("span", { className: "qr-title", children: titleOf2(room) }),
+        last && /* @__PURE__ */ a3("time", { dateTime: last.sent_at, title: fullTimeOf2(last.sent_at), children: shortTimeOf(last.sent_at) }),
+        /* @__PURE__ */ a3("span", { className: "qr-last", children: lastMessagePreview(room, ui2) }),
+        /* @__PURE__ */ a3("span", { className: "qr-badges", children: [
+          muted && /* @__PURE__ */ a3("span", { role: "img", "aria-label": t4.muted, children: /* @__PURE__ */ a3(Icon, { name: "muted" }) }),
+          mentions > 0 && /* @__PURE__ */ a3("span", { className: "qr-badge is-mention", role: "img", "aria-label": t4.mentions(mentions), children: "@" }),
+          room.threadUnread > 0 && /* @__PURE__ */ a3("span", { role: "img", "aria-label": t4.unreadReplies(room.threadUnread), children: /* @__PURE__ */ a3(Icon, { name: "thread" }) }),
+          room.unread > 0 && /* @__PURE__ */ a3("span", { className: "qr-badge", role: "img", "aria-label": t4.unread(room.unread), children: room.unread > 99 ? "99+" : room.unread })
+        ] })
+      ]
+    }
+  );
+}
+function lastMessagePreview(room, { chat: chat2, t: t4, nameOf: nameOf2, summaryOf: summaryOf2 }) {
+  const last = room.summary.last_message;
+  if (!last) {
+    return "";
+  }
+  const text = last.redacted_at === void 0 ? summaryOf2(last) : t4.removed;
+  const isMine = last.sender_id === chat2.me?.id;
+  const who = isMine ? t4.you : nameOf2(last.sender_id, last.sender);
+  return room.peer !== void 0 && !isMine ? text : `${who}: ${text}`;
+}
+
+// ../sdk/react/src/rooms/room-list.tsx
+var SHOWN_MAX = 60;
+function Rooms2({ open: open2 }) {
+  const { chat: chat2, t: t4, state, components } = useUi();
+  const View = components.RoomLink ?? RoomLink;
+  const [max, setMax] = s2(SHOWN_MAX);
+  const { rooms } = chat2;
+  const shown = rooms.slice(0, max);
+  const stop = shown.some(({ name }) => name === open2) ? open2 : rooms[0]?.name;
+  const others = shown.flatMap(({ peer }) => peer ?? []);
+  y2(() => {
+    if (others.length > 0) {
+      state.watchPresence(others);
+    }
+  }, [state, others.join("/")]);
+  return /* @__PURE__ */ a3($, { children: [
+    /* @__PURE__ */ a3("ul", { onKeyDown: moveFocus, onFocus: updateTabStop, children: shown.map((room) => /* @__PURE__ */ a3("li", { children: /* @__PURE__ */ a3(View, { room, isOpen: room.name === open2, isTabStop: room.name === stop }) }, room.name)) }),
+    rooms.length > max && /* @__PURE__ */ a3(
+      "button",
+      {
+        className: "qr-link",
+        type: "button",
+        onClick: () => {
+          setMax(max + SHOWN_MAX);
+        },
+        children: t4.moreRooms(Math.min(rooms.length - max, SHOWN_MAX))
+      }
+    )
+  ] });
+}
+
+// ../sdk/react/src/texts/en.ts
+var en2 = {
   signedOut: "You are signed out.",
-  connecting: "Connecting …",
-  // Rooms
   rooms: "Rooms",
-  noRooms: "You are in no room yet. Look for one above, or create one.",
-  newRoom: "New room",
-  find: "Find rooms and people",
-  yourRooms: "Your rooms",
-  openRooms: "Rooms that you can join",
-  people: "People",
-  nothingFound: "Nothing found.",
-  searching: "Searching …",
-  join: "Join",
-  joinRoom: (room) => `Join ${room}`,
-  members: (count) => count === 1 ? "1 member" : `${count} members`,
   moreRooms: (count) => `Show ${count} more`,
-  invitations: "Invitations",
-  invitedBy: (name) => `${name} invites you`,
-  decline: "Decline",
-  declineRoom: (room) => `Decline the invitation to ${room}`,
   unread: (count) => count === 1 ? "1 unread message" : `${count} unread messages`,
   mentions: (count) => count === 1 ? "1 mention of you" : `${count} mentions of you`,
   unreadReplies: (count) => count === 1 ? "1 unread reply" : `${count} unread replies`,
   muted: "Muted",
   you: "You",
-  notInRoom: (room) => `You are not in ${room}.`,
-  noSuchRoom: (room) => `There is no room ${room} that you could see.`,
-  chooseRoom: "Choose a room, or find a new one.",
-  noRoomsAsGuest: "You are in no room yet.",
-  // Creating a room
-  name: "Name",
-  whoMayJoin: "Who may join?",
-  everybody: "Everybody",
-  onlyInvited: "Only people who are invited",
-  invite: "Invite",
-  inviteWhom: "User name of the person to invite",
-  inviteSeveral: "Invite people (user names, separated by spaces)",
-  create: "Create",
   cancel: "Cancel",
-  // A conversation
   conversation: "Conversation",
   back: "Back",
   close: "Close",
@@ -4655,11 +8955,474 @@ var en5 = {
   readBy: (names) => `Read by ${names}`,
   everyoneHere: "everybody in this room",
   actions: "Actions for the message",
-  // People in a room
   peopleHere: "People",
   online: "online",
   away: "away",
   offline: "offline",
+  unreachable: "No server answers at the moment. Messages that you write are sent when one does.",
+  reachable: "Connected again.",
+  quotaUsed: "You have reached your limit for that. Try again later.",
+  tooManyGuesses: (when) => `Too many wrong codes. Try again ${when}, or use a recovery code.`,
+  slowMode: (inTime2) => `This room is in slow mode. You can send again ${inTime2}.`,
+  readOnly: "Only owners and moderators can write in this room.",
+  checkRefused: (reason) => `The message was refused. ${reason}`,
+  checkFailed: "The message could not be checked. Try again later.",
+  suspended: (reason, inTime2) => `Your account is suspended. ${inTime2 === void 0 ? "" : `The suspension ends ${inTime2}. `}Reason: ${reason}`,
+  errors: {
+    unreachable: "No server answers.",
+    rate_limited: "That was too fast. Wait a moment.",
+    overloaded: "The servers are busy. Wait a moment.",
+    disk_full: "The servers have no room for more.",
+    forbidden: "You may not do that.",
+    not_a_member: "You are not in this room.",
+    banned: "You were banned from this room.",
+    not_found: "That does not exist (any more).",
+    already_exists: "That exists already.",
+    too_large: "That is too long.",
+    unauthenticated: "Your session has ended."
+  },
+  failed: (detail) => `That did not work: ${detail}`,
+  moreResults: "Show more",
+  messageGone: "This message is no longer there.",
+  attach: "Attach files",
+  attached: "Attached files",
+  dropHere: "Drop files to attach them",
+  detach: (name) => `Remove ${name}`,
+  uploading: (name) => `Uploading ${name}`,
+  sentAfterUpload: "The message is sent when the files are uploaded.",
+  uploadsFailed: "Try the failed files again, or remove them.",
+  tooManyFiles: (max) => `A message can have up to ${max} files.`,
+  fileTooLarge: "This file is larger than the server permits.",
+  fileQuota: "You have no room for more files.",
+  fileUnreadable: "This is a folder, or a file that cannot be read.",
+  file: "File",
+  download: (name) => `Download ${name}`,
+  notShown: "This file cannot be shown here.",
+  fileRemoved: "This file was deleted.",
+  removeFile: "Delete a file",
+  removeFileQuestion: "Delete a file for everybody?",
+  removeNamedFile: (name) => `Delete ${name}`,
+  voice: "Voice message",
+  record: "Record a voice message",
+  recording: "Recording",
+  stopRecording: "Stop recording",
+  discardRecording: "Discard the recording",
+  noMicrophone: "There is no microphone, or this page may not use it.",
+  chat: "Chat",
+  noRooms: "You are in no room yet.",
+  bot: "Bot",
+  writing: "Still being written",
+  stop: "Stop",
+  interrupted: "This message was interrupted.",
+  showAll: "Show all",
+  showLess: "Show less",
+  copy: "Copy the code",
+  copied: "Copied."
+};
+
+// ../sdk/react/src/texts/zh.ts
+var zh = {
+  signedOut: "你已退出登录。",
+  rooms: "聊天室",
+  moreRooms: (count) => `再显示 ${count} 个`,
+  unread: (count) => `${count} 条未读消息`,
+  mentions: (count) => `${count} 条消息提到了你`,
+  unreadReplies: (count) => `${count} 条未读回复`,
+  muted: "已静音",
+  you: "我",
+  cancel: "取消",
+  conversation: "对话",
+  back: "返回",
+  close: "关闭",
+  today: "今天",
+  yesterday: "昨天",
+  newMessages: "新消息",
+  toNewest: "回到最新消息",
+  loading: "正在加载……",
+  loadFailed: "消息加载失败。",
+  retry: "重试",
+  beginning: "聊天室从这里开始。",
+  messageTo: (room) => `发消息到${room}`,
+  messageToPerson: (name) => `发消息给 ${name}`,
+  replyHere: "在话题中回复",
+  send: "发送",
+  sending: "正在发送",
+  notSent: "发送失败。",
+  discard: "放弃",
+  edited: "已编辑",
+  edit: "编辑",
+  save: "保存",
+  editMessage: "编辑消息",
+  remove: "删除",
+  removed: "此消息已删除。",
+  removeQuestion: "要为所有人删除这条消息吗？",
+  react: "添加表情回应",
+  reaction: (key, count) => `${key}，${count} 人`,
+  reply: "在话题中回复",
+  replies: (count) => `${count} 条回复`,
+  answerTo: (name) => `回复 ${name}`,
+  thread: "话题",
+  threads: "话题",
+  follow: "关注",
+  unfollow: "取消关注",
+  noThreads: "还没有话题。在话题中回复一条消息即可开始。",
+  followed: "你已关注此话题。",
+  unfollowed: "你未关注此话题。",
+  markAllRead: "全部标为已读",
+  olderThreads: "更早的话题请通过搜索查找。",
+  rootExpired: "第一条消息已超过保留期限。",
+  onlyReplies: "这里只剩下话题中的回复。",
+  noReplies: "还没有回复。",
+  typing: (names) => names.length <= 2 ? `${names.join("、")} 正在输入……` : "多人正在输入……",
+  readBy: (names) => `${names} 已读`,
+  everyoneHere: "聊天室的所有人",
+  actions: "消息操作",
+  peopleHere: "成员",
+  online: "在线",
+  away: "离开",
+  offline: "离线",
+  unreachable: "目前没有服务器响应。你写的消息会在恢复连接后发送。",
+  reachable: "已恢复连接。",
+  quotaUsed: "你已达到此操作的限额，请稍后再试。",
+  tooManyGuesses: (when) => `验证码错误次数过多。请${when}再试，或使用恢复码。`,
+  slowMode: (inTime2) => `这个聊天室已开启慢速模式，${inTime2}可以再次发送。`,
+  readOnly: "只有群主和管理员可以在这个聊天室发言。",
+  checkRefused: (reason) => `消息被拒绝。${reason}`,
+  checkFailed: "暂时无法审核消息，请稍后再试。",
+  suspended: (reason, inTime2) => `你的账号已被停用。${inTime2 === void 0 ? "" : `将在${inTime2}恢复。`}原因：${reason}`,
+  errors: {
+    unreachable: "没有服务器响应。",
+    rate_limited: "操作太快，请稍候。",
+    overloaded: "服务器繁忙，请稍候。",
+    disk_full: "服务器存储空间已满。",
+    forbidden: "你没有权限执行此操作。",
+    not_a_member: "你不在这个聊天室中。",
+    banned: "你已被禁止进入这个聊天室。",
+    not_found: "内容不存在或已被删除。",
+    already_exists: "已经存在。",
+    too_large: "内容太长。",
+    unauthenticated: "登录已失效。"
+  },
+  failed: (detail) => `操作失败：${detail}`,
+  moreResults: "显示更多",
+  messageGone: "这条消息已不存在。",
+  attach: "添加附件",
+  attached: "附件",
+  dropHere: "松开即可添加文件",
+  detach: (name) => `移除 ${name}`,
+  uploading: (name) => `正在上传 ${name}`,
+  sentAfterUpload: "文件上传完成后会自动发送。",
+  uploadsFailed: "请重试或移除上传失败的文件。",
+  tooManyFiles: (max) => `每条消息最多 ${max} 个文件。`,
+  fileTooLarge: "文件大小超过了服务器的限制。",
+  fileQuota: "你的文件存储空间已满。",
+  fileUnreadable: "这是文件夹，或者文件无法读取。",
+  file: "文件",
+  download: (name) => `下载 ${name}`,
+  notShown: "无法在这里显示此文件。",
+  fileRemoved: "此文件已删除。",
+  removeFile: "删除文件",
+  removeFileQuestion: "要为所有人删除文件吗？",
+  removeNamedFile: (name) => `删除 ${name}`,
+  voice: "语音消息",
+  record: "录制语音消息",
+  recording: "正在录音",
+  stopRecording: "结束录音",
+  discardRecording: "放弃录音",
+  noMicrophone: "没有麦克风，或者此页面无权使用麦克风。",
+  chat: "聊天",
+  noRooms: "你还没有加入聊天室。",
+  bot: "机器人",
+  writing: "正在生成",
+  stop: "停止",
+  interrupted: "此消息已中断。",
+  showAll: "展开全文",
+  showLess: "收起",
+  copy: "复制代码",
+  copied: "已复制。"
+};
+
+// ../sdk/react/src/ui/overlays.tsx
+var OFFLINE_DELAY_MS = 2500;
+function useIsOffline() {
+  const { chat: chat2 } = useUi();
+  useStore(chat2);
+  const isConnecting = chat2.status === "connecting";
+  const [isOffline, setIsOffline] = s2(false);
+  y2(() => {
+    if (!isConnecting) {
+      setIsOffline(false);
+      return;
+    }
+    const timer = setTimeout(() => {
+      setIsOffline(true);
+    }, OFFLINE_DELAY_MS);
+    return () => {
+      clearTimeout(timer);
+    };
+  }, [isConnecting]);
+  return isOffline;
+}
+function Overlays() {
+  const { chat: chat2, t: t4, state, showNotice: showNotice2 } = useUi();
+  const { notice, dialog } = state;
+  useStore(notice);
+  useStore(dialog);
+  useUnsent();
+  const isOffline = useIsOffline();
+  const [wasOffline, setWasOffline] = s2(false);
+  y2(() => {
+    if (wasOffline && !isOffline && chat2.status === "online") {
+      showNotice2(t4.reachable);
+    }
+    setWasOffline(isOffline);
+  }, [isOffline]);
+  return /* @__PURE__ */ a3("div", { className: "quorate qr-overlays", children: [
+    dialog.value,
+    /* @__PURE__ */ a3("div", { className: "qr-notices", role: "status", children: [
+      isOffline && /* @__PURE__ */ a3("p", { children: t4.unreachable }),
+      notice.value && /* @__PURE__ */ a3("p", { children: notice.value(t4) })
+    ] })
+  ] });
+}
+
+// src/storage.ts
+var localStore = storage("localStorage");
+var tabStore = storage("sessionStorage");
+
+// src/account/texts.ts
+var en3 = {
+  signInWith: (issuer) => `Sign in with ${issuer}`,
+  signInWithPasskey: "Sign in with a passkey",
+  usePasskey: "Use a passkey or security key",
+  secondFactorNeeded: "This account has a second factor.",
+  code: "Code from your app, or a recovery code",
+  wrongCode: "The code is wrong, or was used before.",
+  answerLost: "The server's answer was lost, so this may have worked. Check, and try again if it has not.",
+  passkeyFailed: "The browser did not use a passkey.",
+  passkeyKnown: "This device has a passkey for you already.",
+  passkeysAt: "Passkeys work only at this address:",
+  security: "Sign-in and security",
+  secondFactorRequired: "You have an administrator's rights only after you have shown a second factor. Then reload the page.",
+  onlyThroughIssuer: "You cannot add a way to sign in to this account.",
+  confirmTitle: "Confirm that it is you",
+  confirm: "Confirm",
+  wrongOldPassword: "The password is wrong.",
+  changePassword: "Change password",
+  setPassword: "Set a password",
+  oldPassword: "Old password",
+  newPassword: "New password",
+  passwordEnds: "A new password ends your other sessions and your keys.",
+  passwordChanged: "Your password is changed.",
+  authenticatorApp: "Authenticator app",
+  isOn: "On",
+  setUp: "Set up",
+  scan: "Scan this with your authenticator app, or type the secret into it.",
+  appCode: "Code from your app",
+  passkeys: "Passkeys and security keys",
+  passkeyName: "Name of the new passkey",
+  addPasskey: "Add passkey",
+  recoveryCodes: "Recovery codes",
+  codesLeft: (count) => `${count} left`,
+  newCodes: "Make new codes",
+  keepCodes: "Keep these codes in a safe place. Each stands in for your second factor once. They are not shown again.",
+  sessions: "Sessions",
+  thisSession: "This browser",
+  unnamedSession: "Unnamed",
+  endSession: "End",
+  programKeys: "Keys for programs",
+  keyName: "Name of the new key",
+  addKey: "Create key",
+  keepKey: "A program with this key can do all that you can. It is not shown again.",
+  revoke: "Revoke",
+  removeIt: "Remove",
+  since: (time) => `Since ${time}`,
+  lastUsed: (time) => `Last used ${time}`,
+  neverUsed: "Never used",
+  done: "Done",
+  chooseAvatar: "Choose a picture",
+  removeAvatar: "Remove the picture",
+  notAPicture: "Choose a JPEG, PNG, WebP or GIF picture."
+};
+var zh2 = {
+  signInWith: (issuer) => `使用 ${issuer} 登录`,
+  signInWithPasskey: "使用通行密钥登录",
+  usePasskey: "使用通行密钥或安全密钥",
+  secondFactorNeeded: "此账号已启用两步验证。",
+  code: "验证器应用中的验证码，或恢复码",
+  wrongCode: "验证码错误，或已被使用。",
+  answerLost: "服务器的响应已丢失，操作可能已生效。请先检查，如未生效再重试。",
+  passkeyFailed: "浏览器未使用通行密钥。",
+  passkeyKnown: "此设备上已有你的通行密钥。",
+  passkeysAt: "通行密钥只能在此地址使用：",
+  security: "登录与安全",
+  secondFactorRequired: "完成两步验证后，你才拥有管理员权限。完成后请刷新页面。",
+  onlyThroughIssuer: "你不能为此账号添加其他登录方式。",
+  confirmTitle: "确认是你本人",
+  confirm: "确认",
+  wrongOldPassword: "密码错误。",
+  changePassword: "修改密码",
+  setPassword: "设置密码",
+  oldPassword: "旧密码",
+  newPassword: "新密码",
+  passwordEnds: "修改密码后，你的其他会话和程序密钥都会失效。",
+  passwordChanged: "密码已修改。",
+  authenticatorApp: "验证器应用",
+  isOn: "已启用",
+  setUp: "设置",
+  scan: "请用验证器应用扫描此二维码，或手动输入密钥。",
+  appCode: "应用中的验证码",
+  passkeys: "通行密钥和安全密钥",
+  passkeyName: "新通行密钥的名称",
+  addPasskey: "添加通行密钥",
+  recoveryCodes: "恢复码",
+  codesLeft: (count) => `剩余 ${count} 个`,
+  newCodes: "生成新的恢复码",
+  keepCodes: "请妥善保存这些恢复码。每个可代替两步验证使用一次，之后不会再显示。",
+  sessions: "会话",
+  thisSession: "此浏览器",
+  unnamedSession: "未命名",
+  endSession: "结束",
+  programKeys: "程序密钥",
+  keyName: "新密钥的名称",
+  addKey: "创建密钥",
+  keepKey: "持有此密钥的程序拥有你的全部权限。之后不会再显示。",
+  revoke: "撤销",
+  removeIt: "移除",
+  since: (time) => `始于 ${time}`,
+  lastUsed: (time) => `上次使用：${time}`,
+  neverUsed: "从未使用",
+  done: "完成",
+  chooseAvatar: "选择头像",
+  removeAvatar: "移除头像",
+  notAPicture: "请选择 JPEG、PNG、WebP 或 GIF 图片。"
+};
+
+// src/push/texts.ts
+var en4 = {
+  notifications: "Notifications",
+  notifyOf: "Notify me of",
+  levels: { all: "All messages", mentions: "Mentions and direct messages", nothing: "Nothing" },
+  quietHours: "Quiet hours",
+  quietFrom: "From",
+  quietTo: "Until",
+  timeZone: "Time zone",
+  sameTimes: "Quiet hours need two different times.",
+  saved: "Saved for all your devices.",
+  onThisDevice: "On this device",
+  notify: "While this page is open",
+  pushHere: "When it is closed, through the browser's push service",
+  notifyRefused: "Your browser does not permit notifications from this page.",
+  noPush: "This needs https, and a browser with web push.",
+  pushFailed: "The browser could not subscribe at its push service."
+};
+var zh3 = {
+  notifications: "通知",
+  notifyOf: "通知范围",
+  levels: { all: "所有消息", mentions: "提到我的消息和私信", nothing: "不通知" },
+  quietHours: "免打扰时段",
+  quietFrom: "开始",
+  quietTo: "结束",
+  timeZone: "时区",
+  sameTimes: "开始时间和结束时间不能相同。",
+  saved: "已保存，对你的所有设备生效。",
+  onThisDevice: "在此设备上",
+  notify: "页面打开时通知",
+  pushHere: "页面关闭后，通过浏览器的推送服务通知",
+  notifyRefused: "浏览器不允许此页面发送通知。",
+  noPush: "需要 https，并且浏览器支持网页推送。",
+  pushFailed: "浏览器无法订阅推送服务。"
+};
+
+// src/search/texts.ts
+var en5 = {
+  search: "Search messages",
+  searchHere: "Search in this room",
+  searchHint: 'Type words, or "a phrase" in quotes.',
+  filters: "Filters",
+  inRoom: "Room",
+  allRooms: "All rooms",
+  fromSender: "Sender (user name)",
+  firstDay: "First day",
+  lastDay: "Last day",
+  order: "Order",
+  bestFirst: "Best first",
+  newestFirst: "Newest first",
+  results: "Results",
+  resultCount: (count) => count === 1 ? "1 message is shown." : `${count} messages are shown.`,
+  narrowSearch: "There are more. Add words or filters to find them.",
+  incomplete: "The server could not search everything yet, so some messages may be missing."
+};
+var zh4 = {
+  search: "搜索消息",
+  searchHere: "在此聊天室中搜索",
+  searchHint: '输入关键词，或用引号搜索"完整短语"。',
+  filters: "筛选",
+  inRoom: "聊天室",
+  allRooms: "所有聊天室",
+  fromSender: "发送者（用户名）",
+  firstDay: "开始日期",
+  lastDay: "结束日期",
+  order: "排序",
+  bestFirst: "最相关",
+  newestFirst: "最新",
+  results: "搜索结果",
+  resultCount: (count) => `已显示 ${count} 条消息。`,
+  narrowSearch: "还有更多结果，请增加关键词或筛选条件。",
+  incomplete: "服务器暂时未能搜索全部消息，结果可能不完整。"
+};
+
+// src/texts.ts
+var en6 = {
+  /** The language's own name for itself. */
+  language: "English",
+  ...en2,
+  ...en3,
+  ...en5,
+  ...en4,
+  // Sign in
+  welcome: "Chat that stays up when a server goes down.",
+  userName: "User name",
+  password: "Password",
+  signIn: "Sign in",
+  signUp: "Create account",
+  noAccount: "New here?",
+  hasAccount: "You have an account?",
+  wrongPassword: "Wrong user name or password.",
+  signUpClosed: "People cannot create accounts here. Ask an administrator for one.",
+  nameTaken: "Somebody has this name already.",
+  badName: "A user name has no spaces and no slashes.",
+  connecting: "Connecting …",
+  // Rooms
+  findOrCreateRoom: "You are in no room yet. Look for one above, or create one.",
+  newRoom: "New room",
+  find: "Find rooms and people",
+  yourRooms: "Your rooms",
+  openRooms: "Rooms that you can join",
+  people: "People",
+  nothingFound: "Nothing found.",
+  searching: "Searching …",
+  join: "Join",
+  joinRoom: (room) => `Join ${room}`,
+  members: (count) => count === 1 ? "1 member" : `${count} members`,
+  invitations: "Invitations",
+  invitedBy: (name) => `${name} invites you`,
+  decline: "Decline",
+  declineRoom: (room) => `Decline the invitation to ${room}`,
+  notInRoom: (room) => `You are not in ${room}.`,
+  noSuchRoom: (room) => `There is no room ${room} that you could see.`,
+  chooseRoom: "Choose a room, or find a new one.",
+  // Creating a room
+  name: "Name",
+  whoMayJoin: "Who may join?",
+  everybody: "Everybody",
+  onlyInvited: "Only people who are invited",
+  invite: "Invite",
+  inviteWhom: "User name of the person to invite",
+  inviteSeveral: "Invite people (user names, separated by spaces)",
+  create: "Create",
+  // A conversation
+  // People in a room
   roles: { owner: "Owner", moderator: "Moderator", member: "" },
   write: "Message",
   writeTo: (name) => `Message ${name}`,
@@ -4692,28 +9455,6 @@ var en5 = {
     ["?", "This list"]
   ],
   // Connection status and errors
-  unreachable: "No server answers at the moment. Messages that you write are sent when one does.",
-  reachable: "Connected again.",
-  quotaUsed: "You have reached your limit for that. Try again later.",
-  slowMode: (inTime2) => `This room is in slow mode. You can send again ${inTime2}.`,
-  readOnly: "Only owners and moderators can write in this room.",
-  checkRefused: (reason) => `The message was refused. ${reason}`,
-  checkFailed: "The message could not be checked. Try again later.",
-  suspended: (reason, inTime2) => `Your account is suspended. ${inTime2 === void 0 ? "" : `The suspension ends ${inTime2}. `}Reason: ${reason}`,
-  errors: {
-    unreachable: "No server answers.",
-    rate_limited: "That was too fast. Wait a moment.",
-    overloaded: "The servers are busy. Wait a moment.",
-    disk_full: "The servers have no room for more.",
-    forbidden: "You may not do that.",
-    not_a_member: "You are not in this room.",
-    banned: "You were banned from this room.",
-    not_found: "That does not exist (any more).",
-    already_exists: "That exists already.",
-    too_large: "That is too long.",
-    unauthenticated: "Your session has ended."
-  },
-  failed: (detail) => `That did not work: ${detail}`,
   // The cluster
   cluster: "Cluster",
   tolerates: (count) => count === 0 ? "No node may fail now: the next failure stops the chat." : count === 1 ? "1 node may fail, and the chat goes on." : `${count} nodes may fail, and the chat goes on.`,
@@ -4766,10 +9507,8 @@ var zh5 = {
   signUpClosed: "这里不开放注册，请联系管理员开通账号。",
   nameTaken: "这个用户名已被使用。",
   badName: "用户名不能包含空格或斜杠。",
-  signedOut: "你已退出登录。",
   connecting: "正在连接……",
-  rooms: "聊天室",
-  noRooms: "你还没有加入聊天室。可以在上面查找，或新建一个。",
+  findOrCreateRoom: "你还没有加入聊天室。可以在上面查找，或新建一个。",
   newRoom: "新建聊天室",
   find: "查找聊天室和联系人",
   yourRooms: "我的聊天室",
@@ -4780,20 +9519,13 @@ var zh5 = {
   join: "加入",
   joinRoom: (room) => `加入${room}`,
   members: (count) => `${count} 名成员`,
-  moreRooms: (count) => `再显示 ${count} 个`,
   invitations: "邀请",
   invitedBy: (name) => `${name} 邀请你加入`,
   decline: "拒绝",
   declineRoom: (room) => `拒绝加入${room}`,
-  unread: (count) => `${count} 条未读消息`,
-  mentions: (count) => `${count} 条消息提到了你`,
-  unreadReplies: (count) => `${count} 条未读回复`,
-  muted: "已静音",
-  you: "我",
   notInRoom: (room) => `你还没有加入${room}。`,
   noSuchRoom: (room) => `没有找到聊天室${room}，或者你无权查看。`,
   chooseRoom: "请选择一个聊天室，或查找新的聊天室。",
-  noRoomsAsGuest: "你还没有加入聊天室。",
   name: "名称",
   whoMayJoin: "谁可以加入？",
   everybody: "所有人",
@@ -4802,57 +9534,6 @@ var zh5 = {
   inviteWhom: "要邀请的用户名",
   inviteSeveral: "邀请成员（用户名，以空格分隔）",
   create: "创建",
-  cancel: "取消",
-  conversation: "对话",
-  back: "返回",
-  close: "关闭",
-  today: "今天",
-  yesterday: "昨天",
-  newMessages: "新消息",
-  toNewest: "回到最新消息",
-  loading: "正在加载……",
-  loadFailed: "消息加载失败。",
-  retry: "重试",
-  beginning: "聊天室从这里开始。",
-  messageTo: (room) => `发消息到${room}`,
-  messageToPerson: (name) => `发消息给 ${name}`,
-  replyHere: "在话题中回复",
-  send: "发送",
-  sending: "正在发送",
-  notSent: "发送失败。",
-  discard: "放弃",
-  edited: "已编辑",
-  edit: "编辑",
-  save: "保存",
-  editMessage: "编辑消息",
-  remove: "删除",
-  removed: "此消息已删除。",
-  removeQuestion: "要为所有人删除这条消息吗？",
-  react: "添加表情回应",
-  reaction: (key, count) => `${key}，${count} 人`,
-  reply: "在话题中回复",
-  replies: (count) => `${count} 条回复`,
-  answerTo: (name) => `回复 ${name}`,
-  thread: "话题",
-  threads: "话题",
-  follow: "关注",
-  unfollow: "取消关注",
-  noThreads: "还没有话题。在话题中回复一条消息即可开始。",
-  followed: "你已关注此话题。",
-  unfollowed: "你未关注此话题。",
-  markAllRead: "全部标为已读",
-  olderThreads: "更早的话题请通过搜索查找。",
-  rootExpired: "第一条消息已超过保留期限。",
-  onlyReplies: "这里只剩下话题中的回复。",
-  noReplies: "还没有回复。",
-  typing: (names) => names.length <= 2 ? `${names.join("、")} 正在输入……` : "多人正在输入……",
-  readBy: (names) => `${names} 已读`,
-  everyoneHere: "聊天室的所有人",
-  actions: "消息操作",
-  peopleHere: "成员",
-  online: "在线",
-  away: "离开",
-  offline: "离线",
   roles: { owner: "群主", moderator: "管理员", member: "" },
   write: "发消息",
   writeTo: (name) => `给 ${name} 发消息`,
@@ -4883,28 +9564,6 @@ var zh5 = {
     ["Esc", "关闭当前打开的内容"],
     ["?", "显示此列表"]
   ],
-  unreachable: "目前没有服务器响应。你写的消息会在恢复连接后发送。",
-  reachable: "已恢复连接。",
-  quotaUsed: "你已达到此操作的限额，请稍后再试。",
-  slowMode: (inTime2) => `这个聊天室已开启慢速模式，${inTime2}可以再次发送。`,
-  readOnly: "只有群主和管理员可以在这个聊天室发言。",
-  checkRefused: (reason) => `消息被拒绝。${reason}`,
-  checkFailed: "暂时无法审核消息，请稍后再试。",
-  suspended: (reason, inTime2) => `你的账号已被停用。${inTime2 === void 0 ? "" : `将在${inTime2}恢复。`}原因：${reason}`,
-  errors: {
-    unreachable: "没有服务器响应。",
-    rate_limited: "操作太快，请稍候。",
-    overloaded: "服务器繁忙，请稍候。",
-    disk_full: "服务器存储空间已满。",
-    forbidden: "你没有权限执行此操作。",
-    not_a_member: "你不在这个聊天室中。",
-    banned: "你已被禁止进入这个聊天室。",
-    not_found: "内容不存在或已被删除。",
-    already_exists: "已经存在。",
-    too_large: "内容太长。",
-    unauthenticated: "登录已失效。"
-  },
-  failed: (detail) => `操作失败：${detail}`,
   cluster: "集群",
   tolerates: (count) => count === 0 ? "现在不能再有节点故障，否则聊天会中断。" : `还可以容忍 ${count} 个节点故障，聊天不受影响。`,
   noLeader: "目前没有主节点，无法写入。",
@@ -4939,7 +9598,7 @@ var zh5 = {
   changes: "节点变更",
   clusterFailed: "无法读取集群状态。"
 };
-var languages = { en: en5, zh: zh5 };
+var languages = { en: en6, zh: zh5 };
 var KEY = "quorate.language";
 function languageOf(name) {
   return name?.startsWith("zh") ? "zh" : "en";
@@ -4953,59 +9612,6 @@ function setLanguage(name) {
   t3 = languages[chosen];
   document.documentElement.lang = chosen;
   language.value = chosen;
-}
-
-// src/ui/time.ts
-var DAY_MS = 864e5;
-var UNITS = [
-  ["day", DAY_MS],
-  ["hour", 36e5],
-  ["minute", 6e4]
-];
-var formats = /* @__PURE__ */ new Map();
-function format(date, options) {
-  const key = language.value + JSON.stringify(options);
-  let found = formats.get(key);
-  if (!found) {
-    const region = navigator.languages.find((name) => name.startsWith(language.value));
-    found = new Intl.DateTimeFormat(region ?? language.value, options);
-    formats.set(key, found);
-  }
-  return found.format(date);
-}
-function timeOf2(at) {
-  return format(new Date(at), { hour: "2-digit", minute: "2-digit" });
-}
-function timeWithSecondsOf(at) {
-  return format(new Date(at), { hour: "2-digit", minute: "2-digit", second: "2-digit" });
-}
-function fullTimeOf(at) {
-  return format(new Date(at), { dateStyle: "full", timeStyle: "short" });
-}
-function inTime(ms) {
-  const [unit, unitMs] = UNITS.find(([, length]) => ms >= 2 * length) ?? ["second", 1e3];
-  return new Intl.RelativeTimeFormat(language.value).format(Math.ceil(ms / unitMs), unit);
-}
-function daysAgo(date, now) {
-  const midnight = (day) => new Date(day.getFullYear(), day.getMonth(), day.getDate()).getTime();
-  return Math.round((midnight(now) - midnight(date)) / DAY_MS);
-}
-function dayOf(at, now = /* @__PURE__ */ new Date()) {
-  const date = new Date(at);
-  const days = daysAgo(date, now);
-  if (days === 0 || days === 1) {
-    return days === 0 ? t3.today : t3.yesterday;
-  }
-  const year = date.getFullYear() === now.getFullYear() ? {} : { year: "numeric" };
-  return format(date, { weekday: "long", month: "long", day: "numeric", ...year });
-}
-function shortTimeOf(at, now = /* @__PURE__ */ new Date()) {
-  const date = new Date(at);
-  const days = daysAgo(date, now);
-  if (days <= 0) {
-    return timeOf2(at);
-  }
-  return days < 7 ? format(date, { weekday: "short" }) : format(date, { month: "short", day: "numeric" });
 }
 
 // src/chat.ts
@@ -5025,91 +9631,27 @@ var chat = new Chat({
   messagesMax: 300,
   random
 });
-function errorText(error) {
-  if (error instanceof QuorateError) {
-    return causeText(error) ?? t3.errors[error.code] ?? t3.failed(error.detail);
+var ui = createUi(new UiState(chat), {
+  get language() {
+    return language.value;
+  },
+  get t() {
+    return t3;
   }
-  return t3.failed(String(error));
-}
-function causeText({ cause, code, detail, retryAfterMs = 1e3 }) {
-  const reason = detail.replace(/^[^:]*: ?/, "");
-  switch (cause) {
-    case "quota":
-      return t3.quotaUsed;
-    case "slow_mode":
-      return t3.slowMode(inTime(retryAfterMs));
-    case "guesses":
-      return t3.tooManyGuesses(inTime(retryAfterMs));
-    case "read_only":
-      return t3.readOnly;
-    case "check":
-      return code === "forbidden" ? t3.checkRefused(reason) : t3.checkFailed;
-    case "suspended": {
-      const [, count, unit] = /^[^:]* (\d+) (min|hours|days):/.exec(detail) ?? [];
-      const minutes = Number(count) * (unit === "days" ? 1440 : unit === "hours" ? 60 : 1);
-      return t3.suspended(reason, count === void 0 ? void 0 : inTime(minutes * 6e4));
-    }
-    default:
-      return void 0;
-  }
-}
-function nameOf(idOrName, fallback) {
-  return (idOrName === void 0 ? void 0 : chat.person(idOrName)?.display_name) ?? fallback;
-}
-function titleOf(room) {
-  return room.peer === void 0 ? room.title : nameOf(room.peer, room.peer);
-}
-function canModerate(room) {
-  return room.summary.role !== "member" && !chat.me?.guest;
-}
-var watched = [];
-var WATCHED_MAX2 = 500;
-var BATCH_MS = 300;
-var batchTimer;
-function watchPresence(users) {
-  watched = [.../* @__PURE__ */ new Set([...users, ...watched])].slice(0, WATCHED_MAX2);
-  clearTimeout(batchTimer);
-  batchTimer = setTimeout(() => {
-    chat.watchPresence(watched);
-  }, BATCH_MS);
-}
-
-// node_modules/preact/jsx-runtime/dist/jsxRuntime.mjs
-var f3 = /* @__PURE__ */ Symbol.for("pv");
-var o3 = 0;
-function a3(t4, e3, n2, u3, a4, i3) {
-  e3 || (e3 = {});
-  var c3, l3, p3 = e3;
-  if ("ref" in p3 && "function" != typeof t4) for (l3 in p3 = {}, e3) "ref" == l3 ? c3 = e3[l3] : p3[l3] = e3[l3];
-  var s3 = { type: t4, props: p3, key: n2, ref: c3, __k: null, __: null, __b: 0, __e: null, __c: null, constructor: f3, __v: --o3, __i: -1, __u: 0 };
-  return (a4 || i3) && (s3.__source = a4, s3.__self = i3), n.vnode && n.vnode(s3), s3;
-}
-
-// src/ui/icons.tsx
-var paths = {
-  back: "M15 5l-7 7 7 7",
-  close: "M6 6l12 12M18 6L6 18",
-  plus: "M12 5v14M5 12h14",
-  find: "M11 4a7 7 0 1 0 0 14 7 7 0 0 0 0-14zM16 16l4.5 4.5",
-  send: "M4 12l16-8-6 16-3-7z",
-  smile: "M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18zM8.5 14c1.8 2.6 5.2 2.6 7 0M9 9.5v.5M15 9.5v.5",
-  thread: "M4 5h16v11H10l-4 4v-4H4zM8 9h8M8 12h5",
-  edit: "M4 20l1-4L16 5l3 3L8 19z",
-  remove: "M5 7h14M10 7V4h4v3M7 7l1 13h8l1-13",
-  removeFile: "M6 3h8l4 4v14H6zM9.5 11l5 5M14.5 11l-5 5",
-  people: "M9 5a3.5 3.5 0 1 0 0 7 3.5 3.5 0 0 0 0-7zM3 20c0-7 12-7 12 0M16 5.5a3.5 3.5 0 0 1 0 6.2M18 14.5c2 .8 3 2.6 3 5.5",
-  cluster: "M4 4h16v6H4zM4 14h16v6H4zM7.5 7v.1M7.5 17v.1",
-  help: "M9 9c0-4 6.5-4 6.5 0 0 2.5-3.5 2.5-3.5 5.5M12 18.5v.1",
-  down: "M12 5v14M6 13l6 6 6-6",
-  attach: "M17 8v8a5 5 0 0 1-10 0V6.5a3.3 3.3 0 0 1 6.6 0V16a1.6 1.6 0 0 1-3.2 0V8",
-  download: "M12 4v11M7 10l5 5 5-5M5 20h14",
-  microphone: "M9 6a3 3 0 0 1 6 0v5a3 3 0 0 1-6 0zM6 11a6 6 0 0 0 12 0M12 17v4",
-  stop: "M6 6h12v12H6z",
-  muted: "M4 4l16 16M6 16h9M18 16c-2-2-2-4-2-6a4 4 0 0 0-6-3.5M8 9c0 3 0 5-2 7M10 19c1 1.5 3 1.5 4 0"
-};
-function Icon({ name }) {
-  return /* @__PURE__ */ a3("svg", { class: "icon", viewBox: "0 0 24 24", "aria-hidden": "true", children: /* @__PURE__ */ a3("path", { d: paths[name] }) });
-}
+});
+var {
+  canModerate,
+  close,
+  errorText: errorText2,
+  nameOf,
+  open,
+  runAction,
+  showNotice,
+  summaryOf,
+  titleOf,
+  uploadErrorText
+} = ui;
+var { dayOf, fullTimeOf, timeOf: timeOf2, timeWithSecondsOf } = ui;
 
 // src/cluster/metrics.ts
 var Metrics = class {
@@ -5228,9 +9770,9 @@ function sendRateOf(id, { before, now }) {
 function slowestBetween(before, now) {
   const name = "quorate_http_request_seconds_bucket";
   const bounds = [...now.metrics.values()].flatMap((metrics) => metrics.labels(name, "le"));
-  const upTo = (le) => increase(before, now, (metrics) => metrics.sum(name, { route: MESSAGES, le }));
+  const upTo = (le2) => increase(before, now, (metrics) => metrics.sum(name, { route: MESSAGES, le: le2 }));
   const all = upTo("+Inf");
-  const fitting = bounds.filter((le) => upTo(le) === all).map((le) => le === "+Inf" ? Infinity : Number(le));
+  const fitting = bounds.filter((le2) => upTo(le2) === all).map((le2) => le2 === "+Inf" ? Infinity : Number(le2));
   return all === 0 ? void 0 : Math.min(...fitting);
 }
 function addReading(stats, now) {
@@ -5239,7 +9781,7 @@ function addReading(stats, now) {
     return { now, before: void 0, sends: [], changes: [], base: void 0 };
   }
   const rate = increase(before, now, sentCount) * 1e3 / (now.at - before.at);
-  const sends = [...stats.sends, { at: now.at, rate }].filter(({ at }) => now.at - at < HISTORY_MS);
+  const sends = [...stats.sends, { at: now.at, rate }].filter(({ at: at2 }) => now.at - at2 < HISTORY_MS);
   let { changes, base } = stats;
   const { leader } = now.cluster;
   const last = changes[0]?.leader ?? before.cluster.leader;
@@ -5290,7 +9832,7 @@ function useCluster() {
         setStats((before) => addReading(before, { at: Date.now(), cluster, metrics }));
         setProblem("");
       } catch (error) {
-        setProblem(`${t3.clusterFailed} ${errorText(error)}`);
+        setProblem(`${t3.clusterFailed} ${errorText2(error)}`);
       }
       if (!polling.signal.aborted) {
         timer = setTimeout(() => void read(), POLL_INTERVAL_MS);
@@ -5307,12 +9849,12 @@ function useCluster() {
 function ClusterView() {
   const { stats, problem } = useCluster();
   return /* @__PURE__ */ a3("main", { class: "cluster", "aria-label": t3.cluster, children: [
-    /* @__PURE__ */ a3("header", { children: [
-      /* @__PURE__ */ a3("a", { class: "plain back", href: hrefOf({ page: "home" }), "aria-label": t3.back, children: /* @__PURE__ */ a3(Icon, { name: "back" }) }),
-      /* @__PURE__ */ a3("div", { class: "title", children: /* @__PURE__ */ a3("h1", { children: t3.cluster }) })
+    /* @__PURE__ */ a3("header", { class: "qr-header", children: [
+      /* @__PURE__ */ a3("a", { class: "qr-plain back", href: hrefOf({ page: "home" }), "aria-label": t3.back, children: /* @__PURE__ */ a3(Icon, { name: "back" }) }),
+      /* @__PURE__ */ a3("div", { class: "qr-title", children: /* @__PURE__ */ a3("h1", { children: t3.cluster }) })
     ] }),
-    /* @__PURE__ */ a3("div", { class: "scroll-area", children: [
-      problem !== "" && /* @__PURE__ */ a3("p", { class: "problem", children: problem }),
+    /* @__PURE__ */ a3("div", { class: "qr-scroll-area", children: [
+      problem !== "" && /* @__PURE__ */ a3("p", { class: "qr-problem", children: problem }),
       stats && /* @__PURE__ */ a3(Overview, { stats })
     ] })
   ] });
@@ -5381,7 +9923,7 @@ function Node2({ node, stats }) {
       " ",
       node.id,
       " ",
-      /* @__PURE__ */ a3("span", { class: "badge", children: t3.states[state] ?? state })
+      /* @__PURE__ */ a3("span", { class: "qr-badge", children: t3.states[state] ?? state })
     ] }),
     /* @__PURE__ */ a3("small", { children: node.client_url }),
     /* @__PURE__ */ a3("dl", { children: facts.map(([name, value]) => /* @__PURE__ */ a3("div", { children: [
@@ -5394,12 +9936,12 @@ var WIDTH = 600;
 var HEIGHT = 120;
 function Chart({ stats: { now, sends, changes } }) {
   const most = Math.max(...sends.map(({ rate }) => rate), 1);
-  const x3 = (at) => WIDTH * (1 - (now.at - at) / (MINUTES * 6e4));
-  const points = sends.map(({ at, rate }) => `${x3(at).toFixed(1)},${(HEIGHT * (1 - rate / most)).toFixed(1)}`);
+  const x4 = (at2) => WIDTH * (1 - (now.at - at2) / (MINUTES * 6e4));
+  const points = sends.map(({ at: at2, rate }) => `${x4(at2).toFixed(1)},${(HEIGHT * (1 - rate / most)).toFixed(1)}`);
   const last = number(sends.at(-1)?.rate ?? 0);
   return /* @__PURE__ */ a3("figure", { children: [
     /* @__PURE__ */ a3("svg", { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: "none", role: "img", "aria-label": `${t3.sends}: ${last}`, children: [
-      changes.map(({ at }) => /* @__PURE__ */ a3("line", { x1: x3(at), x2: x3(at), y1: "0", y2: HEIGHT }, at)),
+      changes.map(({ at: at2 }) => /* @__PURE__ */ a3("line", { x1: x4(at2), x2: x4(at2), y1: "0", y2: HEIGHT }, at2)),
       /* @__PURE__ */ a3("polyline", { points: points.join(" ") })
     ] }),
     /* @__PURE__ */ a3("figcaption", { children: number(most) })
@@ -5408,1807 +9950,19 @@ function Chart({ stats: { now, sends, changes } }) {
 function number(value) {
   return value.toLocaleString(language.value, { maximumFractionDigits: value < 10 ? 1 : 0 });
 }
-var UNITS2 = ["B", "KiB", "MiB", "GiB", "TiB"];
+var UNITS3 = ["B", "KiB", "MiB", "GiB", "TiB"];
 function bytes(count) {
-  const power = count < 1 ? 0 : Math.min(Math.floor(Math.log2(count) / 10), UNITS2.length - 1);
-  return `${number(count / 1024 ** power)} ${UNITS2[power]}`;
+  const power = count < 1 ? 0 : Math.min(Math.floor(Math.log2(count) / 10), UNITS3.length - 1);
+  return `${number(count / 1024 ** power)} ${UNITS3[power]}`;
 }
 function seconds(value) {
   return value < 1 ? `${number(value * 1e3)} ms` : `${number(value)} s`;
 }
 
-// src/ui/dialog.tsx
-var current = new Observable(void 0);
-function open(dialog) {
-  current.value = dialog;
-}
-function close() {
-  current.value = void 0;
-}
-function Overlay() {
-  useStore(current);
-  return current.value ?? null;
-}
-function Dialog({ title, children }) {
-  const dialog = _2(null);
-  d2(() => {
-    const element = dialog.current;
-    element?.showModal();
-    return () => element?.close();
-  }, []);
-  return /* @__PURE__ */ a3(
-    "dialog",
-    {
-      ref: dialog,
-      "aria-label": title,
-      onCancel: (event) => {
-        event.preventDefault();
-        close();
-      },
-      onClick: (event) => {
-        if (event.target === dialog.current) {
-          close();
-        }
-      },
-      children: /* @__PURE__ */ a3("div", { class: "dialog", children: [
-        /* @__PURE__ */ a3("header", { children: [
-          /* @__PURE__ */ a3("h2", { children: title }),
-          /* @__PURE__ */ a3("button", { class: "plain", type: "button", "aria-label": t3.close, onClick: close, children: /* @__PURE__ */ a3(Icon, { name: "close" }) })
-        ] }),
-        children
-      ] })
-    }
-  );
-}
-function Confirm({ question, confirmLabel, onConfirm }) {
-  return /* @__PURE__ */ a3(Dialog, { title: question, children: /* @__PURE__ */ a3("div", { class: "choices", children: [
-    /* @__PURE__ */ a3("button", { type: "button", onClick: close, children: t3.cancel }),
-    /* @__PURE__ */ a3(
-      "button",
-      {
-        class: "danger",
-        type: "button",
-        onClick: () => {
-          close();
-          onConfirm();
-        },
-        children: confirmLabel
-      }
-    )
-  ] }) });
-}
-
-// src/files/format.ts
-var PICTURES = ["image/jpeg", "image/png", "image/webp", "image/gif"];
-var UNITS3 = ["B", "kB", "MB", "GB"];
-function kindOf({ type }) {
-  if (type.startsWith("video/")) {
-    return "video";
-  }
-  return type.startsWith("audio/") ? "audio" : PICTURES.includes(type) ? "picture" : "other";
-}
-function fileName({ name = t3.file }) {
-  return name.replace(/\p{Bidi_Control}/gu, "");
-}
-function sizeOf(bytes2) {
-  const power = Math.max(
-    UNITS3.findLastIndex((_3, index) => bytes2 >= 1e3 ** index),
-    0
-  );
-  return `${(bytes2 / 1e3 ** power).toLocaleString(language.value, { maximumFractionDigits: 1 })} ${UNITS3[power]}`;
-}
-function summaryOf({ text = "", files = [] }) {
-  if (text !== "" || files.length === 0) {
-    return text;
-  }
-  const kept = files.filter(({ removed }) => !removed);
-  return kept.length > 0 ? kept.map(fileName).join(", ") : t3.fileRemoved;
-}
-function uploadErrorText(error) {
-  if (error instanceof QuorateError && error.status === 413) {
-    return t3.fileTooLarge;
-  }
-  if (error instanceof QuorateError && error.code === "conflict") {
-    return t3.fileQuota;
-  }
-  return error instanceof DOMException ? t3.fileUnreadable : errorText(error);
-}
-
-// src/ui/notices.tsx
-var OFFLINE_DELAY_MS = 2500;
-var SHOWN_MS = 6e3;
-var ANNOUNCEMENTS_MAX = 10;
-var notice = new Observable(void 0);
-function showNotice(text) {
-  const shown = { text };
-  notice.value = shown;
-  setTimeout(() => {
-    if (notice.value === shown) {
-      notice.value = void 0;
-    }
-  }, SHOWN_MS);
-}
-async function runAction(work) {
-  try {
-    await work();
-    return true;
-  } catch (error) {
-    showNotice(errorText(error));
-    return false;
-  }
-}
-function useIsOffline() {
-  useStore(chat);
-  const isConnecting = chat.status === "connecting";
-  const [isOffline, setIsOffline] = s2(false);
-  y2(() => {
-    if (!isConnecting) {
-      setIsOffline(false);
-      return;
-    }
-    const timer = setTimeout(() => {
-      setIsOffline(true);
-    }, OFFLINE_DELAY_MS);
-    return () => {
-      clearTimeout(timer);
-    };
-  }, [isConnecting]);
-  return isOffline;
-}
-function Notices() {
-  useStore(notice);
-  const isOffline = useIsOffline();
-  const [wasOffline, setWasOffline] = s2(false);
-  y2(() => {
-    if (wasOffline && !isOffline && chat.status === "online") {
-      showNotice(t3.reachable);
-    }
-    setWasOffline(isOffline);
-  }, [isOffline]);
-  return /* @__PURE__ */ a3("div", { class: "notices", role: "status", children: [
-    isOffline && /* @__PURE__ */ a3("p", { children: t3.unreachable }),
-    notice.value && /* @__PURE__ */ a3("p", { children: notice.value.text })
-  ] });
-}
-function Announcer({ open: open2 }) {
-  const [announcements, setAnnouncements] = s2([]);
-  y2(
-    () => chat.on("message", (message) => {
-      const { room: name, seq, sender, sender_id, mentions } = message;
-      const text = summaryOf(message);
-      const me = chat.me;
-      const isMentioned = me !== void 0 && (mentions === "room" || mentions?.includes(me.user) === true);
-      const room = chat.room(name);
-      if (text === "" || sender_id === me?.id || !room || name !== open2 && !isMentioned) {
-        return;
-      }
-      const who = nameOf(sender_id, sender);
-      const line = name === open2 ? `${who}: ${text}` : `${who} (${titleOf(room)}): ${text}`;
-      setAnnouncements((before) => [...before, { key: `${name}/${seq}`, text: line }].slice(-ANNOUNCEMENTS_MAX));
-    }),
-    [open2]
-  );
-  return /* @__PURE__ */ a3("div", { class: "visually-hidden", role: "log", "aria-live": "polite", children: announcements.map(({ key, text }) => /* @__PURE__ */ a3("p", { children: text }, key)) });
-}
-
-// src/files/link.ts
-var RENEWALS_MAX = 3;
-var RENEWALS_MS = 6e4;
-var RENEWAL_PAUSE_MS = 1e3;
-function useLink(id, element, size = {}) {
-  const [url, setUrl] = s2(void 0);
-  const [hasFailed, setHasFailed] = s2(false);
-  const renewals = _2([]);
-  const pause = _2(void 0);
-  const request = (fresh) => {
-    chat.files.link(id, { ...size, fresh }).then(setUrl, () => {
-      setHasFailed(true);
-    });
-  };
-  const renew = () => {
-    const now = Date.now();
-    renewals.current = [...renewals.current.filter((at) => at > now - RENEWALS_MS), now];
-    setUrl(void 0);
-    clearTimeout(pause.current);
-    if (renewals.current.length > RENEWALS_MAX) {
-      setHasFailed(true);
-    } else {
-      pause.current = setTimeout(request, (renewals.current.length - 1) * RENEWAL_PAUSE_MS, true);
-    }
-  };
-  const retry = () => {
-    renewals.current = [];
-    setHasFailed(false);
-    setUrl(void 0);
-    request(true);
-  };
-  y2(() => {
-    const observer = new IntersectionObserver(
-      (entries) => {
-        if (entries.some(({ isIntersecting }) => isIntersecting)) {
-          observer.disconnect();
-          request(false);
-        }
-      },
-      { root: element.current?.closest(".scroll-area"), rootMargin: "600px" }
-    );
-    if (element.current) {
-      observer.observe(element.current);
-    }
-    return () => {
-      clearTimeout(pause.current);
-      observer.disconnect();
-    };
-  }, []);
-  y2(() => {
-    if (!hasFailed) {
-      return;
-    }
-    let before = chat.status;
-    return chat.subscribe(() => {
-      if (before !== "online" && chat.status === "online") {
-        retry();
-      }
-      before = chat.status;
-    });
-  }, [hasFailed]);
-  return { url, hasFailed, renew, retry };
-}
-
-// src/files/thumbnail.tsx
-var SIZE = { width: 128, height: 128 };
-function Thumbnail({ id }) {
-  const box = _2(null);
-  const { url, renew } = useLink(id, box, SIZE);
-  return /* @__PURE__ */ a3("span", { ref: box, class: "thumbnail", children: url !== void 0 && /* @__PURE__ */ a3("img", { src: url, alt: "", onError: renew }) });
-}
-
-// src/ui/avatar.tsx
-var GOLDEN_ANGLE = 137.5;
-function initials(name) {
-  const words = name.split(/[\s_.-]+/u).filter((word) => word !== "");
-  return words.slice(0, 2).map((word) => /^./su.exec(word)?.[0] ?? "").join("").toUpperCase();
-}
-function Avatar({ id, name, isRoom = false, avatar }) {
-  return /* @__PURE__ */ a3(
-    "span",
-    {
-      class: isRoom ? "avatar is-room" : "avatar",
-      style: { "--hue": String(id * GOLDEN_ANGLE % 360) },
-      "aria-hidden": true,
-      children: [
-        initials(name),
-        avatar !== void 0 && !avatar.includes("://") && /* @__PURE__ */ a3(Thumbnail, { id: avatar }, avatar)
-      ]
-    }
-  );
-}
-function UserAvatar({ user, fallback = "?" }) {
-  const person = user === void 0 ? void 0 : chat.person(user);
-  return /* @__PURE__ */ a3(Avatar, { id: person?.id ?? 0, name: person?.display_name ?? fallback, avatar: person?.avatar });
-}
-function RoomAvatar({ room }) {
-  return /* @__PURE__ */ a3("span", { class: "with-presence", children: room.peer === void 0 ? /* @__PURE__ */ a3(Avatar, { id: room.summary.id, name: titleOf(room), isRoom: true }) : /* @__PURE__ */ a3($, { children: [
-    /* @__PURE__ */ a3(UserAvatar, { user: room.peer, fallback: room.peer }),
-    /* @__PURE__ */ a3(Presence, { user: room.peer })
-  ] }) });
-}
-function Presence({ user }) {
-  const state = chat.presence(user)?.state ?? "offline";
-  return /* @__PURE__ */ a3("span", { class: `presence is-${state}`, role: "img", "aria-label": t3[state], title: t3[state] });
-}
-function UserName({ user }) {
-  const name = nameOf(user, user);
-  return /* @__PURE__ */ a3("span", { class: "name", children: [
-    name,
-    name !== user && /* @__PURE__ */ a3("small", { children: [
-      " @",
-      user
-    ] })
-  ] });
-}
-
-// src/ui/touch.ts
-var noHover = matchMedia("(hover: none)");
-function isTouchDevice() {
-  return noHover.matches;
-}
-
-// src/ui/text-field.ts
-function fitToText(field) {
-  if (field) {
-    field.style.height = "auto";
-    field.style.height = `${field.scrollHeight + field.offsetHeight - field.clientHeight}px`;
-  }
-}
-function isComposing(event) {
-  return event.isComposing || event.keyCode === 229;
-}
-function isSubmit(event) {
-  return event.key === "Enter" && !event.shiftKey && !isComposing(event) && !isTouchDevice();
-}
-function fieldValue(form, name) {
-  const value = new FormData(form).get(name);
-  return typeof value === "string" ? value : "";
-}
-function focusField(field = document.querySelector("main .composer textarea")) {
-  if (!isTouchDevice()) {
-    field?.focus();
-  }
-}
-
-// src/files/attachments.ts
-var FILES_MAX = 10;
-var UPLOADS_MAX = 2;
-var byDraft = /* @__PURE__ */ new Map();
-var uploads = 0;
-var keys = 0;
-var Attachments = class _Attachments extends Observable {
-  /** True if the user has pressed send and the message is waiting for its uploads. */
-  isSendPending = false;
-  /** Sends the message with its current text. */
-  send;
-  /** Set while a voice message is being recorded. */
-  stopRecording;
-  static of(draftId) {
-    const attachments = byDraft.get(draftId) ?? new _Attachments([]);
-    byDraft.set(draftId, attachments);
-    return attachments;
-  }
-  /** Drops the entry of a composer that has been closed, unless it has files. */
-  static leave(draftId) {
-    const attachments = byDraft.get(draftId);
-    queueMicrotask(() => {
-      if (attachments?.value.length === 0 && !attachments.isWatched) {
-        byDraft.delete(draftId);
-      }
-    });
-  }
-  get isFull() {
-    return this.value.length >= FILES_MAX;
-  }
-  add(files) {
-    this.cancelSend();
-    for (const content of files) {
-      if (this.isFull) {
-        showNotice(t3.tooManyFiles(FILES_MAX));
-        break;
-      }
-      this.value = [...this.value, { key: keys++, content, abort: new AbortController(), state: "waiting", bytes: 0 }];
-    }
-    _Attachments.#uploadNext();
-  }
-  remove(attachment) {
-    attachment.abort.abort();
-    this.isSendPending = false;
-    this.value = this.value.filter((one) => one !== attachment);
-  }
-  /** Cancels the pending send, so that the message is a draft again. */
-  cancelSend() {
-    this.isSendPending = false;
-    this.value = [...this.value];
-  }
-  retry(attachment) {
-    this.#change(attachment, { state: "waiting", bytes: 0 });
-    _Attachments.#uploadNext();
-  }
-  /**
-   * Removes and returns the uploaded files. Returns `undefined` if some are not uploaded yet; `send` is then called
-   * when they are, unless one fails.
-   */
-  take() {
-    if (this.stopRecording) {
-      this.stopRecording();
-      this.cancelSend();
-      return void 0;
-    }
-    const files = this.value.flatMap(({ file }) => file ?? []);
-    const isReady = files.length === this.value.length;
-    const hasFailed = this.value.some(({ state }) => state === "failed");
-    if (hasFailed) {
-      showNotice(t3.uploadsFailed);
-    }
-    this.isSendPending = !isReady && !hasFailed;
-    this.value = isReady ? [] : this.value;
-    return isReady ? files : void 0;
-  }
-  static #uploadNext() {
-    for (const attachments of byDraft.values()) {
-      for (const attachment of attachments.value) {
-        if (attachment.state === "waiting" && uploads < UPLOADS_MAX) {
-          void attachments.#upload(attachment);
-        }
-      }
-    }
-  }
-  async #upload(attachment) {
-    uploads += 1;
-    this.#change(attachment, { state: "uploading" });
-    try {
-      const file = await chat.files.upload(attachment.content, {
-        signal: attachment.abort.signal,
-        onProgress: (bytes2) => {
-          this.#change(attachment, { bytes: bytes2 });
-        }
-      });
-      this.#change(attachment, { state: "stored", file });
-    } catch (error) {
-      this.#change(attachment, { state: "failed", error });
-    }
-    uploads -= 1;
-    _Attachments.#uploadNext();
-    if (this.isSendPending) {
-      this.send?.();
-    }
-  }
-  #change(attachment, change) {
-    Object.assign(attachment, change);
-    this.value = [...this.value];
-  }
-};
-function hasAttachments() {
-  return [...byDraft.values()].some(({ value }) => value.length > 0);
-}
-chat.subscribe(() => {
-  if (!chat.me) {
-    for (const attachments of byDraft.values()) {
-      for (const attachment of attachments.value) {
-        attachments.remove(attachment);
-      }
-    }
-    byDraft.clear();
-  }
-});
-
-// src/files/message-files.tsx
-var SIDE = 320;
-function MessageFiles({ files }) {
-  const views = { picture: Picture, audio: Player, video: Player, other: Download };
-  return /* @__PURE__ */ a3("div", { class: "files", children: files.map(
-    (file, index) => k(file.removed ? Removed : views[kindOf(file)], { key: `${index}/${file.id}`, file })
-  ) });
-}
-function Removed() {
-  return /* @__PURE__ */ a3("p", { class: "file-removed", children: t3.fileRemoved });
-}
-function Picture({ file }) {
-  const box = _2(null);
-  const { width = SIDE, height = SIDE } = file;
-  const { url, hasFailed, renew, retry } = useLink(file.id, box, { width: 2 * SIDE, height: 2 * SIDE });
-  if (hasFailed) {
-    return /* @__PURE__ */ a3(LoadFailed, { file, retry });
-  }
-  const scale = Math.min(SIDE / width, SIDE / height, 1);
-  return /* @__PURE__ */ a3(
-    "button",
-    {
-      ref: box,
-      class: "picture",
-      type: "button",
-      "aria-label": fileName(file),
-      style: { width: `${width * scale}px`, aspectRatio: `${width} / ${height}`, maxHeight: `${SIDE}px` },
-      onClick: () => {
-        open(/* @__PURE__ */ a3(FullPicture, { file }, file.id));
-      },
-      children: url !== void 0 && /* @__PURE__ */ a3("img", { src: url, alt: "", draggable: false, onError: renew })
-    }
-  );
-}
-function FullPicture({ file }) {
-  const box = _2(null);
-  const { url, hasFailed, renew, retry } = useLink(file.id, box);
-  return /* @__PURE__ */ a3(Dialog, { title: fileName(file), children: [
-    /* @__PURE__ */ a3("div", { ref: box, class: "full-picture", children: url !== void 0 && /* @__PURE__ */ a3("img", { src: url, alt: fileName(file), onError: renew }) }),
-    hasFailed ? /* @__PURE__ */ a3(LoadFailed, { file, retry }) : /* @__PURE__ */ a3(Download, { file })
-  ] });
-}
-function Player({ file, hidesDownload = false }) {
-  const box = _2(null);
-  const { url, hasFailed, renew, retry } = useLink(file.id, box);
-  const resumeFrom = _2(void 0);
-  d2(() => {
-    const player = box.current?.querySelector("audio, video");
-    if (player && url !== void 0) {
-      player.defaultPlaybackRate = player.playbackRate;
-      player.src = url;
-    }
-  }, [url]);
-  if (hasFailed) {
-    return /* @__PURE__ */ a3(LoadFailed, { file, retry });
-  }
-  const switchLink = (player) => {
-    resumeFrom.current ??= { time: player.currentTime, isPlaying: !player.paused };
-    renew();
-  };
-  const check = ({ currentTarget: player }) => {
-    const before = player.getAttribute("src");
-    chat.files.link(file.id).then(
-      (currentLink) => {
-        const isStuck = player.readyState < player.HAVE_FUTURE_DATA && player.getAttribute("src") === before;
-        if (isStuck && before !== null && currentLink !== before) {
-          switchLink(player);
-        }
-      },
-      () => void 0
-    );
-  };
-  const properties = {
-    controls: true,
-    preload: "metadata",
-    "aria-label": fileName(file),
-    onWaiting: check,
-    onStalled: check,
-    onError: ({ currentTarget }) => {
-      switchLink(currentTarget);
-    },
-    onLoadedMetadata: ({ currentTarget: player }) => {
-      if (resumeFrom.current) {
-        player.currentTime = resumeFrom.current.time;
-        if (resumeFrom.current.isPlaying) {
-          player.play().catch(() => void 0);
-        }
-        resumeFrom.current = void 0;
-      }
-    }
-  };
-  return /* @__PURE__ */ a3("div", { ref: box, class: "player", children: [
-    kindOf(file) === "audio" ? /* @__PURE__ */ a3("audio", { ...properties }) : /* @__PURE__ */ a3("video", { ...properties, playsInline: true }),
-    !hidesDownload && /* @__PURE__ */ a3(Download, { file })
-  ] });
-}
-function LoadFailed({ file, retry }) {
-  return /* @__PURE__ */ a3("div", { children: [
-    /* @__PURE__ */ a3(Download, { file }),
-    /* @__PURE__ */ a3("small", { children: [
-      t3.notShown,
-      " ",
-      /* @__PURE__ */ a3("button", { class: "link", type: "button", onClick: retry, children: t3.retry })
-    ] })
-  ] });
-}
-function Download({ file }) {
-  const name = fileName(file);
-  const save = async () => {
-    const href = await chat.files.link(file.id, { fresh: true });
-    Object.assign(document.createElement("a"), { href, download: name, target: "_blank", rel: "noreferrer" }).click();
-  };
-  return /* @__PURE__ */ a3(
-    "button",
-    {
-      class: "download",
-      type: "button",
-      "aria-label": t3.download(`${name} ${sizeOf(file.bytes)}`),
-      title: name,
-      onClick: () => void runAction(save),
-      children: [
-        /* @__PURE__ */ a3(Icon, { name: "download" }),
-        /* @__PURE__ */ a3("span", { class: "file-name", children: name }),
-        " ",
-        /* @__PURE__ */ a3("small", { children: sizeOf(file.bytes) })
-      ]
-    }
-  );
-}
-
-// src/files/attach.tsx
-var hasFiles = (event) => event.dataTransfer?.types.includes("Files") === true;
-addEventListener("dragover", (event) => {
-  if (event.dataTransfer && hasFiles(event) && !event.defaultPrevented) {
-    event.preventDefault();
-    event.dataTransfer.dropEffect = "none";
-  }
-});
-function useAttachments(draftId) {
-  const attachments = Attachments.of(draftId);
-  useStore(attachments);
-  d2(
-    () => () => {
-      Attachments.leave(draftId);
-    },
-    [draftId]
-  );
-  return attachments;
-}
-function Attach({ attachments, field }) {
-  const chooser = _2(null);
-  const [isDraggedOver, setIsDraggedOver] = s2(false);
-  const add = (files) => {
-    attachments.add(files ?? []);
-    focusField(field.current);
-  };
-  d2(() => {
-    const area = chooser.current?.closest("main, aside");
-    const listening = new AbortController();
-    const { signal } = listening;
-    const drag = (event) => {
-      if (hasFiles(event)) {
-        event.preventDefault();
-        setIsDraggedOver(event.type === "dragover" || area?.contains(event.relatedTarget) === true);
-        if (event.type === "drop") {
-          add(event.dataTransfer?.files);
-        }
-      }
-    };
-    const paste = (event) => {
-      const { files, types = [] } = event.clipboardData ?? {};
-      const isText = types.includes("text/plain") && types.includes("text/html");
-      if (files && files.length > 0 && !isText) {
-        event.preventDefault();
-        add(files);
-      }
-    };
-    for (const type of ["dragover", "dragleave", "drop"]) {
-      area?.addEventListener(type, drag, { signal });
-    }
-    chooser.current?.form?.addEventListener("paste", paste, { signal });
-    return () => {
-      listening.abort();
-    };
-  }, [attachments]);
-  return /* @__PURE__ */ a3($, { children: [
-    /* @__PURE__ */ a3(
-      "input",
-      {
-        ref: chooser,
-        type: "file",
-        multiple: true,
-        hidden: true,
-        onChange: ({ currentTarget }) => {
-          add(currentTarget.files);
-          currentTarget.value = "";
-        }
-      }
-    ),
-    /* @__PURE__ */ a3(
-      "button",
-      {
-        class: "plain",
-        type: "button",
-        "aria-label": t3.attach,
-        title: t3.attach,
-        onClick: () => chooser.current?.click(),
-        children: /* @__PURE__ */ a3(Icon, { name: "attach" })
-      }
-    ),
-    isDraggedOver && /* @__PURE__ */ a3("p", { class: "drop-here", children: t3.dropHere })
-  ] });
-}
-function Attached(properties) {
-  const { value, isSendPending } = properties.attachments;
-  return value.length === 0 ? null : /* @__PURE__ */ a3("div", { class: "attached", children: [
-    /* @__PURE__ */ a3("ul", { "aria-label": t3.attached, children: value.map((attachment) => /* @__PURE__ */ a3(Item, { ...properties, attachment }, attachment.key)) }),
-    /* @__PURE__ */ a3("small", { role: "status", children: isSendPending && /* @__PURE__ */ a3($, { children: [
-      t3.sentAfterUpload,
-      " ",
-      /* @__PURE__ */ a3(
-        "button",
-        {
-          class: "link",
-          type: "button",
-          onClick: () => {
-            properties.attachments.cancelSend();
-            focusField(properties.field.current);
-          },
-          children: t3.cancel
-        }
-      )
-    ] }) })
-  ] });
-}
-function Item({ attachments, field, attachment }) {
-  const { content, state, bytes: bytes2, file, error } = attachment;
-  const name = fileName(content);
-  return /* @__PURE__ */ a3("li", { children: [
-    /* @__PURE__ */ a3("span", { class: "preview", children: [
-      /* @__PURE__ */ a3(Icon, { name: "attach" }),
-      file && kindOf(file) === "picture" && /* @__PURE__ */ a3(Thumbnail, { id: file.id })
-    ] }),
-    /* @__PURE__ */ a3("div", { children: [
-      /* @__PURE__ */ a3("p", { class: "file-name", children: name }),
-      state === "failed" ? /* @__PURE__ */ a3("small", { class: "problem", role: "alert", children: [
-        uploadErrorText(error),
-        " ",
-        /* @__PURE__ */ a3(
-          "button",
-          {
-            class: "link",
-            type: "button",
-            onClick: () => {
-              attachments.retry(attachment);
-              focusField(field.current);
-            },
-            children: t3.retry
-          }
-        )
-      ] }) : file ? /* @__PURE__ */ a3("small", { children: sizeOf(file.bytes) }) : /* @__PURE__ */ a3("progress", { "aria-label": t3.uploading(name), max: Math.max(content.size, 1), value: bytes2 })
-    ] }),
-    /* @__PURE__ */ a3(
-      "button",
-      {
-        class: "plain",
-        type: "button",
-        "aria-label": t3.detach(name),
-        title: t3.detach(name),
-        onClick: () => {
-          attachments.remove(attachment);
-          focusField(field.current);
-        },
-        children: /* @__PURE__ */ a3(Icon, { name: "close" })
-      }
-    ),
-    file && kindOf(file) === "audio" && /* @__PURE__ */ a3(Player, { file, hidesDownload: true })
-  ] });
-}
-
-// src/files/voice.tsx
-var RECORDING_MAX_S = 900;
-var BITS_PER_S = 32e3;
-var canRecord = "mediaDevices" in navigator && "MediaRecorder" in window;
-function Voice({ draftId }) {
-  const button = _2(null);
-  const [isRecording, setIsRecording] = s2(false);
-  const [startedAt, setStartedAt] = s2(void 0);
-  const [seconds2, setSeconds] = s2(0);
-  const shouldKeep = _2(true);
-  d2(() => {
-    if (!isRecording) {
-      return;
-    }
-    const stop = new AbortController();
-    const user = chat.me?.id;
-    shouldKeep.current = true;
-    const attachments = Attachments.of(draftId);
-    attachments.cancelSend();
-    attachments.stopRecording = () => {
-      setIsRecording(false);
-    };
-    void record(stop.signal, setStartedAt).then(
-      (file) => {
-        if (file && shouldKeep.current && chat.me?.id === user) {
-          Attachments.of(draftId).add([file]);
-        }
-      },
-      () => {
-        showNotice(t3.noMicrophone);
-      }
-    ).then(() => {
-      if (!stop.signal.aborted) {
-        setIsRecording(false);
-      }
-    });
-    return () => {
-      stop.abort();
-      attachments.stopRecording = void 0;
-      setStartedAt(void 0);
-    };
-  }, [isRecording]);
-  y2(() => {
-    setSeconds(0);
-    if (startedAt === void 0) {
-      return;
-    }
-    const timer = setInterval(() => {
-      const passed = Math.round((performance.now() - startedAt) / 1e3);
-      setSeconds(passed);
-      if (passed >= RECORDING_MAX_S) {
-        setIsRecording(false);
-      }
-    }, 1e3);
-    return () => {
-      clearInterval(timer);
-    };
-  }, [startedAt]);
-  if (!canRecord) {
-    return null;
-  }
-  const label = isRecording ? t3.stopRecording : t3.record;
-  return /* @__PURE__ */ a3($, { children: [
-    startedAt !== void 0 && /* @__PURE__ */ a3($, { children: [
-      /* @__PURE__ */ a3("span", { class: "recording", role: "timer", "aria-label": t3.recording, children: [
-        Math.floor(seconds2 / 60),
-        ":",
-        String(seconds2 % 60).padStart(2, "0")
-      ] }),
-      /* @__PURE__ */ a3(
-        "button",
-        {
-          class: "plain",
-          type: "button",
-          "aria-label": t3.discardRecording,
-          title: t3.discardRecording,
-          onClick: () => {
-            shouldKeep.current = false;
-            setIsRecording(false);
-            button.current?.focus();
-          },
-          children: /* @__PURE__ */ a3(Icon, { name: "remove" })
-        }
-      )
-    ] }),
-    /* @__PURE__ */ a3(
-      "button",
-      {
-        ref: button,
-        class: "plain",
-        type: "button",
-        "aria-label": label,
-        title: label,
-        disabled: !isRecording && Attachments.of(draftId).isFull,
-        onClick: () => {
-          setIsRecording(!isRecording);
-        },
-        children: /* @__PURE__ */ a3(Icon, { name: isRecording ? "stop" : "microphone" })
-      }
-    )
-  ] });
-}
-async function record(stop, startedAt) {
-  const microphone = await navigator.mediaDevices.getUserMedia({ audio: true });
-  try {
-    if (stop.aborted) {
-      return void 0;
-    }
-    const recorder = new MediaRecorder(microphone, { audioBitsPerSecond: BITS_PER_S });
-    stop.addEventListener("abort", () => {
-      recorder.stop();
-    });
-    const { data } = await new Promise((resolve) => {
-      recorder.ondataavailable = resolve;
-      recorder.start();
-      startedAt(performance.now());
-    });
-    const extension = data.type.includes("mp4") ? "m4a" : data.type.includes("ogg") ? "ogg" : "weba";
-    return data.size === 0 ? void 0 : new File([data], `${t3.voice}.${extension}`);
-  } finally {
-    for (const track of microphone.getTracks()) {
-      track.stop();
-    }
-  }
-}
-
-// src/messages/parse-text.ts
-var URL_PATTERN = /https?:\/\/(?:\([^\s()<>"]*\)|[^\s()<>"'，。；！？（）“”])*(?:\([^\s()<>"]*\)|[^\s()<>"'，。；！？（）“”.,;:!?\]])/gu;
-function segmentsOf(text, mentions = []) {
-  const names = mentions === "room" ? ["room"] : mentions;
-  const segments = [];
-  let end = 0;
-  for (const match of text.matchAll(URL_PATTERN)) {
-    segments.push(...withMentions(text.slice(end, match.index), names), { text: match[0], href: match[0] });
-    end = match.index + match[0].length;
-  }
-  return [...segments, ...withMentions(text.slice(end), names)];
-}
-function withMentions(text, names) {
-  const segments = [];
-  let end = 0;
-  for (const { start, name } of findMentions(text, names)) {
-    segments.push({ text: text.slice(end, start) }, { text: `@${name}`, isMention: true });
-    end = start + 1 + name.length;
-  }
-  segments.push({ text: text.slice(end) });
-  return segments.filter((segment) => segment.text !== "");
-}
-function mentionsIn(text, names) {
-  return [...new Set(findMentions(text, names).map(({ name }) => name))];
-}
-function findMentions(text, names) {
-  const longestFirst = [...names].sort((one, other) => other.length - one.length);
-  return [...text.matchAll(/(?<![\w.])@/gu)].flatMap(({ index: start }) => {
-    const rest = text.slice(start + 1);
-    const name = longestFirst.find((one) => rest.startsWith(one) && !continuesWord(one, rest.slice(one.length)));
-    return name === void 0 ? [] : [{ start, name }];
-  });
-}
-function continuesWord(name, rest) {
-  return /[\p{Script=Latin}\p{N}_]$/u.test(name) && /^-?[\p{Script=Latin}\p{N}_]/u.test(rest);
-}
-function partialMentionAt(text, caret) {
-  const match = /(?<![\w.])[@＠]([^\s@＠]{0,40})$/u.exec(text.slice(0, caret));
-  return match ? { start: match.index, typed: match[1] ?? "" } : void 0;
-}
-function isOnlyEmoji(text) {
-  return text.length <= 24 && /^(?:\p{Extended_Pictographic}|\p{Emoji_Modifier}|\uFE0F|\u200D|\s)+$/u.test(text);
-}
-
-// src/messages/composer.tsx
-var SUGGESTED_MAX = 6;
-var EVERYBODY = "room";
-function Composer({ draftId, label, members, mayMentionAll, send, type, editLast }) {
-  const field = _2(null);
-  const draft = `quorate.draft.${chat.me?.id}/${draftId}`;
-  const [text, setText] = s2(tabStore?.getItem(draft) ?? "");
-  const [caret, setCaret] = s2(0);
-  const [chosen, setChosen] = s2(0);
-  const [dismissedAt, setDismissedAt] = s2(-1);
-  const attachments = useAttachments(draftId);
-  const names = [...members.map(({ user }) => user), ...mayMentionAll ? [EVERYBODY] : []];
-  const mention = partialMentionAt(text, caret);
-  const suggested = mention && mention.start !== dismissedAt ? suggest(mention.typed, names) : [];
-  const id = `write-${draftId}`;
-  d2(() => {
-    fitToText(field.current);
-    focusField(field.current);
-  }, []);
-  const change = (changed, at) => {
-    setText(changed);
-    setCaret(at);
-    setChosen(0);
-    tabStore?.setItem(draft, changed);
-    type(changed !== "");
-  };
-  const submit = () => {
-    const message = text.trim();
-    const files = attachments.take();
-    if (files && (message !== "" || files.length > 0)) {
-      const mentioned = mentionsIn(message, names);
-      const mentions = mentioned.includes(EVERYBODY) && mayMentionAll ? EVERYBODY : [...mentioned];
-      send({ text: message, files, ...mentions.length > 0 ? { mentions } : {} });
-      change("", 0);
-    }
-  };
-  attachments.send = submit;
-  const complete = (name) => {
-    if (mention) {
-      const before = `${text.slice(0, mention.start)}@${name} `;
-      change(before + text.slice(caret).trimStart(), before.length);
-      field.current?.focus();
-    }
-  };
-  const handleKeyDown = (event) => {
-    if (isComposing(event)) {
-      return;
-    }
-    const name = suggested[chosen];
-    const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
-    if (name !== void 0 && step !== void 0) {
-      event.preventDefault();
-      setChosen((chosen + step + suggested.length) % suggested.length);
-    } else if (name !== void 0 && (event.key === "Tab" || isSubmit(event))) {
-      event.preventDefault();
-      complete(name);
-    } else if (name !== void 0 && event.key === "Escape") {
-      event.preventDefault();
-      setDismissedAt(mention?.start ?? -1);
-    } else if (isSubmit(event)) {
-      event.preventDefault();
-      submit();
-    } else if (event.key === "ArrowUp" && text === "" && editLast && !event.altKey) {
-      event.preventDefault();
-      editLast();
-    }
-  };
-  const updateCaret = () => {
-    setCaret(field.current?.selectionStart ?? 0);
-  };
-  d2(() => {
-    const element = field.current;
-    fitToText(element);
-    if (element && document.activeElement === element && element.selectionStart !== caret) {
-      element.setSelectionRange(caret, caret);
-    }
-  }, [text]);
-  return /* @__PURE__ */ a3(
-    "form",
-    {
-      class: "composer",
-      onSubmit: (event) => {
-        event.preventDefault();
-        submit();
-        field.current?.focus();
-      },
-      children: [
-        suggested.length > 0 && /* @__PURE__ */ a3("ul", { class: "suggested", role: "listbox", id: `${id}-names`, "aria-label": t3.peopleHere, children: suggested.map((name, index) => /* @__PURE__ */ a3(
-          "li",
-          {
-            id: `${id}-${index}`,
-            role: "option",
-            "aria-selected": index === chosen,
-            onMouseDown: (event) => {
-              event.preventDefault();
-              complete(name);
-            },
-            children: name === EVERYBODY ? /* @__PURE__ */ a3("span", { class: "name", children: [
-              "@",
-              EVERYBODY,
-              " ",
-              /* @__PURE__ */ a3("small", { children: t3.everyoneHere })
-            ] }) : /* @__PURE__ */ a3($, { children: [
-              /* @__PURE__ */ a3(UserAvatar, { user: name, fallback: name }),
-              " ",
-              /* @__PURE__ */ a3(UserName, { user: name })
-            ] })
-          },
-          name
-        )) }),
-        /* @__PURE__ */ a3(Attached, { attachments, field }),
-        /* @__PURE__ */ a3(
-          "textarea",
-          {
-            ref: field,
-            id,
-            rows: 1,
-            readOnly: attachments.isSendPending,
-            value: text,
-            placeholder: label,
-            "aria-label": label,
-            "aria-autocomplete": "list",
-            "aria-controls": suggested.length > 0 ? `${id}-names` : void 0,
-            "aria-activedescendant": suggested.length > 0 ? `${id}-${chosen}` : void 0,
-            onInput: ({ currentTarget }) => {
-              change(currentTarget.value, currentTarget.selectionStart);
-            },
-            onKeyDown: handleKeyDown,
-            onKeyUp: updateCaret,
-            onClick: updateCaret,
-            onBlur: () => {
-              setDismissedAt(mention?.start ?? -1);
-            }
-          }
-        ),
-        /* @__PURE__ */ a3(Attach, { attachments, field }),
-        /* @__PURE__ */ a3(Voice, { draftId }),
-        /* @__PURE__ */ a3(
-          "button",
-          {
-            class: "main",
-            type: "submit",
-            "aria-label": t3.send,
-            title: t3.send,
-            disabled: text.trim() === "" && attachments.value.length === 0,
-            children: /* @__PURE__ */ a3(Icon, { name: "send" })
-          }
-        )
-      ]
-    }
-  );
-}
-function suggest(typed, names) {
-  const needle = typed.toLowerCase();
-  const matches = names.flatMap((name) => {
-    const mentioned = [name, nameOf(name === EVERYBODY ? void 0 : name, name)];
-    const at = Math.min(...mentioned.map((one) => one.toLowerCase().indexOf(needle)).filter((draftId) => draftId >= 0));
-    return at === Infinity || name === chat.me?.user ? [] : [{ name, at }];
-  });
-  return matches.sort((one, other) => one.at - other.at).slice(0, SUGGESTED_MAX).map(({ name }) => name);
-}
-
-// src/rooms/members.ts
-var MEMBERS_MAX = 500;
-function useMembers(room) {
-  const [members, setMembers] = s2([]);
-  y2(() => {
-    const loading = new AbortController();
-    const { signal } = loading;
-    chat.quorate.get("/v1/rooms/{room}/members", { path: { room }, query: { limit: MEMBERS_MAX }, signal }).then((response) => {
-      setMembers(response.members);
-    }).catch(() => void 0);
-    const stop = chat.on("member", ({ room: where, user, role, was }) => {
-      if (where === room) {
-        setMembers((before) => {
-          const others = before.filter((member) => member.user !== user && member.user !== was);
-          return role === void 0 ? others : [...others, { user, role }];
-        });
-      }
-    });
-    return () => {
-      loading.abort();
-      stop();
-    };
-  }, [room]);
-  y2(() => {
-    watchPresence(members.map(({ user }) => user));
-  }, [members]);
-  return members;
-}
-
-// src/ui/list-navigation.ts
-var ITEMS = "[data-item]";
-function moveFocus(event, columns = 0) {
-  const target = event.target;
-  const hasModifier = event.altKey || event.ctrlKey || event.metaKey || event.shiftKey;
-  if (event.defaultPrevented || hasModifier || target.matches("input, textarea, select, audio, video")) {
-    return;
-  }
-  const items = [...event.currentTarget.querySelectorAll(ITEMS)];
-  const index = items.findIndex((item) => item.contains(target));
-  const steps = {
-    ArrowUp: -(columns || 1),
-    ArrowDown: columns || 1,
-    Home: -index,
-    End: items.length - 1 - index,
-    ...columns > 0 ? { ArrowLeft: -1, ArrowRight: 1 } : {}
-  };
-  const step = steps[event.key];
-  if (step !== void 0 && index >= 0) {
-    event.preventDefault();
-    items[Math.min(Math.max(index + step, 0), items.length - 1)]?.focus();
-  }
-}
-function updateTabStop(event) {
-  const target = event.target;
-  for (const item of event.currentTarget.querySelectorAll(ITEMS)) {
-    item.tabIndex = item.contains(target) ? 0 : -1;
-  }
-}
-
-// src/messages/editor.tsx
-function Editor({ text, save, close: close2 }) {
-  const field = _2(null);
-  d2(() => {
-    const before = document.activeElement?.closest("textarea") ?? field.current?.closest("[data-item]");
-    fitToText(field.current);
-    field.current?.focus();
-    field.current?.setSelectionRange(text.length, text.length);
-    return () => {
-      if (field.current?.form?.contains(document.activeElement)) {
-        before?.focus();
-      }
-    };
-  }, []);
-  const finish = async () => {
-    const changed = field.current?.value.trim() ?? "";
-    if (changed === "" || changed === text || await save(changed)) {
-      close2();
-    }
-  };
-  return /* @__PURE__ */ a3(
-    "form",
-    {
-      class: "editor",
-      onSubmit: (event) => {
-        event.preventDefault();
-        void finish();
-      },
-      children: [
-        /* @__PURE__ */ a3(
-          "textarea",
-          {
-            ref: field,
-            rows: 1,
-            defaultValue: text,
-            "aria-label": t3.editMessage,
-            onInput: ({ currentTarget }) => {
-              fitToText(currentTarget);
-            },
-            onKeyDown: (event) => {
-              if (event.key === "Escape" && !isComposing(event)) {
-                event.preventDefault();
-                close2();
-              } else if (isSubmit(event)) {
-                event.preventDefault();
-                void finish();
-              }
-            }
-          }
-        ),
-        /* @__PURE__ */ a3("div", { class: "choices", children: [
-          /* @__PURE__ */ a3("button", { type: "button", onClick: close2, children: t3.cancel }),
-          /* @__PURE__ */ a3("button", { class: "main", type: "submit", children: t3.save })
-        ] })
-      ]
-    }
-  );
-}
-
-// src/messages/reactions.tsx
-var QUICK = ["👍", "❤️", "😂"];
-var COLUMNS = 8;
-var EMOJI = `
-  👍 👎 👏 🙌 🙏 💪 👌 👀
-  😀 😂 🤣 😊 😍 😘 😎 🤔
-  😮 😢 😭 😡 😴 🤯 🥳 🤗
-  🎉 🎂 🎁 🔥 💯 ✅ ❌ ❓
-  ❤️ 💔 💡 🚀 🐛 🍵 🍻 🌟
-`.trim().split(/\s+/u);
-function toggleReaction(room, message, key) {
-  const isMine = message.reactions.some((reaction) => reaction.key === key && reaction.mine);
-  void runAction(() => isMine ? room.unreact(message.seq, key) : room.react(message.seq, key));
-}
-function Reactions({ room, message }) {
-  return /* @__PURE__ */ a3("div", { class: "reactions", children: message.reactions.map(({ key, count, mine }) => /* @__PURE__ */ a3(
-    "button",
-    {
-      type: "button",
-      "aria-pressed": mine,
-      "aria-label": t3.reaction(key, count),
-      onClick: () => {
-        toggleReaction(room, message, key);
-      },
-      children: [
-        /* @__PURE__ */ a3("span", { class: "emoji", children: key }),
-        " ",
-        count
-      ]
-    },
-    key
-  )) });
-}
-function EmojiPicker({ choose, close: close2 }) {
-  const grid = _2(null);
-  const [isAbove, setIsAbove] = s2(false);
-  d2(() => {
-    const before = document.activeElement;
-    const { top = 0 } = grid.current?.parentElement?.getBoundingClientRect() ?? {};
-    setIsAbove(top > innerHeight / 2);
-    grid.current?.querySelector("button")?.focus();
-    return () => {
-      if (before instanceof HTMLElement && grid.current?.contains(document.activeElement)) {
-        before.focus();
-      }
-    };
-  }, []);
-  const handleKeyDown = (event) => {
-    moveFocus(event, COLUMNS);
-    if (event.key === "Escape") {
-      event.preventDefault();
-      close2();
-    }
-  };
-  return /* @__PURE__ */ a3(
-    "div",
-    {
-      ref: grid,
-      class: isAbove ? "picker is-above" : "picker",
-      role: "group",
-      "aria-label": t3.react,
-      onKeyDown: handleKeyDown,
-      onFocusIn: updateTabStop,
-      children: EMOJI.map((key, index) => /* @__PURE__ */ a3(
-        "button",
-        {
-          type: "button",
-          "data-item": true,
-          tabIndex: index === 0 ? 0 : -1,
-          onClick: () => {
-            close2();
-            choose(key);
-          },
-          children: key
-        },
-        key
-      ))
-    }
-  );
-}
-
-// src/files/remove.tsx
-function RemoveFile({ files }) {
-  return /* @__PURE__ */ a3(Dialog, { title: t3.removeFileQuestion, children: files.map((file) => /* @__PURE__ */ a3(
-    "button",
-    {
-      class: "danger file-name",
-      type: "button",
-      onClick: () => {
-        close();
-        void runAction(() => chat.files.delete(file.id));
-      },
-      children: t3.removeNamedFile(fileName(file))
-    },
-    file.id
-  )) });
-}
-
-// src/messages/message-actions.tsx
-function MessageActions({ room, message, isMine, mayRemove, isInThread, setEditing }) {
-  const [isPicking, setIsPicking] = s2(false);
-  const files = message.files?.filter(({ removed }) => !removed) ?? [];
-  const react = (key) => {
-    toggleReaction(room, message, key);
-  };
-  return /* @__PURE__ */ a3("div", { class: "actions", role: "group", "aria-label": t3.actions, children: [
-    QUICK.map((key) => /* @__PURE__ */ a3(
-      "button",
-      {
-        class: "plain emoji",
-        type: "button",
-        onClick: () => {
-          react(key);
-        },
-        children: key
-      },
-      key
-    )),
-    /* @__PURE__ */ a3(
-      "button",
-      {
-        class: "plain",
-        type: "button",
-        "aria-label": t3.react,
-        title: t3.react,
-        "aria-expanded": isPicking,
-        onClick: () => {
-          setIsPicking(!isPicking);
-        },
-        children: /* @__PURE__ */ a3(Icon, { name: "smile" })
-      }
-    ),
-    !isInThread && /* @__PURE__ */ a3(
-      "a",
-      {
-        class: "plain",
-        href: hrefOf({ page: "room", room: room.name, side: message.seq }),
-        "aria-label": t3.reply,
-        title: t3.reply,
-        children: /* @__PURE__ */ a3(Icon, { name: "thread" })
-      }
-    ),
-    isMine && room.maySend && /* @__PURE__ */ a3(
-      "button",
-      {
-        class: "plain",
-        type: "button",
-        "aria-label": t3.edit,
-        title: t3.edit,
-        onClick: () => {
-          setEditing(message.seq);
-        },
-        children: /* @__PURE__ */ a3(Icon, { name: "edit" })
-      }
-    ),
-    isMine && files.length > 0 && /* @__PURE__ */ a3(
-      "button",
-      {
-        class: "plain",
-        type: "button",
-        "aria-label": t3.removeFile,
-        title: t3.removeFile,
-        onClick: () => {
-          open(/* @__PURE__ */ a3(RemoveFile, { files }));
-        },
-        children: /* @__PURE__ */ a3(Icon, { name: "removeFile" })
-      }
-    ),
-    mayRemove && /* @__PURE__ */ a3(
-      "button",
-      {
-        class: "plain",
-        type: "button",
-        "aria-label": t3.remove,
-        title: t3.remove,
-        onClick: () => {
-          const onConfirm = () => void runAction(() => room.redact(message.seq));
-          open(/* @__PURE__ */ a3(Confirm, { question: t3.removeQuestion, confirmLabel: t3.remove, onConfirm }));
-        },
-        children: /* @__PURE__ */ a3(Icon, { name: "remove" })
-      }
-    ),
-    isPicking && /* @__PURE__ */ a3(
-      EmojiPicker,
-      {
-        choose: react,
-        close: () => {
-          setIsPicking(false);
-        }
-      }
-    )
-  ] });
-}
-
-// src/messages/thread-badges.tsx
-function ThreadBadges({ unread, mentions, following }) {
-  return /* @__PURE__ */ a3("span", { class: "badges", children: [
-    mentions > 0 && /* @__PURE__ */ a3("span", { class: "badge is-mention", role: "img", "aria-label": t3.mentions(mentions), children: "@" }),
-    following && unread > 0 && /* @__PURE__ */ a3("span", { class: "badge", role: "img", "aria-label": t3.unreadReplies(unread), children: unread > 99 ? "99+" : unread })
-  ] });
-}
-
-// src/messages/message.tsx
-var Message = memo(function Message2(properties) {
-  const { room, message, name, isInThread, isEditing, isGrouped, readers, setEditing } = properties;
-  const [isHovered, setIsHovered] = s2(false);
-  const [hasFocus, setHasFocus] = s2(false);
-  const isSystem = message.kind === "system";
-  const isStored = message.state === "sent";
-  const isRedacted = isStored && message.redacted_at !== void 0;
-  const classes = {
-    "is-grouped": isGrouped,
-    "is-first-new": properties.isFirstNew,
-    "is-target": properties.isTarget,
-    "is-system": isSystem,
-    "is-mine": properties.isMine,
-    [`is-${message.state}`]: true
-  };
-  return /* @__PURE__ */ a3(
-    "li",
-    {
-      class: Object.entries(classes).flatMap(([name2, is]) => is ? name2 : []).join(" "),
-      "data-key": message.key,
-      "data-seq": message.seq,
-      "data-item": true,
-      tabIndex: properties.isTabStop ? 0 : -1,
-      onPointerEnter: () => {
-        setIsHovered(!isTouchDevice());
-      },
-      onPointerLeave: () => {
-        setIsHovered(false);
-      },
-      onFocusIn: ({ target }) => {
-        setHasFocus(target.matches(":focus-visible") || isTouchDevice());
-      },
-      onFocusOut: ({ currentTarget, relatedTarget }) => {
-        setHasFocus((has) => has && currentTarget.contains(relatedTarget));
-      },
-      children: [
-        properties.isNewDay && /* @__PURE__ */ a3("h2", { class: "day", children: dayOf(message.sent_at) }),
-        properties.isFirstNew && /* @__PURE__ */ a3("h2", { class: "new", children: t3.newMessages }),
-        /* @__PURE__ */ a3("article", { children: [
-          isGrouped || isSystem ? /* @__PURE__ */ a3("time", { dateTime: message.sent_at, title: fullTimeOf(message.sent_at), children: timeOf2(message.sent_at) }) : /* @__PURE__ */ a3($, { children: [
-            /* @__PURE__ */ a3(UserAvatar, { user: properties.senderId, fallback: name }),
-            /* @__PURE__ */ a3("header", { children: [
-              /* @__PURE__ */ a3("strong", { title: `@${message.sender}`, children: name }),
-              " ",
-              /* @__PURE__ */ a3("time", { dateTime: message.sent_at, title: fullTimeOf(message.sent_at), children: timeOf2(message.sent_at) })
-            ] })
-          ] }),
-          properties.repliedTo && /* @__PURE__ */ a3(RepliedTo, { message: properties.repliedTo }),
-          isStored && isEditing ? /* @__PURE__ */ a3(
-            Editor,
-            {
-              text: message.text ?? "",
-              save: (text) => runAction(() => room.edit(message.seq, text)),
-              close: () => {
-                setEditing(void 0);
-              }
-            }
-          ) : /* @__PURE__ */ a3(Text, { message, isRedacted }),
-          message.files && /* @__PURE__ */ a3(MessageFiles, { files: message.files }),
-          message.state === "pending" && /* @__PURE__ */ a3("span", { class: "pending", role: "img", "aria-label": t3.sending }),
-          message.state === "failed" && /* @__PURE__ */ a3("p", { class: "problem", role: "alert", children: [
-            t3.notSent,
-            " ",
-            errorText(message.error),
-            " ",
-            /* @__PURE__ */ a3(
-              "button",
-              {
-                class: "link",
-                type: "button",
-                onClick: () => {
-                  message.retry();
-                },
-                children: t3.retry
-              }
-            ),
-            " ",
-            /* @__PURE__ */ a3(
-              "button",
-              {
-                class: "link",
-                type: "button",
-                onClick: () => {
-                  message.discard();
-                },
-                children: t3.discard
-              }
-            )
-          ] }),
-          isStored && message.reactions.length > 0 && /* @__PURE__ */ a3(Reactions, { room, message }),
-          isStored && !isInThread && message.replies > 0 && /* @__PURE__ */ a3("a", { class: "replies", href: hrefOf({ page: "room", room: room.name, side: message.seq }), children: [
-            /* @__PURE__ */ a3(Icon, { name: "thread" }),
-            " ",
-            t3.replies(message.replies),
-            properties.unreadThread && /* @__PURE__ */ a3(ThreadBadges, { ...properties.unreadThread })
-          ] }),
-          readers !== void 0 && /* @__PURE__ */ a3(Readers, { users: readers.split("/") }),
-          isStored && !isRedacted && !isSystem && !isEditing && (isHovered || hasFocus) && /* @__PURE__ */ a3(MessageActions, { ...properties, message })
-        ] })
-      ]
-    }
-  );
-});
-function Text({ message, isRedacted }) {
-  const { text = "", mentions } = message;
-  if (isRedacted) {
-    return /* @__PURE__ */ a3("p", { class: "text is-redacted", children: t3.removed });
-  }
-  if (text === "") {
-    return null;
-  }
-  const isMentioned = mentions === "room" || (mentions?.includes(chat.me?.user ?? "") ?? false);
-  return /* @__PURE__ */ a3("p", { class: `text${isOnlyEmoji(text) ? " is-large" : ""}${isMentioned ? " mentions-me" : ""}`, children: [
-    segmentsOf(text, mentions).map(
-      (segment) => segment.href !== void 0 ? /* @__PURE__ */ a3("a", { href: segment.href, target: "_blank", rel: "noopener noreferrer", children: segment.text }) : segment.isMention ? /* @__PURE__ */ a3("mark", { children: segment.text }) : segment.text
-    ),
-    message.state === "sent" && message.edited_at !== void 0 && /* @__PURE__ */ a3("small", { title: fullTimeOf(message.edited_at), children: [
-      " (",
-      t3.edited,
-      ")"
-    ] })
-  ] });
-}
-function RepliedTo({ message }) {
-  const name = nameOf(message.state === "sent" ? message.sender_id : void 0, message.sender);
-  return /* @__PURE__ */ a3("small", { class: "replied-to", children: [
-    t3.answerTo(name),
-    ": ",
-    summaryOf(message) || t3.removed
-  ] });
-}
-var AVATARS_MAX = 5;
-function Readers({ users }) {
-  const label = t3.readBy(users.map((user) => nameOf(user, user)).join(", "));
-  return /* @__PURE__ */ a3("span", { class: "readers", role: "img", "aria-label": label, title: label, children: [
-    users.slice(0, AVATARS_MAX).map((user) => /* @__PURE__ */ a3(UserAvatar, { user, fallback: user }, user)),
-    users.length > AVATARS_MAX && `+${users.length - AVATARS_MAX}`
-  ] });
-}
-
-// src/messages/rows.ts
-var GROUP_MS = 5 * 6e4;
-function rowsOf(messages, me, readTo) {
-  let before;
-  let hasMarked = readTo === void 0;
-  return messages.map((message) => {
-    const at = new Date(message.sent_at);
-    const senderId = message.state === "sent" ? message.sender_id : me;
-    const isNewDay = before?.at.toDateString() !== at.toDateString();
-    const isFirstNew = !hasMarked && message.state === "sent" && message.seq > (readTo ?? 0) && senderId !== me;
-    hasMarked ||= isFirstNew;
-    const isGrouped = before !== void 0 && !isNewDay && !isFirstNew && before.senderId === senderId && before.message.kind !== "system" && at.getTime() - before.at.getTime() < GROUP_MS;
-    before = { at, senderId, message };
-    return { message, senderId, isNewDay, isFirstNew, isGrouped };
-  });
-}
-
-// src/messages/message-list.tsx
-var PRELOAD_PX = 800;
-var NEAR_END_PX = 40;
-var UNREAD_MAX = 40;
-var READERS_MAX = 100;
-function Messages({ room, thread, at, editing, setEditing }) {
-  const box = _2(null);
-  const list = _2(null);
-  const anchor = _2("end");
-  const lastOwn = _2(void 0);
-  const [isAnchored, setIsAnchored] = s2(false);
-  const [isScrolledUp, setIsScrolledUp] = s2(false);
-  const [hasLoaded, setHasLoaded] = s2(false);
-  const [jumps, setJumps] = s2(0);
-  const shownJumps = _2(0);
-  const [hasFailed, setHasFailed] = s2(false);
-  const [readTo, setReadTo] = s2(thread || room.unread === 0 ? void 0 : room.summary.read);
-  const [loadedAt, setLoadedAt] = s2(void 0);
-  const shownAt = _2(void 0);
-  const isJumpPending = () => at !== void 0 && shownAt.current !== at;
-  const hadRead = _2(!thread && room.unread === 0);
-  const unreadThreads = thread ? void 0 : room.unreadThreadList;
-  useStore(unreadThreads);
-  const source = thread ?? room;
-  const { messages, hasOlder, hasNewer, isLoading, unread } = source;
-  const isOnline = chat.status === "online";
-  const me = chat.me?.id ?? -1;
-  const load = (work) => {
-    setHasFailed(false);
-    work().then(
-      () => {
-        setHasLoaded(true);
-      },
-      () => {
-        setHasFailed(true);
-      }
-    );
-  };
-  const showThreadDivider = () => {
-    if (thread && thread.unread > 0) {
-      setReadTo(thread.read);
-    }
-  };
-  const loadFirst = () => {
-    if (at !== void 0 && isJumpPending()) {
-      load(async () => {
-        if (thread || !messages.some(({ seq }) => seq === at)) {
-          await source.load({ around: at });
-        }
-        showThreadDivider();
-        setLoadedAt(at);
-      });
-    } else if (thread) {
-      load(async () => {
-        await thread.load({ around: "unread" });
-        showThreadDivider();
-      });
-    } else if (!messages.some(({ state }) => state === "sent") || hasNewer && !isAnchored) {
-      const around = Math.max(room.summary.read, 1);
-      load(async () => {
-        await room.load(room.unread > 0 && room.summary.last_seq - around > UNREAD_MAX ? { around } : {});
-        setIsAnchored(false);
-      });
-    }
-    unreadThreads?.load().catch(() => void 0);
-    if (!thread && room.summary.member_count <= READERS_MAX) {
-      room.loadReceipts().catch(() => void 0);
-    }
-  };
-  y2(() => {
-    shownAt.current = void 0;
-    setLoadedAt(void 0);
-    loadFirst();
-  }, [room, thread, at]);
-  const updateView = () => {
-    const [outer, items] = [box.current, list.current?.children];
-    if (!outer || !items || !isAnchored || isJumpPending()) {
-      return;
-    }
-    const { scrollTop, clientHeight, scrollHeight } = outer;
-    const below = scrollHeight - scrollTop - clientHeight;
-    const isAtEnd = below < NEAR_END_PX && !hasNewer;
-    const inView = [...items].filter(
-      (item) => item instanceof HTMLElement && item.offsetTop + item.offsetHeight > scrollTop && item.offsetTop < scrollTop + clientHeight
-    );
-    const [first] = inView;
-    anchor.current = isAtEnd || !first ? "end" : { key: first.dataset.key ?? "", top: first.offsetTop - scrollTop };
-    setIsScrolledUp(!isAtEnd);
-    if (!isLoading && !hasFailed) {
-      if (scrollTop < PRELOAD_PX && hasOlder) {
-        load(() => source.loadOlder());
-      } else if (below < PRELOAD_PX && hasNewer) {
-        load(() => source.loadNewer());
-      }
-    }
-    if (document.visibilityState === "visible" && document.hasFocus()) {
-      const seen = isAtEnd ? void 0 : Number(inView.at(-1)?.dataset.seq ?? 0);
-      if (thread) {
-        thread.markRead(seen).catch(() => void 0);
-      } else {
-        room.markRead(seen);
-      }
-    }
-  };
-  const restoreScroll = () => {
-    const [outer, saved] = [box.current, anchor.current];
-    if (outer && saved === "end") {
-      outer.scrollTop = outer.scrollHeight;
-    } else if (outer && saved !== "end") {
-      const item = list.current?.querySelector(`[data-key="${CSS.escape(saved.key)}"]`);
-      outer.scrollTop = item ? item.offsetTop - saved.top : outer.scrollTop;
-    }
-  };
-  d2(() => {
-    const last = messages.at(-1);
-    if (last?.state === "pending" && last.key !== lastOwn.current) {
-      lastOwn.current = last.key;
-      anchor.current = "end";
-      setReadTo(void 0);
-    }
-    if (!isAnchored && !isLoading && (hasLoaded || !thread && messages.length > 0)) {
-      const firstNew = list.current?.querySelector(".is-first-new");
-      anchor.current = firstNew?.dataset.key === void 0 ? "end" : { key: firstNew.dataset.key, top: NEAR_END_PX };
-      setIsAnchored(true);
-    }
-    if (shownJumps.current !== jumps) {
-      shownJumps.current = jumps;
-      anchor.current = "end";
-    }
-    if (isJumpPending() && loadedAt === at) {
-      shownAt.current = at;
-      const target = list.current?.querySelector(".is-target");
-      if (target) {
-        anchor.current = { key: target.dataset.key ?? "", top: (box.current?.clientHeight ?? 0) / 3 };
-        target.focus({ preventScroll: true });
-      } else {
-        showNotice(t3.messageGone);
-      }
-    }
-    restoreScroll();
-    if (unread === 0) {
-      hadRead.current = !thread || isAnchored;
-    } else if (hadRead.current && (anchor.current !== "end" || !document.hasFocus())) {
-      hadRead.current = false;
-      setReadTo(thread ? thread.read : room.summary.read);
-    }
-    updateView();
-  });
-  y2(() => {
-    if (isOnline && hasFailed) {
-      setHasFailed(false);
-      loadFirst();
-    }
-  }, [isOnline, room, thread]);
-  const latestUpdateView = _2(updateView);
-  latestUpdateView.current = updateView;
-  y2(() => {
-    const onVisible = () => {
-      latestUpdateView.current();
-    };
-    const sizes = new ResizeObserver(restoreScroll);
-    for (const element of [box.current, list.current]) {
-      if (element) {
-        sizes.observe(element);
-      }
-    }
-    addEventListener("focus", onVisible);
-    document.addEventListener("visibilitychange", onVisible);
-    return () => {
-      sizes.disconnect();
-      removeEventListener("focus", onVisible);
-      document.removeEventListener("visibilitychange", onVisible);
-    };
-  }, []);
-  const toNewest = () => {
-    if (hasNewer) {
-      load(async () => {
-        await (thread ? thread.load({ around: "newest" }) : room.load());
-        setJumps((count) => count + 1);
-      });
-      return;
-    }
-    anchor.current = "end";
-    restoreScroll();
-    updateView();
-  };
-  const isEmptyThread = thread && hasLoaded && messages.length === 0;
-  const isAtBeginning = !thread && !hasOlder && (isAnchored || hasLoaded);
-  const hasOnlyReplies = messages.length === 0 && room.summary.last_message?.thread !== void 0;
-  const roomBeginning = hasOnlyReplies ? /* @__PURE__ */ a3("a", { href: hrefOf({ page: "room", room: room.name, side: "threads" }), children: t3.onlyReplies }) : t3.beginning;
-  const beginning = isEmptyThread ? t3.noReplies : isAtBeginning ? roomBeginning : "";
-  const threadsBySeq = new Map(unreadThreads?.threads?.map((one) => [one.message.seq, one]));
-  const unreadText = thread ? t3.unreadReplies(unread) : t3.unread(unread);
-  const rows = rowsOf(messages, me, readTo);
-  const readers = thread ? void 0 : readersOf(messages, room);
-  const repliedTo = ({ reply_to }) => reply_to === void 0 ? void 0 : messages.find(({ seq }) => seq === reply_to);
-  return /* @__PURE__ */ a3("div", { class: "messages", children: [
-    /* @__PURE__ */ a3("div", { class: "scroll-area", ref: box, onScroll: updateView, children: [
-      /* @__PURE__ */ a3("p", { class: "hint", role: "status", children: [
-        hasFailed ? t3.loadFailed : isLoading ? t3.loading : beginning,
-        hasFailed && /* @__PURE__ */ a3(
-          "button",
-          {
-            class: "link",
-            type: "button",
-            onClick: () => {
-              setHasFailed(false);
-              loadFirst();
-            },
-            children: t3.retry
-          }
-        )
-      ] }),
-      /* @__PURE__ */ a3("ol", { ref: list, "aria-label": t3.conversation, onKeyDown: moveFocus, onFocusIn: updateTabStop, children: rows.map((row, index) => /* @__PURE__ */ a3(
-        Message,
-        {
-          ...row,
-          room,
-          isInThread: thread !== void 0,
-          isTabStop: index === rows.length - 1,
-          isMine: row.senderId === me,
-          mayRemove: row.senderId === me || canModerate(room) && room.summary.kind !== "direct",
-          name: nameOf(row.senderId, row.message.sender),
-          avatar: row.senderId === void 0 ? void 0 : chat.person(row.senderId)?.avatar,
-          isTarget: at !== void 0 && row.message.seq === at,
-          isEditing: row.message.seq !== void 0 && row.message.seq === editing,
-          setEditing,
-          readers: readers?.get(row.message.key),
-          unreadThread: threadsBySeq.get(row.message.seq ?? 0),
-          repliedTo: repliedTo(row.message)
-        },
-        row.message.key
-      )) })
-    ] }),
-    isScrolledUp && isAnchored && /* @__PURE__ */ a3(
-      "button",
-      {
-        class: "to-newest",
-        type: "button",
-        "aria-label": unread > 0 ? `${unreadText}: ${t3.toNewest}` : t3.toNewest,
-        title: t3.toNewest,
-        onClick: toNewest,
-        children: [
-          unread > 0 && /* @__PURE__ */ a3("span", { children: unreadText }),
-          /* @__PURE__ */ a3(Icon, { name: "down" })
-        ]
-      }
-    )
-  ] });
-}
-function readersOf(messages, room) {
-  const readers = /* @__PURE__ */ new Map();
-  for (const [user, { read }] of room.receipts) {
-    const last = messages.findLast((message) => message.state === "sent" && message.seq <= read);
-    if (last && user !== chat.me?.user && user !== last.sender) {
-      readers.set(last.key, [readers.get(last.key), user].filter((one) => one !== void 0).join("/"));
-    }
-  }
-  return readers;
+// ../sdk/react/src/messages/typing.tsx
+function Typing({ names }) {
+  const { t: t4, nameOf: nameOf2 } = useUi();
+  return /* @__PURE__ */ a3("p", { className: "qr-typing", children: names.length > 0 && /* @__PURE__ */ a3("span", { children: t4.typing(names.map((name) => nameOf2(name, name))) }) });
 }
 
 // src/rooms/invitations.tsx
@@ -7218,7 +9972,7 @@ async function invite(room, user) {
     showNotice(t3.invited(user));
   } catch (error) {
     const isUnknown = error instanceof QuorateError && error.code === "not_found";
-    showNotice(isUnknown ? t3.noSuchPerson(user) : t3.notInvited(user, errorText(error)));
+    showNotice(isUnknown ? t3.noSuchPerson(user) : t3.notInvited(user, errorText2(error)));
   }
 }
 function Invitations() {
@@ -7229,13 +9983,13 @@ function Invitations() {
   return /* @__PURE__ */ a3("section", { class: "invitations", "aria-label": t3.invitations, children: [
     /* @__PURE__ */ a3("h2", { children: t3.invitations }),
     /* @__PURE__ */ a3("ul", { children: invitations.map(({ room, title = room, by }) => /* @__PURE__ */ a3("li", { children: [
-      /* @__PURE__ */ a3("span", { class: "title", children: title }),
+      /* @__PURE__ */ a3("span", { class: "qr-title", children: title }),
       /* @__PURE__ */ a3("small", { children: t3.invitedBy(nameOf(by, by)) }),
-      /* @__PURE__ */ a3("div", { class: "choices", children: [
+      /* @__PURE__ */ a3("div", { class: "qr-choices", children: [
         /* @__PURE__ */ a3(
           "button",
           {
-            class: "main",
+            class: "qr-main",
             type: "button",
             "aria-label": t3.joinRoom(title),
             onClick: () => void runAction(async () => {
@@ -7256,27 +10010,6 @@ function Invitations() {
         )
       ] })
     ] }, room)) })
-  ] });
-}
-
-// src/rooms/side-panel.tsx
-function SidePanel({ room, title, action, children }) {
-  const panel = _2(null);
-  d2(() => {
-    if (!panel.current?.contains(document.activeElement)) {
-      panel.current?.querySelector("a")?.focus();
-    }
-    return () => {
-      focusField();
-    };
-  }, []);
-  return /* @__PURE__ */ a3("aside", { ref: panel, "aria-label": title, children: [
-    /* @__PURE__ */ a3("header", { children: [
-      /* @__PURE__ */ a3("h2", { children: title }),
-      action,
-      /* @__PURE__ */ a3("a", { class: "plain", href: hrefOf({ page: "room", room: room.name }), "aria-label": t3.close, title: t3.close, children: /* @__PURE__ */ a3(Icon, { name: "close" }) })
-    ] }),
-    children
   ] });
 }
 
@@ -7307,8 +10040,8 @@ function MembersPanel({ room, members }) {
       ] }),
       /* @__PURE__ */ a3("button", { type: "submit", children: t3.invite })
     ] }),
-    /* @__PURE__ */ a3("ul", { class: "people scroll-area", children: members.map(({ user, role }) => /* @__PURE__ */ a3("li", { children: [
-      /* @__PURE__ */ a3("span", { class: "with-presence", children: [
+    /* @__PURE__ */ a3("ul", { class: "people qr-scroll-area", children: members.map(({ user, role }) => /* @__PURE__ */ a3("li", { children: [
+      /* @__PURE__ */ a3("span", { class: "qr-with-presence", children: [
         /* @__PURE__ */ a3(UserAvatar, { user, fallback: user }),
         /* @__PURE__ */ a3(Presence, { user })
       ] }),
@@ -7317,7 +10050,7 @@ function MembersPanel({ room, members }) {
       user !== chat.me?.user && kind !== "direct" && /* @__PURE__ */ a3(
         "button",
         {
-          class: "link",
+          class: "qr-link",
           type: "button",
           "aria-label": t3.writeTo(nameOf(user, user)),
           onClick: () => {
@@ -7327,154 +10060,18 @@ function MembersPanel({ room, members }) {
         }
       )
     ] }, user)) }),
-    /* @__PURE__ */ a3("div", { class: "choices", children: [
+    /* @__PURE__ */ a3("div", { class: "qr-choices", children: [
       /* @__PURE__ */ a3("button", { type: "button", onClick: () => void runAction(() => room.mute(!muted)), children: muted ? t3.unmute : t3.mute }),
       /* @__PURE__ */ a3("button", { type: "button", onClick: leave, children: t3.leave })
     ] })
   ] });
 }
 
-// src/messages/unsent.ts
-var repliedThreads = /* @__PURE__ */ new WeakMap();
-function trackReply(room, thread) {
-  repliedThreads.set(room, (repliedThreads.get(room) ?? /* @__PURE__ */ new Set()).add(thread));
-}
-function hasUnsent(room) {
-  const threads = [...repliedThreads.get(room) ?? []].map((seq) => room.thread(seq));
-  return [room, ...threads].some(({ messages }) => messages.some(({ state }) => state !== "sent"));
-}
-addEventListener("beforeunload", (event) => {
-  if (chat.rooms.some(hasUnsent) || hasAttachments()) {
-    event.preventDefault();
-  }
-});
-
-// src/messages/threads.tsx
-var LIST_PAGE = 50;
-function isExpired({ sender, sender_id }) {
-  return sender === "(erased)" && sender_id === void 0;
-}
-function ThreadPanel({ room, seq, at, members }) {
-  const thread = room.thread(seq);
-  useStore(thread);
-  const [editing, setEditing] = s2(void 0);
-  const { root, isFollowing } = thread;
-  const follow = async (wanted) => {
-    await thread.follow(wanted);
-    if (thread.isFollowing === void 0) {
-      showNotice(wanted ? t3.followed : t3.unfollowed);
-    }
-  };
-  const actions = [true, false].filter((wanted) => root && wanted !== isFollowing).map((wanted) => /* @__PURE__ */ a3("button", { type: "button", class: "link", onClick: () => void runAction(() => follow(wanted)), children: wanted ? t3.follow : t3.unfollow }));
-  return /* @__PURE__ */ a3(SidePanel, { room, title: t3.thread, action: actions, children: [
-    root && isExpired(root) && /* @__PURE__ */ a3("blockquote", { class: "is-expired", children: t3.rootExpired }),
-    root && !isExpired(root) && /* @__PURE__ */ a3("blockquote", { children: [
-      /* @__PURE__ */ a3(UserAvatar, { user: root.sender_id, fallback: root.sender }),
-      /* @__PURE__ */ a3("p", { children: [
-        /* @__PURE__ */ a3("strong", { children: nameOf(root.sender_id, root.sender) }),
-        " ",
-        /* @__PURE__ */ a3("time", { dateTime: root.sent_at, children: shortTimeOf(root.sent_at) })
-      ] }),
-      /* @__PURE__ */ a3("p", { class: "text", children: root.redacted_at === void 0 ? root.text : t3.removed }),
-      root.files && /* @__PURE__ */ a3(MessageFiles, { files: root.files })
-    ] }),
-    /* @__PURE__ */ a3(Messages, { room, thread, at, editing, setEditing }),
-    room.maySend ? /* @__PURE__ */ a3(
-      Composer,
-      {
-        draftId: `${room.name}/${seq}`,
-        label: t3.replyHere,
-        members,
-        mayMentionAll: canModerate(room),
-        send: (message) => {
-          trackReply(room, seq);
-          void runAction(() => thread.send(message));
-        },
-        type: (isTyping) => {
-          room.setTyping(isTyping);
-        },
-        editLast: () => {
-          const own = thread.messages.findLast(
-            (message) => message.state === "sent" && message.sender_id === chat.me?.id
-          );
-          setEditing(own?.seq);
-        }
-      }
-    ) : /* @__PURE__ */ a3("p", { class: "hint", children: t3.readOnly })
-  ] });
-}
-function ThreadList2({ room }) {
-  const { threadList, unreadThreadList } = room;
-  useStore(threadList);
-  useStore(unreadThreadList);
-  const [pages, setPages] = s2(1);
-  const [problem, setProblem] = s2("");
-  const [isMarking, setIsMarking] = s2(false);
-  const unread = unreadThreadList.threads ?? [];
-  const count = (pages + Math.ceil(unread.length / LIST_PAGE)) * LIST_PAGE;
-  y2(() => {
-    setProblem("");
-    Promise.all([threadList.load(count), unreadThreadList.load()]).catch((error) => {
-      setProblem(errorText(error));
-    });
-  }, [room, count]);
-  const unreadSeqs = new Set(unread.map(({ message }) => message.seq));
-  const others = threadList.threads?.filter(({ message }) => !unreadSeqs.has(message.seq));
-  const markAll = async () => {
-    setIsMarking(true);
-    await runAction(() => unreadThreadList.markRead());
-    setIsMarking(false);
-  };
-  const action = unread.length > 0 && /* @__PURE__ */ a3("button", { type: "button", class: "link", disabled: isMarking, onClick: () => void markAll(), children: t3.markAllRead });
-  return /* @__PURE__ */ a3(SidePanel, { room, title: t3.threads, action, children: /* @__PURE__ */ a3("div", { class: "scroll-area", children: [
-    /* @__PURE__ */ a3("ul", { class: "threads", children: [...unread, ...others ?? []].map((thread) => /* @__PURE__ */ a3(
-      ThreadLink,
-      {
-        room,
-        thread,
-        isUnread: unreadSeqs.has(thread.message.seq)
-      },
-      thread.message.seq
-    )) }),
-    /* @__PURE__ */ a3("p", { class: "hint", children: [
-      problem || (!others ? t3.loading : others.length + unread.length === 0 ? t3.noThreads : ""),
-      threadList.hasMore && threadList.isFull && t3.olderThreads
-    ] }),
-    threadList.hasMore && !threadList.isFull && /* @__PURE__ */ a3("p", { class: "hint", children: /* @__PURE__ */ a3(
-      "button",
-      {
-        type: "button",
-        onClick: () => {
-          setPages(pages + 1);
-        },
-        children: t3.moreResults
-      }
-    ) })
-  ] }) });
-}
-function ThreadLink({ room, thread, isUnread }) {
-  const { message, replies } = thread;
-  return /* @__PURE__ */ a3("li", { children: /* @__PURE__ */ a3("a", { href: hrefOf({ page: "room", room: room.name, side: message.seq }), children: [
-    isExpired(message) ? /* @__PURE__ */ a3("span", { class: "last", children: t3.rootExpired }) : /* @__PURE__ */ a3($, { children: [
-      /* @__PURE__ */ a3(UserAvatar, { user: message.sender_id, fallback: message.sender }),
-      /* @__PURE__ */ a3("strong", { children: nameOf(message.sender_id, message.sender) }),
-      /* @__PURE__ */ a3("span", { class: "last", children: message.redacted_at === void 0 ? summaryOf(message) : t3.removed })
-    ] }),
-    /* @__PURE__ */ a3("small", { children: t3.replies(replies) }),
-    isUnread && /* @__PURE__ */ a3(ThreadBadges, { ...thread })
-  ] }) });
-}
-
-// src/messages/typing.tsx
-function Typing({ names }) {
-  return /* @__PURE__ */ a3("p", { class: "typing", children: names.length > 0 && /* @__PURE__ */ a3("span", { children: t3.typing(names.map((name) => nameOf(name, name))) }) });
-}
-
 // src/rooms/room-view.tsx
-function RoomView({ name, side, at }) {
+function RoomView({ name, side, at: at2 }) {
   useStore(chat);
   const room = chat.room(name);
-  return room ? /* @__PURE__ */ a3(OpenRoom, { room, side, at }, room.summary.id) : /* @__PURE__ */ a3(ClosedRoom, { name }, name);
+  return room ? /* @__PURE__ */ a3(OpenRoom, { room, side, at: at2 }, room.summary.id) : /* @__PURE__ */ a3(ClosedRoom, { name }, name);
 }
 function ClosedRoom({ name }) {
   const [problem, setProblem] = s2(void 0);
@@ -7484,17 +10081,19 @@ function ClosedRoom({ name }) {
   const code = problem instanceof QuorateError ? problem.code : void 0;
   const mayJoin = code === "not_a_member";
   return /* @__PURE__ */ a3("main", { class: "empty", "aria-label": name, children: [
-    /* @__PURE__ */ a3("p", { children: problem === void 0 ? t3.loading : mayJoin ? t3.notInRoom(name) : code === "not_found" ? t3.noSuchRoom(name) : errorText(problem) }),
-    problem !== void 0 && /* @__PURE__ */ a3("div", { class: "choices", children: [
+    /* @__PURE__ */ a3("p", { children: problem === void 0 ? t3.loading : mayJoin ? t3.notInRoom(name) : code === "not_found" ? t3.noSuchRoom(name) : errorText2(problem) }),
+    problem !== void 0 && /* @__PURE__ */ a3("div", { class: "qr-choices", children: [
       /* @__PURE__ */ a3("a", { class: "button", href: hrefOf({ page: "home" }), children: t3.back }),
-      mayJoin && /* @__PURE__ */ a3("button", { class: "main", type: "button", onClick: () => void runAction(() => chat.join(name)), children: t3.join })
+      mayJoin && /* @__PURE__ */ a3("button", { class: "qr-main", type: "button", onClick: () => void runAction(() => chat.join(name)), children: t3.join })
     ] })
   ] });
 }
-function OpenRoom({ room, side, at }) {
+function OpenRoom({ room, side, at: at2 }) {
   useStore(room);
-  const members = useMembers(room.name);
-  const [editing, setEditing] = s2(void 0);
+  const members = useMembers(room);
+  y2(() => {
+    ui.state.watchPresence(members.map(({ user }) => user));
+  }, [members]);
   const title = titleOf(room);
   const { threadUnread, threadMentions } = room;
   const threadNews = [
@@ -7504,25 +10103,19 @@ function OpenRoom({ room, side, at }) {
   const hasAllMembers = members.length > 0 && members.length < MEMBERS_MAX;
   const here = { page: "room", room: room.name };
   const toggle = (to) => hrefOf({ ...here, side: side === to ? void 0 : to });
-  const editLast = () => {
-    const own = room.messages.findLast(
-      (message) => message.state === "sent" && message.sender_id === chat.me?.id && message.redacted_at === void 0
-    );
-    setEditing(own?.seq);
-  };
   return /* @__PURE__ */ a3($, { children: [
-    /* @__PURE__ */ a3("main", { class: "conversation", "aria-label": title, children: [
-      /* @__PURE__ */ a3("header", { children: [
-        /* @__PURE__ */ a3("a", { class: "plain back", href: hrefOf({ page: "home" }), "aria-label": t3.back, children: /* @__PURE__ */ a3(Icon, { name: "back" }) }),
+    /* @__PURE__ */ a3("main", { class: "qr-pane qr-conversation", "aria-label": title, children: [
+      /* @__PURE__ */ a3("header", { class: "qr-header", children: [
+        /* @__PURE__ */ a3("a", { class: "qr-plain back", href: hrefOf({ page: "home" }), "aria-label": t3.back, children: /* @__PURE__ */ a3(Icon, { name: "back" }) }),
         /* @__PURE__ */ a3(RoomAvatar, { room }),
-        /* @__PURE__ */ a3("div", { class: "title", children: [
+        /* @__PURE__ */ a3("div", { class: "qr-title", children: [
           /* @__PURE__ */ a3("h1", { children: title }),
           /* @__PURE__ */ a3("small", { children: room.peer === void 0 ? t3.members(hasAllMembers ? members.length : room.summary.member_count) : t3[chat.presence(room.peer)?.state ?? "offline"] })
         ] }),
         /* @__PURE__ */ a3(
           "a",
           {
-            class: "plain",
+            class: "qr-plain",
             href: hrefOf({ page: "search", query: { room: room.name } }),
             "aria-label": t3.searchHere,
             title: t3.searchHere,
@@ -7532,7 +10125,7 @@ function OpenRoom({ room, side, at }) {
         /* @__PURE__ */ a3(
           "a",
           {
-            class: "plain",
+            class: "qr-plain",
             href: toggle("threads"),
             "aria-label": threadNews.length > 0 ? `${t3.threads}: ${threadNews.join(", ")}` : t3.threads,
             title: t3.threads,
@@ -7542,36 +10135,15 @@ function OpenRoom({ room, side, at }) {
             ]
           }
         ),
-        /* @__PURE__ */ a3("a", { class: "plain", href: toggle("people"), "aria-label": t3.peopleHere, title: t3.peopleHere, children: /* @__PURE__ */ a3(Icon, { name: "people" }) })
+        /* @__PURE__ */ a3("a", { class: "qr-plain", href: toggle("people"), "aria-label": t3.peopleHere, title: t3.peopleHere, children: /* @__PURE__ */ a3(Icon, { name: "people" }) })
       ] }),
-      /* @__PURE__ */ a3(
-        Messages,
-        {
-          room,
-          at: typeof side === "number" ? void 0 : at,
-          editing,
-          setEditing
-        }
-      ),
+      /* @__PURE__ */ a3(MessageList, { room, at: typeof side === "number" ? void 0 : at2 }),
       /* @__PURE__ */ a3(Typing, { names: room.typing }),
-      room.maySend ? /* @__PURE__ */ a3(
-        Composer,
-        {
-          draftId: room.name,
-          label: room.peer === void 0 ? t3.messageTo(title) : t3.messageToPerson(title),
-          members,
-          mayMentionAll: canModerate(room),
-          send: (message) => void runAction(() => room.send(message)),
-          type: (isTyping) => {
-            room.setTyping(isTyping);
-          },
-          editLast
-        }
-      ) : /* @__PURE__ */ a3("p", { class: "hint", children: t3.readOnly })
+      /* @__PURE__ */ a3(Composer, { room, members, autoFocus: true })
     ] }),
     side === "people" && /* @__PURE__ */ a3(MembersPanel, { room, members }),
     side === "threads" && /* @__PURE__ */ a3(ThreadList2, { room }),
-    typeof side === "number" && /* @__PURE__ */ a3(ThreadPanel, { room, seq: side, at, members }, side)
+    typeof side === "number" && /* @__PURE__ */ a3(Thread2, { room, seq: side, at: at2, members }, side)
   ] });
 }
 
@@ -7600,7 +10172,7 @@ function useResults(query) {
       (page) => ({ found: before ? appendPage(before, page) : page }),
       (error) => (
         // A partly typed sender name gives `not_found`. Show that as no results.
-        error instanceof QuorateError && error.code === "not_found" ? { found: { results: [], complete: true } } : { found: before, problem: errorText(error) }
+        error instanceof QuorateError && error.code === "not_found" ? { found: { results: [], complete: true } } : { found: before, problem: errorText2(error) }
       )
     ).then((next) => {
       if (!signal.aborted) {
@@ -7635,7 +10207,7 @@ function localTime(day, time) {
 }
 
 // src/search/view.tsx
-var SHOWN_MAX = 500;
+var SHOWN_MAX2 = 500;
 function SearchView({ query }) {
   const words = _2(null);
   const list = _2(null);
@@ -7657,17 +10229,17 @@ function SearchView({ query }) {
   });
   const count = results.length === 0 && !hasMore ? t3.nothingFound : t3.resultCount(results.length);
   return /* @__PURE__ */ a3("main", { class: "search", "aria-label": t3.search, children: [
-    /* @__PURE__ */ a3("header", { children: [
+    /* @__PURE__ */ a3("header", { class: "qr-header", children: [
       /* @__PURE__ */ a3(
         "a",
         {
-          class: "plain back",
+          class: "qr-plain back",
           href: hrefOf(query.room === void 0 ? { page: "home" } : { page: "room", room: query.room }),
           "aria-label": t3.back,
           children: /* @__PURE__ */ a3(Icon, { name: "back" })
         }
       ),
-      /* @__PURE__ */ a3("h1", { class: "visually-hidden", children: t3.search }),
+      /* @__PURE__ */ a3("h1", { class: "qr-visually-hidden", children: t3.search }),
       /* @__PURE__ */ a3(
         "input",
         {
@@ -7690,7 +10262,7 @@ function SearchView({ query }) {
         }
       )
     ] }),
-    /* @__PURE__ */ a3("div", { class: "scroll-area", children: [
+    /* @__PURE__ */ a3("div", { class: "qr-scroll-area", children: [
       /* @__PURE__ */ a3("details", { open: hasFilters, children: [
         /* @__PURE__ */ a3("summary", { children: t3.filters }),
         /* @__PURE__ */ a3("div", { class: "filters", children: [
@@ -7728,7 +10300,7 @@ function SearchView({ query }) {
         /* @__PURE__ */ a3(
           "button",
           {
-            class: "link",
+            class: "qr-link",
             type: "button",
             onClick: () => {
               load();
@@ -7738,13 +10310,13 @@ function SearchView({ query }) {
         )
       ] }),
       /* @__PURE__ */ a3("ol", { ref: list, class: "results", "aria-label": t3.results, onKeyDown: moveFocus, onFocusIn: updateTabStop, children: results.map((result, index) => /* @__PURE__ */ a3(Result, { result, isTabStop: index === 0 }, keyOf2(result))) }),
-      /* @__PURE__ */ a3("p", { class: "hint", children: [
+      /* @__PURE__ */ a3("p", { class: "qr-hint", children: [
         /* @__PURE__ */ a3("span", { role: "status", children: problem ?? (isLoading ? t3.searching : found ? count : t3.searchHint) }),
         " ",
-        hasMore && results.length >= SHOWN_MAX ? t3.narrowSearch : (hasMore || problem !== void 0) && /* @__PURE__ */ a3(
+        hasMore && results.length >= SHOWN_MAX2 ? t3.narrowSearch : (hasMore || problem !== void 0) && /* @__PURE__ */ a3(
           "button",
           {
-            class: "link",
+            class: "qr-link",
             type: "button",
             onClick: () => {
               load(found);
@@ -7783,45 +10355,6 @@ function Result({
 function roomTitle(name) {
   const room = chat.room(name);
   return room ? titleOf(room) : name;
-}
-
-// src/rooms/room-link.tsx
-function RoomLink({ room, isOpen = false, isTabStop = true }) {
-  const { last_message: last, muted = false } = room.summary;
-  const isNew = room.unread + room.threadUnread > 0 && !muted;
-  const mentions = Math.max(room.mentions, room.threadMentions);
-  return /* @__PURE__ */ a3(
-    "a",
-    {
-      class: isNew ? "room is-new" : "room",
-      href: hrefOf({ page: "room", room: room.name }),
-      "aria-current": isOpen ? "page" : void 0,
-      tabIndex: isTabStop ? 0 : -1,
-      "data-item": true,
-      children: [
-        /* @__PURE__ */ a3(RoomAvatar, { room }),
-        /* @__PURE__ */ a3("span", { class: "title", children: titleOf(room) }),
-        last && /* @__PURE__ */ a3("time", { dateTime: last.sent_at, title: fullTimeOf(last.sent_at), children: shortTimeOf(last.sent_at) }),
-        /* @__PURE__ */ a3("span", { class: "last", children: lastMessagePreview(room) }),
-        /* @__PURE__ */ a3("span", { class: "badges", children: [
-          muted && /* @__PURE__ */ a3("span", { role: "img", "aria-label": t3.muted, children: /* @__PURE__ */ a3(Icon, { name: "muted" }) }),
-          mentions > 0 && /* @__PURE__ */ a3("span", { class: "badge is-mention", role: "img", "aria-label": t3.mentions(mentions), children: "@" }),
-          room.threadUnread > 0 && /* @__PURE__ */ a3("span", { role: "img", "aria-label": t3.unreadReplies(room.threadUnread), children: /* @__PURE__ */ a3(Icon, { name: "thread" }) }),
-          room.unread > 0 && /* @__PURE__ */ a3("span", { class: "badge", role: "img", "aria-label": t3.unread(room.unread), children: room.unread > 99 ? "99+" : room.unread })
-        ] })
-      ]
-    }
-  );
-}
-function lastMessagePreview(room) {
-  const last = room.summary.last_message;
-  if (!last) {
-    return "";
-  }
-  const text = last.redacted_at === void 0 ? summaryOf(last) : t3.removed;
-  const isMine = last.sender_id === chat.me?.id;
-  const who = isMine ? t3.you : nameOf(last.sender_id, last.sender);
-  return room.peer !== void 0 && !isMine ? text : `${who}: ${text}`;
 }
 
 // src/rooms/find.tsx
@@ -7864,7 +10397,7 @@ function Find({ isOpen, setIsOpen }) {
       () => {
         find(searchText, search2.signal).then(setFound, (error) => {
           if (!search2.signal.aborted) {
-            setFound(errorText(error));
+            setFound(errorText2(error));
           }
         });
       },
@@ -7927,7 +10460,7 @@ function Find({ isOpen, setIsOpen }) {
         }
       }
     ),
-    isOpen && /* @__PURE__ */ a3("div", { class: "scroll-area", children: [
+    isOpen && /* @__PURE__ */ a3("div", { class: "qr-scroll-area", children: [
       own.length > 0 && /* @__PURE__ */ a3("section", { "aria-label": t3.yourRooms, children: [
         /* @__PURE__ */ a3("h2", { children: t3.yourRooms }),
         /* @__PURE__ */ a3("ul", { class: "rooms", onClick: close2, children: own.slice(0, FOUND_MAX).map((room) => /* @__PURE__ */ a3("li", { children: /* @__PURE__ */ a3(RoomLink, { room }) }, room.name)) })
@@ -7946,7 +10479,7 @@ function Find({ isOpen, setIsOpen }) {
             },
             children: [
               /* @__PURE__ */ a3(UserAvatar, { user: id, fallback: display_name }),
-              /* @__PURE__ */ a3("span", { class: "title", children: display_name }),
+              /* @__PURE__ */ a3("span", { class: "qr-title", children: display_name }),
               /* @__PURE__ */ a3("small", { children: [
                 "@",
                 user
@@ -7969,7 +10502,7 @@ function Find({ isOpen, setIsOpen }) {
               open2(() => chat.join(room));
             },
             children: [
-              /* @__PURE__ */ a3("span", { class: "title", children: title }),
+              /* @__PURE__ */ a3("span", { class: "qr-title", children: title }),
               /* @__PURE__ */ a3("small", { children: t3.members(member_count) }),
               /* @__PURE__ */ a3("span", { class: "action", children: t3.join })
             ]
@@ -7977,7 +10510,7 @@ function Find({ isOpen, setIsOpen }) {
           room
         ))
       ] }),
-      /* @__PURE__ */ a3("p", { class: "hint", role: "status", children: [
+      /* @__PURE__ */ a3("p", { class: "qr-hint", role: "status", children: [
         typeof found === "string" ? found : found === void 0 ? t3.searching : "",
         typeof found === "object" && own.length + people.length + rooms.length === 0 && t3.nothingFound
       ] })
@@ -8004,7 +10537,7 @@ function NewRoom() {
     try {
       await chat.create(room);
     } catch (error) {
-      setProblem(errorText(error));
+      setProblem(errorText2(error));
       return;
     }
     close();
@@ -8035,10 +10568,10 @@ function NewRoom() {
       t3.inviteSeveral,
       /* @__PURE__ */ a3("input", { name: "people", autocomplete: "off", autocapitalize: "none", spellcheck: false })
     ] }),
-    /* @__PURE__ */ a3("p", { class: "problem", role: "alert", children: problem }),
-    /* @__PURE__ */ a3("div", { class: "choices", children: [
+    /* @__PURE__ */ a3("p", { class: "qr-problem", role: "alert", children: problem }),
+    /* @__PURE__ */ a3("div", { class: "qr-choices", children: [
       /* @__PURE__ */ a3("button", { type: "button", onClick: close, children: t3.cancel }),
-      /* @__PURE__ */ a3("button", { class: "main", type: "submit", children: t3.create })
+      /* @__PURE__ */ a3("button", { class: "qr-main", type: "submit", children: t3.create })
     ] })
   ] }) });
 }
@@ -8062,17 +10595,17 @@ function ExportButton({ user }) {
         }, SAVE_MS);
       }
     } catch (error) {
-      setProblem(errorText(error));
+      setProblem(errorText2(error));
     }
     setIsBusy(false);
   };
   return /* @__PURE__ */ a3($, { children: [
     /* @__PURE__ */ a3("button", { type: "button", "aria-disabled": isBusy, onClick: isBusy ? void 0 : () => void save(), children: isBusy ? t3.exporting : t3.exportData }),
-    /* @__PURE__ */ a3("p", { class: "problem", role: "alert", children: problem })
+    /* @__PURE__ */ a3("p", { class: "qr-problem", role: "alert", children: problem })
   ] });
 }
 
-// src/files/avatar-picker.tsx
+// src/account/avatar-picker.tsx
 var SIDE2 = 256;
 function AvatarPicker() {
   useStore(chat);
@@ -8112,8 +10645,8 @@ function AvatarPicker() {
     ),
     /* @__PURE__ */ a3("button", { type: "button", "aria-disabled": isBusy, onClick: () => chooser.current?.click(), children: t3.chooseAvatar }),
     isBusy && /* @__PURE__ */ a3("progress", { "aria-label": t3.sending }),
-    !isBusy && id !== void 0 && chat.person(id)?.avatar !== void 0 && /* @__PURE__ */ a3("button", { class: "link", type: "button", onClick: () => void change(void 0), children: t3.removeAvatar }),
-    /* @__PURE__ */ a3("p", { class: "problem", role: "alert", children: problem })
+    !isBusy && id !== void 0 && chat.person(id)?.avatar !== void 0 && /* @__PURE__ */ a3("button", { class: "qr-link", type: "button", onClick: () => void change(void 0), children: t3.removeAvatar }),
+    /* @__PURE__ */ a3("p", { class: "qr-problem", role: "alert", children: problem })
   ] });
 }
 async function cropToSquare(picture) {
@@ -8300,16 +10833,16 @@ async function isFollowed({ room, thread: seq }) {
 }
 async function notify(message) {
   const { room: name, seq, thread, sender, sender_id, mentions } = message;
-  const [room, { me }, text] = [chat.room(name), chat, summaryOf(message)];
-  if (!isNotifyEnabled.value || document.hasFocus() || !room || !me || text === "" || sender_id === me.id) {
+  const [room, { me: me2 }, text] = [chat.room(name), chat, summaryOf(message)];
+  if (!isNotifyEnabled.value || document.hasFocus() || !room || !me2 || text === "" || sender_id === me2.id) {
     return;
   }
-  const isMentioned = mentions === "room" || mentions?.includes(me.user) === true;
+  const isMentioned = mentions === "room" || mentions?.includes(me2.user) === true;
   const isDirect = room.summary.kind === "direct";
   if (room.summary.muted === true || message.kind === "system" || Date.now() - Date.parse(message.sent_at) > MESSAGE_AGE_MAX_MS) {
     return;
   }
-  const { rules, blocked } = await settingsOf(me.id);
+  const { rules, blocked } = await settingsOf(me2.id);
   const isForUser = isDirect || isMentioned || rules.level === "mentions" && await isFollowed(message);
   if (blocked.some(({ user }) => user === sender) || !permits(rules, isForUser ? "mention" : "message", /* @__PURE__ */ new Date())) {
     return;
@@ -8336,11 +10869,11 @@ chat.on("blocked", clearSettingsCache);
 function NotificationSettings() {
   const [rules, setRules] = s2(t3.loading);
   y2(() => {
-    void chat.notifications.rules().catch(errorText).then(setRules);
+    void chat.notifications.rules().catch(errorText2).then(setRules);
   }, []);
   return /* @__PURE__ */ a3(Dialog, { title: t3.notifications, children: [
     /* @__PURE__ */ a3(ThisDevice, {}),
-    typeof rules === "string" ? /* @__PURE__ */ a3("p", { class: "hint", role: "status", children: rules }) : /* @__PURE__ */ a3(Rules, { stored: rules })
+    typeof rules === "string" ? /* @__PURE__ */ a3("p", { class: "qr-hint", role: "status", children: rules }) : /* @__PURE__ */ a3(Rules, { stored: rules })
   ] });
 }
 function ThisDevice() {
@@ -8369,7 +10902,7 @@ function ThisDevice() {
         setProblem(t3.notifyRefused);
       }
     } catch (error) {
-      setProblem(error instanceof DOMException ? t3.pushFailed : errorText(error));
+      setProblem(error instanceof DOMException ? t3.pushFailed : errorText2(error));
     }
     setWanted(void 0);
   };
@@ -8399,7 +10932,7 @@ function ThisDevice() {
       t3.pushHere
     ] }),
     /* @__PURE__ */ a3("small", { role: "status", children: canPush ? wanted !== void 0 && t3.connecting : t3.noPush }),
-    /* @__PURE__ */ a3("p", { class: "problem", role: "alert", children: problem })
+    /* @__PURE__ */ a3("p", { class: "qr-problem", role: "alert", children: problem })
   ] });
 }
 function Rules({ stored }) {
@@ -8420,7 +10953,7 @@ function Rules({ stored }) {
       clearSettingsCache();
       setStatus({ done: t3.saved });
     } catch (error) {
-      setStatus({ problem: errorText(error) });
+      setStatus({ problem: errorText2(error) });
     }
   };
   const field = (name) => ({
@@ -8487,10 +11020,10 @@ function Rules({ stored }) {
             ] })
           ] })
         ] }),
-        /* @__PURE__ */ a3("p", { class: "problem", role: "alert", children: status.problem }),
-        /* @__PURE__ */ a3("div", { class: "choices", children: [
+        /* @__PURE__ */ a3("p", { class: "qr-problem", role: "alert", children: status.problem }),
+        /* @__PURE__ */ a3("div", { class: "qr-choices", children: [
           /* @__PURE__ */ a3("small", { class: "saved", role: "status", children: status.done }),
-          /* @__PURE__ */ a3("button", { class: "main", type: "submit", children: t3.save })
+          /* @__PURE__ */ a3("button", { class: "qr-main", type: "submit", children: t3.save })
         ] })
       ]
     }
@@ -8538,7 +11071,7 @@ function failureText(error, wrong) {
   if (error instanceof QuorateError && error.cause === void 0 && !error.retryable) {
     return ([401, 403].includes(error.status) ? wrong : void 0) ?? t3.failed(error.detail);
   }
-  return errorText(error);
+  return errorText2(error);
 }
 
 // src/account/fields.tsx
@@ -8669,8 +11202,8 @@ var QrCode = class {
   // Returns the color of the module (pixel) at the given coordinates, which is false
   // for light or true for dark. The top left corner has the coordinates (x=0, y=0).
   // If the given coordinates are out of bounds, then false (light) is returned.
-  getModule(x3, y3) {
-    return x3 >= 0 && x3 < this.size && y3 >= 0 && y3 < this.size && this.modules[y3][x3];
+  getModule(x4, y3) {
+    return x4 >= 0 && x4 < this.size && y3 >= 0 && y3 < this.size && this.modules[y3][x4];
   }
   /* -- Private helper methods for constructor: Drawing function modules -- */
   // Reads this object's version field, and draws and marks all function modules.
@@ -8685,9 +11218,9 @@ var QrCode = class {
     const alignPatPos = this.getAlignmentPatternPositions();
     const numAlign = alignPatPos.length;
     for (let i3 = 0; i3 < numAlign; i3++) {
-      for (let j2 = 0; j2 < numAlign; j2++) {
-        if (!(i3 === 0 && j2 === 0 || i3 === 0 && j2 === numAlign - 1 || i3 === numAlign - 1 && j2 === 0))
-          this.drawAlignmentPattern(alignPatPos[i3], alignPatPos[j2]);
+      for (let j4 = 0; j4 < numAlign; j4++) {
+        if (!(i3 === 0 && j4 === 0 || i3 === 0 && j4 === numAlign - 1 || i3 === numAlign - 1 && j4 === 0))
+          this.drawAlignmentPattern(alignPatPos[i3], alignPatPos[j4]);
       }
     }
     this.drawFormatBits(0);
@@ -8725,19 +11258,19 @@ var QrCode = class {
     const bits = this.version << 12 | rem;
     for (let i3 = 0; i3 < 18; i3++) {
       const color = getBit(bits, i3);
-      const a4 = this.size - 11 + i3 % 3;
-      const b = Math.floor(i3 / 3);
-      this.setFunctionModule(a4, b, color);
-      this.setFunctionModule(b, a4, color);
+      const a7 = this.size - 11 + i3 % 3;
+      const b2 = Math.floor(i3 / 3);
+      this.setFunctionModule(a7, b2, color);
+      this.setFunctionModule(b2, a7, color);
     }
   }
   // Draws a 9*9 finder pattern including the border separator,
   // with the center module at (x, y). Modules can be out of bounds.
-  drawFinderPattern(x3, y3) {
+  drawFinderPattern(x4, y3) {
     for (let dy = -4; dy <= 4; dy++) {
       for (let dx = -4; dx <= 4; dx++) {
         const dist = Math.max(Math.abs(dx), Math.abs(dy));
-        const xx = x3 + dx;
+        const xx = x4 + dx;
         const yy = y3 + dy;
         if (xx >= 0 && xx < this.size && yy >= 0 && yy < this.size)
           this.setFunctionModule(xx, yy, dist !== 2 && dist !== 4, QrCodeDataType.Position);
@@ -8746,11 +11279,11 @@ var QrCode = class {
   }
   // Draws a 5*5 alignment pattern, with the center module
   // at (x, y). All modules must be in bounds.
-  drawAlignmentPattern(x3, y3) {
+  drawAlignmentPattern(x4, y3) {
     for (let dy = -2; dy <= 2; dy++) {
       for (let dx = -2; dx <= 2; dx++) {
         this.setFunctionModule(
-          x3 + dx,
+          x4 + dx,
           y3 + dy,
           Math.max(Math.abs(dx), Math.abs(dy)) !== 1,
           QrCodeDataType.Alignment
@@ -8760,9 +11293,9 @@ var QrCode = class {
   }
   // Sets the color of a module and marks it as a function module.
   // Only used by the constructor. Coordinates must be in bounds.
-  setFunctionModule(x3, y3, isDark, type = QrCodeDataType.Function) {
-    this.modules[y3][x3] = isDark;
-    this.types[y3][x3] = type;
+  setFunctionModule(x4, y3, isDark, type = QrCodeDataType.Function) {
+    this.modules[y3][x4] = isDark;
+    this.types[y3][x4] = type;
   }
   /* -- Private helper methods for constructor: Codewords and masking -- */
   // Returns a new byte string representing the given data with the appropriate error correction
@@ -8789,8 +11322,8 @@ var QrCode = class {
     }
     const result = [];
     for (let i3 = 0; i3 < blocks[0].length; i3++) {
-      blocks.forEach((block, j2) => {
-        if (i3 !== shortBlockLen - blockEccLen || j2 >= numShortBlocks)
+      blocks.forEach((block, j4) => {
+        if (i3 !== shortBlockLen - blockEccLen || j4 >= numShortBlocks)
           result.push(block[i3]);
       });
     }
@@ -8806,12 +11339,12 @@ var QrCode = class {
       if (right === 6)
         right = 5;
       for (let vert = 0; vert < this.size; vert++) {
-        for (let j2 = 0; j2 < 2; j2++) {
-          const x3 = right - j2;
+        for (let j4 = 0; j4 < 2; j4++) {
+          const x4 = right - j4;
           const upward = (right + 1 & 2) === 0;
           const y3 = upward ? this.size - 1 - vert : vert;
-          if (!this.types[y3][x3] && i3 < data.length * 8) {
-            this.modules[y3][x3] = getBit(data[i3 >>> 3], 7 - (i3 & 7));
+          if (!this.types[y3][x4] && i3 < data.length * 8) {
+            this.modules[y3][x4] = getBit(data[i3 >>> 3], 7 - (i3 & 7));
             i3++;
           }
         }
@@ -8827,38 +11360,38 @@ var QrCode = class {
     if (mask < 0 || mask > 7)
       throw new RangeError("Mask value out of range");
     for (let y3 = 0; y3 < this.size; y3++) {
-      for (let x3 = 0; x3 < this.size; x3++) {
+      for (let x4 = 0; x4 < this.size; x4++) {
         let invert;
         switch (mask) {
           case 0:
-            invert = (x3 + y3) % 2 === 0;
+            invert = (x4 + y3) % 2 === 0;
             break;
           case 1:
             invert = y3 % 2 === 0;
             break;
           case 2:
-            invert = x3 % 3 === 0;
+            invert = x4 % 3 === 0;
             break;
           case 3:
-            invert = (x3 + y3) % 3 === 0;
+            invert = (x4 + y3) % 3 === 0;
             break;
           case 4:
-            invert = (Math.floor(x3 / 3) + Math.floor(y3 / 2)) % 2 === 0;
+            invert = (Math.floor(x4 / 3) + Math.floor(y3 / 2)) % 2 === 0;
             break;
           case 5:
-            invert = x3 * y3 % 2 + x3 * y3 % 3 === 0;
+            invert = x4 * y3 % 2 + x4 * y3 % 3 === 0;
             break;
           case 6:
-            invert = (x3 * y3 % 2 + x3 * y3 % 3) % 2 === 0;
+            invert = (x4 * y3 % 2 + x4 * y3 % 3) % 2 === 0;
             break;
           case 7:
-            invert = ((x3 + y3) % 2 + x3 * y3 % 3) % 2 === 0;
+            invert = ((x4 + y3) % 2 + x4 * y3 % 3) % 2 === 0;
             break;
           default:
             throw new Error("Unreachable");
         }
-        if (!this.types[y3][x3] && invert)
-          this.modules[y3][x3] = !this.modules[y3][x3];
+        if (!this.types[y3][x4] && invert)
+          this.modules[y3][x4] = !this.modules[y3][x4];
       }
     }
   }
@@ -8870,8 +11403,8 @@ var QrCode = class {
       let runColor = false;
       let runX = 0;
       const runHistory = [0, 0, 0, 0, 0, 0, 0];
-      for (let x3 = 0; x3 < this.size; x3++) {
-        if (this.modules[y3][x3] === runColor) {
+      for (let x4 = 0; x4 < this.size; x4++) {
+        if (this.modules[y3][x4] === runColor) {
           runX++;
           if (runX === 5)
             result += PENALTY_N1;
@@ -8881,18 +11414,18 @@ var QrCode = class {
           this.finderPenaltyAddHistory(runX, runHistory);
           if (!runColor)
             result += this.finderPenaltyCountPatterns(runHistory) * PENALTY_N3;
-          runColor = this.modules[y3][x3];
+          runColor = this.modules[y3][x4];
           runX = 1;
         }
       }
       result += this.finderPenaltyTerminateAndCount(runColor, runX, runHistory) * PENALTY_N3;
     }
-    for (let x3 = 0; x3 < this.size; x3++) {
+    for (let x4 = 0; x4 < this.size; x4++) {
       let runColor = false;
       let runY = 0;
       const runHistory = [0, 0, 0, 0, 0, 0, 0];
       for (let y3 = 0; y3 < this.size; y3++) {
-        if (this.modules[y3][x3] === runColor) {
+        if (this.modules[y3][x4] === runColor) {
           runY++;
           if (runY === 5)
             result += PENALTY_N1;
@@ -8902,16 +11435,16 @@ var QrCode = class {
           this.finderPenaltyAddHistory(runY, runHistory);
           if (!runColor)
             result += this.finderPenaltyCountPatterns(runHistory) * PENALTY_N3;
-          runColor = this.modules[y3][x3];
+          runColor = this.modules[y3][x4];
           runY = 1;
         }
       }
       result += this.finderPenaltyTerminateAndCount(runColor, runY, runHistory) * PENALTY_N3;
     }
     for (let y3 = 0; y3 < this.size - 1; y3++) {
-      for (let x3 = 0; x3 < this.size - 1; x3++) {
-        const color = this.modules[y3][x3];
-        if (color === this.modules[y3][x3 + 1] && color === this.modules[y3 + 1][x3] && color === this.modules[y3 + 1][x3 + 1]) {
+      for (let x4 = 0; x4 < this.size - 1; x4++) {
+        const color = this.modules[y3][x4];
+        if (color === this.modules[y3][x4 + 1] && color === this.modules[y3 + 1][x4] && color === this.modules[y3 + 1][x4 + 1]) {
           result += PENALTY_N2;
         }
       }
@@ -8971,8 +11504,8 @@ function appendBits(val, len, bb) {
   for (let i3 = len - 1; i3 >= 0; i3--)
     bb.push(val >>> i3 & 1);
 }
-function getBit(x3, i3) {
-  return (x3 >>> i3 & 1) !== 0;
+function getBit(x4, i3) {
+  return (x4 >>> i3 & 1) !== 0;
 }
 var QrSegment = class {
   // Creates a new QR Code segment with the given attributes and data.
@@ -9000,8 +11533,8 @@ function numCharCountBits(mode, ver) {
 }
 function makeBytes(data) {
   const bb = [];
-  for (const b of data)
-    appendBits(b, 8, bb);
+  for (const b2 of data)
+    appendBits(b2, 8, bb);
   return new QrSegment(MODE_BYTE, data.length, bb);
 }
 function makeNumeric(digits) {
@@ -9092,33 +11625,33 @@ function reedSolomonComputeDivisor(degree) {
   result.push(1);
   let root = 1;
   for (let i3 = 0; i3 < degree; i3++) {
-    for (let j2 = 0; j2 < result.length; j2++) {
-      result[j2] = reedSolomonMultiply(result[j2], root);
-      if (j2 + 1 < result.length)
-        result[j2] ^= result[j2 + 1];
+    for (let j4 = 0; j4 < result.length; j4++) {
+      result[j4] = reedSolomonMultiply(result[j4], root);
+      if (j4 + 1 < result.length)
+        result[j4] ^= result[j4 + 1];
     }
     root = reedSolomonMultiply(root, 2);
   }
   return result;
 }
 function reedSolomonComputeRemainder(data, divisor) {
-  const result = divisor.map((_3) => 0);
-  for (const b of data) {
-    const factor = b ^ result.shift();
+  const result = divisor.map((_4) => 0);
+  for (const b2 of data) {
+    const factor = b2 ^ result.shift();
     result.push(0);
     divisor.forEach((coef, i3) => result[i3] ^= reedSolomonMultiply(coef, factor));
   }
   return result;
 }
-function reedSolomonMultiply(x3, y3) {
-  if (x3 >>> 8 !== 0 || y3 >>> 8 !== 0)
+function reedSolomonMultiply(x4, y3) {
+  if (x4 >>> 8 !== 0 || y3 >>> 8 !== 0)
     throw new RangeError("Byte out of range");
-  let z3 = 0;
+  let z4 = 0;
   for (let i3 = 7; i3 >= 0; i3--) {
-    z3 = z3 << 1 ^ (z3 >>> 7) * 285;
-    z3 ^= (y3 >>> i3 & 1) * x3;
+    z4 = z4 << 1 ^ (z4 >>> 7) * 285;
+    z4 ^= (y3 >>> i3 & 1) * x4;
   }
-  return z3;
+  return z4;
 }
 function encodeSegments(segs, ecl, minVersion = 1, maxVersion = 40, mask = -1, boostEcl = true) {
   if (!(MIN_VERSION <= minVersion && minVersion <= maxVersion && maxVersion <= MAX_VERSION) || mask < -1 || mask > 7) {
@@ -9144,8 +11677,8 @@ function encodeSegments(segs, ecl, minVersion = 1, maxVersion = 40, mask = -1, b
   for (const seg of segs) {
     appendBits(seg.mode[0], 4, bb);
     appendBits(seg.numChars, numCharCountBits(seg.mode, version), bb);
-    for (const b of seg.getData())
-      bb.push(b);
+    for (const b2 of seg.getData())
+      bb.push(b2);
   }
   const dataCapacityBits = getNumDataCodewords(version, ecl) * 8;
   appendBits(0, Math.min(4, dataCapacityBits - bb.length), bb);
@@ -9153,7 +11686,7 @@ function encodeSegments(segs, ecl, minVersion = 1, maxVersion = 40, mask = -1, b
   for (let padByte = 236; bb.length < dataCapacityBits; padByte ^= 236 ^ 17)
     appendBits(padByte, 8, bb);
   const dataCodewords = Array.from({ length: Math.ceil(bb.length / 8) }, () => 0);
-  bb.forEach((b, i3) => dataCodewords[i3 >>> 3] |= b << 7 - (i3 & 7));
+  bb.forEach((b2, i3) => dataCodewords[i3 >>> 3] |= b2 << 7 - (i3 & 7));
   return new QrCode(version, ecl, dataCodewords, mask);
 }
 function encode(data, options) {
@@ -9201,19 +11734,19 @@ function addBorder(input, border = 1) {
     }
   });
   for (let i3 = 0; i3 < border; i3++) {
-    input.data.unshift(Array.from({ length: newSize }, (_3) => false));
-    input.data.push(Array.from({ length: newSize }, (_3) => false));
+    input.data.unshift(Array.from({ length: newSize }, (_4) => false));
+    input.data.push(Array.from({ length: newSize }, (_4) => false));
   }
-  const b = QrCodeDataType.Border;
+  const b2 = QrCodeDataType.Border;
   input.types.forEach((row) => {
     for (let i3 = 0; i3 < border; i3++) {
-      row.unshift(b);
-      row.push(b);
+      row.unshift(b2);
+      row.push(b2);
     }
   });
   for (let i3 = 0; i3 < border; i3++) {
-    input.types.unshift(Array.from({ length: newSize }, (_3) => b));
-    input.types.push(Array.from({ length: newSize }, (_3) => b));
+    input.types.unshift(Array.from({ length: newSize }, (_4) => b2));
+    input.types.push(Array.from({ length: newSize }, (_4) => b2));
   }
   return input;
 }
@@ -9238,9 +11771,9 @@ function Step({ actions, title, submitLabel, submit, children }) {
       children: [
         /* @__PURE__ */ a3("h3", { children: title }),
         children,
-        /* @__PURE__ */ a3("div", { class: "choices", children: [
+        /* @__PURE__ */ a3("div", { class: "qr-choices", children: [
           submit && /* @__PURE__ */ a3("button", { type: "button", onClick: back, children: t3.cancel }),
-          /* @__PURE__ */ a3("button", { class: "main", type: "submit", children: submitLabel })
+          /* @__PURE__ */ a3("button", { class: "qr-main", type: "submit", children: submitLabel })
         ] })
       ]
     }
@@ -9295,7 +11828,7 @@ function PasswordStep({ actions, hasOld }) {
 }
 function TotpStep({ actions, setup }) {
   const { data, size } = encode(setup.url, { border: 4 });
-  const squares = data.flatMap((row, y3) => row.map((isDark, x3) => isDark ? `M${x3} ${y3}h1v1h-1z` : ""));
+  const squares = data.flatMap((row, y3) => row.map((isDark, x4) => isDark ? `M${x4} ${y3}h1v1h-1z` : ""));
   const submit = (value) => {
     const code = value("code");
     actions.run(async () => codesStep(actions, await security.addTotp(setup.secret, code)));
@@ -9366,7 +11899,7 @@ function Overview2({ actions, settings, methods }) {
       ]
     }
   );
-  const used = (at) => at === void 0 ? t3.neverUsed : t3.lastUsed(fullTimeOf(at));
+  const used = (at2) => at2 === void 0 ? t3.neverUsed : t3.lastUsed(fullTimeOf(at2));
   return /* @__PURE__ */ a3($, { children: [
     factors.required && chat.me?.role !== "admin" && /* @__PURE__ */ a3("p", { children: t3.secondFactorRequired }),
     factors.may_add ? /* @__PURE__ */ a3(
@@ -9401,7 +11934,7 @@ function Overview2({ actions, settings, methods }) {
     /* @__PURE__ */ a3("section", { children: [
       /* @__PURE__ */ a3("h3", { children: t3.sessions }),
       sessions.map(
-        ({ session, device: device2, created_at, current: current2 }) => current2 ? row(t3.thisSession, t3.since(fullTimeOf(created_at))) : row(
+        ({ session, device: device2, created_at, current }) => current ? row(t3.thisSession, t3.since(fullTimeOf(created_at))) : row(
           device2 ?? t3.unnamedSession,
           t3.since(fullTimeOf(created_at)),
           t3.endSession,
@@ -9484,7 +12017,7 @@ function Security2() {
     }, wrong);
   };
   return /* @__PURE__ */ a3(Dialog, { title: t3.security, children: [
-    /* @__PURE__ */ a3("p", { class: "problem", role: "alert", children: problem }),
+    /* @__PURE__ */ a3("p", { class: "qr-problem", role: "alert", children: problem }),
     /* @__PURE__ */ a3("div", { class: "security", children: pending && settings ? /* @__PURE__ */ a3(ConfirmStep, { actions, factors: settings.factors, methods, confirm }) : step ?? (settings && /* @__PURE__ */ a3(Overview2, { actions, settings, methods })) })
   ] });
 }
@@ -9512,8 +12045,8 @@ function signOut() {
   void runAction(() => chat.signOut());
 }
 function Settings() {
-  const { me } = chat;
-  const user = me?.user ?? "";
+  const { me: me2 } = chat;
+  const user = me2?.user ?? "";
   const save = async (event) => {
     event.preventDefault();
     const display_name = fieldValue(event.currentTarget, "name").trim();
@@ -9522,12 +12055,12 @@ function Settings() {
     }
   };
   return /* @__PURE__ */ a3(Dialog, { title: t3.settings, children: [
-    !me?.guest && /* @__PURE__ */ a3($, { children: [
+    !me2?.guest && /* @__PURE__ */ a3($, { children: [
       /* @__PURE__ */ a3(AvatarPicker, {}),
       /* @__PURE__ */ a3("form", { class: "beside", onSubmit: (event) => void save(event), children: [
         /* @__PURE__ */ a3("label", { children: [
           t3.displayName,
-          /* @__PURE__ */ a3("input", { name: "name", defaultValue: nameOf(me?.id, user), maxLength: 60, required: true, autocomplete: "nickname" })
+          /* @__PURE__ */ a3("input", { name: "name", defaultValue: nameOf(me2?.id, user), maxLength: 60, required: true, autocomplete: "nickname" })
         ] }),
         /* @__PURE__ */ a3("button", { type: "submit", children: t3.save })
       ] })
@@ -9554,7 +12087,7 @@ function Settings() {
       }
     ),
     /* @__PURE__ */ a3(ExportButton, { user }),
-    /* @__PURE__ */ a3("div", { class: "choices", children: /* @__PURE__ */ a3("button", { type: "button", onClick: signOut, children: t3.signOut }) })
+    /* @__PURE__ */ a3("div", { class: "qr-choices", children: /* @__PURE__ */ a3("button", { type: "button", onClick: signOut, children: t3.signOut }) })
   ] });
 }
 function Help() {
@@ -9565,7 +12098,6 @@ function Help() {
 }
 
 // src/rooms/sidebar.tsx
-var SHOWN_MAX2 = 60;
 var openSettings = () => {
   open(/* @__PURE__ */ a3(Settings, {}));
 };
@@ -9578,56 +12110,29 @@ var openHelp = () => {
 function Sidebar({ route }) {
   useStore(chat);
   const [isFinding, setIsFinding] = s2(false);
-  const { me } = chat;
-  const name = nameOf(me?.id, me?.user ?? "");
+  const { me: me2 } = chat;
+  const name = nameOf(me2?.id, me2?.user ?? "");
   const open2 = route.page === "room" ? route.room : void 0;
   return /* @__PURE__ */ a3("nav", { class: "sidebar", "aria-label": t3.rooms, children: [
-    /* @__PURE__ */ a3("header", { children: [
-      /* @__PURE__ */ a3("button", { class: "plain me", type: "button", title: t3.settings, onClick: openSettings, children: [
-        /* @__PURE__ */ a3(UserAvatar, { user: me?.id, fallback: me?.user ?? "" }),
-        /* @__PURE__ */ a3("span", { class: "visually-hidden", children: [
+    /* @__PURE__ */ a3("header", { class: "qr-header", children: [
+      /* @__PURE__ */ a3("button", { class: "qr-plain me", type: "button", title: t3.settings, onClick: openSettings, children: [
+        /* @__PURE__ */ a3(UserAvatar, { user: me2?.id, fallback: me2?.user ?? "" }),
+        /* @__PURE__ */ a3("span", { class: "qr-visually-hidden", children: [
           t3.settings,
           ": "
         ] }),
-        /* @__PURE__ */ a3("span", { class: "name", children: name })
+        /* @__PURE__ */ a3("span", { class: "qr-name", children: name })
       ] }),
-      /* @__PURE__ */ a3("a", { class: "plain", href: hrefOf({ page: "search" }), "aria-label": t3.search, title: t3.search, children: /* @__PURE__ */ a3(Icon, { name: "find" }) }),
-      me?.role === "admin" && /* @__PURE__ */ a3("a", { class: "plain", href: hrefOf({ page: "cluster" }), "aria-label": t3.cluster, title: t3.cluster, children: /* @__PURE__ */ a3(Icon, { name: "cluster" }) }),
-      /* @__PURE__ */ a3("button", { class: "plain", type: "button", "aria-label": t3.help, title: t3.help, onClick: openHelp, children: /* @__PURE__ */ a3(Icon, { name: "help" }) }),
-      !me?.guest && /* @__PURE__ */ a3("button", { class: "plain", type: "button", "aria-label": t3.newRoom, title: t3.newRoom, onClick: openNewRoom, children: /* @__PURE__ */ a3(Icon, { name: "plus" }) })
+      /* @__PURE__ */ a3("a", { class: "qr-plain", href: hrefOf({ page: "search" }), "aria-label": t3.search, title: t3.search, children: /* @__PURE__ */ a3(Icon, { name: "find" }) }),
+      me2?.role === "admin" && /* @__PURE__ */ a3("a", { class: "qr-plain", href: hrefOf({ page: "cluster" }), "aria-label": t3.cluster, title: t3.cluster, children: /* @__PURE__ */ a3(Icon, { name: "cluster" }) }),
+      /* @__PURE__ */ a3("button", { class: "qr-plain", type: "button", "aria-label": t3.help, title: t3.help, onClick: openHelp, children: /* @__PURE__ */ a3(Icon, { name: "help" }) }),
+      !me2?.guest && /* @__PURE__ */ a3("button", { class: "qr-plain", type: "button", "aria-label": t3.newRoom, title: t3.newRoom, onClick: openNewRoom, children: /* @__PURE__ */ a3(Icon, { name: "plus" }) })
     ] }),
     /* @__PURE__ */ a3(Find, { isOpen: isFinding, setIsOpen: setIsFinding }),
-    !isFinding && /* @__PURE__ */ a3("div", { class: "scroll-area", children: [
+    !isFinding && /* @__PURE__ */ a3("div", { class: "qr-scroll-area", children: [
       /* @__PURE__ */ a3(Invitations, {}),
-      /* @__PURE__ */ a3(RoomList, { open: open2 })
+      chat.rooms.length > 0 ? /* @__PURE__ */ a3(Rooms2, { open: open2 }) : /* @__PURE__ */ a3("p", { class: "qr-hint", children: me2?.guest ? t3.noRooms : t3.findOrCreateRoom })
     ] })
-  ] });
-}
-function RoomList({ open: open2 }) {
-  const [max, setMax] = s2(SHOWN_MAX2);
-  const { rooms } = chat;
-  const shown = rooms.slice(0, max);
-  const stop = shown.some(({ name }) => name === open2) ? open2 : rooms[0]?.name;
-  const others = shown.flatMap(({ peer }) => peer ?? []);
-  y2(() => {
-    watchPresence(others);
-  }, [others.join("/")]);
-  if (rooms.length === 0) {
-    return /* @__PURE__ */ a3("p", { class: "hint", children: chat.me?.guest ? t3.noRoomsAsGuest : t3.noRooms });
-  }
-  return /* @__PURE__ */ a3($, { children: [
-    /* @__PURE__ */ a3("ul", { class: "rooms", onKeyDown: moveFocus, onFocusIn: updateTabStop, children: shown.map((room) => /* @__PURE__ */ a3("li", { children: /* @__PURE__ */ a3(RoomLink, { room, isOpen: room.name === open2, isTabStop: room.name === stop }) }, room.name)) }),
-    rooms.length > max && /* @__PURE__ */ a3(
-      "button",
-      {
-        class: "link",
-        type: "button",
-        onClick: () => {
-          setMax(max + SHOWN_MAX2);
-        },
-        children: t3.moreRooms(Math.min(rooms.length - max, SHOWN_MAX2))
-      }
-    )
   ] });
 }
 
@@ -9642,14 +12147,14 @@ function signUpReason(error) {
     case "already_exists":
       return t3.nameTaken;
     default:
-      return errorText(error);
+      return errorText2(error);
   }
 }
-function SignIn({ notice: notice2 }) {
+function SignIn({ notice }) {
   const methods = useMethods();
   const [isNew, setIsNew] = s2(false);
   const [isBusy, setIsBusy] = s2(false);
-  const [problem, setProblem] = s2(notice2);
+  const [problem, setProblem] = s2(notice);
   const [typed, setTyped] = s2();
   const attempt = (work, reason = failureText) => {
     setIsBusy(true);
@@ -9722,8 +12227,8 @@ function SignIn({ notice: notice2 }) {
         )
       ] })
     ] }),
-    /* @__PURE__ */ a3("p", { class: "problem", role: "alert", children: problem }),
-    /* @__PURE__ */ a3("button", { class: "main", type: "submit", disabled: isBusy, children: isBusy ? t3.connecting : isNew ? t3.signUp : t3.signIn }),
+    /* @__PURE__ */ a3("p", { class: "qr-problem", role: "alert", children: problem }),
+    /* @__PURE__ */ a3("button", { class: "qr-main", type: "submit", disabled: isBusy, children: isBusy ? t3.connecting : isNew ? t3.signUp : t3.signIn }),
     !isNew && canUsePasskeys(methods) && /* @__PURE__ */ a3(
       "button",
       {
@@ -9741,7 +12246,7 @@ function SignIn({ notice: notice2 }) {
       /* @__PURE__ */ a3(
         "button",
         {
-          class: "link",
+          class: "qr-link",
           type: "button",
           onClick: () => {
             setIsNew(isFirstStep);
@@ -9760,8 +12265,8 @@ function SignIn({ notice: notice2 }) {
 function Suspended({ error, retry }) {
   return /* @__PURE__ */ a3("main", { class: "sign-in", children: /* @__PURE__ */ a3("form", { children: [
     /* @__PURE__ */ a3("h1", { children: "Quorate" }),
-    /* @__PURE__ */ a3("p", { role: "alert", children: errorText(error) }),
-    /* @__PURE__ */ a3("button", { class: "main", type: "button", onClick: retry, children: t3.retry }),
+    /* @__PURE__ */ a3("p", { role: "alert", children: errorText2(error) }),
+    /* @__PURE__ */ a3("button", { class: "qr-main", type: "button", onClick: retry, children: t3.retry }),
     /* @__PURE__ */ a3("button", { type: "button", onClick: signOut, children: t3.signOut })
   ] }) });
 }
@@ -9790,9 +12295,8 @@ function App() {
   return (
     // The key makes everything render again when the language changes.
     /* @__PURE__ */ a3("div", { class: "page", children: [
-      isSignedIn ? /* @__PURE__ */ a3(Main, {}) : isResuming ? /* @__PURE__ */ a3("p", { class: "hint", children: t3.connecting }) : chat.suspension ? /* @__PURE__ */ a3(Suspended, { error: chat.suspension, retry: resume }) : /* @__PURE__ */ a3(SignIn, { notice: problem }),
-      /* @__PURE__ */ a3(Overlay, {}),
-      /* @__PURE__ */ a3(Notices, {})
+      isSignedIn ? /* @__PURE__ */ a3(Main, {}) : isResuming ? /* @__PURE__ */ a3("p", { class: "qr-hint", children: t3.connecting }) : chat.suspension ? /* @__PURE__ */ a3(Suspended, { error: chat.suspension, retry: resume }) : /* @__PURE__ */ a3(SignIn, { notice: problem }),
+      /* @__PURE__ */ a3(Overlays, {})
     ] }, language.value)
   );
 }
@@ -9827,7 +12331,7 @@ function Main() {
       /* @__PURE__ */ a3("h1", { children: "Quorate" }),
       /* @__PURE__ */ a3("p", { children: t3.chooseRoom })
     ] }),
-    /* @__PURE__ */ a3(Announcer, { open: room?.name })
+    /* @__PURE__ */ a3(Announcer, { open: room?.name, withMentions: true })
   ] });
 }
 function shortcut(event, route) {
@@ -9863,4 +12367,14 @@ function shortcut(event, route) {
 }
 
 // src/main.tsx
-J(/* @__PURE__ */ a3(App, {}), document.body);
+addEventListener("dragover", (event) => {
+  if (event.dataTransfer && hasFiles(event) && !event.defaultPrevented) {
+    event.preventDefault();
+    event.dataTransfer.dropEffect = "none";
+  }
+});
+var navigation = { hrefOf: (to) => hrefOf({ page: "room", ...to }) };
+J(
+  /* @__PURE__ */ a3(UiContext.Provider, { value: ui, children: /* @__PURE__ */ a3(NavigationContext.Provider, { value: navigation, children: /* @__PURE__ */ a3(App, {}) }) }),
+  document.body
+);

@@ -1,10 +1,8 @@
+import { Announcer, Overlays, isComposing, useStore } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { chat, titleOf } from "./chat.js";
 import { ClusterView } from "./cluster/view.js";
-import { Overlay } from "./ui/dialog.js";
-import { useStore } from "./ui/observable.js";
-import { Announcer, Notices } from "./ui/notices.js";
 import { type Route, navigate, useRoute } from "./routing/route.js";
 import { RoomView } from "./rooms/room-view.js";
 import { SearchView } from "./search/view.js";
@@ -12,7 +10,6 @@ import { Sidebar, openHelp } from "./rooms/sidebar.js";
 import { failureText, signInOrResume } from "./account/methods.js";
 import { SignIn } from "./account/sign-in.js";
 import { Suspended } from "./account/suspended.js";
-import { isComposing } from "./ui/text-field.js";
 import { language, t } from "./texts.js";
 
 export function App(): VNode {
@@ -47,14 +44,13 @@ export function App(): VNode {
       {isSignedIn ? (
         <Main />
       ) : isResuming ? (
-        <p class="hint">{t.connecting}</p>
+        <p class="qr-hint">{t.connecting}</p>
       ) : chat.suspension ? (
         <Suspended error={chat.suspension} retry={resume} />
       ) : (
         <SignIn notice={problem} />
       )}
-      <Overlay />
-      <Notices />
+      <Overlays />
     </div>
   );
 }
@@ -96,7 +92,7 @@ function Main(): VNode {
           <p>{t.chooseRoom}</p>
         </main>
       )}
-      <Announcer open={room?.name} />
+      <Announcer open={room?.name} withMentions />
     </div>
   );
 }

@@ -1,10 +1,30 @@
 // The entry point of the chat page that every node serves. Start reading at `App`.
 //
 // The page uses Preact, which is small and well maintained. Preact updates only the changed parts of a conversation,
-// which preserves focus, selection and scroll position, and it inserts user content only as text nodes. It also matches
-// the React examples in the client's documentation.
+// which preserves focus, selection and scroll position, and it inserts user content only as text nodes. The chat's
+// components come from @quorate/react, and run on Preact through `preact/compat`.
 
+import { type Navigation, NavigationContext, UiContext, hasFiles } from "@quorate/react/internal";
 import { render } from "preact";
 import { App } from "./app.js";
+import { ui } from "./chat.js";
+import { hrefOf } from "./routing/route.js";
 
-render(<App />, document.body);
+// Refuse drops outside a conversation, because the browser would replace the page with the file.
+addEventListener("dragover", (event) => {
+  if (event.dataTransfer && hasFiles(event) && !event.defaultPrevented) {
+    event.preventDefault();
+    event.dataTransfer.dropEffect = "none";
+  }
+});
+
+const navigation: Navigation = { hrefOf: (to) => hrefOf({ page: "room", ...to }) };
+
+render(
+  <UiContext.Provider value={ui}>
+    <NavigationContext.Provider value={navigation}>
+      <App />
+    </NavigationContext.Provider>
+  </UiContext.Provider>,
+  document.body,
+);

@@ -1,13 +1,6 @@
-/** Returns the storage, or `undefined` if the browser blocks access to it. In that case nothing survives a reload. */
-function storage(kind: "localStorage" | "sessionStorage"): Storage | undefined {
-  try {
-    return window[kind];
-  } catch {
-    return undefined;
-  }
-}
+import { storage } from "@quorate/react/internal";
 
 /** Storage that survives closing the browser, for the session and the language. */
 export const localStore = storage("localStorage");
-/** Storage that survives a reload of this tab, for drafts. */
+/** Storage that survives a reload of this tab. The composer keeps its drafts there. */
 export const tabStore = storage("sessionStorage");

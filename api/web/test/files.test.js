@@ -9,7 +9,7 @@ const UPLOADS = /\/v1\/files\?/;
 
 const fixture = useFixture({ nodes: 3, settings: ["--file-bytes-max", String(BYTES_MAX)] });
 
-const composer = (page) => page.locator("main .composer textarea");
+const composer = (page) => page.locator("main .qr-composer textarea");
 const button = (page, name) => page.getByRole("button", { name, exact: true });
 const fileOf = (name, content = name) => ({ name, mimeType: "application/octet-stream", buffer: Buffer.from(content) });
 const attach = (page, ...files) => page.locator("main input[type=file]").setInputFiles(files);
@@ -86,9 +86,9 @@ test("files by button, paste and drop: the message waits for them, also in anoth
     await dataTransferWith("pasted.html"),
   );
   const dataTransfer = await dataTransferWith(markup);
-  await page.dispatchEvent("main .messages", "dragover", { dataTransfer });
+  await page.dispatchEvent("main .qr-messages", "dragover", { dataTransfer });
   await page.getByText("Drop files").waitFor();
-  await page.dispatchEvent("main .messages", "drop", { dataTransfer });
+  await page.dispatchEvent("main .qr-messages", "drop", { dataTransfer });
   await page.getByRole("progressbar", { name: "Uploading hill.png" }).waitFor();
   await button(page, "Remove mistake.txt").click();
   await page.keyboard.type("From the trip");
@@ -111,10 +111,10 @@ test("files by button, paste and drop: the message waits for them, also in anoth
   assert.equal(download.suggestedFilename(), "pasted.html");
   assert.equal(await readFile(await download.path(), "utf8"), "<script>alert(1)</script>");
   await page.getByText(markup).waitFor();
-  await loaded(page.locator(".picture img"));
+  await loaded(page.locator(".qr-picture img"));
   await checkAppearance(page, "files");
   await room.redact(1);
-  await page.locator(".files").waitFor({ state: "detached" });
+  await page.locator(".qr-files").waitFor({ state: "detached" });
 });
 
 test("a file that cannot be attached shows why, and no attachment is left for the next user", async (t) => {
@@ -130,14 +130,14 @@ test("a file that cannot be attached shows why, and no attachment is left for th
 
   await attach(page, ...Array.from({ length: 11 }, (_, index) => fileOf(`${index}.txt`)));
   await page.getByText("up to 10 files").waitFor();
-  assert.equal(await page.locator(".attached li").count(), 10);
+  assert.equal(await page.locator(".qr-attached li").count(), 10);
   await (await fixture.newUser(t, "next")).join(room.name);
   await page.getByRole("button", { name: "Settings" }).click();
   await button(page, "Sign out").click();
   await signIn(page, "next");
   await page.getByRole("link", { name: /small.txt/ }).click();
   await composer(page).waitFor();
-  assert.equal(await page.locator(".attached li").count(), 0);
+  assert.equal(await page.locator(".qr-attached li").count(), 0);
 });
 
 test("a picture reserves its space before loading, is scaled down, and opens at full size", async (t) => {
@@ -178,7 +178,7 @@ test("on a phone: a voice message is recorded and played, and a video is played"
     await button(page, end).tap();
     await until(() => page.evaluate(() => !window.microphone.active), "the microphone is off");
   }
-  await page.locator(".attached audio[src]").waitFor();
+  await page.locator(".qr-attached audio[src]").waitFor();
   await checkAppearance(page, "phone-voice");
   await button(page, "发送").tap();
   for (const player of [page.locator(".is-sent audio[src]"), page.locator(".is-sent video[src]")]) {
@@ -199,10 +199,10 @@ test("an avatar is uploaded, seen by others at once, and removed", async (t) => 
   await chooser.setInputFiles(fileOf("no.png"));
   await page.getByText("Choose a JPEG").waitFor();
   await chooser.setInputFiles(fileOf("me.png", await paint(page, 400, 300)));
-  await loaded(other.locator("article > .avatar img"));
+  await loaded(other.locator("article > .qr-avatar img"));
   await checkAppearance(page, "avatar");
   await button(page, "Remove the picture").click();
-  await other.locator("article > .avatar img").waitFor({ state: "detached" });
+  await other.locator("article > .qr-avatar img").waitFor({ state: "detached" });
 });
 
 // Load the page from the node itself, to test that its Content-Security-Policy permits the other nodes.
@@ -224,7 +224,7 @@ test("when the page's node dies, uploads, pictures and players switch to another
   await composer(page).press("Enter");
   await fixture.cluster.kill(1);
   release();
-  await loaded(page.locator(".is-sent .picture img"));
+  await loaded(page.locator(".is-sent .qr-picture img"));
   await player.evaluate((media) => (media.currentTime = 300));
   await until(() => player.evaluate(({ currentTime }) => currentTime > 300.2), "it plays on");
 });

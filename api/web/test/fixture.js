@@ -66,7 +66,7 @@ export async function checkAppearance(page, name) {
     await checkAccessibility(page);
   }
   const tooWide = await page
-    .locator("html, main, .scroll-area, dialog")
+    .locator("html, main, .qr-scroll-area, dialog")
     .evaluateAll((all) => all.filter((one) => one.scrollWidth > one.clientWidth).map((one) => one.className));
   assert.deepEqual(tooWide, []);
 }

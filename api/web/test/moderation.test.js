@@ -66,7 +66,7 @@ test("a user deletes a file and downloads their data", async (t) => {
   await checkAppearance(page, "delete-file");
   await button(page, "Delete passport.txt").click();
   await page.locator(".is-sent").getByText("This file was deleted.").waitFor();
-  assert.deepEqual(await page.locator(".files .file-name").allTextContents(), ["menu.txt"]);
+  assert.deepEqual(await page.locator(".qr-files .qr-file-name").allTextContents(), ["menu.txt"]);
   assert.equal(await page.getByText("passport").count(), 0);
 
   await page.getByRole("button", { name: "Settings" }).click();

@@ -44,9 +44,9 @@ async function newUser(t, user) {
   return chat;
 }
 
-const composer = (page) => page.locator("main .composer textarea");
-const messages = (page) => page.locator("main .messages").getByRole("listitem");
-const textsOf = (page) => page.locator("main .messages .text").allTextContents();
+const composer = (page) => page.locator("main .qr-composer textarea");
+const messages = (page) => page.locator("main .qr-messages").getByRole("listitem");
+const textsOf = (page) => page.locator("main .qr-messages .qr-text").allTextContents();
 const numbers = (from, count) => Array.from({ length: count }, (_, index) => String(from + index));
 
 async function write(page, text) {
@@ -59,7 +59,7 @@ function watchTexts(page) {
   return page.evaluate(() => {
     window.appeared = {};
     const note = () => {
-      for (const { textContent: text } of document.querySelectorAll("main .messages .text")) {
+      for (const { textContent: text } of document.querySelectorAll("main .qr-messages .qr-text")) {
         window.appeared[text] ??= Date.now();
       }
     };
@@ -259,7 +259,7 @@ test("input method keys are ignored, a slow save does not steal the focus, and u
   await page.getByRole("searchbox").fill("study");
   await page.getByRole("button", { name: "Join study" }).click();
   await write(page, "Frist");
-  await page.locator("main .messages .is-sent").waitFor();
+  await page.locator("main .qr-messages .is-sent").waitFor();
 
   await composer(page).press("ArrowUp");
   const editor = page.getByRole("textbox", { name: "Edit the message" });
@@ -316,7 +316,7 @@ test("names and texts with markup stay text", async (t) => {
   await page.getByRole("button", { name: `Join ${markup}` }).click();
   await until(async () => (await messages(page).count()) === texts.length, "the messages are there");
   assert.deepEqual(await textsOf(page), texts);
-  await page.locator("main .messages strong").getByText(markup).waitFor();
+  await page.locator("main .qr-messages strong").getByText(markup).waitFor();
   await page.getByRole("heading", { name: markup }).waitFor();
   await feedWithPresence;
   await room.setTyping();
@@ -326,7 +326,26 @@ test("names and texts with markup stay text", async (t) => {
 
   assert.equal(await page.evaluate(() => window.wasRun), undefined);
   assert.equal(await page.locator("img, main script, b, i").count(), 0);
-  const links = await page.locator(".text a").evaluateAll((found) => found.map(({ href }) => href));
+  const links = await page.locator(".qr-text a").evaluateAll((found) => found.map(({ href }) => href));
   assert.deepEqual(links, ["https://example.org/"]);
+  assert.deepEqual(page.problems, []);
+});
+
+test("a streaming message in Markdown grows under the page's policy, and can be stopped", async (t) => {
+  const room = await (await newUser(t, "oracle")).create({ room: "temple", kind: "public" });
+  const page = await signUp(t, "gwen", 1);
+  await page.getByRole("searchbox").fill("temple");
+  await page.getByRole("button", { name: "Join temple" }).click();
+  await composer(page).waitFor();
+  async function* tokens() {
+    yield "| tea |\n|--:|\n| Longjing |\n\n<script>window.wasRun=1</script>";
+    await new Promise((resolve) => t.after(resolve));
+  }
+  const written = room.stream(tokens(), { attributes: { format: "markdown" } });
+  await page.getByRole("cell", { name: "Longjing" }).waitFor();
+  await page.getByRole("button", { name: "Stop" }).click();
+  await written;
+  await page.getByRole("button", { name: "Stop" }).waitFor({ state: "detached" });
+  assert.equal(await page.locator("main script").count(), 0);
   assert.deepEqual(page.problems, []);
 });

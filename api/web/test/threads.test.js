@@ -42,7 +42,7 @@ const sees = (locator) => until(() => locator.evaluate(isInView), `${locator} is
 /** Scrolls in one direction until the text is in the list. */
 const scrollTo = (area, text, direction) =>
   until(async () => {
-    await area.locator(".scroll-area").evaluate((box, by) => box.scrollBy(0, by * 2000), direction);
+    await area.locator(".qr-scroll-area").evaluate((box, by) => box.scrollBy(0, by * 2000), direction);
     return (await textIn(area, text).count()) > 0;
   }, `${text} is loaded`);
 
@@ -57,14 +57,14 @@ test("a room loads each message once, however many replies lie between its messa
   await page.evaluate(() => (window.location.hash = "#/room/sparse"));
   const main = page.getByRole("main");
   await main.getByText("This is where the room begins.").waitFor();
-  assert.deepEqual(await main.locator(".text").allTextContents(), ["before 150", "before 20000", "before 150"]);
+  assert.deepEqual(await main.locator(".qr-text").allTextContents(), ["before 150", "before 20000", "before 150"]);
   const loaded = requests.length;
   assert.ok(loaded < 50, `${loaded} requests`);
 
   await answer(1, 400);
   await writer.room("sparse").send("the end");
   await textIn(main, "the end").waitFor();
-  assert.equal(await main.locator(".text").count(), 4);
+  assert.equal(await main.locator(".qr-text").count(), 4);
   assert.equal(requests.length, loaded);
 });
 
@@ -76,7 +76,7 @@ test("a room opens at its first unread message, also if replies follow that mess
   await answer(root, 200);
   await post(1, () => ({ text: "latest" }));
   const page = await open();
-  await sees(page.locator(".is-first-new").filter({ hasText: "news 1\n" }).locator(".new"));
+  await sees(page.locator(".is-first-new").filter({ hasText: "news 1\n" }).locator(".qr-new"));
   const room = reader.room("apart");
   await until(() => room.summary.read > 201, "the messages in view are read");
   assert.ok(room.unread > 10);
@@ -99,7 +99,7 @@ test("a thread opens at its first unread reply, and only the replies in view bec
     });
     await page.evaluate((seq) => (window.location.hash = `#/room/long/${seq}`), thread);
     await panel.getByText(`${count} replies follow`).waitFor();
-    await sees(panel.locator(`.is-first-new[data-seq="${thread + read + 1}"] .new`));
+    await sees(panel.locator(`.is-first-new[data-seq="${thread + read + 1}"] .qr-new`));
     await until(async () => (await state(thread)).read > thread + read, "the replies in view are read");
     const { unread, mentions } = await state(thread);
     assert.ok(unread > count - read - 20, `${unread} are unread`);
@@ -116,7 +116,7 @@ test("a thread opens at its first unread reply, and only the replies in view bec
   // A thread without unread replies opens at its end.
   await page.evaluate(() => (window.location.hash = "#/room/long/42"));
   await sees(textIn(panel, "answer 150\n."));
-  assert.equal(await panel.locator(".new").count(), 0);
+  assert.equal(await panel.locator(".qr-new").count(), 0);
 });
 
 test("the threads that make the badge come first and are marked, and the list has pages", async (t) => {
@@ -129,17 +129,17 @@ test("the threads that make the badge come first and are marked, and the list ha
   await post(120, (number) => ({ text: "aside", thread: 5 + number }));
   const page = await open("/threads");
   const [panel, main] = [panelOf(page), page.getByRole("main")];
-  const marks = (area) => area.locator(".badge").evaluateAll((all) => all.map((one) => one.ariaLabel));
+  const marks = (area) => area.locator(".qr-badge").evaluateAll((all) => all.map((one) => one.ariaLabel));
   await textIn(panel, "followed").waitFor();
   await textIn(panel, "topic 120").waitFor();
-  assert.deepEqual((await panel.locator(".last").allTextContents()).slice(0, 3), [
+  assert.deepEqual((await panel.locator(".qr-last").allTextContents()).slice(0, 3), [
     "unfollowed",
     "followed",
     "topic 120",
   ]);
   assert.deepEqual(await marks(panel), ["1 mention of you", "2 unread replies"]);
   await scrollTo(main, "followed", -1);
-  assert.deepEqual(await marks(main.locator(".replies")), ["2 unread replies", "1 mention of you"]);
+  assert.deepEqual(await marks(main.locator(".qr-replies")), ["2 unread replies", "1 mention of you"]);
   await main.getByText(/^1[01]\d unread messages$/).waitFor();
   await checkAppearance(page, "threads");
 
@@ -159,12 +159,12 @@ test("the list and an open thread show what changes on another device", async (t
   const page = await open("/threads");
   const panel = panelOf(page);
   const thread = reader.room("devices").thread(1);
-  await panel.locator(".badge").getByText("3").waitFor();
+  await panel.locator(".qr-badge").getByText("3").waitFor();
   await writer.room("devices").redact(2);
-  await panel.locator(".badge").getByText("2").waitFor();
+  await panel.locator(".qr-badge").getByText("2").waitFor();
   await thread.load();
   await thread.markRead();
-  await panel.locator(".badge").waitFor({ state: "detached" });
+  await panel.locator(".qr-badge").waitFor({ state: "detached" });
 
   await textIn(panel, "question").click();
   await textIn(panel, "Unfollow").waitFor();

@@ -12,7 +12,7 @@ async function load(name) {
 }
 
 test("a text mentions only the users whose whole names appear in it", async () => {
-  const { mentionsIn } = await load("messages/parse-text");
+  const { mentionsIn } = await load("../../sdk/react/src/messages/parse-text");
   const names = ["ann", "ann-marie", "bob", "小明", "room"];
   for (const [text, mentioned] of [
     ["@ann, is @bob there?", ["ann", "bob"]],
@@ -26,7 +26,7 @@ test("a text mentions only the users whose whole names appear in it", async () =
 });
 
 test("URLs exclude the punctuation that follows them", async () => {
-  const { segmentsOf } = await load("messages/parse-text");
+  const { segmentsOf } = await load("../../sdk/react/src/messages/parse-text");
   const links = (text) => segmentsOf(text).flatMap(({ href }) => href ?? []);
   assert.deepEqual(links("See https://example.org/a_(b), or (http://example.org)."), [
     "https://example.org/a_(b)",
@@ -44,7 +44,7 @@ test("URLs exclude the punctuation that follows them", async () => {
 });
 
 test("a partial mention is found after @ or a full-width @, but not in an email address", async () => {
-  const { partialMentionAt } = await load("messages/parse-text");
+  const { partialMentionAt } = await load("../../sdk/react/src/messages/parse-text");
   assert.deepEqual(partialMentionAt("hello @an", 9), { start: 6, typed: "an" });
   assert.deepEqual(partialMentionAt("你好＠小", 4), { start: 2, typed: "小" });
   assert.equal(partialMentionAt("me@example", 10), undefined);
@@ -52,7 +52,7 @@ test("a partial mention is found after @ or a full-width @, but not in an email 
 });
 
 test("rows are grouped by day and sender, and the first unread one is marked", async () => {
-  const { rowsOf } = await load("messages/rows");
+  const { rowsOf } = await load("../../sdk/react/src/messages/rows");
   const message = (seq, sender_id, sent_at) => ({ state: "sent", seq, sender_id, sent_at, kind: "text" });
   const rows = rowsOf(
     [

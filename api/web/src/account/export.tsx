@@ -34,7 +34,7 @@ export function ExportButton({ user }: { user: string }): VNode {
       <button type="button" aria-disabled={isBusy} onClick={isBusy ? undefined : () => void save()}>
         {isBusy ? t.exporting : t.exportData}
       </button>
-      <p class="problem" role="alert">
+      <p class="qr-problem" role="alert">
         {problem}
       </p>
     </>

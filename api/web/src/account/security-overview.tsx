@@ -1,13 +1,12 @@
 // The overview of the security dialog.
 
 import type { Factors, SignInMethods, components } from "@quorate/client";
+import { fieldValue } from "@quorate/react/internal";
 import type { VNode } from "preact";
-import { chat } from "../chat.js";
+import { chat, fullTimeOf } from "../chat.js";
 import { PasskeyAddress } from "./fields.js";
 import { canUsePasskeys } from "./methods.js";
 import { type Actions, PasswordStep, TotpStep, codesStep, secretStep } from "./security-steps.js";
-import { fieldValue } from "../ui/text-field.js";
-import { fullTimeOf } from "../ui/time.js";
 import { t } from "../texts.js";
 
 export interface Settings {

@@ -1,14 +1,13 @@
 // The steps of the security dialog: forms, and secrets that are shown once.
 
 import type { Confirmation, Factors, SignInMethods, TotpSetup } from "@quorate/client";
+import { fieldValue } from "@quorate/react/internal";
 import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { encode } from "uqr";
-import { chat } from "../chat.js";
+import { chat, showNotice } from "../chat.js";
 import { CodeField, PasskeyAddress } from "./fields.js";
 import { canUsePasskeys } from "./methods.js";
-import { showNotice } from "../ui/notices.js";
-import { fieldValue } from "../ui/text-field.js";
 import { t } from "../texts.js";
 
 /** A change. It returns the step to show next, if there is one. */
@@ -51,13 +50,13 @@ function Step({ actions, title, submitLabel, submit, children }: StepProperties)
     >
       <h3>{title}</h3>
       {children}
-      <div class="choices">
+      <div class="qr-choices">
         {submit && (
           <button type="button" onClick={back}>
             {t.cancel}
           </button>
         )}
-        <button class="main" type="submit">
+        <button class="qr-main" type="submit">
           {submitLabel}
         </button>
       </div>

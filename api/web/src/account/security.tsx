@@ -1,10 +1,10 @@
 // The dialog for the user's password, second factors, sessions and keys. It shows the overview or one step of a change.
 
 import { type Confirmation, QuorateError } from "@quorate/client";
+import { Dialog } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { chat } from "../chat.js";
-import { Dialog } from "../ui/dialog.js";
 import { failureText, useMethods } from "./methods.js";
 import { Overview, type Settings, loadSettings } from "./security-overview.js";
 import { type Actions, ConfirmStep, type Work } from "./security-steps.js";
@@ -79,7 +79,7 @@ export function Security(): VNode {
 
   return (
     <Dialog title={t.security}>
-      <p class="problem" role="alert">
+      <p class="qr-problem" role="alert">
         {problem}
       </p>
       <div class="security">

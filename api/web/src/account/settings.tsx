@@ -1,14 +1,12 @@
+import { Dialog, fieldValue } from "@quorate/react/internal";
 import type { TargetedSubmitEvent, VNode } from "preact";
-import { chat, nameOf } from "../chat.js";
-import { Dialog, close, open } from "../ui/dialog.js";
+import { chat, close, nameOf, open, runAction } from "../chat.js";
 import { ExportButton } from "./export.js";
-import { AvatarPicker } from "../files/avatar-picker.js";
-import { runAction } from "../ui/notices.js";
+import { AvatarPicker } from "./avatar-picker.js";
 import { NotificationSettings } from "../push/settings.js";
 import { navigate } from "../routing/route.js";
 import { Security } from "./security.js";
 import { tabStore } from "../storage.js";
-import { fieldValue } from "../ui/text-field.js";
 import { language, languages, setLanguage, t } from "../texts.js";
 
 export function LanguagePicker(): VNode {
@@ -81,7 +79,7 @@ export function Settings(): VNode {
         {t.security}
       </button>
       <ExportButton user={user} />
-      <div class="choices">
+      <div class="qr-choices">
         <button type="button" onClick={signOut}>
           {t.signOut}
         </button>

@@ -1,11 +1,11 @@
 import { QuorateError, leaveForIssuer } from "@quorate/client";
+import { fieldValue } from "@quorate/react/internal";
 import type { TargetedSubmitEvent, VNode } from "preact";
 import { useState } from "preact/hooks";
 import { chat, errorText } from "../chat.js";
 import { CodeField, PasskeyAddress } from "./fields.js";
 import { canUsePasskeys, device, failureText, useMethods } from "./methods.js";
 import { LanguagePicker } from "./settings.js";
-import { fieldValue } from "../ui/text-field.js";
 import { t } from "../texts.js";
 
 interface Typed {
@@ -116,10 +116,10 @@ export function SignIn({ notice }: { notice: string }): VNode {
             </label>
           </>
         )}
-        <p class="problem" role="alert">
+        <p class="qr-problem" role="alert">
           {problem}
         </p>
-        <button class="main" type="submit" disabled={isBusy}>
+        <button class="qr-main" type="submit" disabled={isBusy}>
           {isBusy ? t.connecting : isNew ? t.signUp : t.signIn}
         </button>
         {!isNew && canUsePasskeys(methods) && (
@@ -138,7 +138,7 @@ export function SignIn({ notice }: { notice: string }): VNode {
           <p>
             {!typed && `${isNew ? t.hasAccount : t.noAccount} `}
             <button
-              class="link"
+              class="qr-link"
               type="button"
               onClick={() => {
                 setIsNew(isFirstStep);

@@ -11,7 +11,7 @@ export function Suspended({ error, retry }: { error: QuorateError; retry: () => 
       <form>
         <h1>Quorate</h1>
         <p role="alert">{errorText(error)}</p>
-        <button class="main" type="button" onClick={retry}>
+        <button class="qr-main" type="button" onClick={retry}>
           {t.retry}
         </button>
         <button type="button" onClick={signOut}>

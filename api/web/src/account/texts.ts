@@ -5,7 +5,6 @@ export const en = {
   secondFactorNeeded: "This account has a second factor.",
   code: "Code from your app, or a recovery code",
   wrongCode: "The code is wrong, or was used before.",
-  tooManyGuesses: (when: string) => `Too many wrong codes. Try again ${when}, or use a recovery code.`,
   answerLost: "The server's answer was lost, so this may have worked. Check, and try again if it has not.",
   passkeyFailed: "The browser did not use a passkey.",
   passkeyKnown: "This device has a passkey for you already.",
@@ -50,6 +49,9 @@ export const en = {
   lastUsed: (time: string) => `Last used ${time}`,
   neverUsed: "Never used",
   done: "Done",
+  chooseAvatar: "Choose a picture",
+  removeAvatar: "Remove the picture",
+  notAPicture: "Choose a JPEG, PNG, WebP or GIF picture.",
 };
 
 export const zh: typeof en = {
@@ -59,7 +61,6 @@ export const zh: typeof en = {
   secondFactorNeeded: "此账号已启用两步验证。",
   code: "验证器应用中的验证码，或恢复码",
   wrongCode: "验证码错误，或已被使用。",
-  tooManyGuesses: (when) => `验证码错误次数过多。请${when}再试，或使用恢复码。`,
   answerLost: "服务器的响应已丢失，操作可能已生效。请先检查，如未生效再重试。",
   passkeyFailed: "浏览器未使用通行密钥。",
   passkeyKnown: "此设备上已有你的通行密钥。",
@@ -103,4 +104,7 @@ export const zh: typeof en = {
   lastUsed: (time) => `上次使用：${time}`,
   neverUsed: "从未使用",
   done: "完成",
+  chooseAvatar: "选择头像",
+  removeAvatar: "移除头像",
+  notAPicture: "请选择 JPEG、PNG、WebP 或 GIF 图片。",
 };

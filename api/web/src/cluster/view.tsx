@@ -1,11 +1,10 @@
+import { Icon } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { canReachNodes, chat, errorText } from "../chat.js";
-import { Icon } from "../ui/icons.js";
+import { canReachNodes, chat, errorText, timeWithSecondsOf } from "../chat.js";
 import { Metrics } from "./metrics.js";
 import { hrefOf } from "../routing/route.js";
 import { language, t } from "../texts.js";
-import { timeWithSecondsOf } from "../ui/time.js";
 import { type Cluster, type LeaderChange, MINUTES, type ClusterStats, sendRateOf, addReading } from "./stats.js";
 
 const POLL_INTERVAL_MS = 1000;
@@ -59,16 +58,16 @@ export function ClusterView(): VNode {
   const { stats, problem } = useCluster();
   return (
     <main class="cluster" aria-label={t.cluster}>
-      <header>
-        <a class="plain back" href={hrefOf({ page: "home" })} aria-label={t.back}>
+      <header class="qr-header">
+        <a class="qr-plain back" href={hrefOf({ page: "home" })} aria-label={t.back}>
           <Icon name="back" />
         </a>
-        <div class="title">
+        <div class="qr-title">
           <h1>{t.cluster}</h1>
         </div>
       </header>
-      <div class="scroll-area">
-        {problem !== "" && <p class="problem">{problem}</p>}
+      <div class="qr-scroll-area">
+        {problem !== "" && <p class="qr-problem">{problem}</p>}
         {stats && <Overview stats={stats} />}
       </div>
     </main>
@@ -146,7 +145,7 @@ function Node({ node, stats }: { node: Cluster["nodes"][number]; stats: ClusterS
   return (
     <li class={`node is-${state}`}>
       <h2>
-        {t.node} {node.id} <span class="badge">{t.states[state] ?? state}</span>
+        {t.node} {node.id} <span class="qr-badge">{t.states[state] ?? state}</span>
       </h2>
       <small>{node.client_url}</small>
       <dl>

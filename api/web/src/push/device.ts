@@ -1,8 +1,8 @@
 // Manages this browser's web push subscription. The push service is contacted only after the user turns push on.
 
 import { QuorateError } from "@quorate/client";
+import { Observable } from "@quorate/react/internal";
 import { chat } from "../chat.js";
-import { Observable } from "../ui/observable.js";
 import { navigate, parseRoute } from "../routing/route.js";
 import { localStore } from "../storage.js";
 

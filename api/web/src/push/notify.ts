@@ -1,9 +1,8 @@
 // Shows system notifications while the page is open, if the user has turned them on.
 
 import type { Message, NotificationRules } from "@quorate/client";
-import { chat, nameOf, titleOf } from "../chat.js";
-import { summaryOf } from "../files/format.js";
-import { Observable } from "../ui/observable.js";
+import { Observable } from "@quorate/react/internal";
+import { chat, nameOf, summaryOf, titleOf } from "../chat.js";
 import { navigate, hrefOf } from "../routing/route.js";
 import { localStore } from "../storage.js";
 import { worker } from "./device.js";

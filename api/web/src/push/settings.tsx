@@ -1,9 +1,8 @@
 import type { NotificationRules } from "@quorate/client";
+import { Dialog, useStore } from "@quorate/react/internal";
 import type { TargetedEvent, VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { chat, errorText } from "../chat.js";
-import { Dialog } from "../ui/dialog.js";
-import { useStore } from "../ui/observable.js";
 import { t } from "../texts.js";
 import { canPush, isPushEnabled, subscribe, unsubscribe } from "./device.js";
 import { clearSettingsCache, requestPermission, isNotifyEnabled, setNotifyEnabled } from "./notify.js";
@@ -17,7 +16,7 @@ export function NotificationSettings(): VNode {
     <Dialog title={t.notifications}>
       <ThisDevice />
       {typeof rules === "string" ? (
-        <p class="hint" role="status">
+        <p class="qr-hint" role="status">
           {rules}
         </p>
       ) : (
@@ -82,7 +81,7 @@ function ThisDevice(): VNode {
         {t.pushHere}
       </label>
       <small role="status">{canPush ? wanted !== undefined && t.connecting : t.noPush}</small>
-      <p class="problem" role="alert">
+      <p class="qr-problem" role="alert">
         {problem}
       </p>
     </fieldset>
@@ -179,14 +178,14 @@ function Rules({ stored }: { stored: NotificationRules }): VNode {
           </div>
         )}
       </div>
-      <p class="problem" role="alert">
+      <p class="qr-problem" role="alert">
         {status.problem}
       </p>
-      <div class="choices">
+      <div class="qr-choices">
         <small class="saved" role="status">
           {status.done}
         </small>
-        <button class="main" type="submit">
+        <button class="qr-main" type="submit">
           {t.save}
         </button>
       </div>

@@ -1,13 +1,10 @@
 import { QuorateError, type RoomInfo, type User } from "@quorate/client";
+import { RoomLink } from "@quorate/react";
+import { UserAvatar, isComposing, moveFocus } from "@quorate/react/internal";
 import type { TargetedFocusEvent, TargetedKeyboardEvent, VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { moveFocus } from "../ui/list-navigation.js";
-import { UserAvatar } from "../ui/avatar.js";
-import { chat, errorText, titleOf } from "../chat.js";
-import { runAction } from "../ui/notices.js";
+import { chat, errorText, runAction, titleOf } from "../chat.js";
 import { navigate } from "../routing/route.js";
-import { RoomLink } from "./room-link.js";
-import { isComposing } from "../ui/text-field.js";
 import { t } from "../texts.js";
 
 /** The search starts once the user has stopped typing for this long. */
@@ -134,7 +131,7 @@ export function Find({ isOpen, setIsOpen }: Properties): VNode {
         }}
       />
       {isOpen && (
-        <div class="scroll-area">
+        <div class="qr-scroll-area">
           {own.length > 0 && (
             <section aria-label={t.yourRooms}>
               <h2>{t.yourRooms}</h2>
@@ -162,7 +159,7 @@ export function Find({ isOpen, setIsOpen }: Properties): VNode {
                   }}
                 >
                   <UserAvatar user={id} fallback={display_name} />
-                  <span class="title">{display_name}</span>
+                  <span class="qr-title">{display_name}</span>
                   <small>@{user}</small>
                 </button>
               ))}
@@ -182,14 +179,14 @@ export function Find({ isOpen, setIsOpen }: Properties): VNode {
                     open(() => chat.join(room));
                   }}
                 >
-                  <span class="title">{title}</span>
+                  <span class="qr-title">{title}</span>
                   <small>{t.members(member_count)}</small>
                   <span class="action">{t.join}</span>
                 </button>
               ))}
             </section>
           )}
-          <p class="hint" role="status">
+          <p class="qr-hint" role="status">
             {typeof found === "string" ? found : found === undefined ? t.searching : ""}
             {typeof found === "object" && own.length + people.length + rooms.length === 0 && t.nothingFound}
           </p>

@@ -1,7 +1,6 @@
 import { QuorateError } from "@quorate/client";
 import type { VNode } from "preact";
-import { chat, errorText, nameOf } from "../chat.js";
-import { runAction, showNotice } from "../ui/notices.js";
+import { chat, errorText, nameOf, runAction, showNotice } from "../chat.js";
 import { navigate } from "../routing/route.js";
 import { t } from "../texts.js";
 
@@ -27,11 +26,11 @@ export function Invitations(): VNode | null {
       <ul>
         {invitations.map(({ room, title = room, by }) => (
           <li key={room}>
-            <span class="title">{title}</span>
+            <span class="qr-title">{title}</span>
             <small>{t.invitedBy(nameOf(by, by))}</small>
-            <div class="choices">
+            <div class="qr-choices">
               <button
-                class="main"
+                class="qr-main"
                 type="button"
                 aria-label={t.joinRoom(title)}
                 onClick={() =>

@@ -1,14 +1,10 @@
 import type { Room } from "@quorate/client";
+import type { Member } from "@quorate/react";
+import { Confirm, Presence, SidePanel, UserAvatar, UserName, fieldValue } from "@quorate/react/internal";
 import type { TargetedSubmitEvent, VNode } from "preact";
-import { UserAvatar, UserName, Presence } from "../ui/avatar.js";
-import { chat, canModerate, nameOf, titleOf } from "../chat.js";
-import { Confirm, open } from "../ui/dialog.js";
+import { canModerate, chat, nameOf, open, runAction, titleOf } from "../chat.js";
 import { invite } from "./invitations.js";
-import type { Member } from "./members.js";
-import { runAction } from "../ui/notices.js";
-import { SidePanel } from "./side-panel.js";
 import { navigate } from "../routing/route.js";
-import { fieldValue } from "../ui/text-field.js";
 import { t } from "../texts.js";
 
 /** Lists the room's members, with controls to invite users, mute the room and leave it. */
@@ -42,10 +38,10 @@ export function MembersPanel({ room, members }: { room: Room; members: readonly 
           <button type="submit">{t.invite}</button>
         </form>
       )}
-      <ul class="people scroll-area">
+      <ul class="people qr-scroll-area">
         {members.map(({ user, role }) => (
           <li key={user}>
-            <span class="with-presence">
+            <span class="qr-with-presence">
               <UserAvatar user={user} fallback={user} />
               <Presence user={user} />
             </span>
@@ -53,7 +49,7 @@ export function MembersPanel({ room, members }: { room: Room; members: readonly 
             <small>{t.roles[role]}</small>
             {user !== chat.me?.user && kind !== "direct" && (
               <button
-                class="link"
+                class="qr-link"
                 type="button"
                 aria-label={t.writeTo(nameOf(user, user))}
                 onClick={() => {
@@ -66,7 +62,7 @@ export function MembersPanel({ room, members }: { room: Room; members: readonly 
           </li>
         ))}
       </ul>
-      <div class="choices">
+      <div class="qr-choices">
         <button type="button" onClick={() => void runAction(() => room.mute(!muted))}>
           {muted ? t.unmute : t.mute}
         </button>

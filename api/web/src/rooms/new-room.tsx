@@ -1,11 +1,10 @@
 import type { NewRoom as NewRoomBody } from "@quorate/client";
+import { Dialog, fieldValue } from "@quorate/react/internal";
 import type { TargetedSubmitEvent, VNode } from "preact";
 import { useState } from "preact/hooks";
-import { chat, errorText } from "../chat.js";
-import { Dialog, close } from "../ui/dialog.js";
+import { chat, close, errorText } from "../chat.js";
 import { invite } from "./invitations.js";
 import { navigate } from "../routing/route.js";
-import { fieldValue } from "../ui/text-field.js";
 import { t } from "../texts.js";
 
 /**
@@ -58,14 +57,14 @@ export function NewRoom(): VNode {
           {t.inviteSeveral}
           <input name="people" autocomplete="off" autocapitalize="none" spellcheck={false} />
         </label>
-        <p class="problem" role="alert">
+        <p class="qr-problem" role="alert">
           {problem}
         </p>
-        <div class="choices">
+        <div class="qr-choices">
           <button type="button" onClick={close}>
             {t.cancel}
           </button>
-          <button class="main" type="submit">
+          <button class="qr-main" type="submit">
             {t.create}
           </button>
         </div>

@@ -1,20 +1,12 @@
 import { QuorateError, type Room } from "@quorate/client";
+import { Composer, MessageList, Thread, Typing, useMembers } from "@quorate/react";
+import { Icon, MEMBERS_MAX, RoomAvatar, ThreadBadges, ThreadList, useStore } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { RoomAvatar } from "../ui/avatar.js";
-import { chat, errorText, canModerate, titleOf } from "../chat.js";
-import { Composer } from "../messages/composer.js";
-import { Icon } from "../ui/icons.js";
-import { useStore } from "../ui/observable.js";
-import { MEMBERS_MAX, useMembers } from "./members.js";
-import { Messages } from "../messages/message-list.js";
-import { runAction } from "../ui/notices.js";
+import { chat, errorText, runAction, titleOf, ui } from "../chat.js";
 import { MembersPanel } from "./members-panel.js";
 import { type Side, hrefOf } from "../routing/route.js";
 import { t } from "../texts.js";
-import { ThreadBadges } from "../messages/thread-badges.js";
-import { ThreadList, ThreadPanel } from "../messages/threads.js";
-import { Typing } from "../messages/typing.js";
 
 interface Properties {
   name: string;
@@ -52,12 +44,12 @@ function ClosedRoom({ name }: { name: string }): VNode {
               : errorText(problem)}
       </p>
       {problem !== undefined && (
-        <div class="choices">
+        <div class="qr-choices">
           <a class="button" href={hrefOf({ page: "home" })}>
             {t.back}
           </a>
           {mayJoin && (
-            <button class="main" type="button" onClick={() => void runAction(() => chat.join(name))}>
+            <button class="qr-main" type="button" onClick={() => void runAction(() => chat.join(name))}>
               {t.join}
             </button>
           )}
@@ -69,8 +61,10 @@ function ClosedRoom({ name }: { name: string }): VNode {
 
 function OpenRoom({ room, side, at }: { room: Room } & Omit<Properties, "name">): VNode {
   useStore(room);
-  const members = useMembers(room.name);
-  const [editing, setEditing] = useState<number | undefined>(undefined);
+  const members = useMembers(room);
+  useEffect(() => {
+    ui.state.watchPresence(members.map(({ user }) => user));
+  }, [members]);
   const title = titleOf(room);
   const { threadUnread, threadMentions } = room;
   const threadNews = [
@@ -81,22 +75,15 @@ function OpenRoom({ room, side, at }: { room: Room } & Omit<Properties, "name">)
   const here = { page: "room", room: room.name } as const;
   const toggle = (to: Side) => hrefOf({ ...here, side: side === to ? undefined : to });
 
-  const editLast = () => {
-    const own = room.messages.findLast(
-      (message) => message.state === "sent" && message.sender_id === chat.me?.id && message.redacted_at === undefined,
-    );
-    setEditing(own?.seq);
-  };
-
   return (
     <>
-      <main class="conversation" aria-label={title}>
-        <header>
-          <a class="plain back" href={hrefOf({ page: "home" })} aria-label={t.back}>
+      <main class="qr-pane qr-conversation" aria-label={title}>
+        <header class="qr-header">
+          <a class="qr-plain back" href={hrefOf({ page: "home" })} aria-label={t.back}>
             <Icon name="back" />
           </a>
           <RoomAvatar room={room} />
-          <div class="title">
+          <div class="qr-title">
             <h1>{title}</h1>
             <small>
               {room.peer === undefined
@@ -105,7 +92,7 @@ function OpenRoom({ room, side, at }: { room: Room } & Omit<Properties, "name">)
             </small>
           </div>
           <a
-            class="plain"
+            class="qr-plain"
             href={hrefOf({ page: "search", query: { room: room.name } })}
             aria-label={t.searchHere}
             title={t.searchHere}
@@ -113,7 +100,7 @@ function OpenRoom({ room, side, at }: { room: Room } & Omit<Properties, "name">)
             <Icon name="find" />
           </a>
           <a
-            class="plain"
+            class="qr-plain"
             href={toggle("threads")}
             aria-label={threadNews.length > 0 ? `${t.threads}: ${threadNews.join(", ")}` : t.threads}
             title={t.threads}
@@ -121,36 +108,17 @@ function OpenRoom({ room, side, at }: { room: Room } & Omit<Properties, "name">)
             <Icon name="thread" />
             <ThreadBadges unread={threadUnread} mentions={threadMentions} following />
           </a>
-          <a class="plain" href={toggle("people")} aria-label={t.peopleHere} title={t.peopleHere}>
+          <a class="qr-plain" href={toggle("people")} aria-label={t.peopleHere} title={t.peopleHere}>
             <Icon name="people" />
           </a>
         </header>
-        <Messages
-          room={room}
-          at={typeof side === "number" ? undefined : at}
-          editing={editing}
-          setEditing={setEditing}
-        />
+        <MessageList room={room} at={typeof side === "number" ? undefined : at} />
         <Typing names={room.typing} />
-        {room.maySend ? (
-          <Composer
-            draftId={room.name}
-            label={room.peer === undefined ? t.messageTo(title) : t.messageToPerson(title)}
-            members={members}
-            mayMentionAll={canModerate(room)}
-            send={(message) => void runAction(() => room.send(message))}
-            type={(isTyping) => {
-              room.setTyping(isTyping);
-            }}
-            editLast={editLast}
-          />
-        ) : (
-          <p class="hint">{t.readOnly}</p>
-        )}
+        <Composer room={room} members={members} autoFocus />
       </main>
       {side === "people" && <MembersPanel room={room} members={members} />}
       {side === "threads" && <ThreadList room={room} />}
-      {typeof side === "number" && <ThreadPanel key={side} room={room} seq={side} at={at} members={members} />}
+      {typeof side === "number" && <Thread key={side} room={room} seq={side} at={at} members={members} />}
     </>
   );
 }

@@ -1,7 +1,7 @@
 // Reads and changes the page's current route.
 
+import { Observable, useStore } from "@quorate/react/internal";
 import { type Route, hrefOf, parseRoute } from "./url.js";
-import { Observable, useStore } from "../ui/observable.js";
 
 export * from "./url.js";
 

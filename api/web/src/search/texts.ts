@@ -13,10 +13,8 @@ export const en = {
   newestFirst: "Newest first",
   results: "Results",
   resultCount: (count: number) => (count === 1 ? "1 message is shown." : `${count} messages are shown.`),
-  moreResults: "Show more",
   narrowSearch: "There are more. Add words or filters to find them.",
   incomplete: "The server could not search everything yet, so some messages may be missing.",
-  messageGone: "This message is no longer there.",
 };
 
 export const zh: typeof en = {
@@ -34,8 +32,6 @@ export const zh: typeof en = {
   newestFirst: "最新",
   results: "搜索结果",
   resultCount: (count) => `已显示 ${count} 条消息。`,
-  moreResults: "显示更多",
   narrowSearch: "还有更多结果，请增加关键词或筛选条件。",
   incomplete: "服务器暂时未能搜索全部消息，结果可能不完整。",
-  messageGone: "这条消息已不存在。",
 };

@@ -1,16 +1,10 @@
 import type { SearchResult } from "@quorate/client";
+import { Icon, UserAvatar, isComposing, isTouchDevice, moveFocus, updateTabStop } from "@quorate/react/internal";
 import type { TargetedEvent, VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { updateTabStop, moveFocus } from "../ui/list-navigation.js";
-import { UserAvatar } from "../ui/avatar.js";
-import { chat, nameOf, titleOf } from "../chat.js";
-import { isTouchDevice } from "../ui/touch.js";
-import { summaryOf } from "../files/format.js";
-import { Icon } from "../ui/icons.js";
+import { chat, dayOf, fullTimeOf, nameOf, summaryOf, timeOf, titleOf } from "../chat.js";
 import { hrefOf, replace } from "../routing/route.js";
-import { isComposing } from "../ui/text-field.js";
 import { t } from "../texts.js";
-import { dayOf, fullTimeOf, timeOf } from "../ui/time.js";
 import { type SearchQuery, keyOf, useResults } from "./results.js";
 
 /** The maximum number of results shown. After that, the user is asked to narrow the search. */
@@ -42,15 +36,15 @@ export function SearchView({ query }: { query: SearchQuery }): VNode {
 
   return (
     <main class="search" aria-label={t.search}>
-      <header>
+      <header class="qr-header">
         <a
-          class="plain back"
+          class="qr-plain back"
           href={hrefOf(query.room === undefined ? { page: "home" } : { page: "room", room: query.room })}
           aria-label={t.back}
         >
           <Icon name="back" />
         </a>
-        <h1 class="visually-hidden">{t.search}</h1>
+        <h1 class="qr-visually-hidden">{t.search}</h1>
         <input
           ref={words}
           id="search"
@@ -70,7 +64,7 @@ export function SearchView({ query }: { query: SearchQuery }): VNode {
           }}
         />
       </header>
-      <div class="scroll-area">
+      <div class="qr-scroll-area">
         <details open={hasFilters}>
           <summary>{t.filters}</summary>
           <div class="filters">
@@ -110,7 +104,7 @@ export function SearchView({ query }: { query: SearchQuery }): VNode {
           <p class="incomplete" role="alert">
             {t.incomplete}{" "}
             <button
-              class="link"
+              class="qr-link"
               type="button"
               onClick={() => {
                 load();
@@ -125,13 +119,13 @@ export function SearchView({ query }: { query: SearchQuery }): VNode {
             <Result key={keyOf(result)} result={result} isTabStop={index === 0} />
           ))}
         </ol>
-        <p class="hint">
+        <p class="qr-hint">
           <span role="status">{problem ?? (isLoading ? t.searching : found ? count : t.searchHint)}</span>{" "}
           {hasMore && results.length >= SHOWN_MAX
             ? t.narrowSearch
             : (hasMore || problem !== undefined) && (
                 <button
-                  class="link"
+                  class="qr-link"
                   type="button"
                   onClick={() => {
                     load(found);

@@ -1,0 +1,70 @@
+import type { Chat, Room } from "@quorate/client";
+import type { ReactNode } from "react";
+import { Uploads } from "../files/uploads.js";
+import type { Texts } from "../texts/en.js";
+import { Observable } from "../ui/observable.js";
+
+const NOTICE_MS = 6000;
+/** The maximum number of users whose presence is watched. Those who were shown longest ago are dropped. */
+const WATCHED_MAX = 500;
+/** Changes to the watched users are batched for this long, because each change reconnects the feed. */
+const BATCH_MS = 300;
+
+/** The state that the components of one provider share. It survives a change of language. */
+export class UiState {
+  readonly dialog = new Observable<ReactNode>(undefined);
+  readonly notice = new Observable<((t: Texts) => string) | undefined>(undefined);
+  /** The message that the user is editing. */
+  readonly editing = new Observable<{ room: Room; seq: number } | undefined>(undefined);
+  /** The error of the last `connect()`, if it failed. */
+  readonly connectError = new Observable<unknown>(undefined);
+  readonly uploads: Uploads;
+  #hasConnected = false;
+  #noticeTimer: ReturnType<typeof setTimeout> | undefined;
+  #watched: readonly string[] = [];
+  #watchTimer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(readonly chat: Chat) {
+    this.uploads = new Uploads(chat, (text) => {
+      this.showNotice(text);
+    });
+  }
+
+  /** Connects a chat that the app has not connected itself. Later calls do nothing, so that `chat.close()` holds. */
+  connectOnce(): void {
+    if (!this.#hasConnected && this.chat.status === "closed") {
+      this.connect();
+    }
+    this.#hasConnected = true;
+  }
+
+  connect(): void {
+    this.connectError.value = undefined;
+    this.chat.resume().catch((error: unknown) => {
+      this.connectError.value = error;
+    });
+  }
+
+  /** Shows a notice that disappears by itself. */
+  showNotice(text: (t: Texts) => string): void {
+    this.notice.value = text;
+    clearTimeout(this.#noticeTimer);
+    this.#noticeTimer = setTimeout(() => {
+      this.notice.value = undefined;
+    }, NOTICE_MS);
+  }
+
+  /** Opens the editor of a message, or closes it if `seq` is undefined. */
+  edit(room: Room, seq: number | undefined): void {
+    this.editing.value = seq === undefined ? undefined : { room, seq };
+  }
+
+  /** Adds these users to those whose presence is shown. */
+  watchPresence(users: readonly string[]): void {
+    this.#watched = [...new Set([...users, ...this.#watched])].slice(0, WATCHED_MAX);
+    clearTimeout(this.#watchTimer);
+    this.#watchTimer = setTimeout(() => {
+      this.chat.watchPresence(this.#watched);
+    }, BATCH_MS);
+  }
+}

@@ -1,0 +1,77 @@
+// The context that gives every component the chat, the texts and the common helpers.
+
+import type { Room } from "@quorate/client";
+import { type ReactNode, createContext, useContext } from "react";
+import { fileFormats } from "../files/format.js";
+import type { Texts } from "../texts/en.js";
+import { errorText } from "../texts/errors.js";
+import { timeFormats } from "../ui/time.js";
+import type { Components } from "./provider.js";
+import type { UiState } from "./state.js";
+
+export interface Locale {
+  /** A language tag, such as "en" or "de-CH". */
+  readonly language: string;
+  readonly t: Texts;
+}
+
+export type Ui = ReturnType<typeof createUi>;
+
+export const UiContext = createContext<Ui | undefined>(undefined);
+
+export function useUi(): Ui {
+  const ui = useContext(UiContext);
+  if (!ui) {
+    throw new Error("the components and hooks of @quorate/react must be inside a <QuorateProvider>");
+  }
+  return ui;
+}
+
+/** Creates the context's value. The helpers read `locale` at each call, so its properties may be getters. */
+export function createUi(state: UiState, locale: Locale, components: Components = {}) {
+  const { chat } = state;
+
+  /** Returns a user's display name, or `fallback` if the profile is still loading or does not exist. */
+  const nameOf = (idOrName: number | string | undefined, fallback: string) =>
+    (idOrName === undefined ? undefined : chat.person(idOrName)?.display_name) ?? fallback;
+
+  return {
+    chat,
+    state,
+    components,
+    get t() {
+      return locale.t;
+    },
+    ...timeFormats(locale),
+    ...fileFormats(locale),
+    errorText: (error: unknown) => errorText(error, locale),
+    nameOf,
+
+    /** Returns the room's title. A direct room is named after the other user. */
+    titleOf: (room: Room) => (room.peer === undefined ? room.title : nameOf(room.peer, room.peer)),
+
+    /** Whether the user may remove others' messages, invite, and change the room. */
+    canModerate: (room: Room) => room.summary.role !== "member" && !chat.me?.guest,
+
+    open: (dialog: ReactNode) => {
+      state.dialog.value = dialog;
+    },
+    close: () => {
+      state.dialog.value = undefined;
+    },
+    showNotice: (text: string) => {
+      state.showNotice(() => text);
+    },
+
+    /** Runs a user's action and shows a notice if it fails. Returns whether it succeeded. */
+    runAction: async (work: () => Promise<unknown>) => {
+      try {
+        await work();
+        return true;
+      } catch (error) {
+        state.showNotice(() => errorText(error, locale));
+        return false;
+      }
+    },
+  };
+}

@@ -1,0 +1,52 @@
+// Formats file names, sizes and upload errors for display.
+
+import { type FileInfo, QuorateError } from "@quorate/client";
+import type { Locale } from "../context/ui.js";
+import { errorText } from "../texts/errors.js";
+
+const PICTURES = ["image/jpeg", "image/png", "image/webp", "image/gif"];
+const UNITS = ["B", "kB", "MB", "GB"];
+
+export function kindOf({ type }: FileInfo): "picture" | "audio" | "video" | "other" {
+  if (type.startsWith("video/")) {
+    return "video";
+  }
+  return type.startsWith("audio/") ? "audio" : PICTURES.includes(type) ? "picture" : "other";
+}
+
+export function fileFormats(locale: Locale) {
+  /** Returns the file's name without bidirectional control characters, which can disguise a program as a picture. */
+  const fileName = ({ name = locale.t.file }: { name?: string }) => name.replace(/\p{Bidi_Control}/gu, "");
+
+  return {
+    fileName,
+
+    sizeOf: (bytes: number) => {
+      const power = Math.max(
+        UNITS.findLastIndex((_, index) => bytes >= 1000 ** index),
+        0,
+      );
+      return `${(bytes / 1000 ** power).toLocaleString(locale.language, { maximumFractionDigits: 1 })} ${UNITS[power]}`;
+    },
+
+    /** Returns a short summary of a message: its text, or else the names of its files. */
+    summaryOf: ({ text = "", files = [] }: { text?: string; files?: readonly FileInfo[] }) => {
+      if (text !== "" || files.length === 0) {
+        return text;
+      }
+      const kept = files.filter(({ removed }) => !removed);
+      return kept.length > 0 ? kept.map(fileName).join(", ") : locale.t.fileRemoved;
+    },
+
+    uploadErrorText: (error: unknown) => {
+      const { t } = locale;
+      if (error instanceof QuorateError && error.status === 413) {
+        return t.fileTooLarge;
+      }
+      if (error instanceof QuorateError && error.code === "conflict") {
+        return t.fileQuota;
+      }
+      return error instanceof DOMException ? t.fileUnreadable : errorText(error, locale);
+    },
+  };
+}

@@ -1,0 +1,30 @@
+import type { ReactNode } from "react";
+import { useUi } from "../context/ui.js";
+import { Icon } from "../ui/icons.js";
+
+export function CodeBlock({ code, language }: { code: string; language: string | undefined }): ReactNode {
+  const { t, showNotice, runAction } = useUi();
+  const copy = async () => {
+    await navigator.clipboard.writeText(code);
+    showNotice(t.copied);
+  };
+  return (
+    <div className="qr-code">
+      <div>
+        <small>{language}</small>
+        <button
+          className="qr-plain"
+          type="button"
+          aria-label={t.copy}
+          title={t.copy}
+          onClick={() => void runAction(copy)}
+        >
+          <Icon name="copy" />
+        </button>
+      </div>
+      <pre tabIndex={0}>
+        <code>{code}</code>
+      </pre>
+    </div>
+  );
+}

@@ -1,0 +1,225 @@
+import type { Room } from "@quorate/client";
+import { type KeyboardEvent, type ReactNode, useId, useLayoutEffect, useRef, useState } from "react";
+import { type Ui, useUi } from "../context/ui.js";
+import { Attach, Attached, useAttachments } from "../files/attach.js";
+import { Voice } from "../files/voice.js";
+import { type Member, useMembers } from "../rooms/members.js";
+import { UserAvatar, UserName } from "../ui/avatar.js";
+import { Icon } from "../ui/icons.js";
+import { useStore } from "../ui/observable.js";
+import { storage } from "../ui/storage.js";
+import { fitToText, focusField, isComposing, isSubmit } from "../ui/text-field.js";
+import { mentionsIn, partialMentionAt } from "./parse-text.js";
+import { trackReply } from "./unsent.js";
+
+const SUGGESTED_MAX = 6;
+/** The name that mentions everybody in the room. */
+const EVERYBODY = "room";
+
+export interface ComposerProps {
+  room: Room;
+  /** The seq of the message in whose thread the user replies. */
+  thread?: number;
+  autoFocus?: boolean;
+  /** The users that can be mentioned. By default, the composer loads the room's members. */
+  members?: readonly Member[];
+}
+
+/** The field in which the user writes, with mentions, files and voice messages. Each room and thread has its draft. */
+export function Composer(props: ComposerProps): ReactNode {
+  const { t } = useUi();
+  const { room, thread } = props;
+  useStore(room);
+  const draftId = thread === undefined ? room.name : `${room.name}/${thread}`;
+  return room.maySend ? (
+    <Form key={draftId} {...props} draftId={draftId} />
+  ) : (
+    <p className="quorate qr-hint">{t.readOnly}</p>
+  );
+}
+
+function Form({ room, thread, autoFocus = false, members, draftId }: ComposerProps & { draftId: string }): ReactNode {
+  const ui = useUi();
+  const { chat, t, state, titleOf, canModerate, runAction } = ui;
+  const loadedMembers = useMembers(members ? undefined : room);
+  const field = useRef<HTMLTextAreaElement>(null);
+  const tabStore = storage("sessionStorage");
+  const draft = `quorate.draft.${chat.me?.id}/${draftId}`;
+  const [text, setText] = useState(tabStore?.getItem(draft) ?? "");
+  const [caret, setCaret] = useState(0);
+  const [chosen, setChosen] = useState(0);
+  /** The text offset of the mention whose suggestions were dismissed. */
+  const [dismissedAt, setDismissedAt] = useState(-1);
+  const attachments = useAttachments(draftId);
+
+  const mayMentionAll = canModerate(room);
+  const roomLabel = room.peer === undefined ? t.messageTo(titleOf(room)) : t.messageToPerson(titleOf(room));
+  const label = thread === undefined ? roomLabel : t.replyHere;
+  const source = () => (thread === undefined ? room : room.thread(thread));
+  const names = [...(members ?? loadedMembers).map(({ user }) => user), ...(mayMentionAll ? [EVERYBODY] : [])];
+  const mention = partialMentionAt(text, caret);
+  const suggested = mention && mention.start !== dismissedAt ? suggest(mention.typed, names, ui) : [];
+  const id = useId();
+
+  useLayoutEffect(() => {
+    if (autoFocus) {
+      focusField(field.current);
+    }
+  }, []);
+
+  const change = (changed: string, at: number) => {
+    setText(changed);
+    setCaret(at);
+    setChosen(0);
+    tabStore?.setItem(draft, changed);
+    room.setTyping(changed !== "");
+  };
+  const submit = () => {
+    const message = text.trim();
+    const files = attachments.take();
+    if (files && (message !== "" || files.length > 0)) {
+      const mentioned = mentionsIn(message, names);
+      const mentions = mentioned.includes(EVERYBODY) && mayMentionAll ? EVERYBODY : [...mentioned];
+      if (thread !== undefined) {
+        trackReply(room, thread);
+      }
+      void runAction(() => source().send({ text: message, files, ...(mentions.length > 0 ? { mentions } : {}) }));
+      change("", 0);
+    }
+  };
+  attachments.send = submit;
+  const editLast = () => {
+    const own = source().messages.findLast(
+      (message) => message.state === "sent" && message.sender_id === chat.me?.id && message.redacted_at === undefined,
+    );
+    state.edit(room, own?.seq);
+  };
+  const complete = (name: string) => {
+    if (mention) {
+      const before = `${text.slice(0, mention.start)}@${name} `;
+      change(before + text.slice(caret).trimStart(), before.length);
+      field.current?.focus();
+    }
+  };
+  const handleKeyDown = (event: KeyboardEvent<HTMLTextAreaElement>) => {
+    if (isComposing(event)) {
+      return;
+    }
+    const name = suggested[chosen];
+    const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+    if (name !== undefined && step !== undefined) {
+      event.preventDefault();
+      setChosen((chosen + step + suggested.length) % suggested.length);
+    } else if (name !== undefined && (event.key === "Tab" || isSubmit(event))) {
+      event.preventDefault();
+      complete(name);
+    } else if (name !== undefined && event.key === "Escape") {
+      event.preventDefault();
+      setDismissedAt(mention?.start ?? -1);
+    } else if (isSubmit(event)) {
+      event.preventDefault();
+      submit();
+    } else if (event.key === "ArrowUp" && text === "" && !event.altKey) {
+      event.preventDefault();
+      editLast();
+    }
+  };
+  const updateCaret = () => {
+    setCaret(field.current?.selectionStart ?? 0);
+  };
+
+  // After rendering, move the caret behind a completed name and resize the field to fit the text.
+  useLayoutEffect(() => {
+    const element = field.current;
+    fitToText(element);
+    if (element && document.activeElement === element && element.selectionStart !== caret) {
+      element.setSelectionRange(caret, caret);
+    }
+  }, [text]);
+
+  return (
+    <form
+      className="quorate qr-composer"
+      onSubmit={(event) => {
+        event.preventDefault();
+        submit();
+        field.current?.focus();
+      }}
+    >
+      {suggested.length > 0 && (
+        <ul className="qr-suggested" role="listbox" id={`${id}-names`} aria-label={t.peopleHere}>
+          {suggested.map((name, index) => (
+            <li
+              key={name}
+              id={`${id}-${index}`}
+              role="option"
+              aria-selected={index === chosen}
+              // Prevent the default, so that the text field keeps the focus.
+              onMouseDown={(event) => {
+                event.preventDefault();
+                complete(name);
+              }}
+            >
+              {name === EVERYBODY ? (
+                <span className="qr-name">
+                  @{EVERYBODY} <small>{t.everyoneHere}</small>
+                </span>
+              ) : (
+                <>
+                  <UserAvatar user={name} fallback={name} /> <UserName user={name} />
+                </>
+              )}
+            </li>
+          ))}
+        </ul>
+      )}
+      <Attached attachments={attachments} field={field} />
+      <textarea
+        ref={field}
+        id={id}
+        rows={1}
+        readOnly={attachments.isSendPending}
+        value={text}
+        placeholder={label}
+        aria-label={label}
+        aria-autocomplete="list"
+        aria-controls={suggested.length > 0 ? `${id}-names` : undefined}
+        aria-activedescendant={suggested.length > 0 ? `${id}-${chosen}` : undefined}
+        onChange={({ currentTarget }) => {
+          change(currentTarget.value, currentTarget.selectionStart);
+        }}
+        onKeyDown={handleKeyDown}
+        onKeyUp={updateCaret}
+        onClick={updateCaret}
+        onBlur={() => {
+          setDismissedAt(mention?.start ?? -1);
+        }}
+      />
+      <Attach attachments={attachments} field={field} />
+      <Voice draftId={draftId} />
+      <button
+        className="qr-main"
+        type="submit"
+        aria-label={t.send}
+        title={t.send}
+        disabled={text.trim() === "" && attachments.value.length === 0}
+      >
+        <Icon name="send" />
+      </button>
+    </form>
+  );
+}
+
+/** Returns the users whose user name or display name contains the typed text, prefix matches first. */
+function suggest(typed: string, names: readonly string[], { chat, nameOf }: Ui): readonly string[] {
+  const needle = typed.toLowerCase();
+  const matches = names.flatMap((name) => {
+    const mentioned = [name, nameOf(name === EVERYBODY ? undefined : name, name)];
+    const at = Math.min(...mentioned.map((one) => one.toLowerCase().indexOf(needle)).filter((index) => index >= 0));
+    return at === Infinity || name === chat.me?.user ? [] : [{ name, at }];
+  });
+  return matches
+    .sort((one, other) => one.at - other.at)
+    .slice(0, SUGGESTED_MAX)
+    .map(({ name }) => name);
+}

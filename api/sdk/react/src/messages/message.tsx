@@ -1,0 +1,144 @@
+import type { Role, Room, RoomMessage, ThreadInfo, User } from "@quorate/client";
+import type { ReactNode } from "react";
+import { Link } from "../context/navigation.js";
+import { useUi } from "../context/ui.js";
+import { MessageFiles } from "../files/message-files.js";
+import { UserAvatar } from "../ui/avatar.js";
+import { Icon } from "../ui/icons.js";
+import { Editor } from "./editor.js";
+import { MessageActions } from "./message-actions.js";
+import { MessageText } from "./message-text.js";
+import { Reactions } from "./reactions.js";
+import type { Row } from "./rows.js";
+import { StreamStatus } from "./stream-status.js";
+import { ThreadBadges } from "./thread-badges.js";
+
+export interface MessageProps extends Row {
+  room: Room;
+  isMine: boolean;
+  /** The sender's display name. */
+  name: string;
+  /** The sender's profile, once it has loaded. */
+  person: User | undefined;
+  /** The user's role in the room. */
+  role: Role | undefined;
+  isEditing: boolean;
+  /** Whether the pointer or the focus is on the message, so that it should show its toolbar. */
+  isActive: boolean;
+  /** The users who have read up to this message, separated by slashes, which names cannot contain. */
+  readers: string | undefined;
+  /** The message that this one replies to with `reply_to`. */
+  repliedTo: RoomMessage | undefined;
+  /** The message's thread, if it has replies or mentions that count as unread. */
+  unreadThread: ThreadInfo | undefined;
+}
+
+/** One message with its sender, text, files, reactions and toolbar. */
+export function Message(properties: MessageProps): ReactNode {
+  const { t, state, components, errorText, timeOf, fullTimeOf, runAction } = useUi();
+  const { room, message, name, isEditing, isGrouped, readers } = properties;
+  const {
+    MessageText: Text = MessageText,
+    MessageFiles: Files = MessageFiles,
+    MessageActions: Actions = MessageActions,
+  } = components;
+  const isSystem = message.kind === "system";
+  const isStored = message.state === "sent";
+  const isRedacted = isStored && message.redacted_at !== undefined;
+  return (
+    <article>
+      {isGrouped || isSystem ? (
+        <time dateTime={message.sent_at} title={fullTimeOf(message.sent_at)}>
+          {timeOf(message.sent_at)}
+        </time>
+      ) : (
+        <>
+          <UserAvatar user={properties.senderId} fallback={name} />
+          <header>
+            <strong title={`@${message.sender}`}>{name}</strong>{" "}
+            {properties.person?.bot && <small className="qr-bot">{t.bot}</small>}
+            <time dateTime={message.sent_at} title={fullTimeOf(message.sent_at)}>
+              {timeOf(message.sent_at)}
+            </time>
+          </header>
+        </>
+      )}
+      {properties.repliedTo && <RepliedTo message={properties.repliedTo} />}
+      {isStored && isEditing ? (
+        <Editor
+          text={message.text ?? ""}
+          save={(text) => runAction(() => room.edit(message.seq, text))}
+          close={() => {
+            state.edit(room, undefined);
+          }}
+        />
+      ) : isRedacted ? (
+        <p className="qr-text is-redacted">{t.removed}</p>
+      ) : (
+        <Text message={message} />
+      )}
+      {isStored && !isRedacted && <StreamStatus room={room} message={message} repliedTo={properties.repliedTo} />}
+      {message.files && <Files files={message.files} />}
+      {message.state === "pending" && <span className="qr-pending" role="img" aria-label={t.sending} />}
+      {message.state === "failed" && (
+        <p className="qr-problem" role="alert">
+          {t.notSent} {errorText(message.error)}{" "}
+          <button
+            className="qr-link"
+            type="button"
+            onClick={() => {
+              message.retry();
+            }}
+          >
+            {t.retry}
+          </button>{" "}
+          <button
+            className="qr-link"
+            type="button"
+            onClick={() => {
+              message.discard();
+            }}
+          >
+            {t.discard}
+          </button>
+        </p>
+      )}
+      {isStored && message.reactions.length > 0 && <Reactions room={room} message={message} />}
+      {isStored && message.thread === undefined && message.replies > 0 && (
+        <Link className="qr-replies" to={{ room: room.name, side: message.seq }}>
+          <Icon name="thread" /> {t.replies(message.replies)}
+          {properties.unreadThread && <ThreadBadges {...properties.unreadThread} />}
+        </Link>
+      )}
+      {readers !== undefined && <Readers users={readers.split("/")} />}
+      {isStored && !isRedacted && !isSystem && !isEditing && properties.isActive && (
+        <Actions room={room} message={message} />
+      )}
+    </article>
+  );
+}
+
+function RepliedTo({ message }: { message: RoomMessage }): ReactNode {
+  const { t, nameOf, summaryOf } = useUi();
+  const name = nameOf(message.state === "sent" ? message.sender_id : undefined, message.sender);
+  return (
+    <small className="qr-replied-to">
+      {t.answerTo(name)}: {summaryOf(message) || t.removed}
+    </small>
+  );
+}
+
+const AVATARS_MAX = 5;
+
+function Readers({ users }: { users: readonly string[] }): ReactNode {
+  const { t, nameOf } = useUi();
+  const label = t.readBy(users.map((user) => nameOf(user, user)).join(", "));
+  return (
+    <span className="qr-readers" role="img" aria-label={label} title={label}>
+      {users.slice(0, AVATARS_MAX).map((user) => (
+        <UserAvatar key={user} user={user} fallback={user} />
+      ))}
+      {users.length > AVATARS_MAX && `+${users.length - AVATARS_MAX}`}
+    </span>
+  );
+}

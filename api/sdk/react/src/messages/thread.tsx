@@ -1,0 +1,79 @@
+import type { Message, Room } from "@quorate/client";
+import type { ReactNode } from "react";
+import { useUi } from "../context/ui.js";
+import { MessageFiles } from "../files/message-files.js";
+import type { Member } from "../rooms/members.js";
+import { SidePanel } from "../rooms/side-panel.js";
+import { UserAvatar } from "../ui/avatar.js";
+import { useStore } from "../ui/observable.js";
+import { Composer } from "./composer.js";
+import { MessageList } from "./message-list.js";
+import { MessageText } from "./message-text.js";
+
+/** Whether this is the stand-in for a root message that retention has removed. An erased user's message has an id. */
+export function isExpired({ sender, sender_id }: Message): boolean {
+  return sender === "(erased)" && sender_id === undefined;
+}
+
+export interface ThreadProps {
+  room: Room;
+  /** The seq of the message that began the thread. */
+  seq: number;
+  /** The seq of the reply to scroll to, instead of the first unread one. */
+  at?: number;
+  /** If set, the thread has a close button. */
+  onClose?: () => void;
+  /** The users that can be mentioned. By default, the composer loads the room's members. */
+  members?: readonly Member[];
+}
+
+/** A message with its replies, and a composer for more. */
+export function Thread({ room, seq, at, onClose, members }: ThreadProps): ReactNode {
+  const { chat, t, components, nameOf, shortTimeOf, showNotice, runAction } = useUi();
+  const {
+    MessageText: Text = MessageText,
+    MessageFiles: Files = MessageFiles,
+    Composer: Field = Composer,
+  } = components;
+  const thread = room.thread(seq);
+  useStore(chat);
+  useStore(thread);
+  const { root, isFollowing } = thread;
+  const follow = async (wanted: boolean) => {
+    await thread.follow(wanted);
+    if (thread.isFollowing === undefined) {
+      showNotice(wanted ? t.followed : t.unfollowed);
+    }
+  };
+  // Nodes do not say before the first reply whether the user follows, so both actions are offered until then.
+  const actions = [true, false]
+    .filter((wanted) => root && wanted !== isFollowing)
+    .map((wanted) => (
+      <button
+        key={String(wanted)}
+        type="button"
+        className="qr-link"
+        onClick={() => void runAction(() => follow(wanted))}
+      >
+        {wanted ? t.follow : t.unfollow}
+      </button>
+    ));
+  return (
+    <SidePanel room={room} title={t.thread} action={actions} onClose={onClose}>
+      {root && isExpired(root) && <blockquote className="qr-thread-root is-expired">{t.rootExpired}</blockquote>}
+      {root && !isExpired(root) && (
+        <blockquote className="qr-thread-root">
+          <UserAvatar user={root.sender_id} fallback={root.sender} />
+          <p>
+            <strong>{nameOf(root.sender_id, root.sender)}</strong>{" "}
+            <time dateTime={root.sent_at}>{shortTimeOf(root.sent_at)}</time>
+          </p>
+          {root.redacted_at === undefined ? <Text message={root} /> : <p className="qr-text">{t.removed}</p>}
+          {root.files && <Files files={root.files} />}
+        </blockquote>
+      )}
+      <MessageList room={room} thread={seq} at={at} />
+      <Field room={room} thread={seq} members={members} autoFocus />
+    </SidePanel>
+  );
+}

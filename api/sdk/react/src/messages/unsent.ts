@@ -1,0 +1,40 @@
+// Asks for confirmation before the user leaves the page with unsent messages, which would be lost.
+
+import type { Room } from "@quorate/client";
+import { useEffect } from "react";
+import { useUi } from "../context/ui.js";
+
+/** The threads that the user has replied in. They are checked separately, because `room.messages` omits replies. */
+const repliedThreads = new WeakMap<Room, Set<number>>();
+
+export function trackReply(room: Room, thread: number): void {
+  repliedThreads.set(room, (repliedThreads.get(room) ?? new Set()).add(thread));
+}
+
+function hasUnsent(room: Room): boolean {
+  const threads = [...(repliedThreads.get(room) ?? [])].map((seq) => room.thread(seq));
+  return [room, ...threads].some(({ messages }) => messages.some(({ state }) => state !== "sent"));
+}
+
+/** Warns of unsent messages and files when the page closes, and drops the files on sign-out. */
+export function useUnsent(): void {
+  const { chat, state } = useUi();
+  useEffect(() => {
+    const warn = (event: Event) => {
+      if (chat.rooms.some(hasUnsent) || state.uploads.hasAttachments) {
+        event.preventDefault();
+      }
+    };
+    addEventListener("beforeunload", warn);
+    // Drop all attachments on sign-out, so that nothing is uploaded or sent as the next user.
+    const stop = chat.subscribe(() => {
+      if (!chat.me) {
+        state.uploads.clear();
+      }
+    });
+    return () => {
+      removeEventListener("beforeunload", warn);
+      stop();
+    };
+  }, [chat, state]);
+}

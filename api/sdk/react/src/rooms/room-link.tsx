@@ -1,0 +1,73 @@
+import type { Room } from "@quorate/client";
+import type { ReactNode } from "react";
+import { Link } from "../context/navigation.js";
+import { type Ui, useUi } from "../context/ui.js";
+import { RoomAvatar } from "../ui/avatar.js";
+import { Icon } from "../ui/icons.js";
+
+export interface RoomLinkProps {
+  room: Room;
+  isOpen?: boolean;
+  isTabStop?: boolean;
+}
+
+/** A room in the list of rooms, with its last message and unread counts. */
+export function RoomLink({ room, isOpen = false, isTabStop = true }: RoomLinkProps): ReactNode {
+  const ui = useUi();
+  const { t, titleOf, fullTimeOf, shortTimeOf } = ui;
+  const { last_message: last, muted = false } = room.summary;
+  const isNew = room.unread + room.threadUnread > 0 && !muted;
+  // An unread mention in a thread can be in both counts.
+  const mentions = Math.max(room.mentions, room.threadMentions);
+  return (
+    <Link
+      className={isNew ? "qr-room is-new" : "qr-room"}
+      to={{ room: room.name }}
+      aria-current={isOpen ? "page" : undefined}
+      tabIndex={isTabStop ? 0 : -1}
+      data-item
+    >
+      <RoomAvatar room={room} />
+      <span className="qr-title">{titleOf(room)}</span>
+      {last && (
+        <time dateTime={last.sent_at} title={fullTimeOf(last.sent_at)}>
+          {shortTimeOf(last.sent_at)}
+        </time>
+      )}
+      <span className="qr-last">{lastMessagePreview(room, ui)}</span>
+      <span className="qr-badges">
+        {muted && (
+          <span role="img" aria-label={t.muted}>
+            <Icon name="muted" />
+          </span>
+        )}
+        {mentions > 0 && (
+          <span className="qr-badge is-mention" role="img" aria-label={t.mentions(mentions)}>
+            @
+          </span>
+        )}
+        {room.threadUnread > 0 && (
+          <span role="img" aria-label={t.unreadReplies(room.threadUnread)}>
+            <Icon name="thread" />
+          </span>
+        )}
+        {room.unread > 0 && (
+          <span className="qr-badge" role="img" aria-label={t.unread(room.unread)}>
+            {room.unread > 99 ? "99+" : room.unread}
+          </span>
+        )}
+      </span>
+    </Link>
+  );
+}
+
+function lastMessagePreview(room: Room, { chat, t, nameOf, summaryOf }: Ui): string {
+  const last = room.summary.last_message;
+  if (!last) {
+    return "";
+  }
+  const text = last.redacted_at === undefined ? summaryOf(last) : t.removed;
+  const isMine = last.sender_id === chat.me?.id;
+  const who = isMine ? t.you : nameOf(last.sender_id, last.sender);
+  return room.peer !== undefined && !isMine ? text : `${who}: ${text}`;
+}
