@@ -45,9 +45,9 @@ test("README: a bot in ten lines answers people in their browser, and goes on wi
   await page.locator("main").getByText("The barista is here.").waitFor();
 
   const ask = async (count) => {
-    await page.locator("main .composer textarea").fill("Is there coffee?");
-    await page.locator("main .composer textarea").press("Enter");
-    const answers = page.locator("main .messages .text", { hasText: "Freshly made, ada." });
+    await page.locator("main .qr-composer textarea").fill("Is there coffee?");
+    await page.locator("main .qr-composer textarea").press("Enter");
+    const answers = page.locator("main .qr-messages .qr-text", { hasText: "Freshly made, ada." });
     await until(async () => (await answers.count()) === count, `answer ${count}; the bot says: ${bot.output}`);
   };
   await ask(1);

@@ -1,0 +1,281 @@
+// Tests the packed package with real React, through the code of its README.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { until } from "../../../web/test/browser.js";
+import { PHONE, checkAppearance } from "../../../web/test/fixture.js";
+import { useApp } from "./app.js";
+import { REPO, codeBlocks } from "./readme.js";
+
+const MARKDOWN = { format: "markdown" };
+const ROOMS = 50;
+
+const app = useApp();
+const button = (page, name) => page.getByRole("button", { name, exact: true });
+const hasFocus = (locator) => locator.and(locator.page().locator(":focus")).waitFor();
+const styleOf = (locator, name) => locator.evaluate((element, name) => window.getComputedStyle(element)[name], name);
+
+/** Creates a room for `user` and an agent, and opens it in the bubble. Returns the page and the agent's room. */
+async function openBubble(t, user, options) {
+  const [agent] = [await app.newUser(t, `agent-${user}`), await app.newUser(t, user)];
+  const room = await agent.create({ room: `help-${user}`, kind: "group", members: [user] });
+  const page = await app.open(t, "bubble", user, options);
+  await button(page, "Ask us").press("Enter");
+  await page.getByRole("textbox").waitFor();
+  return { page, room, agent };
+}
+
+test("the README's code type-checks against the package, and the tests below run each file", async () => {
+  await app.run(`'${REPO}api/sdk/react/node_modules/.bin/tsc'`);
+  assert.deepEqual(
+    codeBlocks().flatMap(({ file }) => file ?? []),
+    ["chat.ts", "bubble.tsx", "inbox.tsx", "theme.css", "custom.tsx", "ticker.tsx"],
+  );
+});
+
+test("a server renders the components without connecting", async () => {
+  const html = await app.run("node render.js");
+  assert.match(html, /<button[^>]* aria-label="Chat"/);
+  assert.equal(html.match(/Loading/g).length, 2);
+});
+
+test("by keyboard alone: mention, edit, reply in a thread, and close the bubble", async (t) => {
+  const { page, room } = await openBubble(t, "ann");
+  const { keyboard } = page;
+  const composer = page.getByRole("textbox", { name: "Message to help-ann" });
+  await hasFocus(composer);
+  await keyboard.type("Helo @ag");
+  await page.getByRole("option").waitFor();
+  await keyboard.press("Enter");
+  await keyboard.press("Enter");
+  await page.locator(".is-sent mark", { hasText: "@agent-ann" }).waitFor();
+  await keyboard.press("ArrowUp");
+  await page.getByRole("textbox", { name: "Edit the message" }).fill("Hello");
+  await keyboard.press("Enter");
+  await page.getByText("Hello (edited)").waitFor();
+  await hasFocus(composer);
+
+  await room.send("How can I help?");
+  await page.getByRole("log").getByText("agent-ann: How can I help?").waitFor();
+  await keyboard.press("Shift+Tab");
+  await button(page, "Reply in a thread").press("Enter");
+  await hasFocus(page.getByRole("textbox", { name: "Reply in the thread" }));
+  await keyboard.type("With tea.\n");
+  await page.getByRole("complementary").locator(".is-sent", { hasText: "With tea." }).waitFor();
+  await checkAppearance(page, "bubble-thread");
+  await keyboard.press("Escape");
+  await button(page, "1 reply").waitFor();
+  await hasFocus(composer);
+  await keyboard.press("Escape");
+  await hasFocus(button(page, "Ask us"));
+
+  await room.send("Are you still there?");
+  await button(page, "Ask us: 1 unread message").waitFor();
+});
+
+test("a file is attached, sent and deleted", async (t) => {
+  const { page } = await openBubble(t, "bea");
+  await page.locator("input[type=file]").setInputFiles(`${REPO}docs/pictures/phone.png`);
+  await button(page, "Send").click();
+  await page.locator(".is-sent .qr-picture img").click();
+  await page.getByRole("dialog", { name: "phone.png" }).getByRole("img").waitFor();
+  await page.keyboard.press("Escape");
+  await page.locator(".is-sent").hover();
+  await button(page, "Delete a file").click();
+  await button(page, "Delete phone.png").click();
+  await page.getByText("This file was deleted.").waitFor();
+});
+
+test("Markdown is formatted only on request, code is copied, and long texts fold", async (t) => {
+  const permissions = ["clipboard-read", "clipboard-write"];
+  const { page, room } = await openBubble(t, "cid", { ...PHONE, locale: "en-GB", permissions });
+  const code = `brew("Longjing", { celsius: 80, minutes: 2 }) && serve("<hot>");`;
+  const text = [
+    "## Green tea\nUse **soft** water &amp; `80 °C`. See [the guide](https://example.org/?a=1&amp;b=2).",
+    "2. Warm the pot\n3. Pour",
+    "| tea | minutes |\n|---|--:|\n| Longjing | 2 |",
+    `\`\`\`js\n${code}\n\`\`\``,
+  ].join("\n\n");
+  await room.send("**plain**");
+  await room.send({ text, attributes: MARKDOWN });
+  const markdown = page.locator(".qr-markdown");
+  await markdown.getByText("Use soft water & 80 °C.").waitFor();
+  await page.getByText("**plain**", { exact: true }).waitFor();
+  assert.equal(await markdown.locator("strong").textContent(), "soft");
+  assert.equal(await markdown.getByRole("link").getAttribute("href"), "https://example.org/?a=1&b=2");
+  assert.deepEqual(await markdown.locator("ol[start='2'] li, td").allTextContents(), [
+    "Warm the pot",
+    "Pour",
+    "Longjing",
+    "2",
+  ]);
+  assert.match(await styleOf(markdown.locator("pre code"), "fontFamily"), /monospace/);
+  await checkAppearance(page, "markdown-phone");
+  await button(page, "Copy the code").tap();
+  await page.getByText("Copied.").waitFor();
+  assert.equal(await page.evaluate(() => window.navigator.clipboard.readText()), code);
+
+  await room.send("line\n".repeat(40));
+  await button(page, "Show all").waitFor();
+  const hiddenPx = () =>
+    page
+      .locator(".qr-text")
+      .last()
+      .evaluate((text) => text.scrollHeight - text.clientHeight);
+  assert.ok((await hiddenPx()) > 0);
+  await button(page, "Show all").tap();
+  await button(page, "Show less").waitFor();
+  assert.equal(await hiddenPx(), 0);
+});
+
+test("Markdown with scripts, javascript: links and pictures from elsewhere stays harmless", async (t) => {
+  const { page, room } = await openBubble(t, "dan");
+  const picture = `${app.cluster.urls[0]}/page/icon.svg`;
+  const requests = [];
+  page.on("request", (request) => requests.push(request.url()));
+  const texts = [
+    "<script>window.wasRun=1</script>",
+    `a <img src="${picture}" onerror="window.wasRun=1"> <pre><svg onload=window.wasRun=1>`,
+    `<iframe src="${picture}"></iframe>\n\n<style>@import "${picture}"</style>`,
+    "[a](javascript:window.wasRun=1) [b]( JaVaScRiPt:window.wasRun=1) [c](java&#115;cript:window.wasRun=1)",
+    "<javascript:window.wasRun=1> [d](data:text/html,x) [e](/jwt) [f](//127.0.0.1) [g][r]\n\n[r]: javascript:window.wasRun=1",
+    `![picture](${picture}) ![h](javascript:window.wasRun=1) [![i](${picture})](javascript:window.wasRun=1)`,
+    '```"><script>window.wasRun=1</script>\n</code><script>window.wasRun=1</script>\n```',
+    `${"> ".repeat(25)}deep`,
+    `${"- ".repeat(30_000)}deeper`,
+    `${"|a".repeat(1500)}\n${"|-".repeat(1500)}\n${"a\n".repeat(3000)}`,
+  ];
+  for (const text of texts) {
+    await room.send({ text, attributes: MARKDOWN });
+  }
+  const shown = page.locator(".qr-text");
+  await until(async () => (await shown.count()) === texts.length, "all messages are shown");
+  assert.equal(await shown.first().textContent(), texts[0]);
+  assert.equal(await shown.locator("img, script, iframe, style, svg:not(.qr-icon)").count(), 0);
+  assert.deepEqual(await shown.locator("a").evaluateAll((links) => links.map(({ href }) => href)), [picture]);
+  assert.equal(await page.evaluate(() => window.wasRun), undefined);
+  assert.ok(!requests.includes(picture));
+});
+
+test("a streaming message grows, is stopped by its reader, and is announced once", async (t) => {
+  const { page, agent } = await openBubble(t, "eva");
+  await app.cluster.root.patch("/v1/users/{user}", { path: { user: agent.me.user }, body: { bot: true } });
+  const message = page.getByRole("listitem");
+  let sendMore;
+  const maySendMore = new Promise((resolve) => (sendMore = resolve));
+  async function* tokens() {
+    yield "Green **tea**";
+    await maySendMore;
+    yield " is best.";
+    // Only the stop button ends the message while the test runs.
+    await new Promise((resolve) => t.after(resolve));
+  }
+  const written = agent.room("help-eva").stream(tokens(), { attributes: MARKDOWN });
+  await message.getByText("Green tea", { exact: true }).waitFor();
+  await message.getByRole("img", { name: "Still being written" }).waitFor();
+  await message.getByText("Bot", { exact: true }).waitFor();
+  sendMore();
+  await message.getByText("Green tea is best.").waitFor();
+  await checkAppearance(page, "streaming");
+  assert.equal(await page.getByRole("log").textContent(), "");
+  await button(page, "Stop").click();
+  await written;
+  await button(page, "Stop").waitFor({ state: "detached" });
+  assert.equal(await page.getByRole("log").textContent(), "agent-eva: Green **tea** is best.");
+  assert.equal(await message.textContent().then((text) => /edited|interrupted/.test(text)), false);
+
+  // Nodes interrupt a message only after a minute, so the test marks this one in the node's response.
+  await page.route("**/messages?*", async (route) => {
+    const response = await route.fetch();
+    const body = (await response.text()).replace('"streaming":false', '"streaming":false,"interrupted":true');
+    await route.fulfill({ response, body });
+  });
+  await page.reload();
+  await button(page, "Ask us").click();
+  await page.getByText("This message was interrupted.").waitFor();
+});
+
+test("the bubble says when it cannot sign in, and tries again", async (t) => {
+  const page = await app.open(t, "bubble", "fay");
+  await page.route("**/jwt", (route) => route.abort(), { times: 1 });
+  await button(page, "Ask us").click();
+  await button(page, "Try again").click();
+  await page.getByText("You are in no room yet.").waitFor();
+});
+
+test(`the list follows ${ROOMS} rooms over one connection, and opens one`, async (t) => {
+  const [shop] = [await app.newUser(t, "shop"), await app.newUser(t, "gus")];
+  const rooms = await Promise.all(
+    Array.from({ length: ROOMS }, (_, index) =>
+      shop.create({ room: `order-${index}`, kind: "group", members: ["gus"] }),
+    ),
+  );
+  const page = await app.open(t, "inbox", "gus");
+  const items = page.getByRole("navigation").getByRole("button");
+  await until(async () => (await items.count()) === ROOMS, "all rooms are in the list");
+  const requests = [];
+  page.on("request", (request) => requests.push(request.url()));
+  await Promise.all(rooms.map((room) => room.send("Your tea is ready.")));
+  const badges = items.getByRole("img", { name: "1 unread message" });
+  await until(async () => (await badges.count()) === ROOMS, "each room has an unread message");
+  assert.deepEqual(
+    requests.filter((url) => url.includes("order-")),
+    [],
+    "no request was for a single room",
+  );
+
+  await items.first().focus();
+  await page.keyboard.press("ArrowDown");
+  await page.keyboard.press("Enter");
+  await page.getByRole("region").getByText("Your tea is ready.").waitFor();
+  await until(async () => (await badges.count()) === ROOMS - 1, "the open room is read");
+  await checkAppearance(page, "inbox");
+});
+
+test("the host's styles and the package's do not affect each other", async (t) => {
+  const { page, room } = await openBubble(t, "hal");
+  await room.send({ text: "A [link](https://example.org)\n\n- and a list", attributes: MARKDOWN });
+  await page.getByRole("link", { name: "link" }).last().and(page.locator(".qr-text a")).waitFor();
+  const stylesOf = (selector) =>
+    page.locator(selector).evaluateAll((elements) =>
+      elements.map((element) => {
+        const style = window.getComputedStyle(element);
+        const names = ["font", "color", "background", "margin", "padding", "border", "textAlign", "letterSpacing"];
+        return [element.className, ...names.map((name) => style[name])].join();
+      }),
+    );
+
+  const [inside, outside] = [".quorate :not(svg, svg *)", "html, body, h1, #host, #host *"];
+  const [ours, theirs] = [await stylesOf(inside), await stylesOf(outside)];
+  const hostStyle = await page.addStyleTag({
+    content: `html { font-size: 62.5% } body { color: red; text-align: center; letter-spacing: 2px } * { margin: 3px }
+      button, textarea, p, h2, a, header, main ol li, .text, .badge { font: 30px serif; padding: 20px; border: solid }`,
+  });
+  assert.deepEqual(await stylesOf(inside), ours);
+  await hostStyle.evaluate((element) => element.remove());
+  await page.evaluate(() => [...document.styleSheets].forEach((sheet) => (sheet.disabled = true)));
+  assert.deepEqual(await stylesOf(outside), theirs);
+});
+
+test("parts, texts and the theme are replaced", async (t) => {
+  const room = await (await app.newUser(t, "ida")).create({ room: "orders", kind: "group" });
+  await room.send({ text: "17", kind: "order" });
+  await room.send("Thank you.");
+  const page = await app.open(t, "custom", "ida", { colorScheme: "dark" });
+  await page.locator(".order", { hasText: "Order 17" }).waitFor();
+  await page.locator(".qr-text", { hasText: "Thank you." }).waitFor();
+  assert.equal(await styleOf(button(page, "Senden"), "backgroundColor"), "rgb(29, 107, 69)");
+  assert.equal(await styleOf(page.locator(".qr-frame"), "backgroundColor"), "rgb(27, 28, 33)");
+  await page.locator("html").evaluate((html) => (html.dataset.quorateScheme = "light"));
+  assert.equal(await styleOf(page.locator(".qr-frame"), "backgroundColor"), "rgb(255, 255, 255)");
+});
+
+test("the hooks load a room's messages and keep them up to date", async (t) => {
+  const room = await (await app.newUser(t, "jon")).create({ room: "news", kind: "group" });
+  await room.send("First flush");
+  const page = await app.open(t, "ticker", "jon");
+  await page.getByText("First flush").waitFor();
+  await page.getByRole("textbox").fill("Second flush");
+  await page.keyboard.press("Enter");
+  await page.getByRole("paragraph").getByText("Second flush").waitFor();
+});
