@@ -7,6 +7,7 @@ import uuid
 from pathlib import Path
 
 import httpx
+from quorate._connections import Connections
 
 REPOSITORY = Path(__file__).parents[4]
 ROOT_TOKEN = os.environ["QUORATE_ROOT_TOKEN"]
@@ -63,7 +64,7 @@ class Cluster:
         return subprocess.run(arguments, check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
-class Network(httpx.AsyncHTTPTransport):
+class Network(Connections):
     """Passes requests to the real nodes, records the answers, and loses those that a test chooses."""
 
     def __init__(self):

@@ -105,6 +105,23 @@ def test_an_endless_iterator_is_cut_between_characters(room):
     assert room.stream(itertools.repeat("茶" * 1000))["text"] == "茶" * (65_536 // 3)
 
 
+def test_surrogates_are_joined_and_none_is_skipped(room):
+    tokens = ["a", "\ud83c", None, "", "\udf75", "b", "\udf75", "\ud83c", "c", "\ud83c\udf75", None, "\ud83c"]
+    assert room.stream(tokens)["text"] == "a🍵b\ufffd\ufffdc🍵\ufffd"
+    assert room.message(room.send("\ud83c\udf75")["seq"])["text"] == "🍵"
+    with pytest.raises(ValueError, match="half of a surrogate pair"):
+        room.send("\ud83c")
+
+
+def test_other_types_are_refused(room):
+    with pytest.raises(TypeError, match="iterable of str, not NoneType"):
+        room.stream(None)
+    assert not room.messages()["messages"]
+    for token in (b"tea", 0, {"text": "tea"}):
+        with pytest.raises(TypeError, match=f"str or None, not {type(token).__name__}"):
+            room.stream([token], client_id="answer")
+
+
 def test_a_failed_message_is_written_again_under_its_client_id(room):
     def failing():
         yield "Black"

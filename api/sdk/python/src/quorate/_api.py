@@ -10,6 +10,7 @@ from typing import Any
 import httpx
 
 from ._errors import QuorateError
+from ._lanes import Lane
 from ._nodes import Node
 from ._paths import Query, with_query
 from ._routes import WITHOUT_KEY, WITHOUT_LOCK
@@ -38,6 +39,14 @@ def present(**fields: Any) -> dict[str, Any]:
     return {name: value for name, value in fields.items() if value is not None}
 
 
+def _utf8(text: str) -> bytes:
+    """Encodes text, and joins surrogate pairs. The joined tokens of a language model may contain them."""
+    try:
+        return text.encode("utf-16-le", "surrogatepass").decode("utf-16-le").encode()
+    except UnicodeDecodeError:
+        raise ValueError("a string contains half of a surrogate pair, which is not a character") from None
+
+
 @dataclass
 class Caller:
     """The state that a client shares with its guarded copies."""
@@ -53,6 +62,10 @@ class Api:
     deadline_s: float
     attempt_s: float
     if_lock: str | None = None
+    lane: Lane = "call"
+
+    def in_lane(self, lane: Lane) -> "Api":
+        return replace(self, lane=lane)
 
     def within(self, seconds: float) -> "Api":
         """Returns a copy with a short deadline. If one node is silent, half of the time remains for another."""
@@ -95,11 +108,11 @@ class Api:
         method, query = method.upper(), query or {}
         route = f"{method} {path.partition('?')[0]}"
         fields = body if isinstance(body, Mapping) else {}
-        request = Request(method, with_query(path, query), self.deadline_s, self.attempt_s)
+        request = Request(method, with_query(path, query), self.deadline_s, self.attempt_s, lane=self.lane)
         request.wait_s = float(fields.get("wait_ms", query.get("wait_ms")) or 0) / 1000
         request.repeatable = not _never_repeated.fullmatch(route)
         if body is not None:
-            request.body = json.dumps(body, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
+            request.body = _utf8(json.dumps(body, ensure_ascii=False, allow_nan=False, separators=(",", ":")))
             request.headers["content-type"] = "application/json"
         if method != "GET":
             # A change of the cluster keeps the header. The node then refuses it, and does not apply it unguarded.

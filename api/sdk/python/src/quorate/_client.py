@@ -10,6 +10,7 @@ import httpx
 
 from . import models
 from ._api import Api, Caller, present
+from ._connections import default_http
 from ._errors import QuorateError
 from ._feed import follow_changes, follow_feed
 from ._files import AsyncFiles
@@ -20,9 +21,6 @@ from ._paths import Query, segment
 from ._records import AsyncRecords
 from ._room import AsyncRoom
 from ._transport import Transport
-
-# A request beyond this number waits for a connection, within its time limit.
-CONNECTIONS_MAX = 1000
 
 
 class AsyncQuorate:
@@ -54,8 +52,7 @@ class AsyncQuorate:
         credentials = {} if token is None else _bearer(token)
         if user is not None:
             credentials["x-quorate-user"] = segment(user)
-        limits = httpx.Limits(max_connections=CONNECTIONS_MAX, max_keepalive_connections=32)
-        transport = Transport(Nodes(nodes), http or httpx.AsyncClient(limits=limits))
+        transport = Transport(Nodes(nodes), http or default_http())
         self._api = Api(transport, Caller(credentials), deadline_ms / 1000, attempt_ms / 1000)
 
     async def __aenter__(self) -> Self:

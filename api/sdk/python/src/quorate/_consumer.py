@@ -30,9 +30,11 @@ EXTEND_AFTER = 1 / 3
 DELAY_MIN_MS = 100
 DELAY_MAX_MS = 60_000
 REASON_BYTES_MAX = 256
+# The nacks in flight. Further ones wait, and their deliveries are extended meanwhile.
+NACKS_MAX = 4
 
 
-@dataclass
+@dataclass(eq=False)
 class Lease:
     """The deliveries of one room from one answer that are not handled yet."""
 
@@ -52,7 +54,9 @@ class Consumer:
         on_lost: Callable[[models.Lost], object] | None,
         stopping: asyncio.Event,
     ) -> None:
-        self._api, self._path, self._handler, self._held_max, self._stopping = api, path, handler, held_max, stopping
+        # The loop's requests must not wait behind those of its handlers.
+        self._api = api.in_lane("direct")
+        self._path, self._handler, self._held_max, self._stopping = path, handler, held_max, stopping
         self._on_lost = on_lost or (lambda lost: log.error("%s has lost changes: %s", path, lost))
         self._visibility_ms = 0
         self._tasks = asyncio.TaskGroup()
@@ -64,6 +68,10 @@ class Consumer:
         # The ids for the next `ack`. They collect while the previous one is in flight.
         self._handled: list[str] = []
         self._acknowledging = asyncio.Lock()
+        self._rejecting = asyncio.Semaphore(NACKS_MAX)
+        # One task extends all leases with one request. It runs while there are any.
+        self._leases: set[Lease] = set()
+        self._extending: asyncio.Task[None] | None = None
 
     async def run(self) -> None:
         try:
@@ -96,11 +104,15 @@ class Consumer:
 
     async def _work(self, room: str | None, lease: Lease, previous: asyncio.Task[None] | None) -> None:
         count = len(lease.deliveries)
-        extending = self._tasks.create_task(self._extend(lease))
+        self._leases.add(lease)
+        self._extending = self._extending or self._tasks.create_task(self._extend(lease.renewed_at))
         if previous:
             await previous
         await self._handle_in_order(lease)
-        extending.cancel()
+        self._leases.remove(lease)
+        if not self._leases:
+            self._extending.cancel()
+            self._extending = None
         await self._acknowledge()
         if self._rooms[room] is asyncio.current_task():
             del self._rooms[room]
@@ -123,7 +135,8 @@ class Consumer:
                 await self._acknowledge()
                 # The nodes also take back the later deliveries of the room.
                 delay_ms = min(DELAY_MIN_MS * 2 ** (delivery["attempt"] - 1), DELAY_MAX_MS)
-                await self._post("nack", {"ids": [delivery["id"]], "delay_ms": delay_ms, "reason": _reason(error)})
+                async with self._rejecting:
+                    await self._post("nack", {"ids": [delivery["id"]], "delay_ms": delay_ms, "reason": _reason(error)})
                 return
             self._handled.append(lease.deliveries.popleft()["id"])
             self._tasks.create_task(self._acknowledge())
@@ -138,21 +151,24 @@ class Consumer:
         if inspect.isawaitable(result):
             await result
 
-    async def _extend(self, lease: Lease) -> None:
-        sent_at = lease.renewed_at
-        while not lease.is_late:
+    async def _extend(self, sent_at: float) -> None:
+        while True:
             await asyncio.sleep(sent_at + self._visibility_ms / 1000 * EXTEND_AFTER - monotonic())
             sent_at = monotonic()
-            if sent_at > lease.progressed_at + JOB_MAX_S:
+            leases = [one for one in self._leases if not one.is_late and sent_at <= one.progressed_at + JOB_MAX_S]
+            # These are at most `held_max`, which one request can take.
+            ids = [delivery["id"] for lease in leases for delivery in lease.deliveries]
+            if not ids:
                 continue
-            body = {"ids": [delivery["id"] for delivery in lease.deliveries], "visibility_ms": self._visibility_ms}
+            body = {"ids": ids, "visibility_ms": self._visibility_ms}
             try:
-                late = (await self._api.call("POST", f"{self._path}/extend", body))["late"]
+                late = set((await self._api.call("POST", f"{self._path}/extend", body))["late"])
             except QuorateError as error:
                 log.warning("failed to extend deliveries of %s: %s", self._path, error)
                 continue
-            lease.renewed_at = sent_at
-            lease.is_late = any(delivery["id"] in late for delivery in lease.deliveries)
+            for lease in leases:
+                lease.renewed_at = sent_at
+                lease.is_late = any(delivery["id"] in late for delivery in lease.deliveries)
 
     async def _acknowledge(self) -> None:
         async with self._acknowledging:

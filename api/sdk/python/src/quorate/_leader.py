@@ -4,8 +4,8 @@ A machine that has lost power closes no connection, so its requests would otherw
 """
 
 import asyncio
-from collections.abc import Iterable
-from contextlib import suppress
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager, suppress
 
 import httpx
 
@@ -24,9 +24,40 @@ def record_role(node: Node, response: httpx.Response) -> None:
     node.leader_id = own_id if own_id == response.headers.get("x-quorate-leader") else None
 
 
-async def watch_leader(http: httpx.AsyncClient, leader: Node, nodes: Iterable[Node], is_long_poll: bool) -> None:
-    """Abandons `leader` when another node names a new one. Cancel this when the leader answers."""
-    leader_id = leader.leader_id
+class LeaderWatch:
+    """Asks the other nodes while a leader's answer is overdue. All overdue requests share the questions."""
+
+    def __init__(self, http: httpx.AsyncClient, leader: Node, nodes: Iterable[Node], is_long_poll: bool) -> None:
+        self._http, self._leader, self._nodes, self._is_long_poll = http, leader, nodes, is_long_poll
+        self._overdue: set[object] = set()
+        self._task: asyncio.Task[None] | None = None
+
+    @contextmanager
+    def waiting(self) -> Iterator[None]:
+        request, leader_id = object(), self._leader.leader_id
+
+        def become_overdue() -> None:
+            self._overdue.add(request)
+            if self._task is None:
+                self._task = asyncio.create_task(
+                    _watch(self._http, self._leader, leader_id, self._nodes, self._is_long_poll)
+                )
+
+        timer = asyncio.get_running_loop().call_later(PAUSE_MAX_S if self._is_long_poll else SILENCE_S, become_overdue)
+        try:
+            yield
+        finally:
+            timer.cancel()
+            self._overdue.discard(request)
+            if self._task and not self._overdue:
+                self._task.cancel()
+                self._task = None
+
+
+async def _watch(
+    http: httpx.AsyncClient, leader: Node, leader_id: str | None, nodes: Iterable[Node], is_long_poll: bool
+) -> None:
+    """Abandons `leader` when another node names a new one."""
 
     async def watch(other: Node) -> None:
         pause_s = PAUSE_MAX_S if is_long_poll else PAUSE_MIN_S
@@ -39,5 +70,4 @@ async def watch_leader(http: httpx.AsyncClient, leader: Node, nodes: Iterable[No
             await asyncio.sleep(pause_s)
             pause_s = min(pause_s * 2, PAUSE_MAX_S)
 
-    await asyncio.sleep(PAUSE_MAX_S if is_long_poll else SILENCE_S)
     await asyncio.gather(*(watch(other) for other in nodes if other is not leader))

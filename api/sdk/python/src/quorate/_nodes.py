@@ -8,6 +8,8 @@ from dataclasses import dataclass, field
 from time import monotonic
 from urllib.parse import urlsplit
 
+from ._lanes import Lanes
+
 # The first pause is short, because a cluster replaces its leader within a few hundred milliseconds.
 PAUSE_MIN_S = 0.01
 PAUSE_MAX_S = 1.0
@@ -25,6 +27,7 @@ class Node:
     not_before: float = 0
     leader_id: str | None = None
     """The node's id, if its last response said that it leads."""
+    lanes: Lanes = field(default_factory=Lanes)
     _waits: set[asyncio.Timeout] = field(default_factory=set)
 
     def failed(self, pause_s: float = 0) -> None:

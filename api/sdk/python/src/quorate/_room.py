@@ -6,7 +6,7 @@ from typing import Any, TypedDict, Unpack, cast
 from . import models
 from ._api import PAGE_SIZE, Api, present
 from ._paths import segment
-from ._writer import write_streaming
+from ._writer import Tokens, write_streaming
 
 
 class MessageOptions(TypedDict, total=False):
@@ -70,15 +70,15 @@ class AsyncRoom:
         """Stores a message exactly once. With a `client_id`, that also holds if you repeat the call."""
         return cast(models.Sent, await self._api.call("POST", f"{self._path}/messages", present(text=text, **options)))
 
-    async def stream(
-        self, tokens: Iterable[str] | AsyncIterable[str], **options: Unpack[MessageOptions]
-    ) -> models.Message:
+    async def stream(self, tokens: Tokens, **options: Unpack[MessageOptions]) -> models.Message:
         """Sends a message that grows by each token, and returns it when it is finished.
 
         The message ends early if a reader asks it to stop, or at 64 KiB. A blocking iterator runs on its own thread.
         The iterator is closed at the end. If it raises, the message stays unfinished, and the nodes mark it as
-        interrupted a minute later.
+        interrupted a minute later. A token that is None is skipped, and a surrogate pair may be split across tokens.
         """
+        if not isinstance(tokens, Iterable | AsyncIterable):
+            raise TypeError(f"tokens must be an iterable of str, not {type(tokens).__name__}")
         sent = await self._api.call("POST", f"{self._path}/messages", present(text="", streaming=True, **options))
         return await write_streaming(self._api, self._message(sent["seq"]), tokens)
 

@@ -3,6 +3,7 @@
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import ExitStack
 from dataclasses import dataclass, field
 from time import monotonic
 from typing import TypeVar
@@ -10,8 +11,10 @@ from typing import TypeVar
 import httpx
 
 from ._errors import QuorateError, amended, error_of, is_temporary
-from ._leader import record_role, watch_leader
+from ._lanes import Lane
+from ._leader import LeaderWatch, record_role
 from ._nodes import Node, Nodes, backoff_s
+from ._patience import Patience
 
 T = TypeVar("T")
 log = logging.getLogger("quorate")
@@ -25,6 +28,7 @@ CHECKED_BEFORE_THE_KEY = (400, 401, 405, 413, 415)
 NODE_ERRORS = ("no_leader", "not_ready", "shutting_down")
 # The time in which an upload makes progress is added to its deadline, for at most this many attempts.
 UPLOADS_MAX = 5
+WAITED_IN_CLIENT = "the deadline has passed while the request waited inside the client"
 
 
 @dataclass
@@ -44,16 +48,25 @@ class Request:
     repeatable: bool = True
     streams_response: bool = False
     """If true, the time limits end with the response's headers, and the caller closes the response."""
+    lane: Lane = "call"
 
 
 class Transport:
     def __init__(self, nodes: Nodes, http: httpx.AsyncClient) -> None:
         self.nodes = nodes
         self.http = http
+        self._watches = {
+            (node, is_long_poll): LeaderWatch(http, node, nodes.all, is_long_poll)
+            for node in nodes.all
+            for is_long_poll in (False, True)
+        }
 
     async def send(self, request: Request) -> tuple[httpx.Response, Node]:
         deadline = monotonic() + request.deadline_s + request.wait_s
-        last, uncertain, attempts = QuorateError({"detail": "every node has failed recently"}), False, 0
+        detail = "every node has failed recently" if self.nodes.choose().not_before > monotonic() else WAITED_IN_CLIENT
+        last, uncertain, attempts = QuorateError({"detail": detail}), False, 0
+        # A request that stays open for long would keep its slot from the others.
+        lane: Lane = "direct" if request.wait_s or request.upload else request.lane
 
         def progressed(seconds: float) -> None:
             nonlocal deadline
@@ -63,8 +76,20 @@ class Transport:
             if node.not_before > monotonic():
                 await asyncio.sleep(node.not_before - monotonic())
                 continue
-            attempts += 1
-            result = await self._attempt(node, request, deadline - monotonic(), progressed)
+            failures = node.failures
+            if not await node.lanes.enter(lane, deadline - monotonic()):
+                break
+            try:
+                # The node may have failed during the wait.
+                if node.failures > failures or not node.not_before <= monotonic() < deadline:
+                    continue
+                attempts += 1
+                result = await self._attempt(node, request, deadline - monotonic(), progressed)
+            finally:
+                node.lanes.leave(lane)
+            if result is None:
+                uncertain |= request.method != "GET"
+                break
             if isinstance(result, httpx.Response):
                 self.nodes.succeeded(node)
                 return result, node
@@ -91,15 +116,14 @@ class Transport:
 
     async def _attempt(
         self, node: Node, request: Request, left_s: float, progressed: Callable[[float], None]
-    ) -> httpx.Response | QuorateError:
+    ) -> httpx.Response | QuorateError | None:
+        """Returns None if the deadline has come before the node had a fair time to answer."""
+        full_s = min(request.attempt_s, request.deadline_s)
+        patience = Patience(full_s + request.wait_s)
         response_s = min(request.attempt_s, left_s)
-        limit_s = min(response_s + request.wait_s, left_s)
         node_ms = min(round(max(response_s - GRACE_S, response_s / 2, 0.001) * 1000), NODE_TIMEOUT_MS_MAX)
         # Only a request that is safe and cheap to repeat is given up when the leader changes.
         may_abandon = request.repeatable and request.upload is None
-        watcher = None
-        if may_abandon and node.leader_id is not None:
-            watcher = asyncio.create_task(watch_leader(self.http, node, self.nodes.all, request.wait_s > 0))
 
         async def chunks(upload: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
             began = monotonic()
@@ -107,11 +131,17 @@ class Transport:
                 yield chunk
                 progressed(monotonic() - began)
                 began = monotonic()
+                patience.renew()
                 if not timeout.expired():
-                    timeout.reschedule(asyncio.get_running_loop().time() + limit_s)
+                    timeout.reschedule(asyncio.get_running_loop().time() + left_s)
 
+        watching = ExitStack()
+        if may_abandon and node.leader_id is not None:
+            watching.enter_context(self._watches[node, request.wait_s > 0].waiting())
+        sent_at = monotonic()
         try:
-            async with node.timeout(limit_s) if may_abandon else asyncio.timeout(limit_s) as timeout:
+            async with node.timeout(left_s) if may_abandon else asyncio.timeout(left_s) as timeout:
+                patience.start(timeout)
                 outgoing = self.http.build_request(
                     request.method,
                     node.url + request.target,
@@ -127,15 +157,20 @@ class Transport:
                     await response.aread()
                 finally:
                     await response.aclose()
-                return error_of(response)
+                problem = error_of(response)
+                # The node got only the short rest of the deadline as its time-out.
+                is_rushed = problem.code == "commit_unknown" and left_s < full_s / 2
+                return None if is_rushed and monotonic() - sent_at >= node_ms / 1000 else problem
         except TimeoutError:
+            if not patience.is_half_spent and monotonic() - sent_at >= left_s:
+                return None
             return QuorateError({"detail": "no answer in time", "outcome": "unknown"})
         except httpx.RequestError as error:
             outcome = "not_applied" if isinstance(error, httpx.ConnectError) else "unknown"
             return QuorateError({"detail": str(error) or type(error).__name__, "outcome": outcome})
         finally:
-            if watcher:
-                watcher.cancel()
+            patience.stop()
+            watching.close()
 
 
 def _is_final(error: QuorateError) -> bool:

@@ -1,9 +1,11 @@
 """Writes a streaming message from an iterator of text."""
 
 import asyncio
+import codecs
 import logging
 from collections.abc import AsyncGenerator, AsyncIterable, Iterable
 from contextlib import suppress
+from time import monotonic
 from typing import cast
 
 from . import models
@@ -12,6 +14,8 @@ from ._errors import QuorateError
 from ._threads import iterate_in_thread
 from ._transport import log
 
+Tokens = Iterable[str | None] | AsyncIterable[str | None]
+
 TEXT_BYTES_MAX = 64 * 1024
 # The shortest time between two appends. Nodes pass text on less often than this.
 APPEND_INTERVAL_S = 0.1
@@ -19,7 +23,7 @@ APPEND_INTERVAL_S = 0.1
 IDLE_INTERVAL_S = 1.0
 
 
-async def write_streaming(api: Api, path: str, tokens: Iterable[str] | AsyncIterable[str]) -> models.Message:
+async def write_streaming(api: Api, path: str, tokens: Tokens) -> models.Message:
     """Appends the tokens to the message at `path`, and finishes it with the whole text."""
     text, grown = bytearray(), asyncio.Event()
     # Separate tasks keep a silent iterator from delaying a stop, and a lost node from delaying the iterator.
@@ -35,18 +39,24 @@ async def write_streaming(api: Api, path: str, tokens: Iterable[str] | AsyncIter
     return cast(models.Message, await api.call("PATCH", path, {"text": text.decode(), "streaming": False}))
 
 
-async def _read(tokens: Iterable[str] | AsyncIterable[str], text: bytearray, grown: asyncio.Event) -> None:
+async def _read(tokens: Tokens, text: bytearray, grown: asyncio.Event) -> None:
     """Adds tokens to `text` until they end or the text is full."""
     iterator = aiter(tokens) if isinstance(tokens, AsyncIterable) else iterate_in_thread(tokens)
+    # The decoder keeps the first half of a surrogate pair until the next token, and replaces a lone half.
+    decoder = codecs.getincrementaldecoder("utf-16-le")("replace")
     try:
         async for token in iterator:
-            text += token.encode()
-            grown.set()
+            if not isinstance(token, str | None):
+                raise TypeError(f"a token must be a str or None, not {type(token).__name__}")
+            if token:
+                text += decoder.decode(token.encode("utf-16-le", "surrogatepass")).encode()
+                grown.set()
             if len(text) >= TEXT_BYTES_MAX:
-                del text[_boundary(text, TEXT_BYTES_MAX) :]
-                return
+                break
             # An iterator that never waits would block the event loop.
             await asyncio.sleep(0)
+        text += decoder.decode(b"", final=True).encode()
+        del text[_boundary(text, TEXT_BYTES_MAX) :]
     finally:
         if isinstance(iterator, AsyncGenerator):
             await iterator.aclose()
@@ -54,15 +64,16 @@ async def _read(tokens: Iterable[str] | AsyncIterable[str], text: bytearray, gro
 
 async def _append(api: Api, path: str, text: bytearray, grown: asyncio.Event) -> None:
     """Sends what the node lacks of `text`, until a reader asks to stop."""
-    received = 0
+    received, appends = 0, api.in_lane("append")
     while True:
         if received == len(text):
             grown.clear()
             with suppress(TimeoutError):
                 async with asyncio.timeout(IDLE_INTERVAL_S):
                     await grown.wait()
+        body, sent_at = {"offset": received, "text": text[received:].decode()}, monotonic()
         try:
-            answer = await api.call("POST", f"{path}/append", {"offset": received, "text": text[received:].decode()})
+            answer = await appends.call("POST", f"{path}/append", body)
         except QuorateError as error:
             if error.status in (401, 403, 404) or await _is_redacted(api, path, error):
                 raise
@@ -75,7 +86,8 @@ async def _append(api: Api, path: str, text: bytearray, grown: asyncio.Event) ->
         if answer["stop"]:
             return
         received = _boundary(text, answer["received"])
-        await asyncio.sleep(APPEND_INTERVAL_S)
+        # A slow append means that the client or the node is busy. Fewer and larger appends relieve both.
+        await asyncio.sleep(min(max(monotonic() - sent_at, APPEND_INTERVAL_S), IDLE_INTERVAL_S))
 
 
 async def _is_redacted(api: Api, path: str, error: QuorateError) -> bool:
