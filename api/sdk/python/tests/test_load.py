@@ -9,7 +9,7 @@ import httpx
 import pytest
 from quorate import AsyncQuorate, QuorateError, _consumer, _leader, _lock
 from quorate._connections import Connections
-from quorate._lanes import IN_FLIGHT_MAX
+from quorate._in_flight import IN_FLIGHT_MAX
 
 from support import URLS, WAIT_S
 

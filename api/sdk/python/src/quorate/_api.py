@@ -10,7 +10,7 @@ from typing import Any
 import httpx
 
 from ._errors import QuorateError
-from ._lanes import Lane
+from ._in_flight import RequestKind
 from ._nodes import Node
 from ._paths import Query, with_query
 from ._routes import WITHOUT_KEY, WITHOUT_LOCK
@@ -62,10 +62,10 @@ class Api:
     deadline_s: float
     attempt_s: float
     if_lock: str | None = None
-    lane: Lane = "call"
+    kind: RequestKind = "call"
 
-    def in_lane(self, lane: Lane) -> "Api":
-        return replace(self, lane=lane)
+    def with_kind(self, kind: RequestKind) -> "Api":
+        return replace(self, kind=kind)
 
     def within(self, seconds: float) -> "Api":
         """Returns a copy with a short deadline. If one node is silent, half of the time remains for another."""
@@ -108,7 +108,7 @@ class Api:
         method, query = method.upper(), query or {}
         route = f"{method} {path.partition('?')[0]}"
         fields = body if isinstance(body, Mapping) else {}
-        request = Request(method, with_query(path, query), self.deadline_s, self.attempt_s, lane=self.lane)
+        request = Request(method, with_query(path, query), self.deadline_s, self.attempt_s, kind=self.kind)
         request.wait_s = float(fields.get("wait_ms", query.get("wait_ms")) or 0) / 1000
         request.repeatable = not _never_repeated.fullmatch(route)
         if body is not None:

@@ -24,7 +24,7 @@ def default_http() -> httpx.AsyncClient:
 
 
 class Connections(httpx.AsyncBaseTransport):
-    """Never makes a request wait. Lanes limit the requests in flight."""
+    """Never makes a request wait. `InFlight` limits the requests in flight."""
 
     def __init__(self) -> None:
         self._tls = httpx.create_ssl_context()

@@ -55,7 +55,7 @@ class Consumer:
         stopping: asyncio.Event,
     ) -> None:
         # The loop's requests must not wait behind those of its handlers.
-        self._api = api.in_lane("direct")
+        self._api = api.with_kind("unlimited")
         self._path, self._handler, self._held_max, self._stopping = path, handler, held_max, stopping
         self._on_lost = on_lost or (lambda lost: log.error("%s has lost changes: %s", path, lost))
         self._visibility_ms = 0

@@ -98,7 +98,7 @@ async def _keep(api: Api, lock: Lock, ttl_s: float) -> None:
 
 async def _renew(api: Api, lock: Lock, ttl_s: float) -> None:
     # Renewing is safe to repeat. With an idempotency key, a retry would report the time of the first attempt.
-    request = api.in_lane("direct").build("POST", f"{_path(lock.name)}/renew", {"token": lock.token})
+    request = api.with_kind("unlimited").build("POST", f"{_path(lock.name)}/renew", {"token": lock.token})
     request.headers.pop("idempotency-key", None)
     sent_at = monotonic()
     try:
@@ -110,7 +110,7 @@ async def _renew(api: Api, lock: Lock, ttl_s: float) -> None:
 
 async def _release(api: Api, lock: Lock, ttl_s: float) -> str | None:
     """Returns the reason if the lock was already lost. If no node answers, the lock expires by itself."""
-    api = api.in_lane("direct").within(min(ttl_s, api.deadline_s))
+    api = api.with_kind("unlimited").within(min(ttl_s, api.deadline_s))
     try:
         await api.call("DELETE", _path(lock.name), query={"token": lock.token})
     except QuorateError as error:

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from time import monotonic
 from urllib.parse import urlsplit
 
-from ._lanes import Lanes
+from ._in_flight import InFlight
 
 # The first pause is short, because a cluster replaces its leader within a few hundred milliseconds.
 PAUSE_MIN_S = 0.01
@@ -27,7 +27,7 @@ class Node:
     not_before: float = 0
     leader_id: str | None = None
     """The node's id, if its last response said that it leads."""
-    lanes: Lanes = field(default_factory=Lanes)
+    in_flight: InFlight = field(default_factory=InFlight)
     _waits: set[asyncio.Timeout] = field(default_factory=set)
 
     def failed(self, pause_s: float = 0) -> None:

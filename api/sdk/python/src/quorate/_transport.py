@@ -11,10 +11,10 @@ from typing import TypeVar
 import httpx
 
 from ._errors import QuorateError, amended, error_of, is_temporary
-from ._lanes import Lane
+from ._in_flight import RequestKind
 from ._leader import LeaderWatch, record_role
 from ._nodes import Node, Nodes, backoff_s
-from ._patience import Patience
+from ._response_timer import ResponseTimer
 
 T = TypeVar("T")
 log = logging.getLogger("quorate")
@@ -48,7 +48,7 @@ class Request:
     repeatable: bool = True
     streams_response: bool = False
     """If true, the time limits end with the response's headers, and the caller closes the response."""
-    lane: Lane = "call"
+    kind: RequestKind = "call"
 
 
 class Transport:
@@ -66,7 +66,7 @@ class Transport:
         detail = "every node has failed recently" if self.nodes.choose().not_before > monotonic() else WAITED_IN_CLIENT
         last, uncertain, attempts = QuorateError({"detail": detail}), False, 0
         # A request that stays open for long would keep its slot from the others.
-        lane: Lane = "direct" if request.wait_s or request.upload else request.lane
+        kind: RequestKind = "unlimited" if request.wait_s or request.upload else request.kind
 
         def progressed(seconds: float) -> None:
             nonlocal deadline
@@ -77,7 +77,7 @@ class Transport:
                 await asyncio.sleep(node.not_before - monotonic())
                 continue
             failures = node.failures
-            if not await node.lanes.enter(lane, deadline - monotonic()):
+            if not await node.in_flight.enter(kind, deadline - monotonic()):
                 break
             try:
                 # The node may have failed during the wait.
@@ -86,7 +86,7 @@ class Transport:
                 attempts += 1
                 result = await self._attempt(node, request, deadline - monotonic(), progressed)
             finally:
-                node.lanes.leave(lane)
+                node.in_flight.leave(kind)
             if result is None:
                 uncertain |= request.method != "GET"
                 break
@@ -119,7 +119,7 @@ class Transport:
     ) -> httpx.Response | QuorateError | None:
         """Returns None if the deadline has come before the node had a fair time to answer."""
         full_s = min(request.attempt_s, request.deadline_s)
-        patience = Patience(full_s + request.wait_s)
+        timer = ResponseTimer(full_s + request.wait_s)
         response_s = min(request.attempt_s, left_s)
         node_ms = min(round(max(response_s - GRACE_S, response_s / 2, 0.001) * 1000), NODE_TIMEOUT_MS_MAX)
         # Only a request that is safe and cheap to repeat is given up when the leader changes.
@@ -131,7 +131,7 @@ class Transport:
                 yield chunk
                 progressed(monotonic() - began)
                 began = monotonic()
-                patience.renew()
+                timer.renew()
                 if not timeout.expired():
                     timeout.reschedule(asyncio.get_running_loop().time() + left_s)
 
@@ -141,7 +141,7 @@ class Transport:
         sent_at = monotonic()
         try:
             async with node.timeout(left_s) if may_abandon else asyncio.timeout(left_s) as timeout:
-                patience.start(timeout)
+                timer.start(timeout)
                 outgoing = self.http.build_request(
                     request.method,
                     node.url + request.target,
@@ -162,14 +162,14 @@ class Transport:
                 is_rushed = problem.code == "commit_unknown" and left_s < full_s / 2
                 return None if is_rushed and monotonic() - sent_at >= node_ms / 1000 else problem
         except TimeoutError:
-            if not patience.is_half_spent and monotonic() - sent_at >= left_s:
+            if not timer.is_half_spent and monotonic() - sent_at >= left_s:
                 return None
             return QuorateError({"detail": "no answer in time", "outcome": "unknown"})
         except httpx.RequestError as error:
             outcome = "not_applied" if isinstance(error, httpx.ConnectError) else "unknown"
             return QuorateError({"detail": str(error) or type(error).__name__, "outcome": outcome})
         finally:
-            patience.stop()
+            timer.stop()
             watching.close()
 
 

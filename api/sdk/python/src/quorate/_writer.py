@@ -64,7 +64,7 @@ async def _read(tokens: Tokens, text: bytearray, grown: asyncio.Event) -> None:
 
 async def _append(api: Api, path: str, text: bytearray, grown: asyncio.Event) -> None:
     """Sends what the node lacks of `text`, until a reader asks to stop."""
-    received, appends = 0, api.in_lane("append")
+    received, appends = 0, api.with_kind("append")
     while True:
         if received == len(text):
             grown.clear()

@@ -5,7 +5,7 @@ import asyncio
 STEPS = 10
 
 
-class Patience:
+class ResponseTimer:
     """Ends a time-out after `seconds` in which the event loop was able to read an answer.
 
     The time passes in steps. A loop that is blocked or overloaded loses one step, however late it runs.

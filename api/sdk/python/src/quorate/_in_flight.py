@@ -7,20 +7,20 @@ late, including those that keep a lease. So requests wait here, where waiting co
 import asyncio
 from typing import Literal
 
-Lane = Literal["call", "append", "direct"]
-"""`direct` has no limit. It is for requests that keep a lease, and for those that may stay open for long."""
+RequestKind = Literal["call", "append", "unlimited"]
+"""`unlimited` is for requests that keep a lease, and for those that may stay open for long."""
 
-# Further requests of a lane wait in order, until their deadline.
-IN_FLIGHT_MAX: dict[Lane, int] = {"call": 16, "append": 8}
+# Further requests of a kind wait in order, until their deadline.
+IN_FLIGHT_MAX: dict[RequestKind, int] = {"call": 16, "append": 8}
 
 
-class Lanes:
+class InFlight:
     def __init__(self) -> None:
-        self._slots = {lane: asyncio.Semaphore(count) for lane, count in IN_FLIGHT_MAX.items()}
+        self._slots = {kind: asyncio.Semaphore(count) for kind, count in IN_FLIGHT_MAX.items()}
 
-    async def enter(self, lane: Lane, within_s: float) -> bool:
+    async def enter(self, kind: RequestKind, within_s: float) -> bool:
         """Returns whether the request has got a slot in time. If so, it must `leave`."""
-        if slots := self._slots.get(lane):
+        if slots := self._slots.get(kind):
             try:
                 async with asyncio.timeout(within_s):
                     await slots.acquire()
@@ -28,6 +28,6 @@ class Lanes:
                 return False
         return True
 
-    def leave(self, lane: Lane) -> None:
-        if slots := self._slots.get(lane):
+    def leave(self, kind: RequestKind) -> None:
+        if slots := self._slots.get(kind):
             slots.release()
