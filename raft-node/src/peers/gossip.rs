@@ -79,7 +79,9 @@ pub(crate) async fn send_gossip<S: StateStore>(core: Arc<NodeCore<S>>) {
     let mut waiting = waiting.expect("this task is started only once");
     let mut semaphores: BTreeMap<u64, Arc<Semaphore>> = BTreeMap::new();
     while let Some(first) = waiting.recv().await {
-        tokio::time::sleep(BATCH_DELAY).await;
+        if waiting.len() < BATCH_MAX {
+            tokio::time::sleep(BATCH_DELAY).await;
+        }
         let rest = std::iter::from_fn(|| waiting.try_recv().ok()).take(BATCH_MAX - 1);
         let messages: Vec<Addressed> = std::iter::once(first).chain(rest).collect();
         if core.applied.borrow().version < CLUSTER_VERSION_MIN {

@@ -8,6 +8,7 @@ use super::{Edited, Message, Record, Redacted, User, schema};
 
 /// Each field is named after one of [`super::CHANGE_EVENTS`] and describes its `data`.
 #[derive(Debug, JsonSchema)]
+#[non_exhaustive]
 pub struct ChangeData {
     pub message: Message,
     pub edit: Edited,
@@ -29,6 +30,7 @@ pub struct ChangeData {
 }
 
 #[derive(Debug, JsonSchema)]
+#[non_exhaustive]
 pub struct RoomDeletion {
     #[schemars(with = "schema::Name")]
     pub room: String,
@@ -37,6 +39,7 @@ pub struct RoomDeletion {
 
 /// The seqs up to which a member has received and read the room's messages.
 #[derive(Debug, JsonSchema)]
+#[non_exhaustive]
 pub struct ReceiptChange {
     #[schemars(with = "schema::Name")]
     pub room: String,
@@ -51,12 +54,14 @@ pub struct ReceiptChange {
 /// The user's current profile, or a notice that the user was deleted.
 #[derive(Debug, JsonSchema)]
 #[serde(untagged)]
+#[non_exhaustive]
 pub enum UserChange {
     Changed(Box<User>),
     Deleted(UserDeletion),
 }
 
 #[derive(Debug, JsonSchema)]
+#[non_exhaustive]
 pub struct UserDeletion {
     pub user_id: u64,
     /// Always `true`.
@@ -65,6 +70,7 @@ pub struct UserDeletion {
 
 /// A private part of a user's account has changed.
 #[derive(Debug, JsonSchema)]
+#[non_exhaustive]
 pub struct AccountChange {
     pub user_id: u64,
     /// `sessions`, `data` or `invitations`.
@@ -73,17 +79,20 @@ pub struct AccountChange {
 
 /// An object without known fields.
 #[derive(Debug, JsonSchema)]
+#[non_exhaustive]
 pub struct NoData {}
 
 /// The record's current value, or a notice that it was deleted.
 #[derive(Debug, JsonSchema)]
 #[serde(untagged)]
+#[non_exhaustive]
 pub enum RecordChange {
     Changed(Box<Record>),
     Deleted(RecordDeletion),
 }
 
 #[derive(Debug, JsonSchema)]
+#[non_exhaustive]
 pub struct RecordDeletion {
     #[schemars(with = "schema::Name")]
     pub collection: String,
@@ -94,18 +103,21 @@ pub struct RecordDeletion {
 }
 
 #[derive(Debug, JsonSchema)]
+#[non_exhaustive]
 pub struct LockChange {
     #[schemars(with = "schema::Name")]
     pub lock: String,
 }
 
 #[derive(Debug, JsonSchema)]
+#[non_exhaustive]
 pub struct ElectionChange {
     #[schemars(with = "schema::Name")]
     pub election: String,
 }
 
 #[derive(Debug, JsonSchema)]
+#[non_exhaustive]
 pub struct ServiceChange {
     #[schemars(with = "schema::Name")]
     pub service: String,

@@ -2990,7 +2990,7 @@ export interface components {
             rev: number;
             room: string;
             seq: number;
-            /** @description `true` while a streaming message grows, and `false` in the one event that ends it. */
+            /** @description `true` while a streaming message grows, and `false` in the event that finishes or interrupts it. */
             streaming?: boolean;
             /** @description The message's text when the event is delivered. Absent if the message has since been redacted. */
             text?: string;

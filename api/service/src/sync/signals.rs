@@ -19,6 +19,7 @@ pub(crate) const RATE: Rate = Rate {
 };
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Signal {
     pub room: String,
     /// Set by [`Service::signal`].
@@ -27,6 +28,18 @@ pub struct Signal {
     pub to: Option<String>,
     /// A JSON value as text.
     pub data: Option<String>,
+}
+
+impl Signal {
+    pub fn new(room: String, type_: String, to: Option<String>, data: Option<String>) -> Self {
+        Self {
+            room,
+            sender: String::new(),
+            type_,
+            to,
+            data,
+        }
+    }
 }
 
 impl Service {

@@ -36,10 +36,17 @@ const RETRY_AFTER: Duration = Duration::from_millis(250);
 
 /// A streaming message, as its writer names it.
 #[derive(Debug, Clone)]
+#[non_exhaustive]
 pub struct Target {
     pub caller: Caller,
     pub room: String,
     pub seq: Seq,
+}
+
+impl Target {
+    pub fn new(caller: Caller, room: String, seq: Seq) -> Self {
+        Self { caller, room, seq }
+    }
 }
 
 type Key = (RoomId, Seq);

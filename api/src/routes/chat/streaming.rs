@@ -65,11 +65,7 @@ async fn append(call: Call) -> Result<Response, Problem> {
     chunk.check().map_err(Problem::refused)?;
     let intent = call.ephemeral_intent()?;
     let (room, seq) = (call.name("room")?, call.seq("seq")?);
-    let target = Target {
-        caller: intent.caller()?,
-        room,
-        seq,
-    };
+    let target = Target::new(intent.caller()?, room, seq);
     let appended = call.app.service.append(target, chunk, intent.options.deadline).await?;
     reply::json(StatusCode::OK, &appended)
 }
@@ -87,13 +83,7 @@ async fn signal(call: Call) -> Result<Response, Problem> {
     names::check_length("type", &type_, KIND_BYTES_MAX).map_err(Problem::refused)?;
     checks::optional(to.as_deref(), |to| names::check("to", to))?;
     let intent = call.ephemeral_intent()?;
-    let signal = Signal {
-        room: call.name("room")?,
-        sender: String::new(),
-        type_,
-        to,
-        data,
-    };
+    let signal = Signal::new(call.name("room")?, type_, to, data);
     call.app
         .signal(&intent.caller()?, signal, intent.options.deadline)
         .await?;

@@ -129,7 +129,7 @@ impl SocketSession {
             FrameRequest::Ping => return Ok(Admitted::Answer(Box::new(SocketAnswer::Pong { id }))),
             FrameRequest::Follow(request) => return Ok(Admitted::Follow { id, request }),
             FrameRequest::Append { room, seq, chunk } => {
-                ("append", Work::Append(Target { caller, room, seq }, chunk), None)
+                ("append", Work::Append(Target::new(caller, room, seq), chunk), None)
             }
             FrameRequest::Send(send) => {
                 let SendRequest {

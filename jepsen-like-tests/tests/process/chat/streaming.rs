@@ -29,8 +29,8 @@ async fn the_command_line_streams_its_input_until_a_reader_stops_it() {
     let position = prepare(&cluster, 1).await.unwrap();
     let feed = Call::get(format!("/v1/stream?with=deltas&position={position}")).as_user("reader-0");
     let mut feed = cluster.stream(1, feed).await.unwrap().unwrap();
-    let mut command = cluster.cli(&["send", "answers", "-", "--stream", "--as", "assistant"]);
-    let mut child = command.stdin(Stdio::piped()).spawn().unwrap();
+    let args = ["send", "answers", "-", "--stream", "--as=assistant", "--client-id=a"];
+    let mut child = cluster.cli(&args).stdin(Stdio::piped()).spawn().unwrap();
     let mut input = child.stdin.take().unwrap();
     // The first piece ends inside a character.
     let (first, second) = "tea 茶".as_bytes().split_at(5);
@@ -43,6 +43,9 @@ async fn the_command_line_streams_its_input_until_a_reader_stops_it() {
     cluster.expect(2, stop, 204).await.unwrap();
     let output = finish(child, WAIT_LIMIT).await.unwrap();
     assert_eq!(output.code, Some(0), "{output:?}");
+    // A repeat leaves the finished message as it is.
+    let repeat = cluster.cli(&args).stdin(Stdio::null()).spawn().unwrap();
+    assert_eq!(finish(repeat, WAIT_LIMIT).await.unwrap().stdout, output.stdout);
     let message = cluster.expect(3, Call::get("/v1/rooms/answers/messages/1"), 200).await;
     let message = message.unwrap().json().unwrap();
     assert_eq!(

@@ -172,7 +172,10 @@ impl Rules for PutGroup {
                 Some(who.id)
             }
         };
-        if bot.is_some() {
+        if let Some(bot) = bot {
+            if bot != who.id && !who.is_admin() {
+                return Err(QueueRefusal::GroupOfBot.into());
+            }
             bots::check_selector(&read, who, &self.wanted)?;
         }
         let mut filter = self.wanted.filter(&read)?;

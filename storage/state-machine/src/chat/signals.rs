@@ -8,6 +8,7 @@ use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, Row};
+use crate::engine::version::STREAMING;
 use crate::ids::{RoomId, UserId};
 use crate::names;
 
@@ -56,6 +57,10 @@ impl TypedQuery for RouteSignal {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<SignalRoute, Stop> {
+        let (needed, version) = (STREAMING, read.version()?);
+        if version < needed {
+            return Err(Refusal::VersionTooLow { needed, version }.into());
+        }
         let found = read.require_room(who, &self.room)?;
         read.check_room_access(who, &self.room, &found)?;
         let room = found.room;

@@ -166,6 +166,14 @@ impl Filter {
         }
     }
 
+    /// Returns whether the change is in a room that the group's bot may not read.
+    fn is_hidden<V: View + ?Sized>(&self, read: &Reader<'_, V>, rev: Revision, change: Touched) -> Result<bool, Fatal> {
+        match (self.bot.0, room_of(change)) {
+            (Some(bot), Some(room)) => Ok(!bots::is_member(read, bot, room, rev)?),
+            _ => Ok(false),
+        }
+    }
+
     /// Returns whether a change that matches is still left out, because of what the state says about it.
     fn leaves_out<V: View + ?Sized>(
         &self,
@@ -173,8 +181,8 @@ impl Filter {
         rev: Revision,
         change: Touched,
     ) -> Result<bool, Fatal> {
-        if let (Some(bot), Some(room)) = (self.bot.0, room_of(change))
-            && (!bots::is_member(read, bot, room, rev)? || bots::is_own(read, bot, change)?)
+        if let Some(bot) = self.bot.0
+            && bots::is_own(read, bot, change)?
         {
             return Ok(true);
         }
@@ -314,7 +322,7 @@ fn scan_revision<V: View + ?Sized>(
     for &part in parts {
         let begin = end;
         end += user_feed::index_count(&part);
-        if end <= seen || !filter.matches_room(part) {
+        if end <= seen || !filter.matches_room(part) || filter.is_hidden(read, whole.revision, part)? {
             continue;
         }
         let Some(kind) = kind_of(read, whole.revision, part)?.filter(|kind| filter.matches_kind(*kind)) else {

@@ -60,7 +60,7 @@ pub struct Edited {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Attributes")]
     pub attributes: Option<Attributes>,
-    /// `true` while a streaming message grows, and `false` in the one event that ends it.
+    /// `true` while a streaming message grows, and `false` in the event that finishes or interrupts it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "bool")]
     pub streaming: Option<bool>,

@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::client::Client;
 use crate::error::Error;
+use crate::reading::Level;
 use crate::wire::{Append, Message, MessagePatch, Post};
 
 /// The API's limit on the text of a message.
@@ -21,7 +22,8 @@ const IDLE_INTERVAL: Duration = Duration::from_secs(2);
 impl Client {
     /// Sends a message that grows by each piece of `text`, and returns it when it is finished. It ends early if a reader
     /// asks it to stop, or when it has 64 KiB; the rest of `text` is then not read. A lost node only delays what
-    /// readers see. If this future is dropped, the message is interrupted a minute later.
+    /// readers see. If this future is dropped, the message is interrupted a minute later. If the message with the post's
+    /// `client_id` is finished already, it is returned unchanged.
     ///
     /// # Errors
     /// Fails if the message cannot be started or finished, for example because it was redacted meanwhile.
@@ -37,6 +39,12 @@ impl Client {
         };
         let seq = self.post(room, &start).await?.seq;
         let client = &self.without_call_options();
+        if post.client_id.is_some() {
+            let earlier = client.message(room, seq, Level::Linearizable).await?;
+            if earlier.streaming != Some(true) && !earlier.interrupted {
+                return Ok(earlier);
+            }
+        }
         let (mut pieces, mut appending) = (pin!(text), pin!(Fuse::terminated()));
         let (mut text, mut received, mut appended_at) = (start.text, post.text.len(), Instant::now());
         while text.len() < TEXT_BYTES_MAX {

@@ -451,7 +451,9 @@ impl Index {
                 continue;
             };
             known.senders.retain(|sender| {
-                match sender.extras.wants(event) && sender.channel.capacity() > STEPS_MAX / 2 {
+                let bytes = sender.bytes.load(Ordering::Relaxed) + batch.bytes;
+                let fits = event == Ephemeral::Presence || bytes <= QUEUE_BYTES_MAX / 2;
+                match sender.extras.wants(event) && fits && sender.channel.capacity() > STEPS_MAX / 2 {
                     true => sender.try_send(&batch),
                     false => event != Ephemeral::Presence,
                 }
@@ -673,6 +675,18 @@ mod tests {
         assert!(receiver.try_recv().is_ok() && receiver.try_recv().is_ok());
         take(&mut index, vec![large(46, STEP_BYTES_MAX)], at(46));
         assert!(!index.has_room(RoomId(1)));
+    }
+
+    #[test]
+    fn a_slow_listener_misses_large_events_that_are_not_stored_and_keeps_its_queue() {
+        let mut index = index();
+        let mut receiver = index.listen(USER, Extras::default());
+        for _ in 0..8 {
+            let data = Bytes::from(vec![0; QUEUE_BYTES_MAX / 4]);
+            index.emit_ephemeral(Recipients::User(USER), &[], Ephemeral::Typing, data);
+        }
+        assert_eq!(index.present(), [USER]);
+        assert_eq!(std::iter::from_fn(|| receiver.try_recv().ok()).count(), 2);
     }
 
     #[test]

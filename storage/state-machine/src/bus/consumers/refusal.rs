@@ -50,6 +50,7 @@ pub enum QueueRefusal {
     BotHasGroup {
         group: String,
     },
+    GroupOfBot,
 }
 
 impl QueueRefusal {
@@ -60,6 +61,7 @@ impl QueueRefusal {
             | Self::TooManyOwnHooks { .. }
             | Self::TooManyIncoming { .. }
             | Self::BotHasGroup { .. }
+            | Self::GroupOfBot
             | Self::WindowFull { .. } => Code::Conflict,
             Self::ChangesGone { .. } => Code::PositionExpired,
             Self::NotTheRunner | Self::OwnersOnly { .. } | Self::NotForBots | Self::NotABot | Self::NotTheBotsGroup => {
@@ -106,6 +108,9 @@ impl QueueRefusal {
             }
             Self::BotHasGroup { group } => {
                 format!("a bot can have one group, and yours is \"{group}\": go on with it, or delete it first")
+            }
+            Self::GroupOfBot => {
+                "this is the group of a bot, and gets only the bot's rooms: choose another name".to_owned()
             }
             Self::NoIncoming => "there is no such incoming hook".to_owned(),
             Self::TooManyIncoming { incoming_max } => {
