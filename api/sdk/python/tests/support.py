@@ -7,7 +7,7 @@ import uuid
 from pathlib import Path
 
 import httpx
-from quorate._connections import Connections
+from quorate._http.connections import Connections
 
 REPOSITORY = Path(__file__).parents[4]
 ROOT_TOKEN = os.environ["QUORATE_ROOT_TOKEN"]

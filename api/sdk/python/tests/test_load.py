@@ -8,8 +8,8 @@ from collections import Counter
 import httpx
 import pytest
 from quorate import AsyncQuorate, QuorateError, _consumer, _leader, _lock
-from quorate._connections import Connections
-from quorate._in_flight import IN_FLIGHT_MAX
+from quorate._http.connections import Connections
+from quorate._http.in_flight import IN_FLIGHT_MAX
 
 from support import URLS, WAIT_S
 

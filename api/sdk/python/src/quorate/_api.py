@@ -10,7 +10,7 @@ from typing import Any
 import httpx
 
 from ._errors import QuorateError
-from ._in_flight import RequestKind
+from ._http.in_flight import RequestKind
 from ._nodes import Node
 from ._paths import Query, with_query
 from ._routes import WITHOUT_KEY, WITHOUT_LOCK

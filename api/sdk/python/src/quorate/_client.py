@@ -10,11 +10,11 @@ import httpx
 
 from . import models
 from ._api import Api, Caller, present
-from ._connections import default_http
 from ._errors import QuorateError
 from ._feed import follow_changes, follow_feed
 from ._files import AsyncFiles
 from ._group import AsyncGroup
+from ._http.connections import default_http
 from ._lock import Lock, hold
 from ._nodes import Nodes
 from ._paths import Query, segment

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from time import monotonic
 from urllib.parse import urlsplit
 
-from ._in_flight import InFlight
+from ._http.in_flight import InFlight
 
 # The first pause is short, because a cluster replaces its leader within a few hundred milliseconds.
 PAUSE_MIN_S = 0.01

@@ -11,10 +11,10 @@ from typing import TypeVar
 import httpx
 
 from ._errors import QuorateError, amended, error_of, is_temporary
-from ._in_flight import RequestKind
+from ._http.in_flight import RequestKind
+from ._http.response_timer import ResponseTimer
 from ._leader import LeaderWatch, record_role
 from ._nodes import Node, Nodes, backoff_s
-from ._response_timer import ResponseTimer
 
 T = TypeVar("T")
 log = logging.getLogger("quorate")
