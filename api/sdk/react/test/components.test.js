@@ -211,6 +211,13 @@ test(`the list follows ${ROOMS} rooms over one connection, and opens one`, async
     ),
   );
   const page = await app.open(t, "inbox", "gus");
+  // Leave the page and load it again, so that all its streams are counted.
+  const [url, streams] = [page.url(), new Set()];
+  await page.goto("about:blank");
+  page.on("request", (request) => request.url().includes("/v1/stream") && streams.add(request));
+  page.on("requestfailed", (request) => streams.delete(request));
+  page.on("requestfinished", (request) => streams.delete(request));
+  await page.goto(url);
   const items = page.getByRole("navigation").getByRole("button");
   await until(async () => (await items.count()) === ROOMS, "all rooms are in the list");
   const requests = [];
@@ -218,6 +225,7 @@ test(`the list follows ${ROOMS} rooms over one connection, and opens one`, async
   await Promise.all(rooms.map((room) => room.send("Your tea is ready.")));
   const badges = items.getByRole("img", { name: "1 unread message" });
   await until(async () => (await badges.count()) === ROOMS, "each room has an unread message");
+  await until(() => streams.size === 1, "one connection is open");
   assert.deepEqual(
     requests.filter((url) => url.includes("order-")),
     [],
