@@ -75,6 +75,31 @@ show_test_report() {
     if [[ $skipped == *SKIPPED* ]]; then printf '\nthese tests could not run here:\n%s\n' "$(grep . <<<"$skipped")"; fi
 }
 
+# python_tools PACKAGE…: prints the folder of a cached virtual environment with these packages, and creates it if needed.
+python_tools() {
+    local checksum folder
+    checksum=$(cksum <<<"$*")
+    folder=${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/quorate/python-${checksum%% *}
+    if [[ ! -e $folder/installed ]]; then
+        { python3 -m venv "$folder" && "$folder/bin/pip" install --quiet --disable-pip-version-check "$@"; } >&2 || return
+        touch "$folder/installed"
+    fi
+    printf '%s' "$folder"
+}
+
+# start_test_cluster DIR PORT: starts three nodes in DIR/cluster, and sets `test_port`. Node N serves clients at
+# test_port + N. It tries PORT and then three higher ranges, because another process may be using one.
+start_test_cluster() {
+    for test_port in $(seq "$2" 1000 $(($2 + 3000))); do
+        if "$repo/cluster-scripts/cluster" up --dir "$1/cluster" --client-port "$test_port" \
+            --peer-port $((test_port + 100)) >"$1/up.log" 2>&1; then return; fi
+        "$repo/cluster-scripts/cluster" down --dir "$1/cluster" >/dev/null 2>&1 || true
+        rm -rf -- "$1/cluster"
+    done
+    cat -- "$1/up.log" >&2
+    return 1
+}
+
 # use_profile dev|release|pgo: chooses the build, also for the scripts that this one runs.
 use_profile() {
     case $1 in
