@@ -8,7 +8,7 @@ use quorate_service::sync::hub::{EncodedEvent, Encoding};
 use quorate_service::sync::presence::PresenceChange;
 use quorate_service::sync::signals::Signal;
 use quorate_state_machine::chat::receipts::MemberReceipts;
-use quorate_state_machine::{FeedEvent, FeedEventBody, Position, PrivateEvent, Unread};
+use quorate_state_machine::{FeedEvent, FeedEventBody, Position, PrivateEvent, Revision, Unread};
 
 use crate::http::json::{self, Object};
 use crate::render::views;
@@ -40,6 +40,15 @@ pub(crate) fn expired(position: Position) -> EncodedEvent {
         event: "expired",
         position,
         data,
+    }
+}
+
+/// Returns the event that says that the user left the room at `rev`, which may lie after `position`.
+pub(super) fn left(room: &str, rev: Revision, position: Position) -> EncodedEvent {
+    EncodedEvent {
+        event: "left",
+        position,
+        data: sse::json(&serde_json::json!({ "room": room, "rev": rev.0 })).into(),
     }
 }
 
@@ -107,9 +116,7 @@ pub(crate) fn encode(feed_event: FeedEvent) -> Option<EncodedEvent> {
             });
             ("read", sse::json(&counted))
         }
-        FeedEventBody::Own(PrivateEvent::Left { room }) => {
-            ("left", sse::json(&serde_json::json!({ "room": room, "rev": rev })))
-        }
+        FeedEventBody::Own(PrivateEvent::Left { room }) => return Some(left(&room, position.revision, position)),
         FeedEventBody::Own(PrivateEvent::Data { key }) => {
             ("data", sse::json(&serde_json::json!({ "key": key, "rev": rev })))
         }

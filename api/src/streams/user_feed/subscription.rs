@@ -18,7 +18,7 @@ use tokio::sync::mpsc::error::TryRecvError;
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::encode::{encode, presence};
+use super::encode::{encode, left, presence};
 use crate::app::App;
 use crate::streams::feed::End;
 
@@ -87,8 +87,19 @@ struct Missed {
 }
 
 impl Missed {
-    fn of(CatchUp { page, receiver }: CatchUp) -> Self {
-        let events = page.news.into_iter().filter_map(encode).collect();
+    /// Encodes what was read after the position `after`.
+    fn of(
+        CatchUp {
+            departures,
+            page,
+            receiver,
+        }: CatchUp,
+        after: Position,
+    ) -> Self {
+        let early = departures
+            .iter()
+            .map(|departure| left(&departure.room, departure.rev, after));
+        let events = early.chain(page.news.into_iter().filter_map(encode)).collect();
         Self {
             batch: Batch { events, share: None },
             next: page.next,
@@ -241,7 +252,7 @@ impl Subscription {
             extras: self.extras,
         };
         let caught = hub::catch_up(&self.app.hub, &reader, self.position, self.listen_mode(), LARGE_BYTES).await?;
-        let mut missed = caught.map(Missed::of);
+        let mut missed = caught.map(|caught| Missed::of(caught, self.position));
         missed.take_if(|missed| !self.reserve(&mut missed.batch));
         Ok(missed.map(|missed| self.take(missed)))
     }
@@ -267,7 +278,7 @@ impl Subscription {
             // query.
             let read = async {
                 let caught = hub::catch_up(&app.hub, &reader, position, stays, usize::MAX).await;
-                caught.map(|caught| Missed::of(caught.expect("the query has no byte limit")))
+                caught.map(|caught| Missed::of(caught.expect("the query has no byte limit"), position))
             };
             let mut missed = run_blocking(read).await?;
             missed.batch.share = Some(app.responses.hold(&rate_key, bytes_of(&missed.batch.events)));

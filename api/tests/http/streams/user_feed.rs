@@ -105,8 +105,8 @@ async fn a_feed_has_all_rooms_in_one_order_and_no_others() {
         .expect(204);
     node.send_messages("tea", &["five"]).await;
     let expected = [
+        "left tea",
         "message den 1",
-        "message tea 1",
         "edit den 1",
         "member pub",
         "message pub 2",
@@ -115,30 +115,28 @@ async fn a_feed_has_all_rooms_in_one_order_and_no_others() {
 
     // Read the events by long poll: first all at once, and then again from the position of each event.
     let all = sync(&node, ANN, &start, "").await;
-    let mine: Vec<String> = expected
-        .iter()
-        .filter(|line| **line != "message tea 1")
-        .map(|t| (*t).to_owned())
-        .collect();
     assert_eq!(
         event_lines(&all),
-        mine,
+        expected,
         "after leaving a room, ann gets only its `left` event"
     );
-    assert_eq!(all["events"][2]["data"]["summary"]["last_message"]["text"], "four");
+    assert_eq!(all["events"][3]["data"]["summary"]["last_message"]["text"], "four");
     assert_eq!(all["more"], false);
-    for (n, event) in all["events"].as_array().unwrap().iter().enumerate() {
-        let rest = sync(&node, ANN, &event["position"], "").await;
-        assert_eq!(
-            rest["events"].as_array().unwrap()[..],
-            all["events"].as_array().unwrap()[n + 1..]
-        );
+    let events = all["events"].as_array().unwrap();
+    for (n, event) in events.iter().enumerate() {
+        let mut rest = events[n + 1..].to_vec();
+        // No position passes the omitted message of `tea` unless the reader has learnt that it leaves that room.
+        if let [_, .., left] = &rest[..] {
+            let early = json!({"event": "left", "position": event["position"], "data": left["data"]});
+            rest.insert(0, early);
+        }
+        assert_eq!(sync(&node, ANN, &event["position"], "").await["events"], json!(rest));
     }
 
     // The same events as a stream.
     let headers = [ANN, ("last-event-id", start.as_str().unwrap())];
     let mut stream = Stream::open_locally(&node, "/v1/stream", &headers).await;
-    let events = stream.take(mine.len()).await;
+    let events = stream.take(expected.len()).await;
     for (event, polled) in events.iter().zip(all["events"].as_array().unwrap()) {
         assert_eq!(
             (&event.event, &event.data),
@@ -239,6 +237,30 @@ async fn a_reader_that_is_far_behind_gets_its_own_events() {
     }
     // Profiles may have changed meanwhile, so a `user` event makes the client fetch them again.
     assert_eq!(received, ["message den 2", "user", "message tea 1"]);
+}
+
+/// A reader may go on with the next page at a node that does not know of the departure, and sends the room's messages.
+#[tokio::test]
+async fn a_departure_is_reported_before_a_page_that_omits_the_room() {
+    for departure in ["/v1/rooms/tea/members/ann", "/v1/rooms/tea"] {
+        let node = node().await;
+        let start = overview(&node, ANN, "").await["position"].clone();
+        node.send_messages("tea", &["omitted"]).await;
+        for _ in 0..3 {
+            node.send_messages("den", &["text"; 100]).await;
+        }
+        node.send_empty("DELETE", departure, &[]).await.expect(204);
+
+        let first = sync(&node, ANN, &start, "").await;
+        assert_eq!(first["more"], true);
+        assert_eq!(event_lines(&first)[..2], ["left tea", "message den 1"]);
+        let second = sync(&node, ANN, &first["position"], "").await;
+        let (early, in_place) = (
+            &first["events"][0],
+            second["events"].as_array().unwrap().last().unwrap(),
+        );
+        assert_eq!((&early["position"], &early["data"]), (&start, &in_place["data"]));
+    }
 }
 
 /// Without authentication, a caller is identified only by name. A deleted user's stream must not continue for a new

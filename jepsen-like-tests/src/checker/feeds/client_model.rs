@@ -67,7 +67,7 @@ impl FeedItem {
 pub struct FeedState {
     user: String,
     rooms: BTreeMap<String, Room>,
-    /// The rev at which the user left each room. Events up to that rev may still be redelivered.
+    /// The rev at which the user last left each room. Events up to that rev may still come from a node that lags.
     left: BTreeMap<String, u64>,
 }
 
@@ -140,7 +140,9 @@ impl FeedState {
         match event.event.as_str() {
             "left" => {
                 self.rooms.remove(&name);
-                self.left.insert(name, event.rev.unwrap_or_default());
+                // The latest departure may be reported before an earlier one.
+                let left = self.left.entry(name).or_default();
+                *left = event.rev.unwrap_or_default().max(*left);
                 return Ok(());
             }
             "invitation" | "typing" => return Ok(()),

@@ -7,6 +7,7 @@
 //! ([`GetFeedByRooms`]). All lead to the same result.
 
 mod by_rooms;
+mod departures;
 mod recounts;
 mod selected;
 
@@ -14,6 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub use self::by_rooms::GetFeedByRooms;
+pub use self::departures::{Departure, WithDepartures};
 use self::recounts::Recounts;
 pub use self::selected::{GetFeedAt, may_concern};
 use crate::chat::receipts::{

@@ -3,14 +3,15 @@
 use quorate_state_machine::engine::apply::{Deleted, Response};
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::engine::command::Patch;
+use quorate_state_machine::feeds::user_feed::WithDepartures;
 use quorate_state_machine::limits::{
     ATTRIBUTES_BYTES_MAX, MEMBERSHIPS_ENDED_MAX, MESSAGE_ATTRIBUTES_BYTES_MAX, MESSAGE_REVISIONS_MAX,
 };
 use quorate_state_machine::{
     Caller, Code, Command, CreateRoom, DeleteRoom, DeleteUser, EditMessage, EntryMeta, Envelope, Epoch, FeedEvent,
-    FeedEventBody, FeedPage, GetPosition, GetRoom, ListRooms, NewMessage, PinMessage, Position, PrivateEvent,
-    PutMember, QueryResult, RaiseVersion, React, RedactMessage, RemoveMember, Revision, RoomKind, SendMessages, Seq,
-    SpaceId, UpdateRoom, UpdateUser, VERSION_MAX,
+    FeedEventBody, FeedPage, GetFeed, GetPosition, GetRoom, ListMemberships, ListRooms, Memberships, NewMessage,
+    PinMessage, Position, PrivateEvent, PutMember, QueryResult, RaiseVersion, React, RedactMessage, RemoveMember,
+    Revision, RoomKind, SendMessages, Seq, SpaceId, UpdateRoom, UpdateUser, VERSION_MAX,
 };
 
 use crate::properties::by_room;
@@ -169,6 +170,23 @@ fn members_beyond_the_limit_also_learn_of_a_room_deletion() {
                 [left]
             );
         }
+        // A page that ends before the deletion reports it early.
+        let caller = Caller::User(user.clone());
+        let Memberships { user, rooms } = world.query(caller.clone(), ListMemberships).answer.unwrap();
+        let after = Position {
+            revision: Revision(begun.revision.0 - 1),
+            ..begun
+        };
+        let page = GetFeed {
+            user,
+            after,
+            through: begun.revision,
+            rooms: &rooms,
+        };
+        let query = WithDepartures::new(page, after, &rooms);
+        let (departures, _) = world.query(caller, query).answer.unwrap();
+        let departures = departures.iter().map(|departure| (&*departure.room, departure.rev.0));
+        assert_eq!(departures.collect::<Vec<_>>(), [("big", begun.revision.0 + 1)]);
     }
 }
 

@@ -319,6 +319,7 @@ impl Index {
             {
                 leaving.swap_remove(index);
             }
+            self.close_if_withheld(touched, &feed_events, &leaving);
             // A change usually has one event for one audience.
             let mut feed_events = feed_events.into_iter().peekable();
             let mut profile: Option<(Arc<User>, EncodedEvent)> = None;
@@ -352,6 +353,25 @@ impl Index {
             }
         }
         self.position = next;
+    }
+
+    /// Closes the queues of the users who do not get this item's messages or join, because they leave the room later.
+    /// They catch up from the state, which reports the departure before their position passes the item.
+    fn close_if_withheld(&mut self, touched: Touched, events: &[FeedEvent], leaving: &[(RoomId, UserId)]) {
+        let users = match touched {
+            Touched::Joined { user, .. } if events.is_empty() && self.has_user(user) => vec![user],
+            // The room has been deleted.
+            Touched::Messages { room, .. } if events.is_empty() => self.in_room(room),
+            Touched::Messages { room, .. } => {
+                let of_room = leaving.iter().filter(|(left, _)| *left == room);
+                let is_listening = |user: &UserId| self.listeners.get(&room).is_some_and(|all| all.contains(user));
+                of_room.map(|(_, user)| *user).filter(is_listening).collect()
+            }
+            _ => return,
+        };
+        for user in users {
+            self.unlisten(user);
+        }
     }
 
     fn update(&mut self, rev: Revision, touched: Touched) {
@@ -617,8 +637,13 @@ mod tests {
         let mut index = index();
         let mut receiver = index.listen(USER, Extras::default());
         let (room, user) = (RoomId(1), USER);
+        let edit = |rev| {
+            let mut edit = message(rev, 1);
+            edit.touched = Touched::InRoom { room };
+            edit
+        };
         let steps = vec![
-            message(41, 1),
+            edit(41),
             message(42, 3),
             step(43, Touched::Left { room, user }),
             message(44, 1),
@@ -630,7 +655,7 @@ mod tests {
         assert_eq!(heard.collect::<Vec<_>>(), [42, 43, 45, 46].map(at));
         // The user also gets no room events if the entry for leaving the room is in a later page of the journal.
         index.apply(JournalSteps {
-            steps: vec![message(47, 1), message(48, 3)],
+            steps: vec![edit(47), message(48, 3)],
             leaving: vec![(room, user)],
             next: at(48),
             more: true,
@@ -638,6 +663,32 @@ mod tests {
         take(&mut index, vec![step(49, Touched::Left { room, user })], at(49));
         let heard = std::iter::from_fn(|| receiver.try_recv().ok()).map(|batch| batch.events[0].position);
         assert_eq!(heard.collect::<Vec<_>>(), [48, 49].map(at));
+    }
+
+    #[test]
+    fn a_listener_never_passes_a_message_or_join_that_is_withheld() {
+        let (room, user) = (RoomId(1), USER);
+        let without_events = |step| JournalStep {
+            news: Vec::new(),
+            ..step
+        };
+        let join = step(42, Touched::Joined { room: RoomId(2), user });
+        for (withheld, leaving) in [
+            (message(42, 1), vec![(room, user)]),
+            (without_events(message(42, 1)), Vec::new()),
+            (without_events(join), Vec::new()),
+        ] {
+            let mut index = index();
+            let mut receiver = index.listen(USER, Extras::default());
+            index.apply(JournalSteps {
+                steps: vec![message(41, 3), withheld, message(43, 3)],
+                leaving,
+                next: at(43),
+                more: true,
+            });
+            assert_eq!(receiver.try_recv().unwrap().events[0].position, at(41));
+            assert_eq!(receiver.try_recv().map(|_| ()), Err(TryRecvError::Disconnected));
+        }
     }
 
     #[test]

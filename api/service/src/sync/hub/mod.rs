@@ -19,7 +19,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use quorate_state_machine::feeds::user_feed::{GetFeedAt, TryFollowJournal};
+use quorate_state_machine::feeds::user_feed::{Departure, GetFeedAt, TryFollowJournal, WithDepartures};
 use quorate_state_machine::{
     Activity, Caller, Code, FeedPage, FollowJournal, GetFeed, GetFeedByRooms, GetPosition, ListActivity,
     ListMemberships, Memberships, Position, Recipients, Rejection, Revision, RoomId, Topic, UserId,
@@ -130,6 +130,8 @@ impl From<ReplicaError> for FeedError {
 
 /// The result of reading one page of the events that a reader has missed.
 pub struct CatchUp {
+    /// The rooms that the user leaves in this page or after it. The reader must get them before the page.
+    pub departures: Vec<Departure>,
     pub page: FeedPage,
     /// The queue of live events that follow the page. `None` if the reader is too far behind for live events, or does
     /// not want them.
@@ -295,19 +297,23 @@ pub async fn catch_up(
                 };
                 match &selected {
                     Some(revisions) => {
-                        let query = GetFeedAt::new(query, revisions);
+                        let query = WithDepartures::new(GetFeedAt::new(query, revisions), after, &rooms);
                         query_limited(&hub.replica, caller, query, options, bytes_max).await?
                     }
-                    None => query_limited(&hub.replica, caller, query, options, bytes_max).await?,
+                    None => {
+                        let query = WithDepartures::new(query, after, &rooms);
+                        query_limited(&hub.replica, caller, query, options, bytes_max).await?
+                    }
                 }
             }
-            Some(rooms) => {
+            Some(changed) => {
                 let query = GetFeedByRooms {
                     user,
                     after,
                     through,
-                    rooms,
+                    rooms: changed,
                 };
+                let query = WithDepartures::new(query, after, &rooms);
                 query_limited(&hub.replica, caller, query, options, bytes_max).await?
             }
         };
@@ -316,7 +322,7 @@ pub async fn catch_up(
         let page = answered.answer.map_err(|refused| FeedError::Refused(refused, position));
         page.map(Some)
     };
-    let Some(mut page) = ask(after, None).await? else {
+    let Some((mut departures, mut page)) = ask(after, None).await? else {
         return Ok(None);
     };
     // Few entries in the store's journal of changes concern this user, so scan only those of the user's rooms that have
@@ -325,14 +331,21 @@ pub async fn catch_up(
         && page.more
         && page.news.len() < SPARSE_EVENTS_MAX
     {
-        let Some(far) = ask(page.next, Some(&changed)).await? else {
+        let Some((later, far)) = ask(page.next, Some(&changed)).await? else {
             return Ok(None);
         };
+        // The second query may have read a newer state, with further departures.
+        departures.retain(|departure| !later.contains(departure));
+        departures.extend(later);
         page.news.extend(far.news);
         (page.next, page.more) = (far.next, far.more);
     }
     let receiver = receiver.filter(|_| !page.more);
-    Ok(Some(CatchUp { page, receiver }))
+    Ok(Some(CatchUp {
+        departures,
+        page,
+        receiver,
+    }))
 }
 
 /// Returns the reader's rooms, starting with the one that has the newest message, and the position from which the event
