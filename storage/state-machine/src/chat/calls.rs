@@ -97,7 +97,10 @@ impl Rules for StartCall {
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Call>, Stop> {
         let (read, sender) = (context.read(), context.caller.id);
         let room = require_sender(&read, &context.caller, &self.room)?;
-        let running = CallRow::running(&read, room)?;
+        let (running, abandoned) = match CallRow::running(&read, room)? {
+            Some(row) if is_abandoned(&read, room, &row)? => (None, Some(row)),
+            running => (running, None),
+        };
         // The message's client id tells a repeated request from a new one, so that a late repetition does not ring again.
         let client_id = &format!("call-{}", self.peer);
         let earlier = context.read_uncached(at::ClientId {
@@ -108,11 +111,14 @@ impl Rules for StartCall {
         if let Some(seq) = earlier.map(|it| it.seq).or(running.map(|it| it.seq)) {
             return JoinCall::new(self.room, seq, self.peer, earlier.is_some()).apply(context);
         }
-        let tail = read.tail(room)?;
+        let (tail, previous) = (read.tail(room)?, read.row(at::Call { room })?);
+        if let Some(abandoned) = abandoned {
+            abandoned.end(context, room)?;
+        }
         let rings = tail.members <= RINGING_MEMBERS_MAX;
         let mut row = CallRow::new(Seq(tail.last_seq.0 + 1), self.video, rings, context.now_ms());
         row.join(sender, self.peer, context.now_ms());
-        if let Some(previous) = read.row(at::Call { room })? {
+        if let Some(previous) = previous {
             row.count_start(&previous)?;
         }
         let message = NewMessage {
@@ -265,7 +271,8 @@ impl TypedQuery for GetCall {
         let mut call = describe(read, room, &row)?;
         let is_muted = read.member(room, who.id, &who.name)?.is_some_and(|it| it.muted.0);
         let starter = read.require(at::Message { room, seq: self.seq })?.sender;
-        if row.rings_for(who.id) && !is_muted && !blocks::is_blocked(read, starter, who.id)? {
+        let is_wanted = row.rings_for(who.id) && !is_muted && !blocks::is_blocked(read, starter, who.id)?;
+        if is_wanted && !call.participants.is_empty() && may_join(read, who, &self.room)? {
             call.ring_ms = row.ring_ends_ms().saturating_sub(self.now_ms.max(who.now_ms));
         }
         Ok(call)
@@ -329,6 +336,36 @@ fn require_sender<V: View + ?Sized>(
     blocks::check_direct(read, who, &found)?;
     posting::check_sender(read, who, &found)?;
     Ok(found.room)
+}
+
+/// Returns whether the user may join calls in the room. A call rings for nobody else.
+pub(crate) fn may_join<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    room: &str,
+) -> Result<bool, Fatal> {
+    match require_sender(read, who, room) {
+        Err(Stop::Fatal(fatal)) => Err(fatal),
+        result => Ok(result.is_ok()),
+    }
+}
+
+/// Returns whether all who are in a running call have lost their account or their membership.
+pub(crate) fn is_abandoned<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, row: &CallRow) -> Result<bool, Fatal> {
+    Ok(describe(read, room, row)?.participants.is_empty())
+}
+
+/// Refuses to edit the message of a room's latest call, because its sender could hide that the call is running.
+pub(crate) fn check_edit<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    seq: Seq,
+    kind: &str,
+) -> Result<(), Stop> {
+    match kind == KIND_CALL && read.row(at::Call { room })?.is_some_and(|call| call.seq == seq) {
+        true => Err(ChatRefusal::EditOfCall { seq }.into()),
+        false => Ok(()),
+    }
 }
 
 fn require_running<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, seq: Seq) -> Result<CallRow, Stop> {

@@ -12,7 +12,7 @@ use crate::chat::files::FileId;
 use crate::chat::mentions::{Mentions, MessageLocation};
 use crate::chat::refusal::ChatRefusal;
 use crate::chat::streaming::{self, Streaming};
-use crate::chat::{files, mentions, posting, receipts, threads};
+use crate::chat::{calls, files, mentions, posting, receipts, threads};
 use crate::engine::apply::{
     Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, RoomAccess, Rules,
 };
@@ -256,6 +256,7 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: UpdateMessage) -> Result
     if row.text.is_none() {
         return Err(Refusal::EditOfRedacted { room: room_name, seq }.into());
     }
+    calls::check_edit(&read, found.room, seq, &row.kind)?;
     let (room, before) = (found.room, row.clone());
     row.text = text.or(row.text.take());
     row.streaming.0 = match before.streaming.0 {

@@ -23,6 +23,7 @@ pub enum ChatRefusal {
     NotInCall,
     RelayForbidden,
     TooManyCalls { wait_s: u64 },
+    EditOfCall { seq: Seq },
 }
 
 impl ChatRefusal {
@@ -32,6 +33,7 @@ impl ChatRefusal {
             | Self::StillStreaming { .. }
             | Self::WrongOffset
             | Self::CallEnded { .. }
+            | Self::EditOfCall { .. }
             | Self::CallFull
             | Self::NotInCall
             | Self::TooManyRecipients { .. } => Code::Conflict,
@@ -69,6 +71,7 @@ impl ChatRefusal {
             }
             Self::CallEnded { seq } => format!("message {seq} is not a running call: the call may have ended"),
             Self::TooManyCalls { wait_s } => format!("you have started many calls in this room: wait {wait_s} s"),
+            Self::EditOfCall { seq } => format!("message {seq} shows a call, so it can be redacted but not edited"),
             Self::CallFull => format!("the call is full: it takes {PARTICIPANTS_MAX} people"),
             Self::NotInCall => {
                 "this peer is not in the call: it has left, was silent for too long, or was replaced by another device"

@@ -188,11 +188,17 @@ impl CallRow {
         }
         message.attributes = Some(self.attributes(context.now_ms()));
         message.has_edited_extras.0 = true;
-        // A text that the sender has edited stays, because only an edit keeps the text that it replaces.
-        if message.edited_at_ms.is_none() {
-            message.text = Some(self.text());
-        }
+        message.text = Some(self.text());
         edits::store_amended(context, room, seq, message)
+    }
+
+    /// Ends the call in a revision of its own.
+    pub(super) fn end<V: View>(mut self, context: &mut Context<'_, V>, room: RoomId) -> Result<(), Stop> {
+        self.peers.clear();
+        self.publish(context, room)?;
+        self.store(context, room)?;
+        context.next_revision();
+        Ok(())
     }
 
     /// Stores the row in place of the room's present one, and moves the timer. A renewal does only this, so it takes no

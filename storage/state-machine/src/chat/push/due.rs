@@ -9,7 +9,7 @@ use bincode::{Decode, Encode};
 use super::devices::Endpoints;
 use super::{NotifyLevel, PushCursor, QuietHours, Target, check_root, has_devices};
 use crate::accounts::blocks;
-use crate::chat::calls::{CallRow, KIND_CALL};
+use crate::chat::calls::{self, CallRow, KIND_CALL};
 use crate::chat::files;
 use crate::chat::messages::KIND_SYSTEM;
 use crate::chat::receipts::{ReadState, is_counted};
@@ -404,6 +404,15 @@ fn notice(read: &Read<'_>, room: &Room, said: &LiveMessage, due: Due) -> Result<
         return Ok(None);
     }
     let is_ringing = call.is_some_and(|call| call.rings_for(user));
+    if let Some(call) = call {
+        // Rights do not depend on the time.
+        let Some(who) = read.caller_by_id(user, 0)? else {
+            return Ok(None);
+        };
+        if !calls::may_join(read, &who, &room.row.name)? || (is_ringing && calls::is_abandoned(read, room.id, call)?) {
+            return Ok(None);
+        }
+    }
     let reason = match room.row.kind {
         RoomKind::Direct => Reason::Direct,
         _ if said.mentions_room() || said.mentioned.contains(&user) => Reason::Mention,
