@@ -108,8 +108,8 @@ pub(super) fn routes(mut table: Table) -> Table {
     )
 }
 
+/// Ignores the query string, because mail programs and other sites append parameters to links.
 async fn index(call: Call) -> Result<Response, Problem> {
-    call.params()?;
     let nodes = call.app.replica.client_urls().join(" ");
     let policy = format!(
         "default-src 'none'; script-src 'self'; style-src 'self'; manifest-src 'self'; img-src 'self' data: {nodes}; \

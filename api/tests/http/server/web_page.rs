@@ -10,7 +10,7 @@ use crate::harness::Node;
 #[tokio::test]
 async fn the_page_has_a_strict_content_security_policy() {
     let node = Node::new();
-    let page = node.get("/").await.expect(200);
+    let page = node.get("/?utm_source=mail").await.expect(200);
     assert_eq!(page.header("content-type"), "text/html; charset=utf-8");
     let policy = page.header("content-security-policy").to_owned();
     let urls = "http://127.0.0.1:7101 http://127.0.0.1:7102";

@@ -60,6 +60,10 @@ fn no_route(route: &Route) -> Vec<Case> {
 }
 
 fn query(route: &Route) -> Vec<Case> {
+    // The page ignores its query string.
+    if route.pattern == "/" {
+        return Vec::new();
+    }
     let (sound, long) = (&route.valid, "x".repeat(257));
     let mut cases = vec![bad(sound.clone().query("nonsense=1")).with_detail("nonsense")];
     cases.push(bad(sound.clone().query("%zz=1")));
