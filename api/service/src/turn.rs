@@ -63,7 +63,9 @@ pub fn check_url(url: &str) -> bool {
     };
     let address = match rest.split_once('?') {
         None => rest,
-        Some((address, "transport=udp" | "transport=tcp")) if is_turn(url) => address,
+        Some((address, "transport=tcp")) if is_turn(url) => address,
+        // Browsers reach no relay by DTLS.
+        Some((address, "transport=udp")) if url.starts_with("turn:") => address,
         Some(_) => return false,
     };
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b".-_:[]".contains(&byte);
@@ -82,7 +84,7 @@ mod tests {
             assert!(check_url(url), "{url}");
         }
         let bad = "a.example:3478 turn: turn://a.example turn:a:b turn:a: turn:a:0 turn:a:70000 turn:u@a turn:a/ \
-                   stun:a?transport=udp turn:a?transport=tls https://a.example turn:::1";
+                   stun:a?transport=udp turns:a?transport=udp turn:a?transport=tls https://a.example turn:::1";
         for url in bad.split(' ') {
             assert!(!check_url(url), "{url}");
         }

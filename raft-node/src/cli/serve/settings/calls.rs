@@ -38,10 +38,12 @@ impl CallSettings {
         servers.is_relay_only = self.turn_only.unwrap_or(false);
         if let Some(url) = servers.urls.iter().find(|url| !turn::check_url(url)) {
             // The part before `@` may be a password.
-            let url = url.rsplit('@').next().unwrap_or_default();
+            let url = url
+                .rsplit_once('@')
+                .map_or(url.clone(), |(_, host)| format!("…@{host}"));
             return invalid(&format!(
                 "turn-url: {url:?} is invalid: write stun:HOST, turn:HOST or turns:HOST without `//` and without a \
-                 user, such as turn:turn.example.org:3478?transport=tcp"
+                 user, such as turn:turn.example.org:3478?transport=tcp. Only turn: takes ?transport=udp"
             ));
         }
         match (
@@ -70,6 +72,10 @@ fn read_secret(path: &Path) -> Result<String, String> {
         [] => "it is empty".to_owned(),
         [(_, line)] if line.len() < SECRET_BYTES_MIN => {
             format!("the secret has fewer than {SECRET_BYTES_MIN} characters: make one with `openssl rand -hex 32`")
+        }
+        // coturn would read another value from the same text.
+        [(_, line)] if line.contains(['"', '\'', ' ', '\t']) => {
+            "it must hold only the value of coturn's static-auth-secret, without quotes, spaces or a comment".to_owned()
         }
         [(_, line)] if !line.starts_with("static-auth-secret") => return Ok(line.clone()),
         _ => "it must hold only the value of coturn's static-auth-secret, on one line".to_owned(),
@@ -110,6 +116,8 @@ mod tests {
             ("stun:a", None, true, "turn-only: this setting needs"),
             ("turn:a", Some("\n"), false, "is empty"),
             ("turn:a", Some("north"), false, "fewer than 16"),
+            ("turn:a", Some("\"0123456789abcdef\""), false, "without quotes"),
+            ("turn:a", Some("0123456789abcdef # relay"), false, "without quotes"),
             ("turn:a", Some(whole_line.as_str()), false, "only the value"),
         ] {
             let why = servers(url, file, turn_only).expect_err(expected);
