@@ -40,11 +40,25 @@ impl Call {
     /// Fails with 401 or 403 unless the caller is root or an admin. `node` is the node in the path: if it does not
     /// exist, 404 takes precedence over 403.
     pub(crate) async fn check_admin(&self, intent: &AdminIntent, node: Option<u64>) -> Result<(), Problem> {
+        // The local state may still show a role that was revoked.
+        self.check_admin_at(Level::Linearizable, intent, node).await
+    }
+
+    /// Like [`Self::check_admin`], but reads the caller's role at this level.
+    pub(crate) async fn check_admin_at(
+        &self,
+        level: Level,
+        intent: &AdminIntent,
+        node: Option<u64>,
+    ) -> Result<(), Problem> {
         let caller = intent.caller.clone()?;
         if caller == Caller::Root {
             return Ok(());
         }
-        if self.is_admin(&caller, intent.deadline).await? {
+        let me = self
+            .app
+            .query(self.path_and_query(), &caller, WhoAmI, level, intent.deadline);
+        if me.await?.map_err(Problem::refused)?.role == UserRole::Admin {
             return Ok(());
         }
         if let Some(id) = node {
@@ -67,16 +81,6 @@ impl Call {
         }
         self.authenticate(&caller, intent.deadline).await?;
         Err(Problem::forbidden("only root may do this"))
-    }
-
-    /// Returns whether the caller is an admin, or fails with 401. The read is linearizable, because the local state may
-    /// still show a role that was revoked.
-    async fn is_admin(&self, caller: &Caller, deadline: Instant) -> Result<bool, Problem> {
-        let me = self
-            .app
-            .query(self.path_and_query(), caller, WhoAmI, Level::Linearizable, deadline);
-        let me = me.await?.map_err(Problem::refused)?;
-        Ok(me.role == UserRole::Admin)
     }
 
     /// Redirects to the leader with 307 if the request has `?redirect=true` and this node is not the leader. If the

@@ -6,7 +6,8 @@ use quorate_client::wire;
 use quorate_service::admission::concurrency::Class;
 use quorate_service::error::Kind;
 use quorate_service::replica::{
-    ChangeKind, ChangeStep, ClusterNode, ClusterStatus, MembershipChange, NodeHash, RaftState, Replica, Verification,
+    ChangeKind, ChangeStep, ClusterNode, ClusterStatus, Level, MembershipChange, NodeHash, RaftState, Replica,
+    Verification,
 };
 use quorate_state_machine::Code;
 use quorate_state_machine::feeds::audit::{AuditAction, AuditDetail};
@@ -153,7 +154,12 @@ async fn doctor(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
     call.read_intent(&params)?;
     let intent = call.admin_intent(&params)?;
-    call.check_admin(&intent, None).await?;
+    // The findings are needed most when there is no leader, who could confirm the caller's role.
+    let level = match call.app.replica.status().leader {
+        Some(_) => Level::Linearizable,
+        None => Level::Local,
+    };
+    call.check_admin_at(level, &intent, None).await?;
     let asked = call.app.replica.doctor(intent.deadline);
     let findings = call.administer(intent.deadline, asked).await?;
     let response = reply::json(StatusCode::OK, &Findings { findings })?;

@@ -8,7 +8,8 @@ use quorate_torture::cli::{self, Output};
 use quorate_torture::cluster::{Cluster, NameServerState, built_binary};
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
-use serde_json::Value;
+use reqwest::Method;
+use serde_json::{Value, json};
 
 use crate::WAIT_LIMIT;
 
@@ -139,6 +140,28 @@ async fn the_doctor_names_each_mistake_and_nothing_else() {
     cluster.set_name_server(NameServerState::Down).unwrap();
     expected.extend(["names 1", "names 2"]);
     expect_findings(&cluster, &expected).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_admin_gets_the_findings_without_a_majority() {
+    let cluster = Cluster::options().start().await.unwrap();
+    cluster.create_user(1, "ops").await.unwrap();
+    let promote = Call::new(Method::PATCH, "/v1/users/ops").json(&json!({"role": "admin"}));
+    cluster.expect(1, promote, 200).await.unwrap();
+    cluster.create_user(1, "ada").await.unwrap();
+    cluster.expect(1, Call::get("/v1/users/ada"), 200).await.unwrap();
+    cluster.kill(2).await.unwrap();
+    cluster.kill(3).await.unwrap();
+    let ask = |user| Call::get("/v1/cluster/doctor").as_user(user);
+    let answer = eventually("the node has given up its leader", WAIT_LIMIT, async || {
+        cluster
+            .expect(1, ask("ops"), 200)
+            .await
+            .map_err(|error| error.to_string())
+    });
+    let found = names(&answer.await.unwrap().json().unwrap(), &BTreeSet::new());
+    assert!(found.contains("down 2") && found.contains("down 3"), "{found:?}");
+    cluster.expect(1, ask("ada"), 403).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
