@@ -537,6 +537,11 @@ impl<S: StateStore> Replica for NodeCore<S> {
         self.search.get().cloned()
     }
 
+    fn now(&self) -> jiff::Timestamp {
+        let now_ms = i64::try_from(self.time.now_ms()).unwrap_or(i64::MAX);
+        jiff::Timestamp::from_millisecond(now_ms).unwrap_or(jiff::Timestamp::MAX)
+    }
+
     fn client_urls(&self) -> Vec<String> {
         self.book
             .members()

@@ -208,7 +208,7 @@ async fn ask(service: &Service, check: &PutCheck, key: &str, request: &CheckRequ
     let body = serde_json::to_string(request).map_err(|error| error.to_string())?;
     // Only a repetition of the same request has the same id, so a check may remember its answer by the id.
     let (id, body) = (hex_digest(&[key, &body]), body.into_bytes());
-    let headers = Signer::new(&check.endpoint.secret).headers(&id, jiff::Timestamp::now().as_second(), &body);
+    let headers = Signer::new(&check.endpoint.secret).headers(&id, service.replica.now().as_second(), &body);
     let (bytes_max, timeout) = (body.len() + GROWTH_BYTES_MAX, Duration::from_millis(check.timeout_ms));
     // A client could avoid the check by choosing a short time-out for its request. So the check always gets its whole
     // time, and a write that has no time left fails.

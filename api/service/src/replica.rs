@@ -65,6 +65,12 @@ pub trait Replica: Send + Sync + 'static {
         None
     }
 
+    /// Returns the time, which the other nodes' clocks correct if this machine's is wrong. The default is this
+    /// machine's time.
+    fn now(&self) -> jiff::Timestamp {
+        jiff::Timestamp::now()
+    }
+
     /// Returns the client URLs of the cluster's nodes, as far as this node knows them. The default is empty.
     fn client_urls(&self) -> Vec<String> {
         Vec::new()

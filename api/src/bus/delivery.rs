@@ -4,7 +4,6 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use http::StatusCode;
-use jiff::Timestamp;
 use quorate_service::outgoing::signature::Signer;
 use quorate_service::outgoing::{Reserved, SendError};
 use quorate_service::push::query_at_least;
@@ -140,7 +139,7 @@ impl HookSender {
 
     async fn post(&self, connection: Result<Reserved<'_>, SendError>, change: ChangeView) -> Result<(), Failure> {
         let connection = connection.map_err(Failure::unanswered)?;
-        let now = Timestamp::now();
+        let now = self.app.replica.now();
         let id = format!("msg_{}_{}", self.hook.id, change.item.position).replace('.', "-");
         let body = encode::hook_event(change, now.as_millisecond().try_into().unwrap_or_default());
         let headers = self.signer.headers(&id, now.as_second(), &body);

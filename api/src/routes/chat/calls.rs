@@ -2,7 +2,6 @@
 
 use axum::response::Response;
 use http::StatusCode;
-use jiff::Timestamp;
 use quorate_client::wire;
 use quorate_state_machine::chat::calls::{self, CheckParticipant, GetCall, JoinCall, LeaveCall, StartCall};
 use quorate_state_machine::{Code, names};
@@ -117,7 +116,7 @@ async fn ice(call: Call) -> Result<Response, Problem> {
     names::check("room", room).map_err(Problem::refused)?;
     let question = CheckParticipant::new(room.to_owned());
     let read = call.read(call.read_intent(&params)?, question).await?;
-    let ice = call.app.turn.ice(read.answer, Timestamp::now());
+    let ice = call.app.turn.ice(read.answer, call.app.replica.now());
     Ok(reply::json(StatusCode::OK, &ice)?.with_position(read.position))
 }
 
