@@ -28,6 +28,8 @@ pub(crate) struct Subscription {
     user: UserId,
     /// The position up to which all events were returned.
     position: Position,
+    /// The revision of the latest departure from a room that was reported early.
+    reported: Revision,
     /// Whether the last step of catching up left more events to read.
     is_behind: bool,
     /// The queue of live events. `None` if the reader must catch up first.
@@ -83,27 +85,33 @@ struct Missed {
     batch: Batch,
     next: Position,
     more: bool,
+    reported: Revision,
     receiver: Option<EventReceiver>,
 }
 
 impl Missed {
-    /// Encodes what was read after the position `after`.
-    fn of(
-        CatchUp {
+    /// Encodes what was read after the position `after`, without the departures up to `reported`.
+    fn of(caught: CatchUp, after: Position, reported: Revision) -> Self {
+        let CatchUp {
             departures,
             page,
             receiver,
-        }: CatchUp,
-        after: Position,
-    ) -> Self {
-        let early = departures
-            .iter()
-            .map(|departure| left(&departure.room, departure.rev, after));
-        let events = early.chain(page.news.into_iter().filter_map(encode)).collect();
+        } = caught;
+        let new = departures.iter().filter(|departure| departure.rev > reported);
+        let mut events: Vec<_> = new.clone().map(|it| left(&it.room, it.rev, after)).collect();
+        let early = events.len();
+        events.extend(page.news.into_iter().filter_map(encode));
+        // A client that goes on from the last event must get further, also if the page has nothing else.
+        if events.len() == early
+            && let Some(last) = events.last_mut()
+        {
+            last.position = page.next;
+        }
         Self {
             batch: Batch { events, share: None },
             next: page.next,
             more: page.more,
+            reported: new.map(|departure| departure.rev).max().unwrap_or(reported),
             receiver,
         }
     }
@@ -135,6 +143,7 @@ impl Subscription {
             caller,
             user,
             position,
+            reported: Revision(0),
             is_behind: true,
             receiver: None,
             large_step: None,
@@ -252,7 +261,7 @@ impl Subscription {
             extras: self.extras,
         };
         let caught = hub::catch_up(&self.app.hub, &reader, self.position, self.listen_mode(), LARGE_BYTES).await?;
-        let mut missed = caught.map(|caught| Missed::of(caught, self.position));
+        let mut missed = caught.map(|caught| Missed::of(caught, self.position, self.reported));
         missed.take_if(|missed| !self.reserve(&mut missed.batch));
         Ok(missed.map(|missed| self.take(missed)))
     }
@@ -261,7 +270,7 @@ impl Subscription {
     /// future is cancelled, the read keeps its place in the queue for permits.
     pub(crate) async fn large_step(&mut self) -> Result<Batch, FeedError> {
         let (app, caller, extras) = (Arc::clone(&self.app), self.caller.clone(), self.extras);
-        let (user, position, stays) = (self.user, self.position, self.listen_mode());
+        let (user, position, reported, stays) = (self.user, self.position, self.reported, self.listen_mode());
         let step = async move {
             let (rate_key, at_least) = (Some(RateKey::User(user)), Revision(0));
             let reader = Reader {
@@ -278,7 +287,7 @@ impl Subscription {
             // query.
             let read = async {
                 let caught = hub::catch_up(&app.hub, &reader, position, stays, usize::MAX).await;
-                caught.map(|caught| Missed::of(caught.expect("the query has no byte limit"), position))
+                caught.map(|caught| Missed::of(caught.expect("the query has no byte limit"), position, reported))
             };
             let mut missed = run_blocking(read).await?;
             missed.batch.share = Some(app.responses.hold(&rate_key, bytes_of(&missed.batch.events)));
@@ -303,6 +312,7 @@ impl Subscription {
 
     fn take(&mut self, missed: Missed) -> Batch {
         (self.position, self.is_behind, self.receiver) = (missed.next, missed.more, missed.receiver);
+        self.reported = missed.reported;
         missed.batch
     }
 

@@ -260,7 +260,30 @@ async fn a_departure_is_reported_before_a_page_that_omits_the_room() {
             second["events"].as_array().unwrap().last().unwrap(),
         );
         assert_eq!((&early["position"], &early["data"]), (&start, &in_place["data"]));
+
+        // A stream reports it early only once.
+        let headers = [ANN, ("last-event-id", start.as_str().unwrap())];
+        let mut stream = Stream::open_locally(&node, "/v1/stream", &headers).await;
+        let events = stream.take(302).await;
+        let places = (0..).zip(events).filter(|(_, event)| event.event == "left");
+        assert_eq!(places.map(|(n, _)| n).collect::<Vec<_>>(), [0, 301]);
     }
+}
+
+#[tokio::test]
+async fn a_page_with_only_an_early_departure_moves_the_position_of_its_event() {
+    let node = node().await;
+    let start = overview(&node, ANN, "").await["position"].clone();
+    for _ in 0..3 {
+        node.send_messages("tea", &["omitted"; 100]).await;
+    }
+    let member = "/v1/rooms/tea/members/ann";
+    node.send_empty("DELETE", member, &[]).await.expect(204);
+    node.send_empty("PUT", member, &[]).await.expect(201);
+    let page = sync(&node, ANN, &start, "").await;
+    assert_eq!(event_lines(&page), ["left tea"]);
+    assert_ne!(page["position"], start);
+    assert_eq!(page["events"][0]["position"], page["position"]);
 }
 
 /// Without authentication, a caller is identified only by name. A deleted user's stream must not continue for a new

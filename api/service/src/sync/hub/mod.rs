@@ -322,7 +322,7 @@ pub async fn catch_up(
         let page = answered.answer.map_err(|refused| FeedError::Refused(refused, position));
         page.map(Some)
     };
-    let Some((mut departures, mut page)) = ask(after, None).await? else {
+    let Some((departures, mut page)) = ask(after, None).await? else {
         return Ok(None);
     };
     // Few entries in the store's journal of changes concern this user, so scan only those of the user's rooms that have
@@ -334,11 +334,14 @@ pub async fn catch_up(
         let Some((later, far)) = ask(page.next, Some(&changed)).await? else {
             return Ok(None);
         };
-        // The second query may have read a newer state, with further departures.
-        departures.retain(|departure| !later.contains(departure));
-        departures.extend(later);
-        page.news.extend(far.news);
-        (page.next, page.more) = (far.next, far.more);
+        // The second query may have read a newer state. Its further departures belong before the next page.
+        if later
+            .iter()
+            .all(|departure| departures.binary_search(departure).is_ok())
+        {
+            page.news.extend(far.news);
+            (page.next, page.more) = (far.next, far.more);
+        }
     }
     let receiver = receiver.filter(|_| !page.more);
     Ok(Some(CatchUp {

@@ -405,8 +405,7 @@ fn notice(read: &Read<'_>, room: &Room, said: &LiveMessage, due: Due) -> Result<
     }
     let is_ringing = call.is_some_and(|call| call.rings_for(user));
     if let Some(call) = call {
-        // Rights do not depend on the time.
-        let Some(who) = read.caller_by_id(user, 0)? else {
+        let Some(who) = read.caller_by_id(user, read.system()?.elapsed_ms)? else {
             return Ok(None);
         };
         if !calls::may_join(read, &who, &room.row.name)? || (is_ringing && calls::is_abandoned(read, room.id, call)?) {

@@ -19,15 +19,15 @@ use crate::ids::{Position, Revision, RoomId};
 const SEARCHED_MAX: usize = 1000;
 
 /// The end of a user's membership in a room.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub struct Departure {
     pub room: String,
     pub rev: Revision,
 }
 
-/// Reads a page of the caller's feed, and the departures that the reader must learn of before that page. Each of them
-/// also has an event in its own place.
+/// Reads a page of the caller's feed, and the departures that the reader must learn of before that page. They are
+/// sorted, and each also has an event in its own place.
 #[non_exhaustive]
 pub struct WithDepartures<'a, Q> {
     page: Q,
