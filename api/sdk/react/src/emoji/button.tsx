@@ -1,7 +1,7 @@
 import type { ReactNode } from "react";
 import { useUi } from "../context/ui.js";
 import { Dialog } from "../ui/dialog.js";
-import { Icon } from "../ui/icons.js";
+import { IconButton } from "../ui/icons.js";
 import { LoadStatus, useLoaded } from "../ui/loaded.js";
 import { focusItemOf } from "../ui/menu.js";
 
@@ -14,19 +14,16 @@ interface Properties {
 export function EmojiButton({ label, choose }: Properties): ReactNode {
   const { open } = useUi();
   return (
-    <button
+    <IconButton
+      icon="smile"
       className="qr-plain qr-emoji-button"
-      type="button"
-      aria-label={label}
+      label={label}
       aria-haspopup="dialog"
-      title={label}
       onClick={({ currentTarget }) => {
         focusItemOf(currentTarget);
         open(<EmojiDialog label={label} choose={choose} />);
       }}
-    >
-      <Icon name="smile" />
-    </button>
+    />
   );
 }
 

@@ -2,7 +2,7 @@
 
 import { type ReactNode, type RefObject, useLayoutEffect, useRef, useState } from "react";
 import { useUi } from "../context/ui.js";
-import { Icon } from "../ui/icons.js";
+import { Icon, IconButton } from "../ui/icons.js";
 import { useStore } from "../ui/observable.js";
 import { focusField } from "../ui/text-field.js";
 import type { Attachment, Attachments } from "./attachments.js";
@@ -85,15 +85,7 @@ export function Attach({ attachments, field }: Properties): ReactNode {
           currentTarget.value = "";
         }}
       />
-      <button
-        className="qr-plain"
-        type="button"
-        aria-label={t.attach}
-        title={t.attach}
-        onClick={() => chooser.current?.click()}
-      >
-        <Icon name="attach" />
-      </button>
+      <IconButton icon="attach" label={t.attach} onClick={() => chooser.current?.click()} />
       {isDraggedOver && <p className="qr-drop-here">{t.dropHere}</p>}
     </>
   );
@@ -162,18 +154,14 @@ function Item({ attachments, field, attachment }: Properties & { attachment: Att
           <progress aria-label={t.uploading(name)} max={Math.max(content.size, 1)} value={bytes} />
         )}
       </div>
-      <button
-        className="qr-plain"
-        type="button"
-        aria-label={t.detach(name)}
-        title={t.detach(name)}
+      <IconButton
+        icon="close"
+        label={t.detach(name)}
         onClick={() => {
           attachments.remove(attachment);
           focusField(field.current);
         }}
-      >
-        <Icon name="close" />
-      </button>
+      />
       {file && kindOf(file) === "audio" && <Player file={file} hidesDownload />}
     </li>
   );

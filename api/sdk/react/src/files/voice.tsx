@@ -1,6 +1,6 @@
 import { type ReactNode, useEffect, useLayoutEffect, useRef, useState } from "react";
 import { useUi } from "../context/ui.js";
-import { Icon } from "../ui/icons.js";
+import { IconButton } from "../ui/icons.js";
 
 /** The maximum length of a recording (about 4 MB), in case the user forgets to stop it. */
 const RECORDING_MAX_S = 900;
@@ -80,34 +80,26 @@ export function Voice({ draftId }: { draftId: string }): ReactNode {
           <span className="qr-recording" role="timer" aria-label={t.recording}>
             {Math.floor(seconds / 60)}:{String(seconds % 60).padStart(2, "0")}
           </span>
-          <button
-            className="qr-plain"
-            type="button"
-            aria-label={t.discardRecording}
-            title={t.discardRecording}
+          <IconButton
+            icon="remove"
+            label={t.discardRecording}
             onClick={() => {
               shouldKeep.current = false;
               setIsRecording(false);
               button.current?.focus();
             }}
-          >
-            <Icon name="remove" />
-          </button>
+          />
         </>
       )}
-      <button
-        ref={button}
-        className="qr-plain"
-        type="button"
-        aria-label={label}
-        title={label}
+      <IconButton
+        icon={isRecording ? "stop" : "microphone"}
+        buttonRef={button}
+        label={label}
         disabled={!isRecording && state.uploads.of(draftId).isFull}
         onClick={() => {
           setIsRecording(!isRecording);
         }}
-      >
-        <Icon name={isRecording ? "stop" : "microphone"} />
-      </button>
+      />
     </>
   );
 }

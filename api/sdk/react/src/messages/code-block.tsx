@@ -1,7 +1,7 @@
 import type { ReactNode } from "react";
 import { useUi } from "../context/ui.js";
 import { copyText } from "../ui/clipboard.js";
-import { Icon } from "../ui/icons.js";
+import { IconButton } from "../ui/icons.js";
 
 export function CodeBlock({ code, language }: { code: string; language: string | undefined }): ReactNode {
   const ui = useUi();
@@ -10,15 +10,7 @@ export function CodeBlock({ code, language }: { code: string; language: string |
     <div className="qr-code">
       <div>
         <small>{language}</small>
-        <button
-          className="qr-plain"
-          type="button"
-          aria-label={t.copy}
-          title={t.copy}
-          onClick={() => void copyText(code, ui)}
-        >
-          <Icon name="copy" />
-        </button>
+        <IconButton icon="copy" label={t.copy} onClick={() => void copyText(code, ui)} />
       </div>
       <pre tabIndex={0}>
         <code>{code}</code>

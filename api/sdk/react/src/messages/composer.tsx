@@ -7,7 +7,7 @@ import { Attach, Attached, useAttachments } from "../files/attach.js";
 import { Voice } from "../files/voice.js";
 import { useMembers } from "../rooms/members.js";
 import { UserAvatar, UserName } from "../ui/avatar.js";
-import { Icon } from "../ui/icons.js";
+import { IconButton } from "../ui/icons.js";
 import { useStore } from "../ui/observable.js";
 import { storage } from "../ui/storage.js";
 import { fitToText, focusField, isComposing, isSubmit } from "../ui/text-field.js";
@@ -218,18 +218,14 @@ function Form({ room, thread, autoFocus = false, draftId }: ComposerProps & { dr
       {quoted && (
         <div className="qr-quoting">
           <Quote room={room} seq={quoted.seq} known={source().messages.find(({ seq }) => seq === quoted.seq)} />
-          <button
-            className="qr-plain"
-            type="button"
-            aria-label={t.dropQuote}
-            title={t.dropQuote}
+          <IconButton
+            icon="close"
+            label={t.dropQuote}
             onClick={() => {
               dropQuote();
               field.current?.focus();
             }}
-          >
-            <Icon name="close" />
-          </button>
+          />
         </div>
       )}
       <TooLong excess={excess} />
@@ -260,15 +256,13 @@ function Form({ room, thread, autoFocus = false, draftId }: ComposerProps & { dr
       <Attach attachments={attachments} field={field} />
       <EmojiButton label={t.insertEmoji} choose={insert} />
       <Voice draftId={draftId} />
-      <button
+      <IconButton
+        icon="send"
         className="qr-main"
         type="submit"
-        aria-label={t.send}
-        title={t.send}
+        label={t.send}
         disabled={excess > 0 || (text.trim() === "" && attachments.value.length === 0)}
-      >
-        <Icon name="send" />
-      </button>
+      />
     </form>
   );
 }

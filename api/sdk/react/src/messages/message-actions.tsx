@@ -8,7 +8,7 @@ import { RemoveFile } from "../files/remove.js";
 import { ReportDialog } from "../moderation/dialogs.js";
 import { PersonItems, isModerator } from "../moderation/person-items.js";
 import { copyText } from "../ui/clipboard.js";
-import { Icon } from "../ui/icons.js";
+import { Icon, IconButton } from "../ui/icons.js";
 import { MenuButton, MenuItem } from "../ui/menu.js";
 import { useStore } from "../ui/observable.js";
 import { toggleReaction } from "./reactions.js";
@@ -50,17 +50,13 @@ export function MessageActions({ room, message }: MessageActionsProps): ReactNod
         </Link>
       )}
       {message.sender_id === chat.me?.id && room.maySend && !message.streaming && !isCallMessage(message) && (
-        <button
-          className="qr-plain"
-          type="button"
-          aria-label={t.edit}
-          title={t.edit}
+        <IconButton
+          icon="edit"
+          label={t.edit}
           onClick={() => {
             state.edit(room, message.seq);
           }}
-        >
-          <Icon name="edit" />
-        </button>
+        />
       )}
       <MenuButton label={t.more}>
         <Items room={room} message={message} linkOf={linkOf} />

@@ -1,7 +1,7 @@
 import { type KeyboardEvent, type ReactNode, useLayoutEffect, useRef, useState } from "react";
 import { useChat } from "../context/hooks.js";
 import { useUi } from "../context/ui.js";
-import { Icon } from "../ui/icons.js";
+import { Icon, IconButton } from "../ui/icons.js";
 import { useStore } from "../ui/observable.js";
 import { isComposing } from "../ui/text-field.js";
 import { Conversation } from "./conversation.js";
@@ -81,22 +81,16 @@ function Panel({ room, title, close }: { room: string | undefined; title: string
     >
       <div className="qr-header">
         {hasList && name !== undefined && (
-          <button
-            className="qr-plain"
-            type="button"
-            aria-label={t.back}
-            title={t.back}
+          <IconButton
+            icon="back"
+            label={t.back}
             onClick={() => {
               setSelected(undefined);
             }}
-          >
-            <Icon name="back" />
-          </button>
+          />
         )}
         <h2 className="qr-title">{chosen ? titleOf(chosen) : title}</h2>
-        <button className="qr-plain" type="button" aria-label={t.close} title={t.close} onClick={close}>
-          <Icon name="close" />
-        </button>
+        <IconButton icon="close" label={t.close} onClick={close} />
       </div>
       {name === undefined ? <RoomList onSelect={setSelected} /> : <Conversation room={name} autoFocus />}
     </div>

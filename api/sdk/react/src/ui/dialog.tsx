@@ -1,6 +1,6 @@
 import { type ReactNode, useLayoutEffect, useState } from "react";
 import { useUi } from "../context/ui.js";
-import { Icon } from "./icons.js";
+import { IconButton } from "./icons.js";
 import { useModal } from "./modal.js";
 import { focusField } from "./text-field.js";
 
@@ -20,9 +20,7 @@ export function Dialog({ title, children }: Properties): ReactNode {
       <div className="qr-dialog">
         <header>
           <h2>{title}</h2>
-          <button className="qr-plain" type="button" aria-label={t.close} onClick={close}>
-            <Icon name="close" />
-          </button>
+          <IconButton icon="close" label={t.close} onClick={close} />
         </header>
         {children}
       </div>

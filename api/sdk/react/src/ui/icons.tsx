@@ -1,4 +1,4 @@
-import type { ReactNode } from "react";
+import type { ButtonHTMLAttributes, ReactNode, Ref } from "react";
 
 const paths = {
   back: "M15 5l-7 7 7 7",
@@ -31,5 +31,21 @@ export function Icon({ name }: { name: keyof typeof paths }): ReactNode {
     <svg className="qr-icon" viewBox="0 0 24 24" aria-hidden="true">
       <path d={paths[name]} />
     </svg>
+  );
+}
+
+interface IconButtonProperties extends ButtonHTMLAttributes<HTMLButtonElement> {
+  icon: keyof typeof paths;
+  label: string;
+  /** Preact does not pass `ref` on to a function component. */
+  buttonRef?: Ref<HTMLButtonElement>;
+}
+
+/** A button that shows only an icon. Its label is its tooltip and its name for screen readers. */
+export function IconButton({ icon, label, buttonRef, ...attributes }: IconButtonProperties): ReactNode {
+  return (
+    <button ref={buttonRef} className="qr-plain" type="button" aria-label={label} title={label} {...attributes}>
+      <Icon name={icon} />
+    </button>
   );
 }
