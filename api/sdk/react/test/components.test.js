@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../../../web/test/browser.js";
-import { PHONE, checkAppearance } from "../../../web/test/fixture.js";
+import { PHONE, checkAppearance, hold } from "../../../web/test/fixture.js";
 import { useApp } from "./app.js";
 import { testCalls } from "./calls.js";
 import { REPO, codeBlocks } from "./readme.js";
@@ -240,8 +240,13 @@ test("in a room with many unread messages, the list follows an own message and i
   const page = await app.open(t, "bubble", "lee");
   await button(page, "Ask us").click();
   await page.getByText("old 0", { exact: true }).waitFor();
+  // The newest messages arrive only after the question is stored, so the list never shows it as pending.
+  const release = await hold(page, /\/messages\?/);
+  const stored = page.waitForResponse((response) => response.status() === 201);
   await page.getByRole("textbox").fill("question");
   await page.keyboard.press("Enter");
+  await stored;
+  release();
   await page.locator(".is-sent", { hasText: "question" }).waitFor();
   const box = page.locator(".qr-messages > .qr-scroll-area");
   const below = () =>
