@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { checkAccessibility, openPage, startBrowser, until } from "./browser.js";
 import { Chat, startCluster } from "./client.js";
+import { signIn } from "./fixture.js";
 import { startPageProxy } from "./page-proxy.js";
 
 const PASSWORD = "correct horse";
@@ -299,7 +300,7 @@ test("input method keys are ignored, a slow save does not steal the focus, and u
   assert.deepEqual(page.problems, []);
 });
 
-test("names and texts with markup stay text", async (t) => {
+test("markup stays text, names and links do not deceive, and the next user finds nothing", async (t) => {
   const markup = '<img src=x onerror="window.wasRun=1">';
   const texts = [
     markup,
@@ -334,6 +335,39 @@ test("names and texts with markup stay text", async (t) => {
   assert.equal(await page.locator("img, main script, b, i").count(), 0);
   const links = await page.locator(".qr-text a").evaluateAll((found) => found.map(({ href }) => href));
   assert.deepEqual(links, ["https://example.org/"]);
+
+  await room.send({ text: "[**bank**.com](https://example.org)", attributes: { format: "markdown" } });
+  await messages(page).getByText("bank.com (example.org)").waitFor();
+  await write(page, "It is me");
+  const sender = messages(page).first().locator("header strong");
+  for (const [display_name, shown] of [
+    ["\u200B\u3164 ", "<b>eve"],
+    ["Finn\u200B", "Finn (@<b>eve)"],
+    ["Ada", "Ada"],
+    ["Ada (@ada)", "Ada (@ada) (@<b>eve)"],
+  ]) {
+    await eve.quorate.patch("/v1/users/{user}", { path: { user: "<b>eve" }, body: { display_name } });
+    await until(async () => (await sender.textContent()).replace("\u200B", "") === shown, `the name is ${shown}`);
+  }
+
+  // The session ends while a draft and a dialog are open.
+  await composer(page).fill("A private draft");
+  await sender.hover();
+  await page.getByRole("button", { name: "More" }).click();
+  await page.getByRole("menuitem", { name: "Block Ada (@ada) (@<b>eve)" }).waitFor();
+  await page.getByRole("menuitem", { name: "Report" }).click();
+  await page.getByRole("dialog").getByRole("textbox").fill("A private reason");
+  const { token } = JSON.parse(await page.evaluate(() => window.localStorage.getItem("quorate.session")));
+  await fetch(`${proxies[0].url}/v1/sessions/current`, {
+    method: "DELETE",
+    headers: { authorization: `Bearer ${token}` },
+  });
+  await page.getByLabel("Password").waitFor();
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  const hasDraft = () => page.evaluate(() => Object.values(window.sessionStorage).includes("A private draft"));
+  assert.ok(await hasDraft(), "the draft waits for its writer");
+  await signIn(page, "<b>eve");
+  assert.ok(!(await hasDraft()));
   assert.deepEqual(page.problems, []);
 });
 

@@ -59,6 +59,23 @@ test("a host name is a link without https://, and a file name or an email addres
   assert.ok(process.cpuUsage(start).user < 1e6, "long texts take less than a second");
 });
 
+test("a link whose text names another host reveals its own", async () => {
+  const { hiddenHostOf } = await load("../../sdk/react/src/messages/parse-text");
+  for (const [text, href, host] of [
+    ["https://bank.com", "https://evil.com/bank.com", "evil.com"],
+    ["Go to bank.c\u200Bom", "https://evil.com", "evil.com"],
+    ["https://bank.com@evil.com/", undefined, "evil.com"],
+    ["https://\u0430pple.com", undefined, "xn--pple-43d.com"],
+    ["https://Example.org:8443/a?b=//c.com"],
+    ["http://[::1]:7101/"],
+    ["example.org", "https://www.example.org/a"],
+    ["the manual", "https://example.org"],
+    ["example.org", "mailto:ann@example.org"],
+  ]) {
+    assert.equal(hiddenHostOf(text, href ?? text), host, text);
+  }
+});
+
 test("a partial mention is found after @ or a full-width @, but not in an email address", async () => {
   const { partialMentionAt } = await load("../../sdk/react/src/messages/parse-text");
   assert.deepEqual(partialMentionAt("hello @an", 9), { start: 6, typed: "an" });

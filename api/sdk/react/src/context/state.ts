@@ -1,6 +1,7 @@
 import type { Chat, Room } from "@quorate/client";
 import type { ReactNode } from "react";
 import { Uploads } from "../files/uploads.js";
+import { dropDraftsOfOthers } from "../messages/drafts.js";
 import type { Texts } from "../texts/en.js";
 import { Observable } from "../ui/observable.js";
 import { connect, retain } from "./connection.js";
@@ -22,6 +23,7 @@ export class UiState {
   /** The error of the last `connect()`, if it failed. */
   readonly connectError = new Observable<unknown>(undefined);
   readonly uploads: Uploads;
+  #user: number | undefined;
   #hasConnected = false;
   #noticeTimer: ReturnType<typeof setTimeout> | undefined;
   #watched: readonly string[] = [];
@@ -60,6 +62,27 @@ export class UiState {
     connect(this.chat).catch((error: unknown) => {
       this.connectError.value = error;
     });
+  }
+
+  /** Drops what a user has left when the session ends, so that the next user neither sees nor sends it. */
+  followUser(): () => void {
+    const update = () => {
+      const user = this.chat.me?.id;
+      if (user === this.#user) {
+        return;
+      }
+      if (this.#user !== undefined) {
+        this.uploads.clear();
+        this.dialog.value = undefined;
+      }
+      // Drafts wait for the next sign-in, because the same user may return.
+      if (user !== undefined) {
+        dropDraftsOfOthers(user);
+      }
+      this.#user = user;
+    };
+    update();
+    return this.chat.subscribe(update);
   }
 
   /** Shows a notice that disappears by itself. */

@@ -5,8 +5,9 @@ import { type ReactNode, createContext, createElement, useContext } from "react"
 import { fileFormats } from "../files/format.js";
 import type { Texts } from "../texts/en.js";
 import { errorText } from "../texts/errors.js";
-import { withoutOverrides } from "../ui/bidi.js";
+import { isolated, withoutOverrides } from "../ui/bidi.js";
 import { Confirm } from "../ui/dialog.js";
+import { skeletonOf } from "../ui/names.js";
 import { timeFormats } from "../ui/time.js";
 import type { Components } from "./provider.js";
 import type { UiState } from "./state.js";
@@ -33,9 +34,23 @@ export function useUi(): Ui {
 export function createUi(state: UiState, locale: Locale, components: Components = {}) {
   const { chat } = state;
 
-  /** Returns a user's display name, or `fallback` if the profile is still loading or does not exist. */
-  const nameOf = (idOrName: number | string | undefined, fallback: string) =>
-    withoutOverrides((idOrName === undefined ? undefined : chat.person(idOrName)?.display_name) ?? fallback);
+  const personOf = (idOrName: number | string | undefined) =>
+    idOrName === undefined ? undefined : chat.person(idOrName);
+
+  /**
+   * Returns a user's display name, or the user name if that is blank. Returns `fallback` if the profile is still loading
+   * or does not exist.
+   */
+  const nameOf = (idOrName: number | string | undefined, fallback: string) => {
+    const { display_name = fallback, user = fallback } = personOf(idOrName) ?? {};
+    return withoutOverrides(skeletonOf(display_name) === "" ? user : display_name);
+  };
+
+  /** Like `nameOf`, followed by the unique user name if the two differ. Use it where a mistaken identity does harm. */
+  const fullNameOf = (idOrName: number | string | undefined, fallback: string) => {
+    const [name, user] = [nameOf(idOrName, fallback), personOf(idOrName)?.user];
+    return user === undefined || user === name ? name : `${isolated(name)} (@${isolated(user)})`;
+  };
 
   /** Runs a user's action and shows a notice if it fails. Returns whether it succeeded. */
   const runAction = async (work: () => Promise<unknown>) => {
@@ -62,6 +77,7 @@ export function createUi(state: UiState, locale: Locale, components: Components 
     ...fileFormats(locale),
     errorText: (error: unknown) => errorText(error, locale),
     nameOf,
+    fullNameOf,
 
     /** Returns the room's title. A direct room is named after the other user. */
     titleOf: (room: Room) => (room.peer === undefined ? withoutOverrides(room.title) : nameOf(room.peer, room.peer)),

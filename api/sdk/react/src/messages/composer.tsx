@@ -9,8 +9,8 @@ import { useMembers } from "../rooms/members.js";
 import { UserAvatar, UserName } from "../ui/avatar.js";
 import { IconButton } from "../ui/icons.js";
 import { useStore } from "../ui/observable.js";
-import { storage } from "../ui/storage.js";
 import { fitToText, focusField, isComposing, isSubmit } from "../ui/text-field.js";
+import { loadDraft, saveDraft } from "./drafts.js";
 import { mentionsIn, partialMentionAt } from "./parse-text.js";
 import { Quote } from "./quote.js";
 import { TooLong, excessOf } from "./text-limit.js";
@@ -45,9 +45,7 @@ function Form({ room, thread, autoFocus = false, draftId }: ComposerProps & { dr
   const { chat, t, state, titleOf, durationOf, canModerate, runAction } = ui;
   const members = useMembers(room);
   const field = useRef<HTMLTextAreaElement>(null);
-  const tabStore = storage("sessionStorage");
-  const draftKey = `quorate.draft.${chat.me?.id}/${draftId}`;
-  const [text, setText] = useState(tabStore?.getItem(draftKey) ?? "");
+  const [text, setText] = useState(() => loadDraft(chat.me?.id, draftId));
   const [caret, setCaret] = useState(0);
   const [chosen, setChosen] = useState(0);
   /** The text offset of the mention whose suggestions were dismissed. */
@@ -89,11 +87,7 @@ function Form({ room, thread, autoFocus = false, draftId }: ComposerProps & { dr
     setText(changed);
     setCaret(at);
     setChosen(0);
-    try {
-      tabStore?.setItem(draftKey, changed);
-    } catch {
-      // The storage is full. The text stays in the field, but does not survive a reload.
-    }
+    saveDraft(chat.me?.id, draftId, changed);
     room.setTyping(changed !== "");
   };
   const submit = () => {

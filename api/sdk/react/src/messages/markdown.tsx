@@ -4,7 +4,7 @@ import { Marked, type MarkedToken, type Token, type Tokens } from "marked";
 import cjkFriendly from "marked-cjk-friendly";
 import { Fragment, type ReactNode, memo } from "react";
 import { CodeBlock } from "./code-block.js";
-import { PlainText, type TextProperties } from "./plain-text.js";
+import { ExternalLink, PlainText, type TextProperties } from "./plain-text.js";
 
 /** Tokens that are nested deeper than this are shown as their source, so that a text cannot overflow the stack. */
 const DEPTH_MAX = 16;
@@ -127,25 +127,31 @@ function render(token: MarkedToken, scope: Scope): ReactNode {
       if (/^(?:http|www\.)/u.test(token.raw) && !scope.isInLink) {
         return <PlainText text={token.raw} mentions={scope.mentions} />;
       }
-      return renderLink(token.href, renderAll(token.tokens, { ...scope, isInLink: true }), scope);
+      return renderLink(token, renderAll(token.tokens, { ...scope, isInLink: true }), scope);
     case "image":
       // Loading the picture would give the reader's address to its server, so it becomes a link.
-      return renderLink(token.href, token.text || token.href, scope);
+      return renderLink(token, token.text || token.href, scope);
     case "html":
       // A table cell has no other way to break a line.
       return /^<br\s*\/?>$/iu.test(token.raw) ? <br /> : <span className="qr-source">{token.raw}</span>;
   }
 }
 
-function renderLink(url: string, content: ReactNode, { isInLink }: Scope): ReactNode {
-  const href = decode(url);
+function renderLink(token: Tokens.Link | Tokens.Image, content: ReactNode, { isInLink }: Scope): ReactNode {
+  const href = decode(token.href);
   return SAFE_URL.test(href) && !isInLink ? (
-    <a href={href} title={href} target="_blank" rel="noopener noreferrer">
+    <ExternalLink href={href} title={href} text={textOf(token)}>
       {content}
-    </a>
+    </ExternalLink>
   ) : (
     content
   );
+}
+
+/** Returns the text of an inline token without its markup. */
+function textOf(token: Token, depth = 0): string {
+  const { tokens, text = "" } = token as { tokens?: Token[]; text?: string };
+  return tokens && depth < DEPTH_MAX ? tokens.map((one) => textOf(one, depth + 1)).join("") : decode(text);
 }
 
 function renderTable({ header, rows }: Tokens.Table, scope: Scope): ReactNode {

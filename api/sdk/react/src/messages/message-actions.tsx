@@ -71,7 +71,7 @@ interface ItemsProperties extends MessageActionsProps {
 
 function Items({ room, message, linkOf }: ItemsProperties): ReactNode {
   const ui = useUi();
-  const { chat, t, state, open, confirm, nameOf, canModerate, runAction } = ui;
+  const { chat, t, state, open, confirm, fullNameOf, canModerate, runAction } = ui;
   useStore(chat);
   useStore(room);
   const { seq, sender_id: senderId } = message;
@@ -116,7 +116,7 @@ function Items({ room, message, linkOf }: ItemsProperties): ReactNode {
       )}
       {!isMine && senderId !== undefined && (
         <div role="group">
-          <PersonItems room={room} id={senderId} name={nameOf(senderId, message.sender)} />
+          <PersonItems room={room} id={senderId} name={fullNameOf(senderId, message.sender)} />
         </div>
       )}
     </>

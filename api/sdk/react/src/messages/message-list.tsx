@@ -4,6 +4,7 @@ import { Link } from "../context/navigation.js";
 import { useUi } from "../context/ui.js";
 import { Icon } from "../ui/icons.js";
 import { moveFocus, updateTabStop } from "../ui/list-navigation.js";
+import { ambiguousIds } from "../ui/names.js";
 import { useStore } from "../ui/observable.js";
 import { MessageRow } from "./message-row.js";
 import { rowsOf } from "./rows.js";
@@ -35,7 +36,7 @@ export function MessageList({ room, thread, at }: MessageListProps): ReactNode {
 }
 
 function List({ room, thread, at }: { room: Room; thread: Thread | undefined; at: number | undefined }): ReactNode {
-  const { chat, t, state, nameOf, dayOf, showNotice } = useUi();
+  const { chat, t, state, nameOf, fullNameOf, dayOf, showNotice } = useUi();
   useStore(chat);
   useStore(room);
   useStore(thread);
@@ -269,6 +270,7 @@ function List({ room, thread, at }: { room: Room; thread: Thread | undefined; at
   const unreadText = thread ? t.unreadReplies(unread) : t.unread(unread);
   const editing = state.editing.value;
   const rows = rowsOf(messages, me, readTo);
+  const ambiguous = ambiguousIds(new Map(rows.map((row) => [row.senderId, nameOf(row.senderId, row.message.sender)])));
   const readers = thread ? undefined : readersOf(messages, room, chat.me?.user);
   const isTarget = ({ seq }: RoomMessage) => at !== undefined && seq === at;
   const repliedTo = ({ reply_to }: RoomMessage) =>
@@ -300,7 +302,7 @@ function List({ room, thread, at }: { room: Room; thread: Thread | undefined; at
               isTabStop={index === rows.length - 1}
               isMine={row.senderId === me}
               role={room.summary.role}
-              name={nameOf(row.senderId, row.message.sender)}
+              name={(ambiguous.has(row.senderId) ? fullNameOf : nameOf)(row.senderId, row.message.sender)}
               person={row.senderId === undefined ? undefined : chat.person(row.senderId)}
               isTarget={isTarget(row.message)}
               isGrouped={row.isGrouped && !isTarget(row.message)}

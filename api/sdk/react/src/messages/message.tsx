@@ -18,7 +18,7 @@ import { ThreadBadges } from "./thread-badges.js";
 export interface MessageProps extends Row {
   room: Room;
   isMine: boolean;
-  /** The sender's display name. */
+  /** The sender's display name, followed by the user name if another sender in the list has the same. */
   name: string;
   /** The sender's profile, once it has loaded. */
   person: User | undefined;

@@ -1,5 +1,7 @@
 // Finds URLs and mentions in a message's text.
 
+import { withoutInvisible } from "../ui/bidi.js";
+
 export interface Segment {
   readonly text: string;
   readonly href?: string;
@@ -35,6 +37,21 @@ export function segmentsOf(text: string, mentions: readonly string[] | "room" = 
     end = match.index + url.length;
   }
   return [...segments, ...withMentions(text.slice(end), names)];
+}
+
+/**
+ * Returns the host that a link leads to, if its text seems to name another one. That is so for a false label, for
+ * `https://bank.com@evil.com`, and for a host with letters that only look Latin.
+ */
+export function hiddenHostOf(text: string, href: string): string | undefined {
+  const host = URL.canParse(href) ? new URL(href).hostname : "";
+  const isOther = ({ href: shown }: Segment) =>
+    shown !== undefined && bare(/\/\/([^/?#]*?)(?::\d+)?(?:[/?#]|$)/u.exec(shown)?.[1] ?? "") !== bare(host);
+  return host !== "" && segmentsOf(withoutInvisible(text)).some(isOther) ? host : undefined;
+}
+
+function bare(host: string): string {
+  return host.toLowerCase().replace(/^www\./u, "");
 }
 
 function withMentions(text: string, names: readonly string[]): readonly Segment[] {

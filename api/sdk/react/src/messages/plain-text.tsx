@@ -1,6 +1,6 @@
 import type { ReactNode } from "react";
 import { withoutOverrides } from "../ui/bidi.js";
-import { segmentsOf } from "./parse-text.js";
+import { hiddenHostOf, segmentsOf } from "./parse-text.js";
 
 export interface TextProperties {
   text: string;
@@ -11,13 +11,38 @@ export interface TextProperties {
 export function PlainText({ text, mentions }: TextProperties): ReactNode {
   return segmentsOf(text, mentions).map((segment, index) =>
     segment.href !== undefined ? (
-      <a key={index} href={segment.href} target="_blank" rel="noopener noreferrer" dir="ltr">
+      <ExternalLink key={index} href={segment.href} text={segment.text} dir="ltr">
         {withoutOverrides(segment.text)}
-      </a>
+      </ExternalLink>
     ) : segment.isMention ? (
       <mark key={index}>{segment.text}</mark>
     ) : (
       segment.text
     ),
+  );
+}
+
+interface LinkProperties {
+  href: string;
+  /** The link's content as plain text. */
+  text: string;
+  title?: string;
+  dir?: "ltr";
+  children: ReactNode;
+}
+
+/** A link that a user has written. The real host follows it if its text seems to name another. */
+export function ExternalLink({ text, ...attributes }: LinkProperties): ReactNode {
+  const host = hiddenHostOf(text, attributes.href);
+  return (
+    <>
+      <a {...attributes} target="_blank" rel="noopener noreferrer" />
+      {host !== undefined && (
+        <>
+          {" "}
+          <bdi>({host})</bdi>
+        </>
+      )}
+    </>
   );
 }

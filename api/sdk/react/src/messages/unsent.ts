@@ -17,7 +17,7 @@ export function unsentOf(chat: Chat): readonly PendingMessage[] {
     .flatMap(({ messages }) => messages.filter((message) => message.state !== "sent"));
 }
 
-/** Warns of unsent messages and files when the page closes, and drops the files on sign-out. */
+/** Warns of unsent messages and files when the page closes. */
 export function useUnsent(): void {
   const { chat, state } = useUi();
   useEffect(() => {
@@ -27,15 +27,8 @@ export function useUnsent(): void {
       }
     };
     addEventListener("beforeunload", warn);
-    // Drop all attachments on sign-out, so that nothing is uploaded or sent as the next user.
-    const stop = chat.subscribe(() => {
-      if (!chat.me) {
-        state.uploads.clear();
-      }
-    });
     return () => {
       removeEventListener("beforeunload", warn);
-      stop();
     };
   }, [chat, state]);
 }

@@ -5,14 +5,14 @@ import { LoadStatus, type Loaded, useLoaded } from "../ui/loaded.js";
 import { MenuItem } from "../ui/menu.js";
 
 function useBlocked(): Loaded<readonly string[]> & { set: (user: string, isBlocked: boolean) => void } {
-  const { chat, t, nameOf, showNotice, runAction } = useUi();
+  const { chat, t, fullNameOf, showNotice, runAction } = useUi();
   const loaded = useLoaded(async () => (await chat.quorate.get("/v1/me/blocked")).blocked.map(({ user }) => user));
   useEffect(() => chat.on("blocked", loaded.reload), [chat]);
   const set = (user: string, isBlocked: boolean) => {
     const [route, request] = ["/v1/me/blocked/{user}", { path: { user } }] as const;
     void runAction(async () => {
       await (isBlocked ? chat.quorate.put(route, request) : chat.quorate.delete(route, request));
-      showNotice((isBlocked ? t.blocked : t.unblocked)(nameOf(user, user)));
+      showNotice((isBlocked ? t.blocked : t.unblocked)(fullNameOf(user, user)));
     });
   };
   return { ...loaded, set };
@@ -20,7 +20,7 @@ function useBlocked(): Loaded<readonly string[]> & { set: (user: string, isBlock
 
 /** The menu item that blocks a user, or unblocks a blocked one. */
 export function BlockItem({ user }: { user: string }): ReactNode {
-  const { t, nameOf } = useUi();
+  const { t, fullNameOf } = useUi();
   const { value, set } = useBlocked();
   const isBlocked = value?.includes(user) ?? false;
   return (
@@ -29,14 +29,14 @@ export function BlockItem({ user }: { user: string }): ReactNode {
         set(user, !isBlocked);
       }}
     >
-      {(isBlocked ? t.unblockPerson : t.blockPerson)(nameOf(user, user))}
+      {(isBlocked ? t.unblockPerson : t.blockPerson)(fullNameOf(user, user))}
     </MenuItem>
   );
 }
 
 /** The people whom the user has blocked, each with a button to unblock them. */
 export function BlockedList(): ReactNode {
-  const { t, nameOf } = useUi();
+  const { t, fullNameOf } = useUi();
   const blocked = useBlocked();
   return (
     <div className="quorate">
@@ -47,7 +47,7 @@ export function BlockedList(): ReactNode {
             <UserName user={user} />
             <button
               type="button"
-              aria-label={t.unblockPerson(nameOf(user, user))}
+              aria-label={t.unblockPerson(fullNameOf(user, user))}
               onClick={() => {
                 blocked.set(user, false);
               }}

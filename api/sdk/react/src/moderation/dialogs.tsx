@@ -32,8 +32,8 @@ interface BanProperties {
 }
 
 export function BanDialog({ room, person, onBanned }: BanProperties): ReactNode {
-  const { t, nameOf, durationOf, showNotice, runAction } = useUi();
-  const name = nameOf(person.id, person.user);
+  const { t, fullNameOf, durationOf, showNotice, runAction } = useUi();
+  const name = fullNameOf(person.id, person.user);
   const ban = async (form: HTMLFormElement) => {
     const reason = fieldValue(form, "reason").trim() || undefined;
     const ms = Number(fieldValue(form, "ms"));

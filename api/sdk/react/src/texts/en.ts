@@ -171,7 +171,8 @@ export const en = {
   blockPerson: (name: string) => `Block ${name}`,
   unblockPerson: (name: string) => `Unblock ${name}`,
   unblock: "Unblock",
-  blocked: (name: string) => `${name} is blocked, and can no longer write to you directly, invite or mention you.`,
+  blocked: (name: string) =>
+    `${name} is blocked, and can no longer write to you directly, ring, invite or mention you.`,
   unblocked: (name: string) => `${name} is no longer blocked.`,
   nobodyBlocked: "You have blocked nobody.",
   ban: "Ban",

@@ -165,7 +165,7 @@ export const zh: Texts = {
   blockPerson: (name) => `屏蔽 ${name}`,
   unblockPerson: (name) => `取消屏蔽 ${name}`,
   unblock: "取消屏蔽",
-  blocked: (name) => `已屏蔽 ${name}。对方不能再私信、邀请或提到你。`,
+  blocked: (name) => `已屏蔽 ${name}。对方不能再私信、呼叫、邀请或提到你。`,
   unblocked: (name) => `已取消屏蔽 ${name}。`,
   nobodyBlocked: "你没有屏蔽任何人。",
   ban: "封禁",

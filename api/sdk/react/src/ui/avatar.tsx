@@ -86,11 +86,11 @@ export function UserName({ user }: { user: string }): ReactNode {
   );
 }
 
-/** Shows the display name of a message's sender. */
+/** Shows the display name and the user name of a message's sender. */
 export function SenderName({ message }: { message: Pick<Message, "sender" | "sender_id"> }): ReactNode {
   return (
     <strong title={`@${message.sender}`}>
-      {useUi().nameOf(message.sender_id, message.sender)}
+      {useUi().fullNameOf(message.sender_id, message.sender)}
       <BotMark user={message.sender_id} />
     </strong>
   );

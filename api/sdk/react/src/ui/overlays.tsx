@@ -34,6 +34,7 @@ export function Overlays(): ReactNode {
   useStore(notice);
   useStore(dialog);
   useUnsent();
+  useEffect(() => state.followUser(), [state]);
   const isOffline = useIsOffline();
   const [wasOffline, setWasOffline] = useState(false);
   useEffect(() => {
