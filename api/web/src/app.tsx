@@ -34,7 +34,14 @@ export function App(): VNode {
         setIsResuming(false);
       });
   };
-  useEffect(resume, []);
+  useEffect(() => {
+    // The client reports a stored session before it is used. That session may have ended while the page was closed.
+    const unsubscribe = chat.quorate.subscribe(() => {
+      unsubscribe();
+      setProblem(t.signedOut);
+    });
+    resume();
+  }, []);
 
   const isRefused = !isResuming && chat.status === "closed" && chat.quorate.isSignedIn && !chat.suspension;
   useEffect(() => {

@@ -21,6 +21,7 @@ addEventListener("dragover", (event) => {
 
 const navigation: Navigation = { hrefOf: (to) => hrefOf({ page: "room", ...to }) };
 
+document.getElementById("not-loaded")?.remove();
 render(
   <UiContext.Provider value={ui}>
     <NavigationContext.Provider value={navigation}>

@@ -71,6 +71,10 @@ test("an admin finds, suspends, promotes and erases people by keyboard, but not 
   await press(page, "Change the role");
   await page.getByRole("radio", { name: /^Service/ }).press("Space");
   await page.getByRole("checkbox", { name: /^Bot/ }).press("Space");
+  await page.getByRole("checkbox", { name: /^Guest/ }).press("Space");
+  await press(page, "Save");
+  await page.getByText("A guest can only have the role User.").waitFor();
+  await page.getByRole("checkbox", { name: /^Guest/ }).press("Space");
   await confirm(page, "Save");
   const { role, bot } = await root.get("/v1/users/{user}", { path: { user: "mallory" } });
   assert.deepEqual([role, bot], ["service", true]);

@@ -73,7 +73,8 @@ test("the page loads from its copy while its proxy reports errors or hangs, and 
     ["Hangs", () => undefined],
   ]) {
     fixture.proxy.fail(fault);
-    await page.reload();
+    // Mail programs add a query to links.
+    await page.goto(`${fixture.proxy.url}/?from=${text}#/room/ann`);
     await write(page, text);
     await until(async () => (await stored("ann")).includes(text), "the message is stored");
   }
@@ -159,6 +160,25 @@ test("what two tabs write offline outlasts them and a start without nodes, and i
   assert.deepEqual(await savedKeys(first), []);
 });
 
+test("the page says that its session has ended, that it is under a path, or that its script is missing", async (t) => {
+  const { url } = fixture.proxy;
+  const page = await fixture.open(t, await fixture.newUser(t, "eve"), "");
+  assert.equal(await page.getByText("script has not loaded").count(), 0);
+  await page.goto("about:blank");
+  await fixture.cluster.root.delete("/v1/users/{user}", { path: { user: "eve" } });
+  await page.goto(url);
+  await page.getByText("You are signed out.").waitFor();
+
+  await page.route(`${url}/**`, async (route) => {
+    const path = route.request().url().split("/chat")[1];
+    await route.fulfill(path === undefined ? { status: 404 } : { response: await route.fetch({ url: url + path }) });
+  });
+  await page.goto(`${url}/chat/`);
+  await page.getByText("does not work under a path").waitFor();
+  await page.goto(`${url}/chat`);
+  await page.getByText("script has not loaded").waitFor();
+});
+
 test("a reload while the page's own node is dead goes on with another node, signed in", async (t) => {
   const page = await open(t, "dora", { origin: fixture.cluster.urls[0] });
   await write(page, "Before");
@@ -166,4 +186,19 @@ test("a reload while the page's own node is dead goes on with another node, sign
   await page.reload();
   await write(page, "After");
   await until(async () => (await stored("dora")).join() === "Before,After", "both are stored");
+});
+
+// Node 1 is dead since the test before.
+test("the health view names the dead nodes, also without a leader", async (t) => {
+  const { cluster, proxy } = fixture;
+  proxy.at(cluster.urls[1], []);
+  const chat = await fixture.newUser(t, "fay");
+  await cluster.root.patch("/v1/users/{user}", { path: { user: "fay" }, body: { role: "admin" } });
+  const page = await fixture.open(t, chat, "#/admin/cluster");
+  await page.locator(".node.is-unreachable").waitFor();
+  assert.doesNotMatch(await page.locator(".node.is-unreachable").innerText(), /entries/);
+  await cluster.kill(3);
+  await page.getByText("There is no leader.").waitFor();
+  await page.getByRole("link", { name: "Health" }).click();
+  await page.getByRole("heading", { name: /^Node 3: it answers neither/ }).waitFor();
 });

@@ -12,15 +12,17 @@ export async function signInOrResume(): Promise<unknown> {
   return ticket ? chat.signIn({ ...ticket, device }) : chat.resume();
 }
 
-/** Returns the cluster's ways to sign in, or `undefined` until a node has answered. */
-export function useMethods(): SignInMethods | undefined {
+/** Returns the cluster's ways to sign in, or `undefined` until a node has answered. `onRefusal` gets a lasting error. */
+export function useMethods(onRefusal?: (error: unknown) => void): SignInMethods | undefined {
   const [methods, setMethods] = useState<SignInMethods>();
   useEffect(() => {
     let isWanted = true;
     // Each call has already tried all nodes for half a minute.
     const load = () => {
       chat.quorate.signInMethods().then(setMethods, (error: unknown) => {
-        if (isWanted && error instanceof QuorateError && error.retryable) {
+        if (!(error instanceof QuorateError && error.retryable)) {
+          onRefusal?.(error);
+        } else if (isWanted) {
           load();
         }
       });
@@ -39,8 +41,16 @@ export function canUsePasskeys(methods: SignInMethods | undefined): boolean {
   return domain !== undefined && "PublicKeyCredential" in window && `.${location.hostname}`.endsWith(`.${domain}`);
 }
 
+/** Returns whether a proxy serves the page under a path, and something other than a node has refused `/v1`. */
+export function isUnderPath(error: unknown): boolean {
+  return location.pathname !== "/" && error instanceof QuorateError && !error.retryable && error.requestId === "";
+}
+
 /** Returns the text to show for a failed sign-in or change. `wrong` is the text for a wrong password or code. */
 export function failureText(error: unknown, wrong?: string): string {
+  if (isUnderPath(error)) {
+    return t.underPath;
+  }
   if (error instanceof DOMException && error.name === "NotAllowedError") {
     return t.passkeyFailed;
   }

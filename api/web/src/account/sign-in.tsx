@@ -4,7 +4,7 @@ import type { TargetedSubmitEvent, VNode } from "preact";
 import { useState } from "preact/hooks";
 import { chat, errorText } from "../chat.js";
 import { CodeField, PasskeyAddress } from "./fields.js";
-import { canUsePasskeys, device, failureText, useMethods } from "./methods.js";
+import { canUsePasskeys, device, failureText, isUnderPath, useMethods } from "./methods.js";
 import { LanguagePicker } from "./settings.js";
 import { t } from "../texts.js";
 
@@ -15,6 +15,9 @@ interface Typed {
 
 /** Returns the text to show for a failed sign-up. */
 function signUpReason(error: unknown): string {
+  if (isUnderPath(error)) {
+    return t.underPath;
+  }
   switch (error instanceof QuorateError ? error.code : undefined) {
     case "unauthenticated":
     case "forbidden":
@@ -29,10 +32,14 @@ function signUpReason(error: unknown): string {
 }
 
 export function SignIn({ notice }: { notice: string }): VNode {
-  const methods = useMethods();
   const [isNew, setIsNew] = useState(false);
   const [isBusy, setIsBusy] = useState(false);
   const [problem, setProblem] = useState(notice);
+  const methods = useMethods((error) => {
+    if (isUnderPath(error)) {
+      setProblem(t.underPath);
+    }
+  });
   // The name and the password of a user who must still show a second factor.
   const [typed, setTyped] = useState<Typed>();
 

@@ -79,7 +79,7 @@ export function People(): VNode {
           setTyped(currentTarget.value);
         }}
       />
-      <LoadStatus of={[found, suspensions, erasures].find(({ error }) => error !== undefined) ?? found} />
+      <LoadStatus of={{ ...found, error: found.error ?? suspensions.error ?? erasures.error, reload }} />
       <Erasures all={erasures.value ?? []} />
       <Suspensions all={matching ?? []} onChange={reload} />
       {users && (

@@ -1,6 +1,6 @@
 // The dialogs for one person.
 
-import type { User } from "@quorate/client";
+import { QuorateError, type User } from "@quorate/client";
 import { Dialog } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { chat, fullTimeOf, open } from "../chat.js";
@@ -51,6 +51,9 @@ function ChangeRole({ person, onChange }: Properties): VNode {
   const action = async (form: HTMLFormElement) => {
     const values = new FormData(form);
     const role = values.get("role") as User["role"];
+    if (values.has("guest") && role !== "user") {
+      throw new QuorateError({ detail: t.guestIsUser, code: "invalid", retryable: false });
+    }
     // Send only what was changed, so that another admin's change of the rest stays.
     const flag = (name: "bot" | "guest") =>
       values.has(name) === (person[name] ?? false) ? undefined : values.has(name);

@@ -16,6 +16,7 @@ const en = {
   ownAccount: "This is your own account. Another admin can change its role or erase it.",
   takeRoleFirst: "To suspend or erase an admin, change the role first.",
   changeRole: "Change the role",
+  guestIsUser: "A guest can only have the role User.",
   roleOf: (user: string) => `Role of ${user}`,
   userRoles: policy.explained({
     user: ["User", "Uses their own rooms and public ones, as the policy permits."],
@@ -81,6 +82,7 @@ const zh: typeof en = {
   ownAccount: "这是你自己的账号。其他系统管理员可以更改它的角色或将其抹除。",
   takeRoleFirst: "要停用或抹除系统管理员，请先更改其角色。",
   changeRole: "更改角色",
+  guestIsUser: "访客的角色只能是“用户”。",
   roleOf: (user) => `${user} 的角色`,
   userRoles: {
     user: ["用户", "在策略允许的范围内使用自己的聊天室和公开聊天室。"],

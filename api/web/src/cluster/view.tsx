@@ -123,7 +123,7 @@ function Node({ node, stats }: { node: Cluster["nodes"][number]; stats: ClusterS
   const sends = sendRateOf(node.id, stats);
   const facts: [string, string | undefined][] = [
     [t.sends, sends === undefined ? undefined : number(sends)],
-    [t.lag, t.entries(number(node.lag))],
+    [t.lag, node.state === "unreachable" ? undefined : t.entries(number(node.lag))],
     [t.diskUsed, metrics && bytes(metrics.sum("quorate_disk_bytes"))],
     [t.diskFree, metrics && bytes(metrics.sum("quorate_disk_free_bytes"))],
     [t.fsync, metrics && fsyncs > 0 ? seconds(metrics.sum("quorate_log_fsync_seconds_sum") / fsyncs) : undefined],

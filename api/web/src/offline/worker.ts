@@ -39,7 +39,7 @@ self.addEventListener("fetch", (event) => {
     return;
   }
   if (mode === "navigate") {
-    if (url.split("#")[0] === home) {
+    if (url.split(/[?#]/)[0] === home) {
       event.respondWith(page(event));
     }
   } else if (isHashed(url) || PAGE.parts.some((name) => urlOf(name) === url)) {
@@ -97,6 +97,8 @@ async function page(event: FetchEvent): Promise<Response> {
     // Redirects and refusals pass, because a proxy may ask for its own sign-in.
     return response.status < 500 ? response : copy;
   });
+  // A slow node's HTML is stored after the copy has been used.
+  event.waitUntil(usable.catch(() => undefined));
   const late = new Promise<Response>((resolve) => setTimeout(resolve, ANSWER_MS_MAX, copy));
   return Promise.race([usable.catch(() => copy), late]);
 }
