@@ -14,6 +14,12 @@ const FIRST_VIEW_BYTES_MAX = 150_000;
 /** The libraries that the components import. */
 const LIBRARIES = ["emoji-picker-element-data", "marked", "marked-cjk-friendly", "preact"];
 
+/** The package of the emoji does not include the licences of its sources. */
+const EMOJI_BANNER = `/* From emoji-picker-element-data (Apache-2.0, https://www.apache.org/licenses/LICENSE-2.0), which is made from:
+Emojibase, Copyright (c) 2017-2019 Miles Johnson (MIT, https://github.com/milesj/emojibase/blob/master/LICENSE)
+Unicode's emoji data and CLDR, Copyright Unicode, Inc. (Unicode License v3, https://www.unicode.org/license.txt) */
+`;
+
 const at = (path) => new URL(path, import.meta.url);
 const isCheck = process.argv.includes("--check");
 
@@ -73,7 +79,13 @@ const hashed = { entryNames: "[name]-[hash]", chunkNames: "[name]-[hash]" };
 const script = await bundle("app", "src/main.tsx", { ...hashed, splitting: true });
 const style = await bundle("app", "src/main.css", hashed);
 const banner = `/* Built from api/web/src by "npm run build". ${await licencesOf(script)} */\n`;
-files.set(script.name, Buffer.from(banner + files.get(script.name)));
+const prepend = (text, name) => files.set(name, Buffer.from(text + files.get(name)));
+prepend(banner, script.name);
+for (const [path, { entryPoint }] of Object.entries(script.outputs)) {
+  if (entryPoint?.includes("emoji-picker-element-data")) {
+    prepend(EMOJI_BANNER, basename(path));
+  }
+}
 for (const name of (await readdir(at("public"))).sort()) {
   files.set(name, await readFile(at(`public/${name}`)));
 }

@@ -19,6 +19,7 @@ const { outputFiles } = await build({
   ],
 });
 
-export const { Chat, startCluster } = await import(
-  `data:text/javascript;base64,${Buffer.from(outputFiles[0].contents).toString("base64")}`
-);
+// Without a name, each line of a stack trace would hold the whole bundle.
+const bundle = Buffer.from(`${outputFiles[0].text}//# sourceURL=client-bundle.js`);
+
+export const { Chat, startCluster } = await import(`data:text/javascript;base64,${bundle.toString("base64")}`);
