@@ -14,6 +14,8 @@ const REASON_BYTES_MAX = 256;
 /** The largest `delay_ms` that nodes accept. */
 const DELAY_MS_MAX = 3_600_000;
 const EXTEND_MAX_MS = 15 * 60_000;
+/** How often a member without a free slot looks for deliveries that have expired. */
+const EXPIRY_CHECK_MS = 1000;
 
 export type Delivery = Change & { id: string; attempt: number };
 
@@ -48,8 +50,19 @@ export interface ConsumeOptions extends AbortOptions {
   onLate?: (count: number) => void;
   /** Called when the group has missed changes. Default: `onError` is called with a `position_expired` error. */
   onLost?: (lost: Lost) => void;
-  /** Called when the handler throws or no node can be reached. The loop continues. Default: `console.error`. */
+  /**
+   * Called when the handler throws or is found running after its deadline, or no node can be reached. The loop continues.
+   * Default: `console.error`.
+   */
   onError?: (error: unknown, delivery?: Delivery) => void;
+}
+
+/** The deliveries of one room from one response, without those that have been handled. */
+interface Batch {
+  readonly deliveries: Delivery[];
+  readonly lease: Lease;
+  /** The last delivery whose handler was reported as running after its deadline. */
+  overdue?: Delivery | undefined;
 }
 
 /** One member of a consumer group. */
@@ -59,10 +72,10 @@ export class Consumer {
   readonly #handler: Handler;
   readonly #options: ConsumeOptions;
   /**
-   * The last queued task of each room. New deliveries of a room wait for that task, because a slow handler may still be
-   * running when they arrive.
+   * The batches of each room, of which the first is being handled. The others wait, because a slow handler may still be
+   * running when new deliveries of its room arrive.
    */
-  readonly #rooms = new Map<string | undefined, Promise<void>>();
+  readonly #rooms = new Map<string | undefined, { batches: Batch[]; done: Promise<void> }>();
   /** The number of deliveries that have been received but not yet acknowledged or given back. */
   #held = 0;
   #whenSettled: (() => void) | undefined;
@@ -92,13 +105,14 @@ export class Consumer {
     );
     try {
       while (group && !signal?.aborted) {
-        if (this.#held >= max) {
-          await new Promise<void>((resolve) => (this.#whenSettled = resolve));
+        const free = max - this.#countUsedSlots();
+        if (free <= 0) {
+          await this.#waitForSlot();
           continue;
         }
         // Use one idempotency key for all retries. If a response is lost, the retry then returns the same deliveries.
         const headers = { "idempotency-key": randomId() };
-        const input = { path, body: { max: max - this.#held, wait_ms: POLL_MS }, headers, signal };
+        const input = { path, body: { max: free, wait_ms: POLL_MS }, headers, signal };
         const response = await withRetries(
           () => this.#quorate.post("/v1/consumers/{group}/next", input),
           signal,
@@ -113,8 +127,38 @@ export class Consumer {
     } finally {
       // Finish handling the deliveries that were already received, because giving them back would count as a failed
       // attempt.
-      await Promise.all(this.#rooms.values());
+      await Promise.all([...this.#rooms.values()].map(({ done }) => done));
     }
+  }
+
+  /**
+   * Drops the waiting batches that have expired, and returns how many deliveries count against `max`. The nodes deliver
+   * expired changes again, so a handler that hangs uses only one slot.
+   */
+  #countUsedSlots(): number {
+    let expired = 0;
+    for (const { batches } of this.#rooms.values()) {
+      const [running, ...waiting] = batches;
+      for (const batch of waiting.filter(({ lease }) => lease.isExpired)) {
+        batches.splice(batches.indexOf(batch), 1);
+        this.#held -= batch.deliveries.length;
+      }
+      if (running?.lease.isExpired) {
+        expired += running.deliveries.length - 1;
+        this.#reportOverdue(running);
+      }
+    }
+    return this.#held - expired;
+  }
+
+  #waitForSlot(): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, EXPIRY_CHECK_MS);
+      this.#whenSettled = () => {
+        clearTimeout(timer);
+        resolve();
+      };
+    });
   }
 
   #dispatch(deliveries: readonly Delivery[], terms: LeaseTerms): void {
@@ -130,18 +174,24 @@ export class Consumer {
     this.#held += deliveries.length;
     for (const [room, roomDeliveries] of byRoom) {
       const ids = roomDeliveries.map(({ id }) => id);
-      const lease = new Lease(terms, ids);
-      const work = (this.#rooms.get(room) ?? Promise.resolve())
-        .then(() => this.#handleInOrder(roomDeliveries, lease))
-        .catch(this.#report)
-        .finally(() => {
-          if (this.#rooms.get(room) === work) {
-            this.#rooms.delete(room);
-          }
-          this.#release(roomDeliveries.length);
-        });
-      this.#rooms.set(room, work);
+      const batch = { deliveries: roomDeliveries, lease: new Lease(terms, ids) };
+      const queue = this.#rooms.get(room);
+      if (queue) {
+        queue.batches.push(batch);
+      } else {
+        const batches = [batch];
+        this.#rooms.set(room, { batches, done: this.#handleRoom(room, batches) });
+      }
     }
+  }
+
+  async #handleRoom(room: string | undefined, batches: Batch[]): Promise<void> {
+    for (let batch = batches[0]; batch; batch = batches[0]) {
+      await this.#handleInOrder(batch).catch(this.#report);
+      batches.shift();
+      this.#release(batch.deliveries.length);
+    }
+    this.#rooms.delete(room);
   }
 
   #release(count: number): void {
@@ -150,7 +200,7 @@ export class Consumer {
   }
 
   /** Removes each delivery from the list when it has been handled. */
-  async #handleInOrder(deliveries: Delivery[], lease: Lease): Promise<void> {
+  async #handleInOrder({ deliveries, lease }: Batch): Promise<void> {
     lease.start();
     for (const delivery of [...deliveries]) {
       // The deadline has passed, so the room's changes may have been redelivered to another group member. Continuing
@@ -208,6 +258,15 @@ export class Consumer {
     const delay_ms = Math.min(Math.max(Math.round(delayMs), 0), DELAY_MS_MAX);
     const body = { ids: [delivery.id], delay_ms, reason: reasonOf(error) };
     await this.#quorate.post("/v1/consumers/{group}/nack", { path: this.#path, body, withoutKey: true });
+  }
+
+  #reportOverdue(batch: Batch): void {
+    const [delivery] = batch.deliveries;
+    if (delivery !== batch.overdue) {
+      batch.overdue = delivery;
+      const detail = `a handler of the group "${this.#path.group}" is still running after its deadline, and its room waits`;
+      this.#report(new QuorateError({ code: "conflict", status: 409, detail, retryable: false }), delivery);
+    }
   }
 
   #reportLost(lost: Lost): void {

@@ -38,6 +38,11 @@ export class Lease {
     this.#ids = ids;
   }
 
+  /** Whether the deadline has passed before all handlers have finished. */
+  get isExpired(): boolean {
+    return this.#ids.length > 0 && this.deadline.leftMs === 0;
+  }
+
   /** Call it before the first handler. */
   start(): void {
     this.#startedAt = performance.now();

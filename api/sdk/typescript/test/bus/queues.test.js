@@ -144,7 +144,25 @@ test("a member that is too late leaves the rest of the room to the next delivery
   const member = startConsumer(t, group, handler, { extendMaxMs: 300 });
   await eventually(t, () => seen.includes("two"));
   assert.deepEqual(seen.slice(0, 3), ["one", "late", "one"]);
-  assert.match(member.errors[0].detail, /1 changes twice, because their ack was late/);
+  assert.match(member.errors.join(), /1 changes twice, because their ack was late/);
+});
+
+test("a handler that hangs is reported, and keeps one slot and its room", SLOW, async (t) => {
+  const { group } = await newGroup({ visibility_ms: 500, attempts_max: 100 });
+  const [stuck, other] = [await newRoom(bus), await newRoom(bus)];
+  await stuck.send("hangs", "behind 1", "behind 2");
+  const seen = [];
+  let release;
+  const gate = new Promise((resolve) => (release = resolve));
+  t.after(release);
+  const handler = ({ data: { text } }) => (seen.push(text), text === "hangs" && gate);
+  const member = startConsumer(t, group, handler, { max: 3, extendMaxMs: 0 });
+  // The redeliveries wait behind the handler. Together they would fill all slots.
+  await eventually(t, async () => (await group.get()).redelivered >= 4);
+  await other.send("other");
+  await eventually(t, () => seen.includes("other"));
+  assert.deepEqual(seen, ["hangs", "other"]);
+  assert.match(member.errors[0].detail, /still running after its deadline/);
 });
 
 test("a job that runs longer than the visibility time-out keeps its room", SLOW, async (t) => {
