@@ -100,7 +100,7 @@ test("a message that slow mode refuses fails at once, and only retry() sends it"
   assert.equal(owned.messages.map(({ text }) => text).join(), "one,three,two");
 });
 
-test("a guest's quota of a day fails with its wait", LIMIT, async (t) => {
+test("a guest's quota of a day fails with its wait, and `me` follows the account", LIMIT, async (t) => {
   const { admin } = cluster.root;
   const { bob, joined } = await newPair(t);
   await admin.updatePolicy({ guests: { bytes_per_day: 1000 } });
@@ -112,6 +112,10 @@ test("a guest's quota of a day fails with its wait", LIMIT, async (t) => {
   assert.deepEqual(failure(refused), ["failed", "rate_limited", "quota"]);
   assert.ok(refused.error.retryAfterMs > 23 * 3_600_000);
   assert.equal((await joined.send("fits")).state, "sent");
+
+  await admin.setGuest(bob.me.user, false);
+  await cluster.root.patch("/v1/users/{user}", { path: { user: bob.me.user }, body: { role: "service" } });
+  await until(bob, () => bob.me.role === "service" && !bob.me.guest);
 });
 
 test("a moderator dismisses a report and removes another user's reaction", LIMIT, async (t) => {

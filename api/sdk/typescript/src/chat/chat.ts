@@ -2,16 +2,20 @@ import { type QuorateError, hasCode, isRefusal } from "../error.js";
 import type { FeedEvent, FeedEvents } from "../events.js";
 import { Feed } from "./feed.js";
 import type { Files } from "../client/files.js";
+import { Invitations } from "./invitations.js";
+import { Listeners } from "./listeners.js";
 import { backoffMs } from "../client/nodes.js";
 import type { Notifications } from "../client/notifications.js";
+import { readOverview } from "./overview.js";
 import { People } from "./people.js";
+import { Presences } from "./presence.js";
 import { Quorate, type QuorateOptions } from "../client/quorate.js";
 import type { Room } from "./room.js";
 import { Rooms, type Unread } from "./rooms.js";
 import { type OutboxStorage, SavedMessages } from "./saved.js";
 import type { SearchOptions, SearchPage } from "../client/search.js";
 import type { PasskeyCredentials } from "../client/security.js";
-import { ChangeBatcher, Store, runCallback } from "../util/store.js";
+import { ChangeBatcher, Store } from "../util/store.js";
 import { sleep } from "../util/time.js";
 import type { Credentials, Invitation, Me, NewRoom, NewUser, Presence, User } from "../types.js";
 
@@ -42,10 +46,6 @@ export interface ChatOptions extends QuorateOptions {
  */
 export type ChatStatus = "closed" | "signed-out" | "connecting" | "online";
 
-const OVERVIEW_PAGE = 200;
-const WATCHED_MAX = 500;
-/** The maximum length of the `presence` parameters. Nodes accept 32 KiB of request line and headers. */
-const WATCHED_LENGTH_MAX = 24_000;
 /** The longest pause between retries while the nodes refuse to open the user's event feed. */
 const PAUSE_MAX_MS = 10_000;
 /**
@@ -69,16 +69,10 @@ export class Chat extends Store {
   /** Whether the app provides the token, with `getJwt` or `token`. */
   readonly #hasAppToken: boolean;
   readonly #saved: SavedMessages | undefined;
-  readonly #listeners = new Map<string, Set<{ callback: (data: never) => void }>>();
-  /**
-   * For each room, the sequence number of the last message that was passed to listeners. It is used to filter out
-   * message events that arrive twice.
-   */
-  readonly #lastEmittedSeq = new Map<string, number>();
+  readonly #invitations: Invitations;
+  readonly #presences = new Presences();
+  readonly #listeners = new Listeners();
   #me: Me = { user: "", id: -1, role: "user" };
-  #invitations: readonly Invitation[] = [];
-  #invitationsRequestId = 0;
-  #watched: readonly string[] = [];
   #status: ChatStatus = "closed";
   #suspension: QuorateError | undefined;
   #signInError: unknown;
@@ -101,6 +95,7 @@ export class Chat extends Store {
     this.#roomsMax = roomsMax;
     this.#hasAppToken = options.getJwt !== undefined || options.token !== undefined;
     this.#people = new People(quorate, changed);
+    this.#invitations = new Invitations(quorate, changed);
     const senderErased = (id: number) => {
       this.#people.forget(id);
     };
@@ -153,7 +148,7 @@ export class Chat extends Store {
 
   /** Rooms that the user may `join()` or `decline()`. */
   get invitations(): readonly Invitation[] {
-    return this.#invitations;
+    return this.#invitations.all;
   }
 
   get files(): Files {
@@ -184,7 +179,7 @@ export class Chat extends Store {
 
   /** Returns the presence of a user that was passed to `watchPresence()`. */
   presence(user: string): Presence | undefined {
-    return this.#people.presence(user);
+    return this.#presences.get(user);
   }
 
   /** Resumes the session in `storage`, or signs in with `getJwt`. Returns false if the user has to sign in. */
@@ -269,15 +264,8 @@ export class Chat extends Store {
 
   /** Sets the users whose presence the feed reports, at most 500. */
   watchPresence(users: readonly string[]): void {
-    let length = 0;
-    const watched = [...new Set(users)].sort().filter((user) => {
-      length += encodeURIComponent(user).length + "&presence=".length;
-      return length <= WATCHED_LENGTH_MAX;
-    });
-    if (watched.join("/") !== this.#watched.join("/")) {
-      this.#watched = watched.slice(0, WATCHED_MAX);
-      this.#people.watch(this.#watched);
-      this.#feed?.watch(this.#watched);
+    if (this.#presences.watch(users)) {
+      this.#feed?.watch(this.#presences.watched);
     }
   }
 
@@ -286,12 +274,7 @@ export class Chat extends Store {
    * the listener.
    */
   on<Name extends keyof FeedEvents>(event: Name, listener: (data: FeedEvents[Name]) => void): () => void {
-    const listeners = this.#listeners.get(event) ?? new Set();
-    const entry = { callback: listener as (data: never) => void };
-    this.#listeners.set(event, listeners.add(entry));
-    return () => {
-      listeners.delete(entry);
-    };
+    return this.#listeners.add(event, listener);
   }
 
   /**
@@ -360,22 +343,16 @@ export class Chat extends Store {
    */
   async #loadOverview(signal: AbortSignal): Promise<Feed> {
     const me = await this.quorate.get("/v1/me", { signal });
-    const first = await this.quorate.get("/v1/overview", { query: { limit: OVERVIEW_PAGE }, signal });
-    const rooms = [...first.rooms];
-    for (let cursor = first.next_cursor; cursor !== undefined && rooms.length < this.#roomsMax;) {
-      const page = await this.quorate.get("/v1/overview", { query: { limit: OVERVIEW_PAGE, cursor }, signal });
-      rooms.push(...page.rooms);
-      cursor = page.next_cursor;
-    }
+    const { position, rooms, invitations } = await readOverview(this.quorate, this.#roomsMax, signal);
     signal.throwIfAborted();
     this.#me = me;
     this.#saved?.removeOtherUsers();
-    this.#lastEmittedSeq.clear();
-    this.#invitations = first.invitations ?? [];
+    this.#listeners.reset();
+    this.#invitations.set(invitations);
     this.#changes.batch(() => {
-      this.#rooms.reload(rooms.slice(0, this.#roomsMax));
+      this.#rooms.reload(rooms);
     });
-    return new Feed(this.quorate, first.position, this.#watched, {
+    return new Feed(this.quorate, position, this.#presences.watched, {
       apply: (events) => {
         this.#applyBatch(events);
       },
@@ -395,18 +372,8 @@ export class Chat extends Store {
         this.#applyEvent(event);
       });
     });
-    for (const { event, data } of events) {
-      if (event === "message") {
-        if (data.seq <= (this.#lastEmittedSeq.get(data.room) ?? 0)) {
-          continue;
-        }
-        this.#lastEmittedSeq.set(data.room, data.seq);
-      }
-      for (const { callback } of this.#listeners.get(event) ?? []) {
-        runCallback(() => {
-          callback(data as never);
-        });
-      }
+    for (const event of events) {
+      this.#listeners.emit(event);
     }
   }
 
@@ -416,50 +383,31 @@ export class Chat extends Store {
     }
     switch (event.event) {
       case "invitation":
-        this.#invitations = this.#invitations.filter(({ room }) => room !== event.data.room);
-        this.#changes.add(this);
-        if (event.data.invited) {
-          void this.#reloadInvitations();
-        }
+        this.#invitations.apply(event.data);
         break;
       case "user":
         if ("user" in event.data && event.data.id === this.#me.id) {
-          this.#me = { ...this.#me, user: event.data.user, guest: event.data.guest };
+          this.#me = { ...this.#me, user: event.data.user, role: event.data.role, guest: event.data.guest };
         }
         this.#people.apply(event.data);
         break;
       case "presence":
-        this.#people.applyPresence(event.data);
+        this.#presences.apply(event.data);
+        this.#changes.add(this);
         break;
       default:
         this.#rooms.apply(event);
     }
   }
 
-  /** Reloads the invitations, because the event does not say who sent the invitation. */
-  async #reloadInvitations(): Promise<void> {
-    this.#invitationsRequestId += 1;
-    const requestId = this.#invitationsRequestId;
-    try {
-      const { invitations } = await this.quorate.get("/v1/me/invitations");
-      // Ignore the response if a newer request has been sent.
-      if (requestId === this.#invitationsRequestId) {
-        this.#invitations = invitations;
-        this.#changes.add(this);
-      }
-    } catch {
-      // Ignore the error. The invitations are loaded again the next time that the whole room list is reloaded.
-    }
-  }
-
   #stop(status: ChatStatus, suspension?: QuorateError): void {
     this.#running.abort();
     this.#feed = undefined;
-    this.#invitationsRequestId += 1;
     this.#changes.batch(() => {
       this.#rooms.clear();
       this.#people.clear();
-      this.#invitations = [];
+      this.#presences.clear();
+      this.#invitations.set([]);
       this.#me = { user: "", id: -1, role: "user" };
       this.#suspension = suspension;
       this.#signInError = undefined;

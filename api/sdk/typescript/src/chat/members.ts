@@ -1,22 +1,28 @@
+import { PAGE_MAX } from "../client/paginate.js";
 import type { Quorate } from "../client/quorate.js";
 import type { EventOf } from "../events.js";
 import type { RoomMember } from "../types.js";
 
-/** The maximum number of members in memory. In a larger room, these are the first by name. */
-const MEMBERS_MAX = 500;
+/** The number of members that `load()` keeps in memory. In a larger room, these are the first by name. */
+const FIRST_MAX = 500;
+/** The same for `loadAll()`. */
+const ALL_MAX = 10_000;
 
 type MemberEvent = EventOf<"member">["data"];
 
 /** The members of a room. They are kept up to date from `load()` until `unload()`. */
 export class Members {
   all: readonly RoomMember[] = [];
+  /** The beginning of `all`. */
+  first: readonly RoomMember[] = [];
   /** Whether `all` has every member of the room. */
   isComplete = false;
   readonly #quorate: Quorate;
   readonly #room: string;
   readonly #changed: () => void;
+  #max = FIRST_MAX;
   #loaded: Promise<void> | undefined;
-  /** The events since the running request began, because its response may be older. Its deadline bounds them. */
+  /** The events since the running load began, because its responses may be older. Their deadlines bound them. */
   #missed: MemberEvent[] | undefined;
 
   constructor(quorate: Quorate, room: string, changed: () => void) {
@@ -30,13 +36,23 @@ export class Members {
     return (this.#loaded ??= this.#fetch());
   }
 
+  /** Like `load()`, with a higher limit. A load that is running continues up to that limit. */
+  loadAll(): Promise<void> {
+    if (this.#max < ALL_MAX && !this.isComplete && !this.#missed) {
+      this.#loaded = undefined;
+    }
+    this.#max = ALL_MAX;
+    return this.load();
+  }
+
   /** Loads the members again, if they were loaded. */
   async reload(): Promise<void> {
     await (this.#loaded &&= this.#fetch());
   }
 
   unload(): void {
-    this.all = [];
+    this.#set([]);
+    this.#max = FIRST_MAX;
     this.isComplete = false;
     this.#loaded = this.#missed = undefined;
   }
@@ -50,22 +66,38 @@ export class Members {
   }
 
   #update({ user, role, was }: MemberEvent): void {
-    const others = this.all.filter((member) => member.user !== user && member.user !== was);
-    const isFull = others.length >= MEMBERS_MAX;
-    this.all = role === undefined || isFull ? others : [...others, { user, role }];
-    this.isComplete &&= role === undefined || !isFull;
+    const isSame = (member: RoomMember) => member.user === user || member.user === was;
+    const place = this.all.findIndex(isSame);
+    const all = this.all.filter((member) => !isSame(member));
+    if (role !== undefined && all.length >= this.#max) {
+      this.isComplete = false;
+    } else if (role !== undefined) {
+      all.splice(place < 0 ? all.length : place, 0, { user, role });
+    }
+    this.#set(all);
+  }
+
+  #set(all: readonly RoomMember[]): void {
+    this.all = all;
+    this.first = all.slice(0, FIRST_MAX);
   }
 
   async #fetch(): Promise<void> {
     const missed: MemberEvent[] = [];
     this.#missed = missed;
     try {
-      const request = { path: { room: this.#room }, query: { limit: MEMBERS_MAX } };
-      const { members, next_cursor } = await this.#quorate.get("/v1/rooms/{room}/members", request);
+      const members: RoomMember[] = [];
+      let cursor: string | undefined;
+      do {
+        const request = { path: { room: this.#room }, query: { limit: PAGE_MAX, cursor } };
+        const page = await this.#quorate.get("/v1/rooms/{room}/members", request);
+        members.push(...page.members);
+        cursor = page.next_cursor;
+      } while (cursor !== undefined && members.length < this.#max && this.#missed === missed);
       if (this.#missed === missed) {
         this.#missed = undefined;
-        this.all = members;
-        this.isComplete = next_cursor === undefined;
+        this.#set(members);
+        this.isComplete = cursor === undefined;
         for (const event of missed) {
           this.#update(event);
         }

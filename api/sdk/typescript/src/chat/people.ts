@@ -1,7 +1,8 @@
+import { coalesce } from "../util/coalesce.js";
 import { isRefusal } from "../error.js";
 import type { EventOf } from "../events.js";
 import type { Quorate } from "../client/quorate.js";
-import type { Presence, User } from "../types.js";
+import type { User } from "../types.js";
 
 /** The maximum number of cached profiles, far more than a screen shows. The least recently used are evicted. */
 const PROFILES_MAX = 5000;
@@ -17,13 +18,12 @@ interface Profile {
   isStale: boolean;
 }
 
-/** Caches the profiles of the users that the app shows, and the presence of those that it watches. */
+/** Caches the profiles of the users that the app shows. */
 export class People {
   readonly #quorate: Quorate;
   readonly #changed: () => void;
   readonly #profiles = new Map<Key, Profile>();
   readonly #queued = new Set<Key>();
-  readonly #presence = new Map<string, Presence>();
 
   constructor(quorate: Quorate, changed: () => void) {
     this.#quorate = quorate;
@@ -43,10 +43,6 @@ export class People {
       this.#queued.add(key);
     }
     return profile.user;
-  }
-
-  presence(user: string): Presence | undefined {
-    return this.#presence.get(user);
   }
 
   apply(event: EventOf<"user">["data"]): void {
@@ -83,26 +79,13 @@ export class People {
     }
   }
 
-  applyPresence(presence: Presence): void {
-    this.#presence.set(presence.user, presence);
-    this.#changed();
-  }
-
-  /** Drops the presence of all users except these. */
-  watch(users: readonly string[]): void {
-    for (const user of this.#presence.keys()) {
-      if (!users.includes(user)) {
-        this.#presence.delete(user);
-      }
-    }
-  }
-
   clear(): void {
     this.#profiles.clear();
-    this.#presence.clear();
+    this.#queued.clear();
   }
 
-  async #loadQueued(): Promise<void> {
+  /** Profiles that are asked for during a request share the next one. */
+  readonly #loadQueued = coalesce(async () => {
     const queued = [...this.#queued];
     this.#queued.clear();
     for (let start = 0; start < queued.length; start += LOOKUP_MAX) {
@@ -127,5 +110,5 @@ export class People {
       this.#profiles.delete(oldest ?? "");
     }
     this.#changed();
-  }
+  });
 }

@@ -1,6 +1,7 @@
 import type { Quorate } from "../client/quorate.js";
 import type { FeedEvent } from "../events.js";
 import type { Pin } from "../types.js";
+import { coalesce } from "../util/coalesce.js";
 import { applyEdit } from "./message.js";
 
 /** The pinned messages of a room. They are kept up to date from `load()` until `unload()`. */
@@ -50,9 +51,17 @@ export class Pins {
     }
     // A response that is on its way may be older than the event.
     if (event.event === "pin" || (pinned && this.#request)) {
-      this.load().catch(() => undefined);
+      this.#request = undefined;
+      this.#reload().catch(() => undefined);
     }
   }
+
+  /** Events that arrive during a request share the next one. */
+  readonly #reload = coalesce(async () => {
+    if (this.isWanted) {
+      await this.load();
+    }
+  });
 
   #set(pins: readonly Pin[]): void {
     this.all = pins;

@@ -140,11 +140,12 @@ export class RoomRequests extends Store {
     await this.#quorate.post("/v1/rooms/{room}/messages/{seq}/reports", { path, body: { reason } });
   }
 
-  /** Yields the room's open reports. For owners and moderators. */
-  reports(): AsyncGenerator<RoomReport, void> {
+  /** Yields the room's open reports, of which one request reads `pageSize`. For owners and moderators. */
+  reports({ pageSize }: { pageSize?: number } = {}): AsyncGenerator<RoomReport, void> {
     return paginate(
       (query) => this.#quorate.get("/v1/rooms/{room}/reports", { path: { room: this.name }, query }),
       ({ reports }) => reports,
+      pageSize,
     );
   }
 

@@ -1,5 +1,6 @@
 import type { FeedEvent } from "../events.js";
 import { History } from "./history.js";
+import type { Limited } from "../util/limit.js";
 import { Members } from "./members.js";
 import type { Draft, RoomMessage, CurrentUser } from "./message.js";
 import { Outbox } from "./outbox.js";
@@ -25,6 +26,8 @@ export interface RoomContext {
   readonly changes: ChangeBatcher;
   readonly messagesMax: number;
   readonly saved: SavedMessages | undefined;
+  /** Each direct room needs one request to learn its other member. */
+  readonly limitPeerRequests: Limited;
   me(): CurrentUser;
   /** Called when data shown in the room list has changed. */
   summaryChanged(): void;
@@ -59,6 +62,7 @@ export class Room extends RoomRequests {
   #messages: readonly RoomMessage[] | undefined;
   #peer: string | undefined;
   #isPeerRequested = false;
+  #hasEnded = false;
 
   /** @internal */
   constructor(context: RoomContext, summary: Summary) {
@@ -89,7 +93,9 @@ export class Room extends RoomRequests {
     this.threadList = new ThreadList(context, summary.room);
     this.unreadThreadList = new ThreadList(context, summary.room, () => this.threadUnread + this.threadMentions > 0);
     this.#typingUsers = new TypingUsers(changed);
-    this.#typing = new TypingReporter((typing) => quorate.put("/v1/rooms/{room}/typing", { path, body: { typing } }));
+    this.#typing = new TypingReporter((typing, deadlineMs) =>
+      quorate.put("/v1/rooms/{room}/typing", { path, body: { typing }, deadlineMs }),
+    );
     this.#receipts = new Receipts(quorate, summary.room, changed);
     this.#pins = new Pins(quorate, summary.room, changed);
     this.#members = new Members(quorate, summary.room, changed);
@@ -179,12 +185,17 @@ export class Room extends RoomRequests {
 
   /** Up to 500 members, after `loadMembers()`. */
   get members(): readonly RoomMember[] {
+    return this.#members.first;
+  }
+
+  /** Up to 10,000 members, after `loadAllMembers()`. Before that, it has those of `members`. */
+  get allMembers(): readonly RoomMember[] {
     return this.#members.all;
   }
 
-  /** The number of members. It follows each change once all of them are in `members`. */
+  /** The number of members. It follows each change once all of them are in `allMembers`. */
   get memberCount(): number {
-    return this.#members.isComplete ? this.members.length : this.#summary.member_count;
+    return this.#members.isComplete ? this.allMembers.length : this.#summary.member_count;
   }
 
   /**
@@ -194,7 +205,7 @@ export class Room extends RoomRequests {
   get peer(): string | undefined {
     if (this.#summary.kind === "direct" && !this.#isPeerRequested) {
       this.#isPeerRequested = true;
-      void this.#findPeer();
+      void this.#context.limitPeerRequests(() => this.#findPeer());
     }
     return this.#peer;
   }
@@ -266,6 +277,11 @@ export class Room extends RoomRequests {
 
   loadMembers(): Promise<void> {
     return this.#members.load();
+  }
+
+  /** Takes one request for each 500 members. */
+  loadAllMembers(): Promise<void> {
+    return this.#members.loadAll();
   }
 
   loadReceipts(): Promise<void> {
@@ -343,6 +359,7 @@ export class Room extends RoomRequests {
 
   /** @internal Stops the room's activity, because the user has left it or the chat was closed. */
   end(): void {
+    this.#hasEnded = true;
     this.#outbox.end();
     this.#receipts.end();
     this.#typingUsers.clear();
@@ -417,6 +434,10 @@ export class Room extends RoomRequests {
   }
 
   async #findPeer(): Promise<void> {
+    // Another user may have signed in while the request waited for its turn.
+    if (this.#hasEnded) {
+      return;
+    }
     try {
       const path = { room: this.name };
       const { members } = await this.#context.quorate.get("/v1/rooms/{room}/members", { path });

@@ -1,5 +1,6 @@
 import type { FeedEvent } from "../events.js";
 import { isRefusal } from "../error.js";
+import { limitConcurrency } from "../util/limit.js";
 import type { CurrentUser } from "./message.js";
 import type { Quorate } from "../client/quorate.js";
 import { Room, type RoomContext } from "./room.js";
@@ -29,6 +30,8 @@ export interface Unread {
 
 /** The maximum number of events buffered while a room is loading. On overflow, the room is loaded again. */
 const BUFFERED_EVENTS_MAX = 1000;
+/** A browser has six connections to a node. These requests must leave some for the feed and for sending. */
+const PEER_REQUESTS_MAX = 3;
 
 /** The user's rooms, most recently active first. */
 export class Rooms {
@@ -50,6 +53,7 @@ export class Rooms {
       changes: context.changes,
       messagesMax: context.messagesMax,
       saved: context.saved,
+      limitPeerRequests: limitConcurrency(PEER_REQUESTS_MAX),
       me: () => context.me(),
       summaryChanged: () => {
         this.#changed();

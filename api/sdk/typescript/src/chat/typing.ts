@@ -35,13 +35,15 @@ export class TypingUsers {
   }
 }
 
+type Report = (isTyping: boolean, deadlineMs: number) => Promise<unknown>;
+
 /** Reports that the user is typing, just often enough to keep the indicator from expiring. */
 export class TypingReporter {
-  readonly #report: (isTyping: boolean) => Promise<unknown>;
+  readonly #report: Report;
   /** When typing was last reported. `undefined` if the user is not shown as typing. */
   #reportedAt: number | undefined;
 
-  constructor(report: (isTyping: boolean) => Promise<unknown>) {
+  constructor(report: Report) {
     this.#report = report;
   }
 
@@ -52,8 +54,8 @@ export class TypingReporter {
       : this.#reportedAt !== undefined;
     if (isDue) {
       this.#reportedAt = isTyping ? now : undefined;
-      // Ignore a failure, because a late typing indicator is useless.
-      this.#report(isTyping).catch(() => undefined);
+      // Give up soon and ignore the failure, because a late typing indicator is useless.
+      this.#report(isTyping, REPORT_INTERVAL_MS).catch(() => undefined);
     }
   }
 

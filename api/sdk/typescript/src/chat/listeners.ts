@@ -1,0 +1,38 @@
+import type { FeedEvent, FeedEvents } from "../events.js";
+import { runCallback } from "../util/store.js";
+
+/** The app's listeners for the events of the feed. */
+export class Listeners {
+  readonly #byEvent = new Map<string, Set<{ callback: (data: never) => void }>>();
+  /** For each room, the seq of the last message that was passed on. It filters out messages that arrive twice. */
+  readonly #lastSeq = new Map<string, number>();
+
+  /** Adds a listener, and returns a function that removes it. */
+  add<Name extends keyof FeedEvents>(event: Name, listener: (data: FeedEvents[Name]) => void): () => void {
+    const listeners = this.#byEvent.get(event) ?? new Set();
+    const entry = { callback: listener as (data: never) => void };
+    this.#byEvent.set(event, listeners.add(entry));
+    return () => {
+      listeners.delete(entry);
+    };
+  }
+
+  emit({ event, data }: FeedEvent): void {
+    if (event === "message") {
+      if (data.seq <= (this.#lastSeq.get(data.room) ?? 0)) {
+        return;
+      }
+      this.#lastSeq.set(data.room, data.seq);
+    }
+    for (const { callback } of this.#byEvent.get(event) ?? []) {
+      runCallback(() => {
+        callback(data as never);
+      });
+    }
+  }
+
+  /** Forgets which messages were passed on. Call it when a new feed begins. */
+  reset(): void {
+    this.#lastSeq.clear();
+  }
+}
