@@ -272,3 +272,57 @@ test("messages are pinned, quoted, linked and answered with any emoji, and a lon
   await pins.getByRole("link", { name: "在对话中查看" }).click();
   await hasFocus(message(page, "Note 61, corrected."));
 });
+
+test("a moderator reaches every member, ban and report of a large room", async (t) => {
+  const { root } = fixture.cluster;
+  const [fay, gus] = [await fixture.newUser(t, "fay"), await fixture.newUser(t, "gus")];
+  const inParallel = async (entries, work) => {
+    for (let start = 0; start < entries.length; start += 50) {
+      await Promise.all(entries.slice(start, start + 50).map(work));
+    }
+  };
+  const crowd = Array.from({ length: 520 }, (_, index) => `m${1000 + index}`);
+  await inParallel(crowd, (user) => root.post("/v1/users", { body: { user } }));
+  await root.patch("/v1/users/{user}", { path: { user: "m1519" }, body: { display_name: "Zoe Last" } });
+  const hall = await fay.create({ room: "hall", kind: "group", members: ["gus", ...crowd] });
+  const gate = await fay.create({ room: "hall-gate", kind: "group" });
+  await inParallel(crowd, (user) => gate.ban(user));
+  const messages = Array.from({ length: 102 }, () => ({ text: "Spam", sender: "m1518" }));
+  const { seqs } = await root.post("/v1/rooms/{room}/messages/batch", { path: { room: "hall" }, body: { messages } });
+  const reporter = await gus.open("hall");
+  await inParallel(seqs, (seq) => reporter.report(seq, "spam"));
+  await hall.setRole("m1517", "moderator");
+
+  const page = await fixture.open(t, fay, "#/room/hall/people");
+  const panel = page.getByRole("complementary");
+  const rows = panel.getByRole("listitem");
+  await rows.nth(1).getByText("m1517").waitFor();
+  assert.equal(await rows.count(), 50);
+  await button(panel, "Show 50 more").click();
+  await rows.nth(99).waitFor();
+  await panel.getByLabel("Find a person").fill("zoe");
+  await button(panel, "Actions for Zoe Last").click();
+  await choose(page, "Remove from the room");
+  await button(page.getByRole("dialog"), "Remove from the room").click();
+  await page.getByText("521 members").waitFor();
+
+  await button(page, "Menu of the room: 100+ reports").click();
+  await page.getByRole("menuitem", { name: "Reports" }).click();
+  await panel.getByText("These are the oldest reports.").waitFor();
+  await button(panel, "Ban m1518").first().click();
+  await button(page.getByRole("dialog"), "Ban").click();
+  await panel.getByText("There are no open reports.").waitFor();
+
+  await gate.send("This room is now the most active.");
+  await page.getByRole("link", { name: /most active/ }).click();
+  await page.getByRole("heading", { name: "hall-gate" }).waitFor();
+  await page.getByRole("link", { name: "People" }).click();
+  await panel.getByLabel("Find a person").fill("m1519");
+  await button(panel, "Unban Zoe Last").click();
+  await panel.getByRole("region", { name: "Banned" }).waitFor({ state: "detached" });
+
+  await page.getByLabel("Find rooms and people").fill("hall");
+  const found = page.getByRole("region", { name: "Your rooms" }).locator(".qr-title");
+  await found.first().waitFor();
+  assert.deepEqual(await found.allTextContents(), ["hall", "hall-gate"]);
+});

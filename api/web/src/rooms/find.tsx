@@ -1,4 +1,4 @@
-import { QuorateError, type RoomInfo, type User } from "@quorate/client";
+import { QuorateError, type Room, type RoomInfo, type User } from "@quorate/client";
 import { RoomLink } from "@quorate/react";
 import { BotMark, UserAvatar, isComposing, moveFocus } from "@quorate/react/internal";
 import type { TargetedFocusEvent, TargetedKeyboardEvent, VNode } from "preact";
@@ -112,7 +112,7 @@ export function Find({ isOpen, setIsOpen }: Properties): VNode {
   };
 
   const needle = searchText.toLowerCase();
-  const own = needle === "" ? [] : chat.rooms.filter((room) => matchesAny(needle, room.name, titleOf(room)));
+  const own = needle === "" ? [] : ownRooms(needle);
   const { rooms, people } = typeof found === "object" ? found : { rooms: [], people: [] };
   return (
     <search class={isOpen ? "find is-open" : "find"} onKeyDown={handleKeyDown} onFocusOut={leave}>
@@ -199,6 +199,10 @@ export function Find({ isOpen, setIsOpen }: Properties): VNode {
   );
 }
 
-function matchesAny(needle: string, ...names: readonly string[]): boolean {
-  return names.some((name) => name.toLowerCase().includes(needle));
+/** Returns the user's rooms that match. A whole name comes first, because typing more cannot narrow the list to it. */
+function ownRooms(needle: string): readonly Room[] {
+  const namesOf = (room: Room) => [room.name, titleOf(room)].map((name) => name.toLowerCase());
+  const found = chat.rooms.filter((room) => namesOf(room).some((name) => name.includes(needle)));
+  const isExact = (room: Room) => namesOf(room).includes(needle);
+  return [...found.filter(isExact), ...found.filter((room) => !isExact(room))];
 }

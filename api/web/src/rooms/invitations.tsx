@@ -4,6 +4,10 @@ import type { VNode } from "preact";
 import { chat, errorText, nameOf, runAction, showNotice } from "../chat.js";
 import { navigate } from "../routing/route.js";
 import { t } from "../texts.js";
+import { useShown } from "./shown.js";
+
+/** Few enough that the rooms below stay in reach. */
+const SHOWN_STEP = 5;
 
 /** Invites a user and shows a notice with the result. Returns whether it succeeded. */
 export async function invite(room: Room, user: string): Promise<boolean> {
@@ -19,7 +23,7 @@ export async function invite(room: Room, user: string): Promise<boolean> {
 }
 
 export function Invitations(): VNode | null {
-  const { invitations } = chat;
+  const [invitations, more] = useShown(chat.invitations, SHOWN_STEP);
   if (invitations.length === 0) {
     return null;
   }
@@ -59,6 +63,7 @@ export function Invitations(): VNode | null {
           </li>
         ))}
       </ul>
+      {more}
     </section>
   );
 }

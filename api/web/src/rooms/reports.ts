@@ -3,16 +3,17 @@ import { type Loaded, isModerator, useLoaded } from "@quorate/react/internal";
 import { useEffect } from "preact/hooks";
 
 /** Only the oldest reports are shown. The others follow as those are dismissed. */
-const REPORTS_MAX = 100;
+export const REPORTS_MAX = 100;
 /** The feed has no event for a report, so an open room asks this often. */
 const POLL_MS = 60_000;
 
 export type Reports = Loaded<readonly RoomReport[]>;
 
-/** Returns the room's open reports, or none if the user may not see them. */
+/** Returns the room's open reports, or none if the user may not see them. One more than `REPORTS_MAX` means that more follow. */
 export function useReports(room: Room): Reports {
   const maySee = isModerator(room);
-  const reports = useLoaded(async () => (maySee ? take(room.reports(), REPORTS_MAX) : []), [room, maySee]);
+  const pageSize = REPORTS_MAX + 1;
+  const reports = useLoaded(async () => (maySee ? take(room.reports({ pageSize }), pageSize) : []), [room, maySee]);
   useEffect(() => {
     const poll = () => {
       if (maySee && document.visibilityState === "visible") {

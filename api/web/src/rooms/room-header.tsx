@@ -16,6 +16,7 @@ import { canModerate, chat, runAction, titleOf, ui } from "../chat.js";
 import { type Route, type Side, hrefOf, navigate } from "../routing/route.js";
 import { t } from "../texts.js";
 import { explainLastOwner } from "./last-owner.js";
+import { REPORTS_MAX } from "./reports.js";
 
 interface Properties {
   room: Room;
@@ -30,7 +31,8 @@ export function RoomHeader({ room, side, reportCount }: Properties): VNode {
     ...(threadMentions > 0 ? [t.mentions(threadMentions)] : []),
   ];
   const toggle = (to: Side) => hrefOf({ page: "room", room: room.name, side: side === to ? undefined : to });
-  const badge = reportCount > 0 && <span class="qr-badge">{reportCount}</span>;
+  const count = reportCount > REPORTS_MAX ? `${REPORTS_MAX}+` : String(reportCount);
+  const badge = reportCount > 0 && <span class="qr-badge">{count}</span>;
   return (
     <header class="qr-header room-header">
       <a class="qr-plain back" href={hrefOf({ page: "home" })} aria-label={t.back}>
@@ -62,7 +64,7 @@ export function RoomHeader({ room, side, reportCount }: Properties): VNode {
       <a class="qr-plain wide-only" href={toggle("people")} aria-label={t.peopleHere} title={t.peopleHere}>
         <Icon name="people" />
       </a>
-      <MenuButton label={reportCount > 0 ? t.roomMenuWithReports(reportCount) : t.roomMenu} badge={badge}>
+      <MenuButton label={reportCount > 0 ? t.roomMenuWithReports(count) : t.roomMenu} badge={badge}>
         <Items room={room} badge={badge} />
       </MenuButton>
     </header>

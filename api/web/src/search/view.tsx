@@ -80,11 +80,13 @@ export function SearchView({ query }: { query: SearchQuery }): VNode {
               {t.inRoom}
               <select {...field("room")}>
                 <option value="">{t.allRooms}</option>
-                {[...rooms].sort().map((name) => (
-                  <option key={name} value={name}>
-                    {roomTitle(name)}
-                  </option>
-                ))}
+                {[...rooms]
+                  .sort((one, other) => roomTitle(one).localeCompare(roomTitle(other)))
+                  .map((name) => (
+                    <option key={name} value={name}>
+                      {roomTitle(name)}
+                    </option>
+                  ))}
               </select>
             </label>
             <label>

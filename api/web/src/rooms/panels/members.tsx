@@ -7,41 +7,40 @@ import {
   Presence,
   UserAvatar,
   UserName,
-  fieldValue,
   isModerator,
   useLoaded,
 } from "@quorate/react/internal";
-import type { TargetedSubmitEvent, VNode } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import { chat, fullTimeOf, nameOf, runAction, ui } from "../../chat.js";
+import type { VNode } from "preact";
+import { useMemo, useState } from "preact/hooks";
+import { chat, nameOf, runAction, ui } from "../../chat.js";
 import { navigate } from "../../routing/route.js";
 import { t } from "../../texts.js";
-import { invite } from "../invitations.js";
 import { explainLastOwner } from "../last-owner.js";
-import { take } from "../reports.js";
+import { useShown } from "../shown.js";
+import { useNameFilter } from "./name-filter.js";
+import { NonMembers } from "./non-members.js";
 
 const ROLES = ["owner", "moderator", "member"] as const;
-/** A list with more members than this has a search field. */
+/** A panel with more people than this has a search field. */
 const SHORT_LIST_MAX = 12;
-/** Only this many bans are shown. The command line lists all. */
-const BANS_MAX = 500;
+const SHOWN_STEP = 50;
 
 /** Lists the room's members by role, and for moderators also the invited and banned people. */
 export function Members({ room }: { room: Room }): VNode {
   const [query, setQuery] = useState("");
-  const loaded = useLoaded(() => room.loadMembers().then(() => true), [room]);
-  const { members } = room;
-  const needle = query.trim().toLowerCase();
-  const shown = members
-    .filter(({ user }) => [user, nameOf(user, user)].some((name) => name.toLowerCase().includes(needle)))
-    .sort((one, other) => ROLES.indexOf(one.role) - ROLES.indexOf(other.role) || one.user.localeCompare(other.user));
+  const [nonMemberCount, setNonMemberCount] = useState(0);
+  const loaded = useLoaded(() => room.loadAllMembers().then(() => true), [room]);
+  const { allMembers: members } = room;
+  const sorted = useMemo(() => [...members].sort(byRoleAndName), [members]);
+  const filter = useNameFilter(query);
+  const [shown, more] = useShown(filter(sorted), SHOWN_STEP);
   return (
     <div class="qr-scroll-area panel">
-      {(members.length > SHORT_LIST_MAX || query !== "") && (
+      {(members.length + nonMemberCount > SHORT_LIST_MAX || query !== "") && (
         <input
           type="search"
-          aria-label={t.findMember}
-          placeholder={t.findMember}
+          aria-label={t.findInRoom}
+          placeholder={t.findInRoom}
           onInput={({ currentTarget }) => {
             setQuery(currentTarget.value);
           }}
@@ -52,12 +51,17 @@ export function Members({ room }: { room: Room }): VNode {
           <MemberRow key={member.user} room={room} member={member} />
         ))}
       </ul>
+      {more}
       <LoadStatus of={loaded}>
-        {room.memberCount > members.length ? t.someMembers(members.length) : shown.length === 0 && t.nothingFound}
+        {room.memberCount > members.length ? t.someMembers(members.length) : shown.length === 0 && t.noMemberFound}
       </LoadStatus>
-      {isModerator(room) && <NonMembers room={room} />}
+      {isModerator(room) && <NonMembers room={room} filter={filter} onCount={setNonMemberCount} />}
     </div>
   );
+}
+
+function byRoleAndName(one: RoomMember, other: RoomMember): number {
+  return ROLES.indexOf(one.role) - ROLES.indexOf(other.role) || one.user.localeCompare(other.user);
 }
 
 function MemberRow({ room, member }: { room: Room; member: RoomMember }): VNode {
@@ -132,87 +136,6 @@ function Items({ room, member }: { room: Room; member: RoomMember }): VNode {
           <PersonItems room={room} id={person.id} name={name} />
         </div>
       )}
-    </>
-  );
-}
-
-/** The form to invite a user, the open invitations, and the bans. */
-function NonMembers({ room }: { room: Room }): VNode {
-  const loaded = useLoaded(() => Promise.all([room.invitations(), take(room.bans(), BANS_MAX)]), [room]);
-  const { reload, value: [invited, bans] = [[], []] } = loaded;
-  useEffect(
-    () =>
-      chat.on("member", (event) => {
-        if (event.room === room.name) {
-          reload();
-        }
-      }),
-    [room],
-  );
-  const submit = async (event: TargetedSubmitEvent<HTMLFormElement>) => {
-    event.preventDefault();
-    const form = event.currentTarget;
-    if (await invite(room, fieldValue(form, "user").trim())) {
-      form.reset();
-      reload();
-    }
-  };
-  return (
-    <>
-      <form class="beside" onSubmit={(event) => void submit(event)}>
-        <label>
-          {t.inviteWhom}
-          <input name="user" required autocomplete="off" autocapitalize="none" spellcheck={false} />
-        </label>
-        <button type="submit">{t.invite}</button>
-      </form>
-      {invited.length > 0 && (
-        <section aria-label={t.invitedPeople}>
-          <h3>{t.invitedPeople}</h3>
-          <ul class="qr-people">
-            {invited.map(({ user }) => (
-              <li key={user}>
-                <UserAvatar user={user} fallback={user} />
-                <UserName user={user} />
-                <button
-                  type="button"
-                  aria-label={t.withdrawFrom(nameOf(user, user))}
-                  onClick={() => void runAction(() => room.withdrawInvitation(user)).then(reload)}
-                >
-                  {t.withdraw}
-                </button>
-              </li>
-            ))}
-          </ul>
-        </section>
-      )}
-      {bans.length > 0 && (
-        <section aria-label={t.bannedPeople}>
-          <h3>{t.bannedPeople}</h3>
-          <ul class="qr-people">
-            {bans.map(({ user, by, reason, until }) => (
-              <li key={user}>
-                <UserAvatar user={user} fallback={user} />
-                <div class="qr-name">
-                  <UserName user={user} />
-                  {reason !== undefined && <p>{reason}</p>}
-                  <p>
-                    <small>{t.banTerms(nameOf(by, by), until && fullTimeOf(until))}</small>
-                  </p>
-                </div>
-                <button
-                  type="button"
-                  aria-label={t.unbanPerson(nameOf(user, user))}
-                  onClick={() => void runAction(() => room.unban(user))}
-                >
-                  {t.unban}
-                </button>
-              </li>
-            ))}
-          </ul>
-        </section>
-      )}
-      <LoadStatus of={loaded} />
     </>
   );
 }

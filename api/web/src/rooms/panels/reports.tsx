@@ -4,16 +4,20 @@ import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
 import { chat, dayOf, nameOf, open, runAction, timeOf, ui } from "../../chat.js";
 import { t } from "../../texts.js";
-import type { Reports } from "../reports.js";
+import { REPORTS_MAX, type Reports } from "../reports.js";
 
 /** Lists the room's open reports, oldest first, each with what a moderator can do about it. */
 export function ReportList({ room, reports }: { room: Room; reports: Reports }): VNode {
   useEffect(reports.reload, []);
   const { value: all = [], reload } = reports;
-  const dismiss = async (done: readonly RoomReport[]) => {
+  const dismiss = ({ report }: RoomReport) => room.dismissReport(report).finally(reload);
+  // A ban settles all reports about the person, also those that are not shown yet.
+  const dismissAllAbout = async (senderId: number) => {
     try {
-      for (const { report } of done) {
-        await room.dismissReport(report);
+      for await (const { report, copy } of room.reports()) {
+        if (copy.sender_id === senderId) {
+          await room.dismissReport(report);
+        }
       }
     } finally {
       reload();
@@ -22,15 +26,13 @@ export function ReportList({ room, reports }: { room: Room; reports: Reports }):
   return (
     <div class="qr-scroll-area">
       <ul class="qr-cards">
-        {all.map((report) => {
+        {all.slice(0, REPORTS_MAX).map((report) => {
           const { seq, reason, at, copy, message } = report;
           const person = copy.sender_id === undefined ? undefined : chat.person(copy.sender_id);
           const isThere = message !== undefined && message.redacted_at === undefined;
           const remove = () => {
             ui.confirm(t.removeQuestion, t.remove, () => room.redact(seq).then(reload));
           };
-          // A ban settles all reports about the person.
-          const onBanned = () => dismiss(all.filter((one) => one.copy.sender_id === copy.sender_id));
           return (
             <li key={report.report}>
               <p>
@@ -46,7 +48,7 @@ export function ReportList({ room, reports }: { room: Room; reports: Reports }):
                 {isThere && <ShowMessage message={message} />}
               </p>
               <div class="qr-choices">
-                <button type="button" onClick={() => void runAction(() => dismiss([report]))}>
+                <button type="button" onClick={() => void runAction(() => dismiss(report))}>
                   {t.dismiss}
                 </button>
                 {isThere && (
@@ -60,7 +62,7 @@ export function ReportList({ room, reports }: { room: Room; reports: Reports }):
                     type="button"
                     aria-label={t.banPerson(nameOf(person.id, person.user))}
                     onClick={() => {
-                      open(<BanDialog room={room} person={person} onBanned={onBanned} />);
+                      open(<BanDialog room={room} person={person} onBanned={() => dismissAllAbout(person.id)} />);
                     }}
                   >
                     {t.ban}
@@ -71,7 +73,7 @@ export function ReportList({ room, reports }: { room: Room; reports: Reports }):
           );
         })}
       </ul>
-      <LoadStatus of={reports}>{all.length === 0 && t.noReports}</LoadStatus>
+      <LoadStatus of={reports}>{all.length > REPORTS_MAX ? t.moreReports : all.length === 0 && t.noReports}</LoadStatus>
     </div>
   );
 }

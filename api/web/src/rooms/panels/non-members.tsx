@@ -1,0 +1,129 @@
+import type { Room } from "@quorate/client";
+import { LoadStatus, UserAvatar, UserName, fieldValue, useLoaded } from "@quorate/react/internal";
+import type { TargetedSubmitEvent, VNode } from "preact";
+import { useEffect } from "preact/hooks";
+import { chat, fullTimeOf, nameOf, runAction } from "../../chat.js";
+import { t } from "../../texts.js";
+import { invite } from "../invitations.js";
+import { take } from "../reports.js";
+import { useShown } from "../shown.js";
+import type { NameFilter } from "./name-filter.js";
+
+/** Only this many bans are loaded. The command line lists all. */
+const BANS_MAX = 10_000;
+const SHOWN_STEP = 20;
+/** Bans that follow each other within this time share one reload of the list. */
+const RELOAD_DELAY_MS = 500;
+
+interface Properties {
+  room: Room;
+  filter: NameFilter;
+  /** Receives the number of invited and banned people. */
+  onCount: (count: number) => void;
+}
+
+/** The form to invite a user, the open invitations, and the bans. */
+export function NonMembers({ room, filter, onCount }: Properties): VNode {
+  const invitations = useLoaded(() => room.invitations(), [room]);
+  const banned = useLoaded(() => take(room.bans(), BANS_MAX), [room]);
+  const [{ value: allInvited = [], reload }, { value: allBans = [] }] = [invitations, banned];
+  const [invited, moreInvited] = useShown(filter(allInvited), SHOWN_STEP);
+  const [bans, moreBans] = useShown(filter(allBans), SHOWN_STEP);
+  useEffect(() => {
+    onCount(allInvited.length + allBans.length);
+  }, [allInvited.length, allBans.length]);
+  useEffect(
+    () =>
+      chat.on("member", (event) => {
+        if (event.room === room.name && invitations.value?.some(({ user }) => user === event.user) !== false) {
+          reload();
+        }
+      }),
+    [room, invitations.value],
+  );
+  useEffect(() => {
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const stop = chat.on("member", (event) => {
+      if (event.room === room.name && event.banned !== undefined) {
+        timer ??= setTimeout(() => {
+          timer = undefined;
+          banned.reload();
+        }, RELOAD_DELAY_MS);
+      }
+    });
+    return () => {
+      stop();
+      clearTimeout(timer);
+    };
+  }, [room]);
+  const submit = async (event: TargetedSubmitEvent<HTMLFormElement>) => {
+    event.preventDefault();
+    const form = event.currentTarget;
+    if (await invite(room, fieldValue(form, "user").trim())) {
+      form.reset();
+      reload();
+    }
+  };
+  return (
+    <>
+      <form class="beside" onSubmit={(event) => void submit(event)}>
+        <label>
+          {t.inviteWhom}
+          <input name="user" required autocomplete="off" autocapitalize="none" spellcheck={false} />
+        </label>
+        <button type="submit">{t.invite}</button>
+      </form>
+      {invited.length > 0 && (
+        <section aria-label={t.invitedPeople}>
+          <h3>{t.invitedPeople}</h3>
+          <ul class="qr-people">
+            {invited.map(({ user }) => (
+              <li key={user}>
+                <UserAvatar user={user} fallback={user} />
+                <UserName user={user} />
+                <button
+                  type="button"
+                  aria-label={t.withdrawFrom(nameOf(user, user))}
+                  onClick={() => void runAction(() => room.withdrawInvitation(user)).then(reload)}
+                >
+                  {t.withdraw}
+                </button>
+              </li>
+            ))}
+          </ul>
+          {moreInvited}
+        </section>
+      )}
+      {bans.length > 0 && (
+        <section aria-label={t.bannedPeople}>
+          <h3>{t.bannedPeople}</h3>
+          <ul class="qr-people">
+            {bans.map(({ user, by, reason, until }) => (
+              <li key={user}>
+                <UserAvatar user={user} fallback={user} />
+                <div class="qr-name">
+                  <UserName user={user} />
+                  {reason !== undefined && <p>{reason}</p>}
+                  <p>
+                    <small>{t.banTerms(nameOf(by, by), until && fullTimeOf(until))}</small>
+                  </p>
+                </div>
+                <button
+                  type="button"
+                  aria-label={t.unbanPerson(nameOf(user, user))}
+                  onClick={() => void runAction(() => room.unban(user))}
+                >
+                  {t.unban}
+                </button>
+              </li>
+            ))}
+          </ul>
+          {moreBans}
+        </section>
+      )}
+      <LoadStatus of={invitations.error === undefined ? banned : invitations}>
+        {allBans.length >= BANS_MAX && t.someBans(BANS_MAX)}
+      </LoadStatus>
+    </>
+  );
+}
