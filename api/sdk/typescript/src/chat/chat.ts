@@ -1,5 +1,6 @@
 import { type QuorateError, hasCode, isRefusal } from "../error.js";
 import type { FeedEvent, FeedEvents } from "../events.js";
+import { coalesce } from "../util/coalesce.js";
 import { Feed } from "./feed.js";
 import type { Files } from "../client/files.js";
 import { Invitations } from "./invitations.js";
@@ -387,7 +388,9 @@ export class Chat extends Store {
         break;
       case "user":
         if ("user" in event.data && event.data.id === this.#me.id) {
-          this.#me = { ...this.#me, user: event.data.user, role: event.data.role, guest: event.data.guest };
+          this.#me = { ...this.#me, user: event.data.user, guest: event.data.guest };
+          // After an error, the next reload of the room list brings the role.
+          this.#reloadRole().catch(() => undefined);
         }
         this.#people.apply(event.data);
         break;
@@ -399,6 +402,15 @@ export class Chat extends Store {
         this.#rooms.apply(event);
     }
   }
+
+  /** The event has the account's role. A session without a required second factor has a lower one. */
+  readonly #reloadRole = coalesce(async () => {
+    const { id, role } = await this.quorate.get("/v1/me", { signal: this.#running.signal });
+    if (id === this.#me.id) {
+      this.#me = { ...this.#me, role };
+      this.#changes.add(this);
+    }
+  });
 
   #stop(status: ChatStatus, suspension?: QuorateError): void {
     this.#running.abort();
