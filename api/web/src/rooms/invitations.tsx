@@ -1,7 +1,7 @@
 import { QuorateError, type Room } from "@quorate/client";
 import { BotMark } from "@quorate/react/internal";
 import type { VNode } from "preact";
-import { chat, errorText, nameOf, runAction, showNotice } from "../chat.js";
+import { chat, errorText, runAction, showNotice, ui } from "../chat.js";
 import { navigate } from "../routing/route.js";
 import { t } from "../texts.js";
 import { useShown } from "./shown.js";
@@ -35,7 +35,7 @@ export function Invitations(): VNode | null {
           <li key={room}>
             <span class="qr-title">{title}</span>
             <small>
-              {t.invitedBy(nameOf(by, by))}
+              {t.invitedBy(ui.fullNameOf(by, by))}
               <BotMark user={by} />
             </small>
             <div class="qr-choices">

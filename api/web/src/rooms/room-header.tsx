@@ -45,6 +45,12 @@ export function RoomHeader({ room, side, reportCount }: Properties): VNode {
           <BotMark user={room.peer} />
         </h1>
         <small>
+          {/* Display names are not unique. */}
+          {room.peer !== undefined && room.peer !== titleOf(room) && (
+            <>
+              <bdi>@{room.peer}</bdi> ·{" "}
+            </>
+          )}
           {room.peer === undefined ? t.members(room.memberCount) : t[chat.presence(room.peer)?.state ?? "offline"]}
         </small>
       </div>

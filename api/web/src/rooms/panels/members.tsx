@@ -98,7 +98,7 @@ function rolesFor(room: Room, { user, role }: RoomMember): readonly Role[] {
 
 function Items({ room, member }: { room: Room; member: RoomMember }): VNode {
   const { user } = member;
-  const [name, person] = [nameOf(user, user), chat.person(user)];
+  const [name, person] = [ui.fullNameOf(user, user), chat.person(user)];
   const isMe = user === chat.me?.user;
   const mayRemove = !isMe && isModerator(room) && (room.role === "owner" || member.role === "member");
   const write = async () => {

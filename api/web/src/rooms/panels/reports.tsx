@@ -2,7 +2,7 @@ import type { Room, RoomReport } from "@quorate/client";
 import { BanDialog, LoadStatus, MessageCard, ShowMessage, mayBan } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
-import { chat, dayOf, nameOf, open, runAction, timeOf, ui } from "../../chat.js";
+import { chat, dayOf, open, runAction, timeOf, ui } from "../../chat.js";
 import { t } from "../../texts.js";
 import { REPORTS_MAX, type Reports } from "../reports.js";
 
@@ -60,7 +60,7 @@ export function ReportList({ room, reports }: { room: Room; reports: Reports }):
                   <button
                     class="qr-danger"
                     type="button"
-                    aria-label={t.banPerson(nameOf(person.id, person.user))}
+                    aria-label={t.banPerson(ui.fullNameOf(person.id, person.user))}
                     onClick={() => {
                       open(<BanDialog room={room} person={person} onBanned={() => dismissAllAbout(person.id)} />);
                     }}
