@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "./browser.js";
 import { button, startFixture } from "./calls/fixture.js";
-import { captures, hasHungUp, mediaFlows, statsOf, staysSilent } from "./calls/probe.js";
+import { captures, hasHungUp, mediaFlows, reportState, statsOf, staysSilent, unplug } from "./calls/probe.js";
 import { PHONE, checkAppearance } from "./fixture.js";
 
 let fixture;
@@ -64,6 +64,8 @@ test("three people: one joins late, leaves and returns, and nobody else gets in"
   await (await max.open(room.name)).send({ kind: "call", text: "Voice call", attributes });
   await button(second, "Join").click();
   await notice(second, "The call has ended.");
+  await max.room(room.name).send({ kind: "call", text: "An insult", attributes });
+  await second.locator(".is-sent", { hasText: "An insult" }).waitFor();
   assert.equal(await ringing(first).count(), 0);
 
   await button(first, "Start a voice call").click();
@@ -92,7 +94,10 @@ test("three people: one joins late, leaves and returns, and nobody else gets in"
   await assert.rejects(max.quorate.get("/v1/calls/ice", { query: path }), { status: 403 });
   const offer = await first.evaluate(() => window.probe.connections[0].localDescription.sdp);
   const answered = () => second.evaluate(() => window.probe.connections[0].remoteDescription.sdp);
-  const messages = [...Array(100).fill({}), { sdp: offer.replace(/ice-ufrag:\S+/g, "ice-ufrag:forged") }];
+  const messages = [
+    ...Array(100).fill({}),
+    { generation: 0, sdp: offer.replace(/ice-ufrag:\S+/g, "ice-ufrag:forged") },
+  ];
   const data = { from: participants[0].peer, to: participants[1].peer, received: 0, first: 0, messages };
   await max.room(room.name).signal("call", data, { to: "dee" });
 
@@ -161,6 +166,27 @@ test("a call is declined, missed, accepted on one of two devices, moved, and end
   await notice(phone, "你已在另一台设备上加入此通话。");
   await hasHungUp(phone);
   await mediaFlows([caller, desk]);
+
+  // ICE restarts. There are no TURN credentials here, whose change would restart it too.
+  const ufrag = () => desk.evaluate(() => /ice-ufrag:\S+/.exec(window.probe.connections[0].remoteDescription.sdp)[0]);
+  const before = await ufrag();
+  await Promise.all([caller, desk].map((page) => reportState(page, "failed")));
+  await until(async () => (await ufrag()) !== before, "an offer restarts ICE");
+
+  // Firefox closes the data channel when ICE fails, which is no hang-up. Then an offer fails, and is made again.
+  await desk.evaluate(() => {
+    window.probe.refusals = 1;
+    window.probe.connections[0].channel.dispatchEvent(new window.Event("close"));
+  });
+  await desk.waitForFunction(() => window.probe.connections[2]?.channel.readyState === "open");
+
+  // Another microphone takes the place of an unplugged one. An unplugged camera is reported.
+  await button(desk, "Turn the camera on").click();
+  await tile(caller, "gus").locator("video").waitFor();
+  await unplug(desk, "audio");
+  await unplug(desk, "video");
+  await desk.getByRole("alert").getByText("No camera was found.").waitFor();
+  await captures(desk, ["audio"]);
 
   // A change of language mounts the whole page again.
   await desk.getByRole("button", { name: "Settings" }).click();

@@ -176,6 +176,18 @@ test("a device shows an incoming call once, in the page's language, for as long 
   const ring = await endpoint.next();
   await push(ring);
   assert.deepEqual(await shown(), [], "a page that has the focus rings by itself");
+  // Safari needs a notification for every push. The page closes it when it gets the focus.
+  await worker.evaluate(() => {
+    globalThis.PushManager.prototype.getSubscription = async () => ({ endpoint: "https://web.push.apple.com/" });
+  });
+  await push(ring);
+  assert.equal((await shown()).length, 1);
+  await page.evaluate(() => {
+    document.hasFocus = () => true;
+    window.dispatchEvent(new window.Event("focus"));
+    document.hasFocus = () => false;
+  });
+  await until(async () => (await shown()).length === 0, "the page closes the notification");
   // The pages of a headless browser never lose the focus.
   await worker.evaluate(() => Object.defineProperty(globalThis.WindowClient.prototype, "focused", { value: false }));
   await push(ring);

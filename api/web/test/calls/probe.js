@@ -4,11 +4,17 @@ import { until } from "../browser.js";
 
 /** Runs in the page before its scripts. It keeps the media on loopback, and the video small. */
 export function installProbe({ size = { width: 160, height: 90, frameRate: 5 } } = {}) {
-  const probe = (window.probe = { connections: [], tracks: [], tones: [], constraints: {} });
+  const probe = (window.probe = { connections: [], tracks: [], tones: [], constraints: {}, refusals: 0 });
   window.RTCPeerConnection = class extends window.RTCPeerConnection {
     constructor(configuration) {
       super(configuration);
       probe.connections.push(this);
+    }
+    createDataChannel(...options) {
+      return (this.channel = super.createDataChannel(...options));
+    }
+    async setRemoteDescription(description) {
+      return super.setRemoteDescription(probe.refusals-- > 0 ? { ...description, sdp: "invalid" } : description);
     }
     async addIceCandidate(candidate) {
       return candidate.candidate.includes(" 127.0.0.1 ") ? super.addIceCandidate(candidate) : undefined;
@@ -36,6 +42,24 @@ export function installProbe({ size = { width: 160, height: 90, frameRate: 5 } }
       return stream;
     };
   }
+}
+
+/** Makes the page's newest connection report this state. The media is not affected. */
+export function reportState(page, value) {
+  return page.evaluate((value) => {
+    const connection = window.probe.connections.at(-1);
+    Object.defineProperty(connection, "connectionState", { value, configurable: true });
+    connection.dispatchEvent(new window.Event("connectionstatechange"));
+  }, value);
+}
+
+/** Ends the captured track of this kind, as the browser does when its device is unplugged. */
+export function unplug(page, kind) {
+  return page.evaluate((kind) => {
+    const track = window.probe.tracks.findLast((one) => one.kind === kind);
+    track.stop();
+    track.dispatchEvent(new window.Event("ended"));
+  }, kind);
 }
 
 /** Returns what each open connection of the page has received. */

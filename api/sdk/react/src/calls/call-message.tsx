@@ -14,8 +14,11 @@ export interface CallMessageProps {
 /** Further participants are only counted. */
 const NAMES_MAX = 6;
 
+/** The texts that nodes give a call. `CallMessage` would hide any other text from readers and moderators. */
+const CALL_TEXT = /^(Voice|Video|Missed voice|Missed video) call$/;
+
 export function isCallMessage(message: RoomMessage): boolean {
-  return callRecordOf(message) !== undefined;
+  return callRecordOf(message) !== undefined && CALL_TEXT.test(message.text ?? "");
 }
 
 /** The content of a call's message: who took part, and how it ended. A running call can be joined. */

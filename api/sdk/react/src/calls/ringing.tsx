@@ -9,7 +9,7 @@ import { useTone } from "./tone.js";
 
 /** The dialog of an incoming call. Escape declines. */
 export function Ringing({ call }: { call: IncomingCall }): ReactNode {
-  const { chat, t, nameOf, titleOf } = useUi();
+  const { chat, t, fullNameOf, titleOf } = useUi();
   const { calls, current } = useCalls();
   const run = useCallAction();
   const dialog = useRef<HTMLDialogElement>(null);
@@ -25,7 +25,7 @@ export function Ringing({ call }: { call: IncomingCall }): ReactNode {
     return () => element?.close();
   }, []);
   const room = chat.room(call.room);
-  const title = t.callFrom(nameOf(call.from, call.from));
+  const title = t.callFrom(fullNameOf(call.from, call.from));
   const kind = call.video ? t.videoCall : t.voiceCall;
   const accept = (video: boolean) => () => {
     run(calls.join(call, { video }));

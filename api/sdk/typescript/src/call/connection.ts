@@ -1,11 +1,17 @@
 import { sleep } from "../util/time.js";
 import { Channel, type Packet } from "./channel.js";
 import type { Devices } from "./devices.js";
+import { isCount } from "./record.js";
 
 /** A connection keeps trying while it is `failed`. It is `closed` when the other side has hung up. */
 export type ConnectionState = "connecting" | "connected" | "reconnecting" | "failed" | "closed";
 
-export type Negotiation = { sdp: string } | { candidate: RTCIceCandidateInit };
+export interface Negotiation {
+  /** How often the `RTCPeerConnection` has been replaced. A higher number makes the receiver replace its own. */
+  generation: number;
+  sdp?: string;
+  candidate?: RTCIceCandidateInit;
+}
 
 export interface ConnectionContext {
   /** Whether this side makes the offers. The other side only answers, so offers never collide. */
@@ -29,6 +35,8 @@ const STEPS_MAX = 200;
 /**
  * The WebRTC connection to one other participant. The first offer has audio, video and a data channel in both
  * directions. So muting and the camera need no negotiation, and work while the cluster is unreachable.
+ *
+ * An ICE restart repairs a broken connection. If it cannot, both sides replace their `RTCPeerConnection`.
  */
 export class Connection {
   state: ConnectionState = "connecting";
@@ -37,9 +45,10 @@ export class Connection {
   audio: MediaStream | undefined;
   readonly channel: Channel<Negotiation>;
   readonly #context: ConnectionContext;
-  readonly #rtc = new RTCPeerConnection({ bundlePolicy: "max-bundle" });
+  #generation = 0;
+  #rtc!: RTCPeerConnection;
   /** Carries the state of microphone and camera. */
-  readonly #data = this.#rtc.createDataChannel("state", { negotiated: true, id: 0 });
+  #data!: RTCDataChannel;
   #video: MediaStream | undefined;
   #hasCamera = false;
   #isOffering = false;
@@ -57,13 +66,9 @@ export class Connection {
         this.#enqueue(() => this.#receive(message));
       },
     );
-    this.#listen();
+    this.#open();
     this.#restartAfter(CONNECT_MS, "failed");
-    if (context.isOfferer) {
-      this.#rtc.addTransceiver("audio");
-      this.#rtc.addTransceiver("video");
-      this.#offer();
-    }
+    this.#offer();
   }
 
   /** The other side's picture, while its camera is on. */
@@ -93,13 +98,19 @@ export class Connection {
     this.#rtc.close();
   }
 
-  #listen(): void {
-    const rtc = this.#rtc;
+  #open(): void {
+    const generation = this.#generation;
+    const rtc = (this.#rtc = new RTCPeerConnection({ bundlePolicy: "max-bundle" }));
+    this.#data = rtc.createDataChannel("state", { negotiated: true, id: 0 });
+    if (this.#context.isOfferer) {
+      rtc.addTransceiver("audio");
+      rtc.addTransceiver("video");
+    }
     rtc.onicecandidate = ({ candidate }) => {
       if (candidate?.candidate) {
         // Wait for the running step, so that the candidate follows its description.
         this.#enqueue(() => {
-          this.channel.send({ candidate: candidate.toJSON() });
+          this.channel.send({ generation, candidate: candidate.toJSON() });
         });
       }
     };
@@ -132,11 +143,32 @@ export class Connection {
       this.#context.changed();
     };
     this.#data.onclose = () => {
-      if (this.state !== "closed") {
+      if (this.state === "connected") {
         this.close();
         this.#context.changed();
+      } else {
+        // This is no hang-up. Firefox closes the channel when ICE fails, and a restart does not open it again.
+        this.#enqueue(() => {
+          this.#replace(generation + 1);
+        });
       }
     };
+  }
+
+  /** Goes on with a new `RTCPeerConnection`. Call it only in a step, because closing leaves promises pending. */
+  #replace(generation: number): void {
+    if (generation <= this.#generation || this.state === "closed") {
+      return;
+    }
+    this.#data.onclose = null;
+    this.#rtc.close();
+    this.#generation = generation;
+    this.#isOffering = false;
+    this.#open();
+    this.channel.send({ generation });
+    this.#setState("failed");
+    // The offer waits, so that a connection that fails at once is not replaced in a tight loop.
+    this.#restartAfter(RETRY_MS, "failed");
   }
 
   /** Restarts ICE and shows `state`, unless the connection is established in time. */
@@ -169,18 +201,32 @@ export class Connection {
     });
   }
 
-  async #receive(message: Negotiation): Promise<void> {
-    const rtc = this.#rtc;
-    if ("candidate" in message) {
-      await rtc.addIceCandidate(message.candidate);
+  async #receive({ generation, sdp, candidate }: Negotiation): Promise<void> {
+    if (!isCount(generation) || generation < this.#generation) {
       return;
     }
+    this.#replace(generation);
+    if (candidate) {
+      await this.#rtc.addIceCandidate(candidate);
+    } else if (sdp !== undefined) {
+      await this.#accept(sdp).catch(() => {
+        // Start over, because no side repeats a description. A live connection stays, because closing it hangs up.
+        if (this.state !== "connected") {
+          this.#replace(generation + 1);
+        }
+      });
+    }
+  }
+
+  /** Takes the answer, or takes the offer and answers it. */
+  async #accept(sdp: string): Promise<void> {
+    const rtc = this.#rtc;
     if (this.#context.isOfferer) {
       this.#isOffering = false;
-      await rtc.setRemoteDescription({ type: "answer", sdp: message.sdp });
+      await rtc.setRemoteDescription({ type: "answer", sdp });
     } else {
       await this.#configure();
-      await rtc.setRemoteDescription({ type: "offer", sdp: message.sdp });
+      await rtc.setRemoteDescription({ type: "offer", sdp });
       for (const transceiver of rtc.getTransceivers()) {
         transceiver.direction = "sendrecv";
       }
@@ -204,7 +250,7 @@ export class Connection {
   async #describe(): Promise<void> {
     this.devicesChanged();
     await this.#rtc.setLocalDescription();
-    this.channel.send({ sdp: this.#rtc.localDescription?.sdp ?? "" });
+    this.channel.send({ generation: this.#generation, sdp: this.#rtc.localDescription?.sdp ?? "" });
   }
 
   #limitBitrate(): void {

@@ -103,7 +103,10 @@ export class Devices {
       };
     } else if (!this.#isClosed && track.kind === "video" && !this.camera) {
       this.camera = new MediaStream([track]);
-      track.onended = () => void this.setCamera(false);
+      track.onended = () => {
+        this.error = new DeviceError("camera", "missing");
+        void this.setCamera(false);
+      };
     } else {
       track.stop();
     }
