@@ -203,3 +203,27 @@ test("a first message that retention has removed does not look like that of an e
   await textIn(panelOf(page), "answer 3").waitFor();
   assert.equal(await panelOf(page).locator("blockquote").textContent(), expired);
 });
+
+test("a member beyond the first 500 is mentioned, and many blocked people are shown in parts", async (t) => {
+  const { reader, writer, open } = await newRoom(t, "hall");
+  const { root } = fixture.cluster;
+  const users = Array.from({ length: 500 }, (_, index) => `a${index}`);
+  const add = async (user) => {
+    await root.post("/v1/users", { body: { user } });
+    await root.put("/v1/rooms/{room}/members/{user}", { path: { room: "hall", user }, body: {} });
+  };
+  for (let start = 0; start < users.length; start += 50) {
+    await Promise.all(users.slice(start, start + 50).map(add));
+  }
+  await Promise.all(users.slice(0, 61).map((user) => reader.quorate.put("/v1/me/blocked/{user}", { path: { user } })));
+  const page = await open();
+  await page.locator(".qr-composer textarea").fill("@hall-w");
+  await page.getByRole("option", { name: "hall-writer" }).click();
+  await page.keyboard.press("Enter");
+  await until(() => writer.room("hall").mentions === 1, "the writer is mentioned");
+
+  await page.getByRole("button", { name: "Settings" }).click();
+  await page.getByText("Blocked people").click();
+  await page.getByRole("button", { name: "Show 1 more" }).click();
+  await until(async () => (await page.getByRole("button", { name: "Unblock" }).count()) === 61, "all are shown");
+});

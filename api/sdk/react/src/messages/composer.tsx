@@ -1,11 +1,11 @@
 import type { Draft, Room } from "@quorate/client";
-import { type KeyboardEvent, type ReactNode, useId, useLayoutEffect, useRef, useState } from "react";
+import { type KeyboardEvent, type ReactNode, useEffect, useId, useLayoutEffect, useRef, useState } from "react";
 import { isCallMessage } from "../calls/index.js";
 import { type Ui, useUi } from "../context/ui.js";
 import { EmojiButton } from "../emoji/button.js";
 import { Attach, Attached, useAttachments } from "../files/attach.js";
 import { Voice } from "../files/voice.js";
-import { useMembers } from "../rooms/members.js";
+import { type Member, useMembers } from "../rooms/members.js";
 import { UserAvatar, UserName } from "../ui/avatar.js";
 import { IconButton } from "../ui/icons.js";
 import { useStore } from "../ui/observable.js";
@@ -61,10 +61,17 @@ function Form({ room, thread, autoFocus = false, draftId }: ComposerProps & { dr
   const roomLabel = room.peer === undefined ? t.messageTo(titleOf(room)) : t.messageToPerson(titleOf(room));
   const label = thread === undefined ? roomLabel : t.replyHere;
   const source = () => (thread === undefined ? room : room.thread(thread));
-  const names = [...members.map(({ user }) => user), ...(mayMentionAll ? [EVERYBODY] : [])];
+  const names = [...room.allMembers.map(({ user }) => user), ...(mayMentionAll ? [EVERYBODY] : [])];
   const mention = partialMentionAt(text, caret);
-  const suggested = mention && mention.start !== dismissedAt ? suggest(mention.typed, names, ui) : [];
+  const suggested = mention && mention.start !== dismissedAt ? suggest(mention.typed, names, members, ui) : [];
   const id = useId();
+
+  const mayHaveMention = /[@＠]/u.test(text);
+  useEffect(() => {
+    if (mayHaveMention) {
+      room.loadAllMembers().catch(() => undefined);
+    }
+  }, [room, mayHaveMention, chat.status]);
 
   useLayoutEffect(() => {
     if (autoFocus) {
@@ -261,11 +268,20 @@ function Form({ room, thread, autoFocus = false, draftId }: ComposerProps & { dr
   );
 }
 
-/** Returns the users whose user name or display name contains the typed text, prefix matches first. */
-function suggest(typed: string, names: readonly string[], { chat, nameOf }: Ui): readonly string[] {
+/**
+ * Returns the names that contain the typed text, prefix matches first. Only the `members` are also found by their
+ * display names, because those take a request for each 100 users.
+ */
+function suggest(
+  typed: string,
+  names: readonly string[],
+  members: readonly Member[],
+  { chat, nameOf }: Ui,
+): readonly string[] {
   const needle = typed.toLowerCase();
+  const withProfile = new Set(members.map(({ user }) => user));
   const matches = names.flatMap((name) => {
-    const mentioned = [name, nameOf(name === EVERYBODY ? undefined : name, name)];
+    const mentioned = withProfile.has(name) ? [name, nameOf(name, name)] : [name];
     const at = Math.min(...mentioned.map((one) => one.toLowerCase().indexOf(needle)).filter((index) => index >= 0));
     return at === Infinity || name === chat.me?.user ? [] : [{ name, at }];
   });

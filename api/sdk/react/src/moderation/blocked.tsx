@@ -3,6 +3,7 @@ import { useUi } from "../context/ui.js";
 import { UserAvatar, UserName } from "../ui/avatar.js";
 import { LoadStatus, type Loaded, useLoaded } from "../ui/loaded.js";
 import { MenuItem } from "../ui/menu.js";
+import { useShowMore } from "../ui/show-more.js";
 
 function useBlocked(): Loaded<readonly string[]> & { set: (user: string, isBlocked: boolean) => void } {
   const { chat, t, fullNameOf, showNotice, runAction } = useUi();
@@ -38,10 +39,11 @@ export function BlockItem({ user }: { user: string }): ReactNode {
 export function BlockedList(): ReactNode {
   const { t, fullNameOf } = useUi();
   const blocked = useBlocked();
+  const [shown, showMore] = useShowMore(blocked.value ?? []);
   return (
     <div className="quorate">
       <ul className="qr-people">
-        {blocked.value?.map((user) => (
+        {shown.map((user) => (
           <li key={user}>
             <UserAvatar user={user} fallback={user} />
             <UserName user={user} />
@@ -57,6 +59,7 @@ export function BlockedList(): ReactNode {
           </li>
         ))}
       </ul>
+      {showMore}
       <LoadStatus of={blocked}>{blocked.value?.length === 0 && t.nobodyBlocked}</LoadStatus>
     </div>
   );

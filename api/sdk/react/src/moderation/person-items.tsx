@@ -12,7 +12,7 @@ export function isModerator(room: Room): boolean {
 
 /** Whether the user may ban this person. Nodes refuse to ban owners and moderators, and no ban binds an admin. */
 export function mayBan(room: Room, person: User): boolean {
-  const role = room.members.find(({ user }) => user === person.user)?.role ?? "member";
+  const role = room.allMembers.find(({ user }) => user === person.user)?.role ?? "member";
   return isModerator(room) && role === "member" && person.role !== "admin";
 }
 

@@ -1,13 +1,11 @@
-import { type ReactNode, useEffect, useState } from "react";
+import { type ReactNode, useEffect } from "react";
 import { useChat } from "../context/hooks.js";
 import { type Destination, NavigationContext } from "../context/navigation.js";
 import { useUi } from "../context/ui.js";
 import { moveFocus, updateTabStop } from "../ui/list-navigation.js";
+import { useShowMore } from "../ui/show-more.js";
 import { RoomLink } from "./room-link.js";
 import { Unavailable } from "./unavailable.js";
-
-/** The number of rooms shown at first, and added by each "Show more". */
-const SHOWN_MAX = 60;
 
 export interface RoomListProps {
   /** The name of the room to mark as open. */
@@ -39,11 +37,10 @@ export function RoomList({ selected, onSelect }: RoomListProps): ReactNode {
 }
 
 export function Rooms({ open }: { open: string | undefined }): ReactNode {
-  const { chat, t, state, components } = useUi();
+  const { chat, state, components } = useUi();
   const View = components.RoomLink ?? RoomLink;
-  const [max, setMax] = useState(SHOWN_MAX);
   const { rooms } = chat;
-  const shown = rooms.slice(0, max);
+  const [shown, showMore] = useShowMore(rooms);
   const stop = shown.some(({ name }) => name === open) ? open : rooms[0]?.name;
   const others = shown.flatMap(({ peer }) => peer ?? []);
   useEffect(() => {
@@ -60,17 +57,7 @@ export function Rooms({ open }: { open: string | undefined }): ReactNode {
           </li>
         ))}
       </ul>
-      {rooms.length > max && (
-        <button
-          className="qr-link"
-          type="button"
-          onClick={() => {
-            setMax(max + SHOWN_MAX);
-          }}
-        >
-          {t.moreRooms(Math.min(rooms.length - max, SHOWN_MAX))}
-        </button>
-      )}
+      {showMore}
     </>
   );
 }
