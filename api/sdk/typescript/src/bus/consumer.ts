@@ -133,7 +133,7 @@ export class Consumer {
 
   /**
    * Drops the waiting batches that have expired, and returns how many deliveries count against `max`. The nodes deliver
-   * expired changes again, so a handler that hangs uses only one slot.
+   * expired changes again, so the batches behind a handler that hangs give their slots back.
    */
   #countUsedSlots(): number {
     let expired = 0;

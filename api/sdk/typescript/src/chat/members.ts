@@ -21,6 +21,8 @@ export class Members {
   readonly #room: string;
   readonly #changed: () => void;
   #max = FIRST_MAX;
+  /** Whether the list is kept up to date. A load that fails does not change that. */
+  #isWanted = false;
   #loaded: Promise<void> | undefined;
   /** The events since the running load began, because its responses may be older. Their deadlines bound them. */
   #missed: MemberEvent[] | undefined;
@@ -33,6 +35,7 @@ export class Members {
 
   /** Loads the members, unless they are loaded or being loaded. */
   load(): Promise<void> {
+    this.#isWanted = true;
     return (this.#loaded ??= this.#fetch());
   }
 
@@ -47,18 +50,20 @@ export class Members {
 
   /** Loads the members again, if they were loaded. */
   async reload(): Promise<void> {
-    await (this.#loaded &&= this.#fetch());
+    if (this.#isWanted) {
+      await (this.#loaded = this.#fetch());
+    }
   }
 
   unload(): void {
     this.#set([]);
     this.#max = FIRST_MAX;
-    this.isComplete = false;
+    this.isComplete = this.#isWanted = false;
     this.#loaded = this.#missed = undefined;
   }
 
   apply(event: MemberEvent): void {
-    if (this.#loaded) {
+    if (this.#isWanted && (this.#loaded !== undefined || this.all.length > 0)) {
       this.#missed?.push(event);
       this.#update(event);
       this.#changed();

@@ -1,7 +1,7 @@
 import type { Room } from "@quorate/client";
 import { LoadStatus, UserAvatar, UserName, fieldValue, useLoaded } from "@quorate/react/internal";
 import type { TargetedSubmitEvent, VNode } from "preact";
-import { useEffect } from "preact/hooks";
+import { useEffect, useRef } from "preact/hooks";
 import { chat, fullTimeOf, nameOf, runAction } from "../../chat.js";
 import { t } from "../../texts.js";
 import { invite } from "../invitations.js";
@@ -12,7 +12,7 @@ import type { NameFilter } from "./name-filter.js";
 /** Only this many bans are loaded. The command line lists all. */
 const BANS_MAX = 10_000;
 const SHOWN_STEP = 20;
-/** Bans that follow each other within this time share one reload of the list. */
+/** Bans that follow each other within this time share one reload of the list. It waits for a running one. */
 const RELOAD_DELAY_MS = 500;
 
 interface Properties {
@@ -25,7 +25,12 @@ interface Properties {
 /** The form to invite a user, the open invitations, and the bans. */
 export function NonMembers({ room, filter, onCount }: Properties): VNode {
   const invitations = useLoaded(() => room.invitations(), [room]);
-  const banned = useLoaded(() => take(room.bans(), BANS_MAX), [room]);
+  const loadingBans = useRef<Promise<unknown>>(Promise.resolve());
+  const banned = useLoaded(() => {
+    const bans = take(room.bans(), BANS_MAX);
+    loadingBans.current = bans.catch(() => undefined);
+    return bans;
+  }, [room]);
   const [{ value: allInvited = [], reload }, { value: allBans = [] }] = [invitations, banned];
   const [invited, moreInvited] = useShown(filter(allInvited), SHOWN_STEP);
   const [bans, moreBans] = useShown(filter(allBans), SHOWN_STEP);
@@ -46,8 +51,10 @@ export function NonMembers({ room, filter, onCount }: Properties): VNode {
     const stop = chat.on("member", (event) => {
       if (event.room === room.name && event.banned !== undefined) {
         timer ??= setTimeout(() => {
-          timer = undefined;
-          banned.reload();
+          void loadingBans.current.then(() => {
+            timer = undefined;
+            banned.reload();
+          });
         }, RELOAD_DELAY_MS);
       }
     });
