@@ -59,6 +59,25 @@ var init_error = __esm({
   }
 });
 
+// ../sdk/typescript/src/util/coalesce.ts
+function coalesce(work) {
+  let running;
+  let queued;
+  const run = () => {
+    queued = void 0;
+    running = work().finally(() => {
+      running = void 0;
+    });
+    return running;
+  };
+  return () => queued ?? (running ? queued = running.then(run, run) : run());
+}
+var init_coalesce = __esm({
+  "../sdk/typescript/src/util/coalesce.ts"() {
+    "use strict";
+  }
+});
+
 // ../sdk/typescript/src/client/path.ts
 function pathOf(template, names = {}, query = {}) {
   const path = template.replace(/\{(\w+)\}/g, (_, key) => {
@@ -138,25 +157,6 @@ var init_utf8 = __esm({
     "use strict";
     encoder = new TextEncoder();
     decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-  }
-});
-
-// ../sdk/typescript/src/util/coalesce.ts
-function coalesce(work) {
-  let running;
-  let queued;
-  const run = () => {
-    queued = void 0;
-    running = work().finally(() => {
-      running = void 0;
-    });
-    return running;
-  };
-  return () => queued ?? (running ? queued = running.then(run, run) : run());
-}
-var init_coalesce = __esm({
-  "../sdk/typescript/src/util/coalesce.ts"() {
-    "use strict";
   }
 });
 
@@ -280,6 +280,7 @@ var init_connection = __esm({
     "use strict";
     init_time();
     init_channel();
+    init_record();
     CONNECT_MS = 1e4;
     RECOVER_MS = 2e3;
     RETRY_MS = 2e3;
@@ -292,9 +293,10 @@ var init_connection = __esm({
       audio;
       channel;
       #context;
-      #rtc = new RTCPeerConnection({ bundlePolicy: "max-bundle" });
+      #generation = 0;
+      #rtc;
       /** Carries the state of microphone and camera. */
-      #data = this.#rtc.createDataChannel("state", { negotiated: true, id: 0 });
+      #data;
       #video;
       #hasCamera = false;
       #isOffering = false;
@@ -311,13 +313,9 @@ var init_connection = __esm({
             this.#enqueue(() => this.#receive(message));
           }
         );
-        this.#listen();
+        this.#open();
         this.#restartAfter(CONNECT_MS, "failed");
-        if (context.isOfferer) {
-          this.#rtc.addTransceiver("audio");
-          this.#rtc.addTransceiver("video");
-          this.#offer();
-        }
+        this.#offer();
       }
       /** The other side's picture, while its camera is on. */
       get video() {
@@ -343,12 +341,18 @@ var init_connection = __esm({
         this.channel.close();
         this.#rtc.close();
       }
-      #listen() {
-        const rtc = this.#rtc;
+      #open() {
+        const generation = this.#generation;
+        const rtc = this.#rtc = new RTCPeerConnection({ bundlePolicy: "max-bundle" });
+        this.#data = rtc.createDataChannel("state", { negotiated: true, id: 0 });
+        if (this.#context.isOfferer) {
+          rtc.addTransceiver("audio");
+          rtc.addTransceiver("video");
+        }
         rtc.onicecandidate = ({ candidate }) => {
           if (candidate?.candidate) {
             this.#enqueue(() => {
-              this.channel.send({ candidate: candidate.toJSON() });
+              this.channel.send({ generation, candidate: candidate.toJSON() });
             });
           }
         };
@@ -380,11 +384,29 @@ var init_connection = __esm({
           this.#context.changed();
         };
         this.#data.onclose = () => {
-          if (this.state !== "closed") {
+          if (this.state === "connected") {
             this.close();
             this.#context.changed();
+          } else {
+            this.#enqueue(() => {
+              this.#replace(generation + 1);
+            });
           }
         };
+      }
+      /** Goes on with a new `RTCPeerConnection`. Call it only in a step, because closing leaves promises pending. */
+      #replace(generation) {
+        if (generation <= this.#generation || this.state === "closed") {
+          return;
+        }
+        this.#data.onclose = null;
+        this.#rtc.close();
+        this.#generation = generation;
+        this.#isOffering = false;
+        this.#open();
+        this.channel.send({ generation });
+        this.#setState("failed");
+        this.#restartAfter(RETRY_MS, "failed");
       }
       /** Restarts ICE and shows `state`, unless the connection is established in time. */
       #restartAfter(ms, state) {
@@ -414,18 +436,30 @@ var init_connection = __esm({
           }
         });
       }
-      async #receive(message) {
-        const rtc = this.#rtc;
-        if ("candidate" in message) {
-          await rtc.addIceCandidate(message.candidate);
+      async #receive({ generation, sdp, candidate }) {
+        if (!isCount(generation) || generation < this.#generation) {
           return;
         }
+        this.#replace(generation);
+        if (candidate) {
+          await this.#rtc.addIceCandidate(candidate);
+        } else if (sdp !== void 0) {
+          await this.#accept(sdp).catch(() => {
+            if (this.state !== "connected") {
+              this.#replace(generation + 1);
+            }
+          });
+        }
+      }
+      /** Takes the answer, or takes the offer and answers it. */
+      async #accept(sdp) {
+        const rtc = this.#rtc;
         if (this.#context.isOfferer) {
           this.#isOffering = false;
-          await rtc.setRemoteDescription({ type: "answer", sdp: message.sdp });
+          await rtc.setRemoteDescription({ type: "answer", sdp });
         } else {
           await this.#configure();
-          await rtc.setRemoteDescription({ type: "offer", sdp: message.sdp });
+          await rtc.setRemoteDescription({ type: "offer", sdp });
           for (const transceiver of rtc.getTransceivers()) {
             transceiver.direction = "sendrecv";
           }
@@ -447,7 +481,7 @@ var init_connection = __esm({
       async #describe() {
         this.devicesChanged();
         await this.#rtc.setLocalDescription();
-        this.channel.send({ sdp: this.#rtc.localDescription?.sdp ?? "" });
+        this.channel.send({ generation: this.#generation, sdp: this.#rtc.localDescription?.sdp ?? "" });
       }
       #limitBitrate() {
         for (const { sender, receiver } of this.#rtc.getTransceivers()) {
@@ -606,7 +640,10 @@ var init_devices = __esm({
           };
         } else if (!this.#isClosed && track.kind === "video" && !this.camera) {
           this.camera = new MediaStream([track]);
-          track.onended = () => void this.setCamera(false);
+          track.onended = () => {
+            this.error = new DeviceError("camera", "missing");
+            void this.setCamera(false);
+          };
         } else {
           track.stop();
         }
@@ -990,6 +1027,7 @@ var init_call = __esm({
 
 // ../sdk/typescript/src/chat/chat.ts
 init_error();
+init_coalesce();
 
 // ../sdk/typescript/src/chat/feed.ts
 init_error();
@@ -1244,7 +1282,163 @@ var Feed = class {
   }
 };
 
+// ../sdk/typescript/src/chat/invitations.ts
+init_coalesce();
+var Invitations = class {
+  all = [];
+  #quorate;
+  #changed;
+  /** Whether an event has announced an invitation that `all` does not have yet. */
+  #isIncomplete = false;
+  /** Counts the changes, because a response that is on its way may be older. */
+  #version = 0;
+  constructor(quorate, changed) {
+    this.#quorate = quorate;
+    this.#changed = changed;
+  }
+  set(all) {
+    this.all = all;
+    this.#isIncomplete = false;
+    this.#version += 1;
+  }
+  apply({ room, invited }) {
+    this.all = this.all.filter((one) => one.room !== room);
+    this.#isIncomplete ||= invited;
+    this.#version += 1;
+    this.#changed();
+    this.#reload().catch(() => void 0);
+  }
+  /** Loads the list, because an event does not say who sent the invitation. */
+  #reload = coalesce(async () => {
+    if (this.#isIncomplete) {
+      const version = this.#version;
+      const { invitations } = await this.#quorate.get("/v1/me/invitations");
+      if (version === this.#version) {
+        this.set(invitations);
+        this.#changed();
+      }
+    }
+  });
+};
+
+// ../sdk/typescript/src/util/store.ts
+var Store = class {
+  #listeners = /* @__PURE__ */ new Set();
+  /** Calls the listener after every change, until the returned function is called. */
+  subscribe = (listener) => {
+    const entry = { callback: listener };
+    this.#listeners.add(entry);
+    return () => {
+      this.#listeners.delete(entry);
+    };
+  };
+  /** @internal */
+  get isWatched() {
+    return this.#listeners.size > 0;
+  }
+  /** @internal */
+  notify() {
+    for (const { callback } of [...this.#listeners]) {
+      runCallback(callback);
+    }
+  }
+};
+var ChangeBatcher = class {
+  #changed = /* @__PURE__ */ new Set();
+  #depth = 0;
+  add(store) {
+    this.#changed.add(store);
+    this.#flush();
+  }
+  batch(work) {
+    this.#depth += 1;
+    try {
+      return work();
+    } finally {
+      this.#depth -= 1;
+      this.#flush();
+    }
+  }
+  #flush() {
+    if (this.#depth > 0) {
+      return;
+    }
+    const changed = [...this.#changed];
+    this.#changed.clear();
+    for (const store of changed) {
+      store.notify();
+    }
+  }
+};
+function evictUnwatched(stores, max) {
+  const newest = [...stores.keys()].at(-1);
+  for (const [key, store] of stores) {
+    if (stores.size <= max) {
+      return;
+    }
+    if (!store.isWatched && key !== newest) {
+      stores.delete(key);
+    }
+  }
+}
+function runCallback(call) {
+  try {
+    call();
+  } catch (error) {
+    queueMicrotask(() => {
+      throw error;
+    });
+  }
+}
+
+// ../sdk/typescript/src/chat/listeners.ts
+var Listeners = class {
+  #byEvent = /* @__PURE__ */ new Map();
+  /** For each room, the seq of the last message that was passed on. It filters out messages that arrive twice. */
+  #lastSeq = /* @__PURE__ */ new Map();
+  /** Adds a listener, and returns a function that removes it. */
+  add(event, listener) {
+    const listeners = this.#byEvent.get(event) ?? /* @__PURE__ */ new Set();
+    const entry = { callback: listener };
+    this.#byEvent.set(event, listeners.add(entry));
+    return () => {
+      listeners.delete(entry);
+    };
+  }
+  emit({ event, data }) {
+    if (event === "message") {
+      if (data.seq <= (this.#lastSeq.get(data.room) ?? 0)) {
+        return;
+      }
+      this.#lastSeq.set(data.room, data.seq);
+    }
+    for (const { callback } of this.#byEvent.get(event) ?? []) {
+      runCallback(() => {
+        callback(data);
+      });
+    }
+  }
+  /** Forgets which messages were passed on. Call it when a new feed begins. */
+  reset() {
+    this.#lastSeq.clear();
+  }
+};
+
+// ../sdk/typescript/src/chat/overview.ts
+var PAGE = 200;
+async function readOverview(quorate, roomsMax, signal) {
+  const first = await quorate.get("/v1/overview", { query: { limit: PAGE }, signal });
+  const rooms = [...first.rooms];
+  for (let cursor = first.next_cursor; cursor !== void 0 && rooms.length < roomsMax; ) {
+    const page = await quorate.get("/v1/overview", { query: { limit: PAGE, cursor }, signal });
+    rooms.push(...page.rooms);
+    cursor = page.next_cursor;
+  }
+  return { position: first.position, rooms: rooms.slice(0, roomsMax), invitations: first.invitations ?? [] };
+}
+
 // ../sdk/typescript/src/chat/people.ts
+init_coalesce();
 init_error();
 var PROFILES_MAX = 5e3;
 var LOOKUP_MAX = 100;
@@ -1253,7 +1447,6 @@ var People = class {
   #changed;
   #profiles = /* @__PURE__ */ new Map();
   #queued = /* @__PURE__ */ new Set();
-  #presence = /* @__PURE__ */ new Map();
   constructor(quorate, changed) {
     this.#quorate = quorate;
     this.#changed = changed;
@@ -1271,9 +1464,6 @@ var People = class {
       this.#queued.add(key);
     }
     return profile.user;
-  }
-  presence(user) {
-    return this.#presence.get(user);
   }
   apply(event) {
     if ("all" in event) {
@@ -1306,23 +1496,12 @@ var People = class {
       this.#changed();
     }
   }
-  applyPresence(presence) {
-    this.#presence.set(presence.user, presence);
-    this.#changed();
-  }
-  /** Drops the presence of all users except these. */
-  watch(users) {
-    for (const user of this.#presence.keys()) {
-      if (!users.includes(user)) {
-        this.#presence.delete(user);
-      }
-    }
-  }
   clear() {
     this.#profiles.clear();
-    this.#presence.clear();
+    this.#queued.clear();
   }
-  async #loadQueued() {
+  /** Profiles that are asked for during a request share the next one. */
+  #loadQueued = coalesce(async () => {
     const queued = [...this.#queued];
     this.#queued.clear();
     for (let start = 0; start < queued.length; start += LOOKUP_MAX) {
@@ -1346,15 +1525,51 @@ var People = class {
       this.#profiles.delete(oldest ?? "");
     }
     this.#changed();
+  });
+};
+
+// ../sdk/typescript/src/chat/presence.ts
+var WATCHED_MAX = 500;
+var WATCHED_LENGTH_MAX = 24e3;
+var Presences = class {
+  watched = [];
+  #byUser = /* @__PURE__ */ new Map();
+  get(user) {
+    return this.#byUser.get(user);
+  }
+  apply(presence) {
+    this.#byUser.set(presence.user, presence);
+  }
+  /** Watches the first users by name that fit the limits, and forgets the others. Returns whether `watched` changed. */
+  watch(users) {
+    let length = 0;
+    const watched = [...new Set(users)].sort().filter((user, index) => {
+      length += encodeURIComponent(user).length + "&presence=".length;
+      return index < WATCHED_MAX && length <= WATCHED_LENGTH_MAX;
+    });
+    if (watched.join("/") === this.watched.join("/")) {
+      return false;
+    }
+    this.watched = watched;
+    for (const user of this.#byUser.keys()) {
+      if (!watched.includes(user)) {
+        this.#byUser.delete(user);
+      }
+    }
+    return true;
+  }
+  /** Forgets the states, but not whom to watch. */
+  clear() {
+    this.#byUser.clear();
   }
 };
 
 // ../sdk/typescript/src/client/paginate.ts
 var PAGE_MAX = 500;
-async function* paginate(read2, entriesOf) {
+async function* paginate(read2, entriesOf, limit = PAGE_MAX) {
   let cursor;
   do {
-    const page = await read2({ cursor, limit: PAGE_MAX });
+    const page = await read2({ cursor, limit });
     yield* entriesOf(page);
     cursor = page.next_cursor;
   } while (cursor !== void 0);
@@ -1435,76 +1650,6 @@ async function exportUser(quorate, user, { signal = new AbortController().signal
       stream.close();
     }
   });
-}
-
-// ../sdk/typescript/src/util/store.ts
-var Store = class {
-  #listeners = /* @__PURE__ */ new Set();
-  /** Calls the listener after every change, until the returned function is called. */
-  subscribe = (listener) => {
-    const entry = { callback: listener };
-    this.#listeners.add(entry);
-    return () => {
-      this.#listeners.delete(entry);
-    };
-  };
-  /** @internal */
-  get isWatched() {
-    return this.#listeners.size > 0;
-  }
-  /** @internal */
-  notify() {
-    for (const { callback } of [...this.#listeners]) {
-      runCallback(callback);
-    }
-  }
-};
-var ChangeBatcher = class {
-  #changed = /* @__PURE__ */ new Set();
-  #depth = 0;
-  add(store) {
-    this.#changed.add(store);
-    this.#flush();
-  }
-  batch(work) {
-    this.#depth += 1;
-    try {
-      return work();
-    } finally {
-      this.#depth -= 1;
-      this.#flush();
-    }
-  }
-  #flush() {
-    if (this.#depth > 0) {
-      return;
-    }
-    const changed = [...this.#changed];
-    this.#changed.clear();
-    for (const store of changed) {
-      store.notify();
-    }
-  }
-};
-function evictUnwatched(stores, max) {
-  const newest = [...stores.keys()].at(-1);
-  for (const [key, store] of stores) {
-    if (stores.size <= max) {
-      return;
-    }
-    if (!store.isWatched && key !== newest) {
-      stores.delete(key);
-    }
-  }
-}
-function runCallback(call) {
-  try {
-    call();
-  } catch (error) {
-    queueMicrotask(() => {
-      throw error;
-    });
-  }
 }
 
 // ../sdk/typescript/src/client/transfer.ts
@@ -2585,6 +2730,16 @@ function parseSession(text) {
 // ../sdk/typescript/src/chat/rooms.ts
 init_error();
 
+// ../sdk/typescript/src/util/limit.ts
+function limitConcurrency(max) {
+  const lanes = Array.from({ length: max }, () => Promise.resolve());
+  return (work) => {
+    const result = (lanes.shift() ?? Promise.resolve()).then(work);
+    lanes.push(result.catch(() => void 0));
+    return result;
+  };
+}
+
 // ../sdk/typescript/src/chat/message.ts
 init_utf8();
 function toStored(message, me) {
@@ -2824,7 +2979,7 @@ var Timeline = class {
 };
 
 // ../sdk/typescript/src/chat/history.ts
-var PAGE = 50;
+var PAGE2 = 50;
 var SKIPPED_PAGES_MAX = 50;
 var History = class {
   timeline;
@@ -2885,7 +3040,7 @@ var History = class {
     let arrived = [];
     await timeline.load(`${join} ${around}`, join, async () => {
       const start = { replace: { around }, before: { before: timeline.first }, after: { after: timeline.last } }[join];
-      const limit = this.#isSparse && join !== "replace" ? PAGE_MAX : PAGE;
+      const limit = this.#isSparse && join !== "replace" ? PAGE_MAX : PAGE2;
       const page = await this.#context.quorate.get("/v1/rooms/{room}/messages", {
         path: { room: this.#room },
         query: { ...start, limit, with: "reactions,replies" }
@@ -2893,11 +3048,11 @@ var History = class {
       arrived = page.messages;
       const shown = arrived.filter(({ thread }) => thread === void 0);
       this.#isSparse = shown.length < arrived.length / 2;
-      if (shown.length <= PAGE) {
+      if (shown.length <= PAGE2) {
         return { messages: arrived, hasOlder: page.more_before, hasNewer: page.more_after };
       }
       return {
-        messages: join === "before" ? shown.slice(-PAGE) : shown.slice(0, PAGE),
+        messages: join === "before" ? shown.slice(-PAGE2) : shown.slice(0, PAGE2),
         hasOlder: true,
         hasNewer: true
       };
@@ -2909,16 +3064,22 @@ var History = class {
 };
 
 // ../sdk/typescript/src/chat/members.ts
-var MEMBERS_MAX = 500;
+var FIRST_MAX = 500;
+var ALL_MAX = 1e4;
 var Members = class {
   all = [];
+  /** The beginning of `all`. */
+  first = [];
   /** Whether `all` has every member of the room. */
   isComplete = false;
   #quorate;
   #room;
   #changed;
+  #max = FIRST_MAX;
+  /** Whether the list is kept up to date. A load that fails does not change that. */
+  #isWanted = false;
   #loaded;
-  /** The events since the running request began, because its response may be older. Its deadline bounds them. */
+  /** The events since the running load began, because its responses may be older. Their deadlines bound them. */
   #missed;
   constructor(quorate, room, changed) {
     this.#quorate = quorate;
@@ -2927,40 +3088,67 @@ var Members = class {
   }
   /** Loads the members, unless they are loaded or being loaded. */
   load() {
+    this.#isWanted = true;
     return this.#loaded ??= this.#fetch();
+  }
+  /** Like `load()`, with a higher limit. A load that is running continues up to that limit. */
+  loadAll() {
+    if (this.#max < ALL_MAX && !this.isComplete && !this.#missed) {
+      this.#loaded = void 0;
+    }
+    this.#max = ALL_MAX;
+    return this.load();
   }
   /** Loads the members again, if they were loaded. */
   async reload() {
-    await (this.#loaded &&= this.#fetch());
+    if (this.#isWanted) {
+      await (this.#loaded = this.#fetch());
+    }
   }
   unload() {
-    this.all = [];
-    this.isComplete = false;
+    this.#set([]);
+    this.#max = FIRST_MAX;
+    this.isComplete = this.#isWanted = false;
     this.#loaded = this.#missed = void 0;
   }
   apply(event) {
-    if (this.#loaded) {
+    if (this.#isWanted && (this.#loaded !== void 0 || this.all.length > 0)) {
       this.#missed?.push(event);
       this.#update(event);
       this.#changed();
     }
   }
   #update({ user, role, was }) {
-    const others = this.all.filter((member) => member.user !== user && member.user !== was);
-    const isFull = others.length >= MEMBERS_MAX;
-    this.all = role === void 0 || isFull ? others : [...others, { user, role }];
-    this.isComplete &&= role === void 0 || !isFull;
+    const isSame = (member) => member.user === user || member.user === was;
+    const place = this.all.findIndex(isSame);
+    const all = this.all.filter((member) => !isSame(member));
+    if (role !== void 0 && all.length >= this.#max) {
+      this.isComplete = false;
+    } else if (role !== void 0) {
+      all.splice(place < 0 ? all.length : place, 0, { user, role });
+    }
+    this.#set(all);
+  }
+  #set(all) {
+    this.all = all;
+    this.first = all.slice(0, FIRST_MAX);
   }
   async #fetch() {
     const missed = [];
     this.#missed = missed;
     try {
-      const request = { path: { room: this.#room }, query: { limit: MEMBERS_MAX } };
-      const { members, next_cursor } = await this.#quorate.get("/v1/rooms/{room}/members", request);
+      const members = [];
+      let cursor;
+      do {
+        const request = { path: { room: this.#room }, query: { limit: PAGE_MAX, cursor } };
+        const page = await this.#quorate.get("/v1/rooms/{room}/members", request);
+        members.push(...page.members);
+        cursor = page.next_cursor;
+      } while (cursor !== void 0 && members.length < this.#max && this.#missed === missed);
       if (this.#missed === missed) {
         this.#missed = void 0;
-        this.all = members;
-        this.isComplete = next_cursor === void 0;
+        this.#set(members);
+        this.isComplete = cursor === void 0;
         for (const event of missed) {
           this.#update(event);
         }
@@ -3218,6 +3406,7 @@ function bodyOf(message) {
 }
 
 // ../sdk/typescript/src/chat/pins.ts
+init_coalesce();
 var Pins = class {
   all = [];
   isWanted = false;
@@ -3258,9 +3447,16 @@ var Pins = class {
       this.#set(this.all.filter((pin) => pin !== pinned));
     }
     if (event.event === "pin" || pinned && this.#request) {
-      this.load().catch(() => void 0);
+      this.#request = void 0;
+      this.#reload().catch(() => void 0);
     }
   }
+  /** Events that arrive during a request share the next one. */
+  #reload = coalesce(async () => {
+    if (this.isWanted) {
+      await this.load();
+    }
+  });
   #set(pins) {
     this.all = pins;
     this.#changed();
@@ -3460,11 +3656,12 @@ var RoomRequests = class extends Store {
     const path = { room: this.name, seq };
     await this.#quorate.post("/v1/rooms/{room}/messages/{seq}/reports", { path, body: { reason } });
   }
-  /** Yields the room's open reports. For owners and moderators. */
-  reports() {
+  /** Yields the room's open reports, of which one request reads `pageSize`. For owners and moderators. */
+  reports({ pageSize } = {}) {
     return paginate(
       (query) => this.#quorate.get("/v1/rooms/{room}/reports", { path: { room: this.name }, query }),
-      ({ reports }) => reports
+      ({ reports }) => reports,
+      pageSize
     );
   }
   /** Takes a report off the room's list. It stays open for the admins. */
@@ -3524,7 +3721,7 @@ init_coalesce();
 init_error();
 
 // ../sdk/typescript/src/chat/replies.ts
-var PAGE2 = 100;
+var PAGE3 = 100;
 var CONTEXT = 20;
 var CURSORS_MAX = 1e3;
 var Replies = class {
@@ -3547,11 +3744,11 @@ var Replies = class {
       page = await this.#reach(page.after);
     }
     const end = indexOf(page, seq);
-    return end === 0 ? { messages: [], hasOlder: false, hasNewer: true } : slice(page, Math.max(end - PAGE2, 0), end);
+    return end === 0 ? { messages: [], hasOlder: false, hasNewer: true } : slice(page, Math.max(end - PAGE3, 0), end);
   }
   async around(seq) {
     const page = await this.#reach(seq);
-    return slice(page, Math.max(Math.min(indexOf(page, seq) - CONTEXT, page.messages.length - PAGE2), 0));
+    return slice(page, Math.max(Math.min(indexOf(page, seq) - CONTEXT, page.messages.length - PAGE3), 0));
   }
   /** Returns the page with the first reply from `seq` on, or else the last page. It begins after the seq `after`. */
   async #reach(seq) {
@@ -3559,7 +3756,7 @@ var Replies = class {
     for (; ; ) {
       const { messages, next_cursor } = await this.#fetchPage(
         this.#cursors.get(after),
-        after === seq - 1 ? PAGE2 : PAGE_MAX
+        after === seq - 1 ? PAGE3 : PAGE_MAX
       );
       const last = messages.at(-1)?.seq ?? Infinity;
       if (next_cursor !== void 0) {
@@ -3582,7 +3779,7 @@ var Replies = class {
 function indexOf({ messages }, seq) {
   return messages.filter((message) => message.seq < seq).length;
 }
-function slice({ messages, hasOlder, hasNewer }, start, end = start + PAGE2) {
+function slice({ messages, hasOlder, hasNewer }, start, end = start + PAGE3) {
   return {
     messages: messages.slice(start, end),
     hasOlder: hasOlder || start > 0,
@@ -4009,7 +4206,7 @@ var TypingReporter = class {
     const isDue = isTyping ? now - (this.#reportedAt ?? -Infinity) >= REPORT_INTERVAL_MS : this.#reportedAt !== void 0;
     if (isDue) {
       this.#reportedAt = isTyping ? now : void 0;
-      this.#report(isTyping).catch(() => void 0);
+      this.#report(isTyping, REPORT_INTERVAL_MS).catch(() => void 0);
     }
   }
   /** Resets the state without a request, because sending a message clears the indicator. */
@@ -4041,6 +4238,7 @@ var Room = class extends RoomRequests {
   #messages;
   #peer;
   #isPeerRequested = false;
+  #hasEnded = false;
   /** @internal */
   constructor(context, summary) {
     super(context.quorate, summary.room);
@@ -4070,7 +4268,9 @@ var Room = class extends RoomRequests {
     this.threadList = new ThreadList(context, summary.room);
     this.unreadThreadList = new ThreadList(context, summary.room, () => this.threadUnread + this.threadMentions > 0);
     this.#typingUsers = new TypingUsers(changed);
-    this.#typing = new TypingReporter((typing) => quorate.put("/v1/rooms/{room}/typing", { path, body: { typing } }));
+    this.#typing = new TypingReporter(
+      (typing, deadlineMs) => quorate.put("/v1/rooms/{room}/typing", { path, body: { typing }, deadlineMs })
+    );
     this.#receipts = new Receipts(quorate, summary.room, changed);
     this.#pins = new Pins(quorate, summary.room, changed);
     this.#members = new Members(quorate, summary.room, changed);
@@ -4143,11 +4343,15 @@ var Room = class extends RoomRequests {
   }
   /** Up to 500 members, after `loadMembers()`. */
   get members() {
+    return this.#members.first;
+  }
+  /** Up to 10,000 members, after `loadAllMembers()`. Before that, it has those of `members`. */
+  get allMembers() {
     return this.#members.all;
   }
-  /** The number of members. It follows each change once all of them are in `members`. */
+  /** The number of members. It follows each change once all of them are in `allMembers`. */
   get memberCount() {
-    return this.#members.isComplete ? this.members.length : this.#summary.member_count;
+    return this.#members.isComplete ? this.allMembers.length : this.#summary.member_count;
   }
   /**
    * The other member of a direct room. The first access starts loading it, and subscribers are notified when it
@@ -4156,7 +4360,7 @@ var Room = class extends RoomRequests {
   get peer() {
     if (this.#summary.kind === "direct" && !this.#isPeerRequested) {
       this.#isPeerRequested = true;
-      void this.#findPeer();
+      void this.#context.limitPeerRequests(() => this.#findPeer());
     }
     return this.#peer;
   }
@@ -4218,6 +4422,10 @@ var Room = class extends RoomRequests {
   }
   loadMembers() {
     return this.#members.load();
+  }
+  /** Takes one request for each 500 members. */
+  loadAllMembers() {
+    return this.#members.loadAll();
   }
   loadReceipts() {
     return this.#receipts.load();
@@ -4284,6 +4492,7 @@ var Room = class extends RoomRequests {
   }
   /** @internal Stops the room's activity, because the user has left it or the chat was closed. */
   end() {
+    this.#hasEnded = true;
     this.#outbox.end();
     this.#receipts.end();
     this.#typingUsers.clear();
@@ -4354,6 +4563,9 @@ var Room = class extends RoomRequests {
     }
   }
   async #findPeer() {
+    if (this.#hasEnded) {
+      return;
+    }
     try {
       const path = { room: this.name };
       const { members } = await this.#context.quorate.get("/v1/rooms/{room}/members", { path });
@@ -4464,6 +4676,7 @@ var SavedMessages = class {
 
 // ../sdk/typescript/src/chat/rooms.ts
 var BUFFERED_EVENTS_MAX2 = 1e3;
+var PEER_REQUESTS_MAX = 3;
 var Rooms = class {
   #context;
   #roomContext;
@@ -4482,6 +4695,7 @@ var Rooms = class {
       changes: context.changes,
       messagesMax: context.messagesMax,
       saved: context.saved,
+      limitPeerRequests: limitConcurrency(PEER_REQUESTS_MAX),
       me: () => context.me(),
       summaryChanged: () => {
         this.#changed();
@@ -4701,9 +4915,6 @@ var Rooms = class {
 
 // ../sdk/typescript/src/chat/chat.ts
 init_time();
-var OVERVIEW_PAGE = 200;
-var WATCHED_MAX = 500;
-var WATCHED_LENGTH_MAX = 24e3;
 var PAUSE_MAX_MS4 = 1e4;
 var RESEND_INTERVAL_MS = 15e3;
 var Chat = class extends Store {
@@ -4716,16 +4927,10 @@ var Chat = class extends Store {
   /** Whether the app provides the token, with `getJwt` or `token`. */
   #hasAppToken;
   #saved;
-  #listeners = /* @__PURE__ */ new Map();
-  /**
-   * For each room, the sequence number of the last message that was passed to listeners. It is used to filter out
-   * message events that arrive twice.
-   */
-  #lastEmittedSeq = /* @__PURE__ */ new Map();
+  #invitations;
+  #presences = new Presences();
+  #listeners = new Listeners();
   #me = { user: "", id: -1, role: "user" };
-  #invitations = [];
-  #invitationsRequestId = 0;
-  #watched = [];
   #status = "closed";
   #suspension;
   #signInError;
@@ -4747,6 +4952,7 @@ var Chat = class extends Store {
     this.#roomsMax = roomsMax;
     this.#hasAppToken = options.getJwt !== void 0 || options.token !== void 0;
     this.#people = new People(quorate, changed);
+    this.#invitations = new Invitations(quorate, changed);
     const senderErased = (id) => {
       this.#people.forget(id);
     };
@@ -4790,7 +4996,7 @@ var Chat = class extends Store {
   }
   /** Rooms that the user may `join()` or `decline()`. */
   get invitations() {
-    return this.#invitations;
+    return this.#invitations.all;
   }
   get files() {
     return this.quorate.files;
@@ -4815,7 +5021,7 @@ var Chat = class extends Store {
   }
   /** Returns the presence of a user that was passed to `watchPresence()`. */
   presence(user) {
-    return this.#people.presence(user);
+    return this.#presences.get(user);
   }
   /** Resumes the session in `storage`, or signs in with `getJwt`. Returns false if the user has to sign in. */
   async resume() {
@@ -4887,15 +5093,8 @@ var Chat = class extends Store {
   }
   /** Sets the users whose presence the feed reports, at most 500. */
   watchPresence(users) {
-    let length = 0;
-    const watched = [...new Set(users)].sort().filter((user) => {
-      length += encodeURIComponent(user).length + "&presence=".length;
-      return length <= WATCHED_LENGTH_MAX;
-    });
-    if (watched.join("/") !== this.#watched.join("/")) {
-      this.#watched = watched.slice(0, WATCHED_MAX);
-      this.#people.watch(this.#watched);
-      this.#feed?.watch(this.#watched);
+    if (this.#presences.watch(users)) {
+      this.#feed?.watch(this.#presences.watched);
     }
   }
   /**
@@ -4903,12 +5102,7 @@ var Chat = class extends Store {
    * the listener.
    */
   on(event, listener) {
-    const listeners = this.#listeners.get(event) ?? /* @__PURE__ */ new Set();
-    const entry = { callback: listener };
-    this.#listeners.set(event, listeners.add(entry));
-    return () => {
-      listeners.delete(entry);
-    };
+    return this.#listeners.add(event, listener);
   }
   /**
    * Stops all activity of the previous user, so that no pending request is sent as the next user, and then signs in.
@@ -4974,22 +5168,16 @@ var Chat = class extends Store {
    */
   async #loadOverview(signal) {
     const me = await this.quorate.get("/v1/me", { signal });
-    const first = await this.quorate.get("/v1/overview", { query: { limit: OVERVIEW_PAGE }, signal });
-    const rooms = [...first.rooms];
-    for (let cursor = first.next_cursor; cursor !== void 0 && rooms.length < this.#roomsMax; ) {
-      const page = await this.quorate.get("/v1/overview", { query: { limit: OVERVIEW_PAGE, cursor }, signal });
-      rooms.push(...page.rooms);
-      cursor = page.next_cursor;
-    }
+    const { position, rooms, invitations } = await readOverview(this.quorate, this.#roomsMax, signal);
     signal.throwIfAborted();
     this.#me = me;
     this.#saved?.removeOtherUsers();
-    this.#lastEmittedSeq.clear();
-    this.#invitations = first.invitations ?? [];
+    this.#listeners.reset();
+    this.#invitations.set(invitations);
     this.#changes.batch(() => {
-      this.#rooms.reload(rooms.slice(0, this.#roomsMax));
+      this.#rooms.reload(rooms);
     });
-    return new Feed(this.quorate, first.position, this.#watched, {
+    return new Feed(this.quorate, position, this.#presences.watched, {
       apply: (events) => {
         this.#applyBatch(events);
       },
@@ -5008,18 +5196,8 @@ var Chat = class extends Store {
         this.#applyEvent(event);
       });
     });
-    for (const { event, data } of events) {
-      if (event === "message") {
-        if (data.seq <= (this.#lastEmittedSeq.get(data.room) ?? 0)) {
-          continue;
-        }
-        this.#lastEmittedSeq.set(data.room, data.seq);
-      }
-      for (const { callback } of this.#listeners.get(event) ?? []) {
-        runCallback(() => {
-          callback(data);
-        });
-      }
+    for (const event of events) {
+      this.#listeners.emit(event);
     }
   }
   #applyEvent(event) {
@@ -5028,46 +5206,39 @@ var Chat = class extends Store {
     }
     switch (event.event) {
       case "invitation":
-        this.#invitations = this.#invitations.filter(({ room }) => room !== event.data.room);
-        this.#changes.add(this);
-        if (event.data.invited) {
-          void this.#reloadInvitations();
-        }
+        this.#invitations.apply(event.data);
         break;
       case "user":
         if ("user" in event.data && event.data.id === this.#me.id) {
           this.#me = { ...this.#me, user: event.data.user, guest: event.data.guest };
+          this.#reloadRole().catch(() => void 0);
         }
         this.#people.apply(event.data);
         break;
       case "presence":
-        this.#people.applyPresence(event.data);
+        this.#presences.apply(event.data);
+        this.#changes.add(this);
         break;
       default:
         this.#rooms.apply(event);
     }
   }
-  /** Reloads the invitations, because the event does not say who sent the invitation. */
-  async #reloadInvitations() {
-    this.#invitationsRequestId += 1;
-    const requestId = this.#invitationsRequestId;
-    try {
-      const { invitations } = await this.quorate.get("/v1/me/invitations");
-      if (requestId === this.#invitationsRequestId) {
-        this.#invitations = invitations;
-        this.#changes.add(this);
-      }
-    } catch {
+  /** The event has the account's role. A session without a required second factor has a lower one. */
+  #reloadRole = coalesce(async () => {
+    const { id, role } = await this.quorate.get("/v1/me", { signal: this.#running.signal });
+    if (id === this.#me.id) {
+      this.#me = { ...this.#me, role };
+      this.#changes.add(this);
     }
-  }
+  });
   #stop(status, suspension) {
     this.#running.abort();
     this.#feed = void 0;
-    this.#invitationsRequestId += 1;
     this.#changes.batch(() => {
       this.#rooms.clear();
       this.#people.clear();
-      this.#invitations = [];
+      this.#presences.clear();
+      this.#invitations.set([]);
       this.#me = { user: "", id: -1, role: "user" };
       this.#suspension = suspension;
       this.#signInError = void 0;
@@ -5658,6 +5829,10 @@ var Lease = class {
     this.#terms = terms;
     this.#ids = ids;
   }
+  /** Whether the deadline has passed before all handlers have finished. */
+  get isExpired() {
+    return this.#ids.length > 0 && this.deadline.leftMs === 0;
+  }
   /** Call it before the first handler. */
   start() {
     this.#startedAt = performance.now();
@@ -5712,14 +5887,15 @@ var DELIVERIES_MAX = 1e3;
 var REASON_BYTES_MAX = 256;
 var DELAY_MS_MAX = 36e5;
 var EXTEND_MAX_MS = 15 * 6e4;
+var EXPIRY_CHECK_MS = 1e3;
 var Consumer = class {
   #quorate;
   #path;
   #handler;
   #options;
   /**
-   * The last queued task of each room. New deliveries of a room wait for that task, because a slow handler may still be
-   * running when they arrive.
+   * The batches of each room, of which the first is being handled. The others wait, because a slow handler may still be
+   * running when new deliveries of its room arrive.
    */
   #rooms = /* @__PURE__ */ new Map();
   /** The number of deliveries that have been received but not yet acknowledged or given back. */
@@ -5749,12 +5925,13 @@ var Consumer = class {
     );
     try {
       while (group && !signal?.aborted) {
-        if (this.#held >= max) {
-          await new Promise((resolve) => this.#whenSettled = resolve);
+        const free = max - this.#countUsedSlots();
+        if (free <= 0) {
+          await this.#waitForSlot();
           continue;
         }
         const headers = { "idempotency-key": randomId() };
-        const input = { path, body: { max: max - this.#held, wait_ms: POLL_MS }, headers, signal };
+        const input = { path, body: { max: free, wait_ms: POLL_MS }, headers, signal };
         const response = await withRetries(
           () => this.#quorate.post("/v1/consumers/{group}/next", input),
           signal,
@@ -5767,8 +5944,36 @@ var Consumer = class {
         this.#dispatch(response?.deliveries ?? [], { ...terms, onError: this.#report });
       }
     } finally {
-      await Promise.all(this.#rooms.values());
+      await Promise.all([...this.#rooms.values()].map(({ done }) => done));
     }
+  }
+  /**
+   * Drops the waiting batches that have expired, and returns how many deliveries count against `max`. The nodes deliver
+   * expired changes again, so the batches behind a handler that hangs give their slots back.
+   */
+  #countUsedSlots() {
+    let expired = 0;
+    for (const { batches } of this.#rooms.values()) {
+      const [running, ...waiting] = batches;
+      for (const batch of waiting.filter(({ lease }) => lease.isExpired)) {
+        batches.splice(batches.indexOf(batch), 1);
+        this.#held -= batch.deliveries.length;
+      }
+      if (running?.lease.isExpired) {
+        expired += running.deliveries.length - 1;
+        this.#reportOverdue(running);
+      }
+    }
+    return this.#held - expired;
+  }
+  #waitForSlot() {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, EXPIRY_CHECK_MS);
+      this.#whenSettled = () => {
+        clearTimeout(timer);
+        resolve();
+      };
+    });
   }
   #dispatch(deliveries, terms) {
     const byRoom = /* @__PURE__ */ new Map();
@@ -5781,22 +5986,30 @@ var Consumer = class {
     this.#held += deliveries.length;
     for (const [room, roomDeliveries] of byRoom) {
       const ids = roomDeliveries.map(({ id }) => id);
-      const lease = new Lease(terms, ids);
-      const work = (this.#rooms.get(room) ?? Promise.resolve()).then(() => this.#handleInOrder(roomDeliveries, lease)).catch(this.#report).finally(() => {
-        if (this.#rooms.get(room) === work) {
-          this.#rooms.delete(room);
-        }
-        this.#release(roomDeliveries.length);
-      });
-      this.#rooms.set(room, work);
+      const batch = { deliveries: roomDeliveries, lease: new Lease(terms, ids) };
+      const queue = this.#rooms.get(room);
+      if (queue) {
+        queue.batches.push(batch);
+      } else {
+        const batches = [batch];
+        this.#rooms.set(room, { batches, done: this.#handleRoom(room, batches) });
+      }
     }
+  }
+  async #handleRoom(room, batches) {
+    for (let batch = batches[0]; batch; batch = batches[0]) {
+      await this.#handleInOrder(batch).catch(this.#report);
+      batches.shift();
+      this.#release(batch.deliveries.length);
+    }
+    this.#rooms.delete(room);
   }
   #release(count) {
     this.#held -= count;
     this.#whenSettled?.();
   }
   /** Removes each delivery from the list when it has been handled. */
-  async #handleInOrder(deliveries, lease) {
+  async #handleInOrder({ deliveries, lease }) {
     lease.start();
     for (const delivery of [...deliveries]) {
       if (lease.deadline.leftMs === 0) {
@@ -5843,6 +6056,14 @@ var Consumer = class {
     const delay_ms = Math.min(Math.max(Math.round(delayMs), 0), DELAY_MS_MAX);
     const body = { ids: [delivery.id], delay_ms, reason: reasonOf(error) };
     await this.#quorate.post("/v1/consumers/{group}/nack", { path: this.#path, body, withoutKey: true });
+  }
+  #reportOverdue(batch) {
+    const [delivery] = batch.deliveries;
+    if (delivery !== batch.overdue) {
+      batch.overdue = delivery;
+      const detail = `a handler of the group "${this.#path.group}" is still running after its deadline, and its room waits`;
+      this.#report(new QuorateError({ code: "conflict", status: 409, detail, retryable: false }), delivery);
+    }
   }
   #reportLost(lost) {
     const { onLost } = this.#options;
