@@ -298,6 +298,7 @@ test("a moderator reaches every member, ban and report of a large room", async (
   const rows = panel.getByRole("listitem");
   await rows.nth(1).getByText("m1517").waitFor();
   assert.equal(await rows.count(), 50);
+  await checkAppearance(page, "many-people");
   await button(panel, "Show 50 more").click();
   await rows.nth(99).waitFor();
   await panel.getByLabel("Find a person").fill("zoe");
