@@ -144,7 +144,9 @@ test("a member that is too late leaves the rest of the room to the next delivery
   const member = startConsumer(t, group, handler, { extendMaxMs: 300 });
   await eventually(t, () => seen.includes("two"));
   assert.deepEqual(seen.slice(0, 3), ["one", "late", "one"]);
-  assert.match(member.errors.join(), /1 changes twice, because their ack was late/);
+  // Only the report of the overdue handler may come first.
+  const errors = member.errors.filter(({ detail }) => !/still running after its deadline/.test(detail));
+  assert.match(errors[0].detail, /1 changes twice, because their ack was late/);
 });
 
 test("a handler that hangs is reported, and keeps one slot and its room", SLOW, async (t) => {
