@@ -85,17 +85,49 @@ export function statsOf(page) {
 /** Less sound energy than this is silence. */
 const SILENCE = 0.001;
 
-/** Waits until each page gets new sound from every other page, and with `video` also new frames. */
+/** Returns what the page captures and shows, and what each open connection sends and receives. */
+function stateOf(page) {
+  return page.evaluate(async () => {
+    const { connections, tracks } = window.probe;
+    const open = connections.filter(({ signalingState }) => signalingState !== "closed");
+    const describe = async (connection) => ({
+      states: [connection.signalingState, connection.connectionState, connection.channel.readyState],
+      senders: connection.getSenders().map(({ track }) => track && `${track.kind} ${track.readyState}`),
+      streams: [...(await connection.getStats()).values()]
+        .filter(({ type }) => type === "inbound-rtp" || type === "outbound-rtp")
+        .map((one) => `${one.type} ${one.kind} ${one.ssrc}: ${one.packetsReceived ?? one.packetsSent} packets`),
+    });
+    return {
+      captured: tracks.filter(({ readyState }) => readyState === "live").map(({ kind }) => kind),
+      buttons: [...document.querySelectorAll(".qr-call button")].map((one) => one.ariaLabel ?? one.textContent),
+      connections: await Promise.all(open.map(describe)),
+    };
+  });
+}
+
+/**
+ * Waits until each page gets new sound from every other page, and with `video` also new frames. A failure describes all
+ * pages, because its cause is often at the sender.
+ */
 export async function mediaFlows(pages, { video = false } = {}) {
-  const flows = async (page) => {
-    let before;
-    await until(async () => (before = await statsOf(page)).length === pages.length - 1, "a connection to each other");
+  const seen = pages.map(() => ({}));
+  const flows = async (page, number) => {
+    const read = async () => (seen[number].last = await statsOf(page));
+    await until(async () => (await read()).length === pages.length - 1, "a connection to each other");
+    const before = (seen[number].before = seen[number].last);
     const hasGrown = ({ energy, frames }, index) =>
       energy > before[index].energy + SILENCE && (!video || frames > before[index].frames + 2);
     const allHaveGrown = (stats) => stats.length === before.length && stats.every(hasGrown);
-    await until(async () => allHaveGrown(await statsOf(page)), "sound and pictures arrive");
+    await until(async () => allHaveGrown(await read()), "sound and pictures arrive");
+    seen[number].flows = true;
   };
-  await Promise.all(pages.map(flows));
+  try {
+    await Promise.all(pages.map(flows));
+  } catch (cause) {
+    const states = await Promise.all(pages.map((page) => stateOf(page).catch(String)));
+    const lines = states.map((state, number) => `page ${number}: ${JSON.stringify({ ...seen[number], state })}`);
+    throw new Error([cause.message, ...lines].join("\n"), { cause });
+  }
 }
 
 /** Waits until the page's only connection has been silent for longer than the pause between two beeps. */
