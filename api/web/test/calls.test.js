@@ -25,6 +25,7 @@ const tile = (page, name) => page.locator(".qr-call-tile", { hasText: name });
 const notice = (page, text) => page.getByRole("status").getByText(text).waitFor();
 const lastCall = (page, text) => page.locator(".qr-call-message").last().getByText(text).waitFor();
 const hasFocus = (locator) => locator.and(locator.page().locator(":focus")).waitFor();
+const placesOf = (page, names) => Promise.all(names.map((name) => button(page, name).boundingBox()));
 
 /** Loses the page's first signal and every fourth, and sends the others twice. */
 function disturbSignals(page) {
@@ -84,6 +85,7 @@ test("three people: one joins late, leaves and returns, and nobody else gets in"
   await mediaFlows(pages);
   await captures(first, ["audio"]);
   await checkAppearance(third, "call-voice-phone");
+  const places = await placesOf(third, ["关闭麦克风", "打开摄像头", "挂断"]);
 
   // A member knows the peers, but cannot signal as a participant or get credentials for the relay.
   await room.load();
@@ -110,6 +112,8 @@ test("three people: one joins late, leaves and returns, and nobody else gets in"
   await button(second, "Turn the camera on").click();
   await button(third, "打开摄像头").tap();
   await mediaFlows(pages, { video: true });
+  // A picture can arrive during a tap, so it must not move the buttons.
+  assert.deepEqual(await placesOf(third, ["关闭麦克风", "关闭摄像头", "挂断"]), places);
   await checkAppearance(third, "call-video-phone");
   await button(third, "放大通话窗口").tap();
   await checkAppearance(third, "call-large-phone");
@@ -277,6 +281,8 @@ test("two people on two nodes call, while the leader is killed and the cluster l
   await cluster.kill(third);
   await hasFocus(callee.getByRole("region", { name: "Call: ann" }));
   await callee.keyboard.press("Tab");
+  await callee.keyboard.press("Tab");
+  await hasFocus(button(callee, "Mute the microphone"));
   await callee.keyboard.press("Enter");
   await tile(caller, "bob").getByRole("img", { name: "Microphone muted" }).waitFor();
   await staysSilent(caller);

@@ -51,6 +51,16 @@ export function CallView({ call }: { call: Call }): ReactNode {
           <small role="status">{status}</small>
           {status === undefined && connectedAt !== undefined && <Duration since={connectedAt} />}
         </div>
+        {/* This button comes first, so that another person's camera moves no button under the user's finger. */}
+        {hasVideo && (
+          <IconButton
+            icon={isLarge ? "shrink" : "enlarge"}
+            label={isLarge ? t.shrinkCall : t.enlargeCall}
+            onClick={() => {
+              setIsLarge(!isLarge);
+            }}
+          />
+        )}
         <IconButton
           className={isMuted ? "is-off" : ""}
           icon={isMuted ? "microphoneOff" : "microphone"}
@@ -63,15 +73,6 @@ export function CallView({ call }: { call: Call }): ReactNode {
           label={video ? t.turnCameraOff : t.turnCameraOn}
           onClick={() => void call.setCamera(!video).catch(ignore)}
         />
-        {hasVideo && (
-          <IconButton
-            icon={isLarge ? "shrink" : "enlarge"}
-            label={isLarge ? t.shrinkCall : t.enlargeCall}
-            onClick={() => {
-              setIsLarge(!isLarge);
-            }}
-          />
-        )}
         <IconButton
           className="qr-call-leave"
           icon="hangUp"
