@@ -2,8 +2,8 @@
 //!
 //! This crate uses no disk, network, clock, randomness or async. Every replica runs it over the same commands in the
 //! same order, so all replicas hold the same bytes. Start reading at [`engine`], which applies commands and answers
-//! queries. The rules themselves are in [`accounts`], [`chat`], [`moderation`], [`policy`], [`feeds`] and [`bus`]. The other
-//! modules hold the types, limits and validation that all of them use.
+//! queries. The rules themselves are in [`accounts`], [`chat`], [`moderation`], [`policy`], [`feeds`], [`bus`] and
+//! [`matrix`]. The other modules hold the types, limits and validation that all of them use.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -20,6 +20,7 @@ pub mod feeds;
 pub mod fields;
 pub mod ids;
 pub mod limits;
+pub mod matrix;
 pub mod moderation;
 pub mod names;
 pub mod planted;

@@ -6,6 +6,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::matrix;
 use crate::accounts::{deletion, erasure, grants};
 use crate::bus::eviction;
 use crate::chat::{files, push};
@@ -59,6 +60,7 @@ impl Rules for ContinueCleanup {
         files::continue_removal(context)?;
         look_alikes::continue_backfill(context)?;
         push::continue_backfill(context)?;
+        matrix::continue_backfill(context)?;
         context.next_revision();
         if let Some((user, task)) = next_task(context.state, context.space)? {
             let is_deleting = context.read().user(user)?.is_deleting.0;
@@ -78,6 +80,7 @@ pub fn is_due<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal>
         KeyGroup::all::<at::RemovedFile>(),
         KeyGroup::all::<at::LookAlikeBackfill>(),
         KeyGroup::all::<at::AddressBackfill>(),
+        KeyGroup::all::<at::MatrixBackfill>(),
     ];
     for group in tasks {
         if (Reader { view, space }).first(&group)?.is_some() {

@@ -95,7 +95,7 @@ pub(super) fn leave_rooms<V: View>(
         let Some(found) = context.read().room_named(room_name)?.filter(|found| found.room == room) else {
             continue;
         };
-        if found.kind != RoomKind::Direct {
+        if found.kind != RoomKind::Direct && !found.is_matrix.0 {
             members_read += members::replace_last_owner(context, room, name)?;
         }
         rooms.push((room_name, room));

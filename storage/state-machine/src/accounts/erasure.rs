@@ -13,6 +13,7 @@ mod traces;
 use bincode::{Decode, Encode};
 
 pub use self::scan::{ContinueErasure, ErasureScanRow, is_due, next_step};
+use crate::matrix;
 use crate::accounts::{cleanup, deletion, identities, users};
 use crate::bus::eviction;
 use crate::chat::files;
@@ -184,6 +185,9 @@ fn finish<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Sto
     context.next_revision();
     if let Some(account) = context.read().row(at::User { user })? {
         deletion::remove_account(context, user, &account)?;
+    }
+    if row.proof == Proof::Found {
+        matrix::erasure::forget_id(context, user)?;
     }
     (row.names, row.subjects, row.done_at_ms) = (Vec::new(), Vec::new(), Some(context.wall_ms));
     context.put(at::Erasure { user }, &row);

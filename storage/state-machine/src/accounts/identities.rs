@@ -268,7 +268,7 @@ pub(super) fn create<V: View>(
     if !any_name && !look_alikes::is_allowed(&context.read(), None, new.display_name.as_deref())? {
         new.display_name = None;
     }
-    let user = users::create_external(context, NewUser { user: name, ..new }, is_guest);
+    let user = users::create_external(context, NewUser { user: name, ..new }, is_guest)?;
     link(context, user.id, identity)?;
     for name in all.map(Identity::name) {
         if !former_accounts::find(&context.read(), &name)?.is_empty() {

@@ -10,6 +10,7 @@
 use bincode::{Decode, Encode};
 
 pub use crate::accounts::deletion::DeleteUser;
+use crate::matrix::{self, mirror};
 use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{cleanup, confirmation, factors, password_reset};
 use crate::bus::consumers::bots;
@@ -431,19 +432,20 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateUser) -> Result<
     if row.password_hash.is_some() {
         enforce::check_password(&context.read(), &row)?;
     }
-    let id = add(context, &row);
+    let id = add(context, &row)?;
     former_accounts::inherit(context, id, &row.name)?;
     Ok(Applied::new(row.entity(id)))
 }
 
-fn add<V: View>(context: &mut Context<'_, V>, row: &UserRow) -> UserId {
+fn add<V: View>(context: &mut Context<'_, V>, row: &UserRow) -> Result<UserId, Fatal> {
     let id = context.system.next_user;
     context.system.next_user = UserId(id.0 + 1);
     put_name(context, id, row);
     look_alikes::add(context, id, &row.name);
     context.put(at::User { user: id }, row);
     context.touch(Touched::User { user: id });
-    id
+    matrix::users::user_created(context, id)?;
+    Ok(id)
 }
 
 /// The profile of a user who is created at their first sign-in through an external identity provider.
@@ -463,7 +465,7 @@ impl NewUser {
 }
 
 /// Creates a user without a password. The name must not be taken.
-pub(crate) fn create_external<V: View>(context: &mut Context<'_, V>, new: NewUser, is_guest: bool) -> ResolvedUser {
+pub(crate) fn create_external<V: View>(context: &mut Context<'_, V>, new: NewUser, is_guest: bool) -> Result<ResolvedUser, Fatal> {
     let NewUser {
         user: name,
         display_name,
@@ -484,8 +486,8 @@ pub(crate) fn create_external<V: View>(context: &mut Context<'_, V>, new: NewUse
         is_suspended: Since(false),
         is_bot: Since(false),
     };
-    let id = add(context, &row);
-    ResolvedUser::of(id, row)
+    let id = add(context, &row)?;
+    Ok(ResolvedUser::of(id, row))
 }
 
 pub(super) fn update<V: View>(
@@ -577,6 +579,9 @@ pub(super) fn update<V: View>(
         }
         context.put(at::User { user: id }, &row);
         context.touch(Touched::User { user: id });
+    }
+    if (&row.display_name, &row.avatar) != (&before.display_name, &before.avatar) {
+        mirror::profile_changed(context, id)?;
     }
     if locked_out || row.password_hash != before.password_hash {
         password_reset::delete_token(context, id)?;

@@ -7,6 +7,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::matrix::mirror;
 use crate::accounts::{blocks, users};
 use crate::chat::files::FileId;
 use crate::chat::mentions::{Mentions, MessageLocation};
@@ -310,6 +311,7 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: UpdateMessage) -> Result
         row.rev = context.rev;
     } else {
         row.rev = context.rev;
+        mirror::before_edit(context, room, seq, &row)?;
         context.put(at::Message { room, seq }, &row);
         context.emit_and_record(room, EventBody::Edited { seq })?;
     }
@@ -388,6 +390,7 @@ pub(crate) fn store_redacted<V: View>(
     seq: Seq,
     mut row: MessageRow,
 ) -> Result<(), Fatal> {
+    mirror::before_redaction(context, room, seq)?;
     for group in keys::of_message(room, seq) {
         context.delete_if_any(&group)?;
     }
@@ -424,6 +427,7 @@ pub(crate) fn store_amended<V: View>(
 ) -> Result<(), Fatal> {
     context.next_revision();
     row.rev = context.rev;
+    mirror::before_edit(context, room, seq, &row)?;
     context.put(at::Message { room, seq }, &row);
     context.emit_and_record(room, EventBody::Edited { seq })
 }

@@ -13,15 +13,17 @@ use std::str::FromStr;
 
 use bincode::{Decode, Encode};
 
+pub(crate) use self::access::may_attach;
 pub use self::access::{GetFile, ReadableFile};
 pub(crate) use self::references::{
-    DroppedRoomRow, FileRoomRow, ReleasedRow, RoomFileRow, UnreferencedRow, add_references, change_avatar, drop_room,
+    DroppedRoomRow, FileRoomRow, ReleasedRow, RoomFileRow, UnreferencedRow, add_references, change_avatar, drop_room, keep,
     remove_references,
 };
 pub use self::removal::{DeleteFile, RemovedFileRow};
 pub(crate) use self::removal::{continue_removal, remove_now};
 pub(crate) use self::sweep::remove_released;
 pub use self::sweep::{SweepFiles, is_sweep_due};
+use crate::engine::codec::Since;
 use crate::chat::contents::{self, Content};
 use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
 use crate::engine::keys::at;
@@ -76,6 +78,8 @@ pub(crate) struct FileRow {
     /// The time at which the file will be removed, if nothing refers to it. It is part of the file's key in the removal
     /// queue.
     remove_at_ms: Option<u64>,
+    /// Whether the file stays without a reference, and every user may read it: see [`crate::matrix::KeepUpload`].
+    is_kept: Since<5, bool>,
 }
 
 /// The total size and number of a user's files.
@@ -128,6 +132,7 @@ impl Rules for AddFile {
             rooms: 0,
             avatars: 0,
             remove_at_ms: None,
+            is_kept: Since(false),
         };
         references::put(context, row);
         context.touch(Touched::Files);

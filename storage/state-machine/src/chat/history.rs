@@ -5,6 +5,7 @@ mod page;
 
 pub(crate) use self::page::visit_messages;
 pub use self::page::{PageBounds, PageSink, StoredPage};
+use crate::matrix::visibility::Floor;
 use crate::engine::keys::{RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery, check_limit, is_long};
 use crate::engine::read::Reader;
@@ -76,7 +77,7 @@ impl TypedQuery for GetPage<'_> {
     fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<PageBounds, Stop> {
         let found = read.require_room(who, &self.room)?;
         read.check_room_access(who, &self.room, &found)?;
-        let tail = read.tail(found.room)?;
+        let tail = Floor::of(read, who, &found)?.apply_to(read.tail(found.room)?);
         let (first, end) = (tail.first_seq.0, tail.last_seq.0 + 1);
         let limit = u64::from(self.limit);
         // Compute the range of up to `limit` seqs from its start or from its end.

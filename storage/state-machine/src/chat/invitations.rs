@@ -2,6 +2,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::matrix::mirror;
 use crate::accounts::blocks;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
@@ -71,12 +72,8 @@ impl Rules for Invite {
         if !invited {
             // Only a caller who may withdraw an invitation learns whether there is one.
             if context.caller.id != named.id && (now.is_some() || context.version >= OPAQUE_REFUSALS) {
-                RoomAccess::of(&read, &context.caller, &room_name, &found)?.check_set_role(
-                    false,
-                    None,
-                    Role::Member,
-                    false,
-                )?;
+                let access = RoomAccess::of(&read, &context.caller, &room_name, &found)?;
+                access.about(&read, &named)?.check_withdraw()?;
             }
             if now.is_none() {
                 let user = named.name;
@@ -130,6 +127,7 @@ pub(crate) fn create<V: View>(
     context.put(at::Invitation { room, user }, &row);
     context.put(at::UserInvitation { user, room }, &UserInvitationRow {});
     notify(context, user, room_name, true)?;
+    mirror::member_changed(context, room, user)?;
     quota::charge(context, Quota::Invitations, 1)
 }
 
@@ -146,6 +144,7 @@ pub(crate) fn delete<V: View>(
     context.delete(key);
     context.delete(at::UserInvitation { user, room });
     notify(context, user, room_name.to_owned(), false)?;
+    mirror::member_changed(context, room, user)?;
     Ok(true)
 }
 
@@ -184,6 +183,7 @@ pub(crate) fn delete_for_user<V: View>(context: &mut Context<'_, V>, user: UserI
     for (key, _) in context.state.scan(&range.start, &range.end, false, INVITATIONS_MAX)? {
         let at::UserInvitation { room, .. } = RowKey::decode(&key)?;
         context.delete(at::Invitation { room, user });
+        mirror::member_changed(context, room, user)?;
     }
     Ok(())
 }

@@ -1,8 +1,10 @@
 //! The members of a room and their roles. A direct room's members are fixed, and a room that has an owner must keep at
-//! least one. A command that would break either rule is refused as a conflict.
+//! least one, unless it is a Matrix room. A command that would break either rule is refused as a conflict.
 
 use bincode::{Decode, Encode};
 
+use crate::matrix::visibility::may_join_restricted;
+use crate::matrix::mirror;
 use crate::accounts::blocks;
 use crate::chat::posting;
 use crate::chat::{hiding, invitations};
@@ -12,7 +14,6 @@ use crate::engine::apply::{
 use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
-use crate::engine::read::ResolvedUser;
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, RoomTailRow, Row, StoredResult, UserRoomRow};
@@ -267,10 +268,12 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
     let (id, user) = (named.id, named.name.clone());
     let now = read.member(room, id, &user)?;
     let now_role = now.map(|member| member.role);
-    let wanted = role.or(now_role).unwrap_or(Role::Member);
+    let access = RoomAccess::of(&read, &context.caller, room_name, &found)?.about(&read, &named)?;
+    let wanted = role.or(now_role).unwrap_or(access.first_role());
     let is_invited = now.is_none() && read.row(at::Invitation { room, user: id })?.is_some();
     let is_self = context.caller.id == id;
-    RoomAccess::of(&read, &context.caller, room_name, &found)?.check_set_role(is_self, now_role, wanted, is_invited)?;
+    let is_admitted = is_invited || (is_self && may_join_restricted(&read, &context.caller, &found)?);
+    access.check_set_role(is_self, now_role, wanted, is_admitted)?;
     let added = (now.is_none() && !is_self).then_some(&named);
     if let Some(added) = added {
         blocks::check(&read, &context.caller, added)?;
@@ -305,7 +308,7 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
     let mut tail = read.tail(room)?;
     if now_role == Some(Role::Owner) {
         tail.owners -= 1;
-        if tail.owners == 0 {
+        if tail.owners == 0 && !found.is_matrix.0 {
             return Err(last_owner(room_name, &user).into());
         }
     }
@@ -346,6 +349,7 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
     if is_invited {
         invitations::delete(context, (room, room_name), id)?;
     }
+    mirror::member_changed(context, room, id)?;
     Ok(Applied::new(Joined {
         member: member.entity(user),
         created: now.is_none(),
@@ -395,8 +399,8 @@ fn remove<V: View>(context: &mut Context<'_, V>, room_name: &str, user: &str) ->
     let read = context.read();
     let found = read.require_room(&context.caller, room_name)?;
     let room = found.room;
-    let ResolvedUser { id, name, .. } = read.require_user(&context.caller, user)?;
-    let user = name.as_str();
+    let named = read.require_user(&context.caller, user)?;
+    let (id, user) = (named.id, named.name.as_str());
     let is_self = context.caller.id == id;
     let Some(member) = read.member(room, id, user)? else {
         let (user, room) = (user.to_owned(), room_name.to_owned());
@@ -406,7 +410,8 @@ fn remove<V: View>(context: &mut Context<'_, V>, room_name: &str, user: &str) ->
             false => read.refuse_about_contents(&context.caller, room_name, &found, refusal),
         });
     };
-    RoomAccess::of(&read, &context.caller, room_name, &found)?.check_remove(is_self, member.role)?;
+    let access = RoomAccess::of(&read, &context.caller, room_name, &found)?.about(&read, &named)?;
+    access.check_remove(is_self, member.role)?;
     context.check_conditions(Some(member.rev))?;
     if found.kind == RoomKind::Direct {
         if !is_self || context.version < DIRECT_ROOM_RIGHTS {
@@ -415,7 +420,7 @@ fn remove<V: View>(context: &mut Context<'_, V>, room_name: &str, user: &str) ->
         hiding::set_hidden(context, room_name, user, true)?;
         return Ok(Applied::new(Deleted));
     }
-    end_membership(context, room, room_name, user, false)?;
+    end_membership(context, room, room_name, user, found.is_matrix.0)?;
     context.delete(at::UserRoom {
         user: id,
         room: room_name,
@@ -465,7 +470,7 @@ pub(crate) fn end_membership<V: View>(
     context.delete_if_any(&KeyGroup::of::<at::ThreadRead>((room, member.user)))?;
     context.delete_if_any(&KeyGroup::of::<at::Mention>((room, member.user)))?;
     context.delete_if_any(&KeyGroup::of::<at::ThreadMention>((room, member.user)))?;
-    Ok(())
+    Ok(mirror::member_changed(context, room, member.user)?)
 }
 
 /// If `leaving` is the room's last owner, makes the longest-standing other member an owner too, guests aside. Only the
@@ -476,7 +481,7 @@ pub(crate) fn replace_last_owner<V: View>(
     leaving: &str,
 ) -> Result<usize, Fatal> {
     let read = context.read();
-    let mut tail = read.tail(room)?;
+    let tail = read.tail(room)?;
     if tail.owners > 1 || read.require(at::Member { room, user: leaving })?.role != Role::Owner {
         return Ok(0);
     }
@@ -488,21 +493,31 @@ pub(crate) fn replace_last_owner<V: View>(
     let mut members: Vec<(&str, MemberRow)> = decoded.collect::<Result<_, Fatal>>()?;
     members.sort_by_key(|(_, row)| (row.joined_rev.0, row.joined_at_ms, row.user));
     let mut successor = None;
-    for (name, row) in members {
+    for (name, _) in members {
         if name != leaving && read.active_user(name)?.is_some_and(|user| !user.is_guest) {
-            successor = Some((name, row));
+            successor = Some(name);
             break;
         }
     }
-    if let Some((user, mut member)) = successor {
-        (member.role, member.rev) = (Role::Owner, context.rev);
-        (tail.owners, tail.rev) = (tail.owners + 1, context.rev);
-        context.put(at::Member { room, user }, &member);
-        context.put(at::RoomTail { room }, &tail);
-        let (user, role) = (user.to_owned(), Some(Role::Owner));
-        context.emit_and_record(room, EventBody::Member { user, role })?;
+    if let Some(user) = successor {
+        set_role(context, room, user, Role::Owner)?;
     }
     Ok(rows.len())
+}
+
+/// Gives a member a role without any check.
+pub(crate) fn set_role<V: View>(context: &mut Context<'_, V>, room: RoomId, user: &str, role: Role) -> Result<(), Fatal> {
+    let (member, mut tail) = (context.read().require(at::Member { room, user })?, context.read().tail(room)?);
+    if member.role == role {
+        return Ok(());
+    }
+    tail.owners = tail.owners + u64::from(role == Role::Owner) - u64::from(member.role == Role::Owner);
+    tail.rev = context.rev;
+    context.put(at::Member { room, user }, &MemberRow { role, rev: tail.rev, ..member });
+    context.put(at::RoomTail { room }, &tail);
+    let (user, role) = (user.to_owned(), Some(role));
+    context.emit_and_record(room, EventBody::Member { user, role })?;
+    mirror::member_changed(context, room, member.user)
 }
 
 /// Moves a membership to the user's new name and emits the event.

@@ -2,6 +2,8 @@
 
 use bincode::{Decode, Encode};
 
+use crate::matrix::visibility::Floor;
+use crate::matrix::mirror;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
@@ -49,7 +51,7 @@ impl Rules for PinMessage {
         let read = context.read();
         let found = read.require_room(&context.caller, &self.room)?;
         let message = read.require_message(&context.caller, &found, &self.room, self.seq)?;
-        RoomAccess::of(&read, &context.caller, &self.room, &found)?.check_update()?;
+        RoomAccess::of(&read, &context.caller, &self.room, &found)?.check_pin()?;
         context.check_conditions(Some(message.rev))?;
         let (room, seq) = (found.room, self.seq);
         if message.text.is_none() {
@@ -79,6 +81,7 @@ impl Rules for PinMessage {
         }
         let pinned = self.pinned;
         context.emit_and_record(room, EventBody::Pin { seq, pinned })?;
+        mirror::pins_changed(context, room)?;
         Ok(Applied::new(Changed))
     }
 }
@@ -111,8 +114,8 @@ impl TypedQuery for ListPins {
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Pinned>, Stop> {
         let found = read.require_room(who, &self.room)?;
         read.check_room_access(who, &self.room, &found)?;
-        let room = found.room;
-        let shown = pins(read, room)?.into_iter().map(|(seq, pin)| {
+        let (room, floor) = (found.room, Floor::of(read, who, &found)?);
+        let shown = pins(read, room)?.into_iter().filter(|(seq, _)| *seq >= floor.seq).map(|(seq, pin)| {
             let message = read.require(at::Message { room, seq })?;
             Ok(Pinned {
                 message: message.entity(self.room.clone(), seq),
@@ -124,7 +127,7 @@ impl TypedQuery for ListPins {
     }
 }
 
-fn pins<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Vec<(Seq, PinRow)>, Fatal> {
+pub(crate) fn pins<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Vec<(Seq, PinRow)>, Fatal> {
     let range = KeyGroup::of::<at::Pin>(room).range(read.space);
     let pins = read.view.scan(&range.start, &range.end, false, PINS_MAX)?;
     pins.iter()

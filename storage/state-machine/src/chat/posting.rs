@@ -2,6 +2,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::matrix::{kinds, levels};
 use crate::chat::rooms::{self, UpdateRoom};
 use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
 use crate::engine::keys::at;
@@ -72,6 +73,7 @@ pub(crate) fn check_sender<V: View + ?Sized>(
     who: &AuthenticatedCaller,
     room: &RoomNameRow,
 ) -> Result<(), Stop> {
+    levels::check_send(read, who, room, kinds::MESSAGE)?;
     let senders = room.posting.0.send;
     let needed = match senders {
         Senders::All => return Ok(()),

@@ -5,6 +5,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::matrix::{kinds, levels, mirror};
 use crate::accounts::blocks;
 use crate::accounts::erasure::{ERASED_NAME, is_erased};
 use crate::chat::history::StoredPage;
@@ -57,7 +58,7 @@ pub fn check_key(key: &str) -> Result<(), Rejection> {
 }
 
 /// Compares two keys, ignoring the emoji variation selector (U+FE0F), which only some keyboards add.
-fn is_same(one: &str, other: &str) -> bool {
+pub(crate) fn is_same(one: &str, other: &str) -> bool {
     const VARIATION_SELECTOR: char = '\u{fe0f}';
     let seen = |key: &str| key.chars().filter(|c| *c != VARIATION_SELECTOR).collect::<Vec<_>>();
     one == other || seen(one) == seen(other)
@@ -80,6 +81,8 @@ impl Rules for React {
         let found = read.require_room(&context.caller, &self.room)?;
         let message = read.require_message(&context.caller, &found, &self.room, self.seq)?;
         read.check_room_access(&context.caller, &self.room, &found)?;
+        let kind = if self.there { kinds::REACTION } else { kinds::REDACTION };
+        levels::check_send(&read, &context.caller, &found, kind)?;
         if self.there || context.version >= DIRECT_ROOM_RIGHTS {
             blocks::check_direct(&read, &context.caller, &found)?;
         }
@@ -199,6 +202,7 @@ pub(crate) fn set<V: View>(
         true => context.delete(own),
         false => context.put(own, &mine),
     }
+    mirror::reaction_changed(context, own, &key, there)?;
     // Use the current name, or the stored one if the user was deleted.
     let user = match user == context.caller.id {
         true => context.caller.name.clone(),

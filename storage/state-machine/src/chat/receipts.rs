@@ -6,6 +6,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::matrix::mirror;
 use crate::chat::uncounted::Uncounted;
 use crate::chat::{mentions, threads};
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
@@ -290,6 +291,9 @@ fn put<V: View>(context: &mut Context<'_, V>, receipt: Receipt, where_possible: 
     context.put(at::Member { room, user: &name }, &member);
     context.put(at::RoomTail { room }, &tail);
     context.touch(Touched::Receipt { room, user });
+    if to > now.read {
+        mirror::message_read(context, room, None, to)?;
+    }
     Ok(())
 }
 

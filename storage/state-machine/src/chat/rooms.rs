@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 
 use bincode::{Decode, Encode};
 
+use crate::matrix::visibility::Floor;
+use crate::matrix::mirror;
 use crate::accounts::blocks;
 use crate::accounts::users::{patch, patch_attributes};
 use crate::chat::{direct, files, invitations, members};
 use crate::engine::apply::{
-    Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, RoomAccess, Rules,
+    Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, RoomAccess, RoomFields, Rules,
 };
 use crate::engine::codec::Since;
 use crate::engine::command::Patch;
@@ -209,7 +211,8 @@ impl TypedQuery for GetRoom {
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Room, Stop> {
         let found = read.require_room(who, &self.room)?;
         read.check_room_access(who, &self.room, &found)?;
-        Ok(read.room(found.room)?.entity(found.room, &read.tail(found.room)?))
+        let tail = Floor::of(read, who, &found)?.apply_to(read.tail(found.room)?);
+        Ok(read.room(found.room)?.entity(found.room, &tail))
     }
 }
 
@@ -396,6 +399,7 @@ pub(crate) fn insert<V: View>(
             has_hidden: Since(false),
             posting: Since::default(),
             join: Since(None),
+            is_matrix: Since(false),
         },
     );
     context.put(at::Room { room }, &row);
@@ -413,6 +417,7 @@ pub(crate) fn insert<V: View>(
         context.touch(Touched::Joined { room, user: *user });
     }
     context.emit_and_record(room, EventBody::Room)?;
+    mirror::room_created(context, room, members.iter().map(|(_, user, _)| *user))?;
     Ok(row.entity(room, &tail))
 }
 
@@ -461,13 +466,14 @@ pub(super) fn update<V: View>(
     if version < needed && is_for_owners {
         return Err(Refusal::VersionTooLow { needed, version }.into());
     }
-    let found = authorize(context, &name, |caller| {
-        caller.check_update()?;
-        match is_for_owners {
-            true => caller.check_settings(),
-            false => Ok(()),
-        }
-    })?;
+    let fields = RoomFields {
+        title: title != Patch::Keep,
+        join: join != Patch::Keep,
+        retention: retention != Patch::Keep,
+        senders: send.is_some(),
+        others: attributes != Patch::Keep || slow_ms.is_some(),
+    };
+    let found = authorize(context, &name, |caller| caller.check_update(&fields))?;
     let room = found.room;
     if matches!(retention, Patch::Set(_)) {
         check_may_delete(context, &found)?;
@@ -504,6 +510,7 @@ pub(super) fn update<V: View>(
         context.put(at::Room { room }, &row);
         context.put(at::RoomTail { room }, &tail);
         context.emit_and_record(room, EventBody::Room)?;
+        mirror::room_changed(context, room, &before, &row)?;
     }
     Ok(Applied::new(row.entity(room, &tail)))
 }
@@ -533,6 +540,7 @@ pub(crate) fn remove<V: View>(context: &mut Context<'_, V>, room: RoomId, name: 
         private_events::record(context, user, PrivateEvent::Left { room: name.to_owned() })?;
         context.touch(Touched::Left { room, user });
     }
+    mirror::room_deleted(context, room)?;
     invitations::delete_for_room(context, room, name)?;
     files::drop_room(context, room)?;
     for group in keys::of_room(room) {

@@ -12,6 +12,7 @@ pub use self::name_changes::{GetNameChanges, NameChanges, NameList, NameProgress
 pub use self::rooms::{FilterRooms, GetSuggestedRooms};
 pub use self::texts::{MessageId, RoomTextChanges, Text, TextChanges, first_kept, texts};
 pub use self::users::{GetSuggestedUsers, NameMatch};
+use crate::matrix::visibility::Floor;
 use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::refusal::Refusal;
@@ -153,7 +154,8 @@ impl<T: Send, F: Fn(&str) -> Option<T> + Send> TypedQuery for GetHits<F> {
                 continue;
             }
             let as_admin = who.used_admin_access.take();
-            let Some(row) = read.row(at::Message { room, seq })? else {
+            let floor = Floor::of(read, who, &named)?;
+            let Some(row) = read.row(at::Message { room, seq })?.filter(|_| seq >= floor.seq) else {
                 continue;
             };
             bytes += row.text.iter().chain(&row.attributes).map(String::len).sum::<usize>();

@@ -6,6 +6,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::matrix::mirror;
 use crate::accounts::blocks;
 use crate::chat::messages::{NewMessage, SendMessages};
 use crate::chat::posting;
@@ -387,6 +388,7 @@ pub(super) fn store<V: View>(
         let row = context.read().require(at::Streaming { room, seq })?;
         context.delete(at::Streaming { room, seq });
         timers::unset(context, row.expires_ms(), Expiring::Message(room, seq));
+        mirror::before_edit(context, room, seq, &message)?;
     }
     context.put(at::Message { room, seq }, &message);
     context.emit_and_record(room, EventBody::Edited { seq })

@@ -15,10 +15,12 @@ pub(crate) use self::following::{
 };
 pub use self::reading::{ReadThread, ThreadReadRow};
 use self::trimming::RemovedRoot;
+pub(crate) use self::reading::last_reply_through;
 pub(crate) use self::trimming::trim;
 pub use self::unread::ListUnreadThreads;
 use self::unread::{Progress, unread_mentions_in};
 pub(crate) use self::unread::{unread_mentions, unread_replies};
+use crate::matrix::visibility::Floor;
 use crate::chat::history::StoredPage;
 use crate::chat::uncounted::Uncounted;
 use crate::engine::apply::Context;
@@ -53,6 +55,11 @@ pub struct ThreadRow {
 }
 
 impl ThreadRow {
+    /// Returns the number of replies that retention has not removed.
+    pub(crate) fn reply_count(&self) -> u64 {
+        self.replies - self.removed.0
+    }
+
     /// Returns the last reply from before cluster version 5, or 0. Mentions up to it may have no [`at::ThreadMention`].
     fn unindexed_through(&self) -> Seq {
         self.unindexed_through.0.unwrap_or(self.last_seq)
@@ -79,7 +86,7 @@ pub struct ReplyRow {
 /// Maps the last reply of a thread to the thread, so that threads can be listed by latest activity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct LastReplyRow {
-    thread: Seq,
+    pub(crate) thread: Seq,
 }
 
 /// Checks that the message `thread` can be the root of a thread: it must not be in a thread itself, and it must exist
@@ -207,7 +214,7 @@ fn require_thread<V: View + ?Sized>(
 /// A thread as seen by one reader.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Thread {
-    /// The root message of the thread, or a redacted stand-in if retention has removed it.
+    /// The root message of the thread, or a redacted stand-in if it is removed or the reader may not read it.
     pub message: Message,
     pub replies: u64,
     pub last_seq: Seq,
@@ -231,12 +238,15 @@ fn render<V: View + ?Sized>(
     let member = read.member(room, user, &who.name)?;
     let joined_seq = member.as_ref().map(|member| member.joined_seq);
     let progress = Progress::of(read, (room, thread, &row), user, joined_seq.unwrap_or_default())?;
+    let may_be_hidden = !who.is_admin() && joined_seq.is_some_and(|joined| thread <= joined);
+    let is_hidden = may_be_hidden && thread < Floor::of_member(read, user, room)?.seq;
     Ok(Thread {
         message: match row.removed_root.0 {
             Some(root) => root.stand_in(name, thread),
+            None if is_hidden => RemovedRoot::default().stand_in(name, thread),
             None => read.require(at::Message { room, seq: thread })?.entity(name, thread),
         },
-        replies: row.replies - row.removed.0,
+        replies: row.reply_count(),
         last_seq: row.last_seq,
         read: progress.read,
         unread: progress.unread,
@@ -278,7 +288,8 @@ impl TypedQuery for ListThreads {
             .after
             .map_or(range.end, |seq| at::LastAnswer { room, seq }.encode(read.space));
         let limit = self.limit as usize;
-        let rows = read.view.scan(&range.start, &to, true, limit + 1)?;
+        let seq = Floor::of(read, who, &found)?.seq;
+        let rows = read.view.scan(&at::LastAnswer { room, seq }.encode(read.space), &to, true, limit + 1)?;
         let threads = rows.iter().take(limit).map(|(_, value)| {
             let LastReplyRow { thread } = LastReplyRow::from_bytes(value)?;
             let row = read.require(at::Thread { room, seq: thread })?;
@@ -323,7 +334,8 @@ impl TypedQuery for GetThread {
         let row = require_thread(read, who, &found, &self.room, thread)?;
         read.check_room_access(who, &self.room, &found)?;
         let key_of = |seq| at::Answer { room, thread, seq }.encode(read.space);
-        let from = key_of(Seq(self.after.map_or(0, |seq| seq.0.saturating_add(1))));
+        let first = Seq(self.after.map_or(0, |seq| seq.0.saturating_add(1)));
+        let from = key_of(first.max(Floor::of(read, who, &found)?.seq));
         let limit = self.limit as usize;
         let rows = read.view.scan(&from, &key_of(Seq(u64::MAX)), false, limit + 1)?;
         let answers = rows.iter().take(limit).map(|(key, _)| {

@@ -3,6 +3,7 @@
 
 use bincode::{BorrowDecode, Decode, Encode};
 
+use crate::matrix::{CreateMatrixRoom, EnableMatrix, EventId, ForgetRoom, KeepUpload, PublishRoom, PutAccountData, PutAlias, PutReadMarkers, SendEvent};
 use crate::accounts::blocks::BlockUser;
 use crate::accounts::bot_keys::{AddKey, NoteKeyUse, RevokeKey};
 use crate::accounts::cleanup::ContinueCleanup;
@@ -136,7 +137,7 @@ pub struct Envelope {
 impl Envelope {
     pub fn encode(&self) -> Vec<u8> {
         let kind = match self.command {
-            Command::PutReceipts(_) => Kind::PATIENT_ENVELOPE,
+            Command::PutReceipts(_) | Command::PutReadMarkers(_) => Kind::PATIENT_ENVELOPE,
             _ => Kind::ENVELOPE,
         };
         codec::encode_formed(kind, self)
@@ -438,4 +439,13 @@ commands! {
     StartCall -> Call, once;
     JoinCall -> Call, once;
     LeaveCall -> Changed, once;
+    EnableMatrix -> Changed, keyed;
+    CreateMatrixRoom -> EventId, keyed;
+    SendEvent -> EventId, keyed;
+    PutReadMarkers -> Changed, once;
+    PutAccountData -> Changed, once;
+    ForgetRoom -> Changed, once;
+    PutAlias -> Changed, keyed;
+    PublishRoom -> Changed, once;
+    KeepUpload -> Changed, once;
 }

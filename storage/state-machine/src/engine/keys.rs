@@ -7,6 +7,8 @@
 use std::fmt::{self, Debug};
 use std::ops::Range;
 
+use crate::matrix::Point;
+use crate::matrix::rows::*;
 use crate::accounts::blocks::{BlockedRow, EverBlockedRow};
 use crate::accounts::cleanup::CleanupRow;
 use crate::accounts::erasure::{ErasureRow, ErasureScanRow, PendingErasureRow};
@@ -451,6 +453,43 @@ keys! {
     /// An incoming hook, keyed by its room and the hash of its secret.
     Incoming { room: RoomId, token: TokenHash } = 0xa4, IncomingRow = 204, Room;
 
+    /// The server name of the Matrix API. The row is absent until that API is enabled.
+    Matrix {} = 0xd0, MatrixRow = 181, Nothing;
+    /// The unfinished pass over the users and rooms from before the Matrix API was enabled.
+    MatrixBackfill {} = 0xd1, MatrixBackfillRow = 182, Nothing;
+    /// A user's Matrix id. It outlives the account, unless the user is erased.
+    MatrixUser { user: UserId } = 0xd2, MatrixUserRow = 183, Nothing;
+    /// Maps the hash of a Matrix id's local part to its user.
+    Localpart { hash: TokenHash } = 0xd3, LocalpartRow = 184, Nothing;
+    /// The counters of a room's timeline. The row outlives the room, and then marks it as deleted.
+    MatrixRoom { room: RoomId } = 0xd4, MatrixRoomRow = 185, Nothing;
+    /// A Matrix event that is not a message.
+    Timeline { room: RoomId, point: Point } = 0xd5, TimelineRow = 186, Room;
+    /// A room's current state event. `name` holds its type and its state key.
+    RoomState<'a> { room: RoomId, name: &'a str } = 0xd6, RoomStateRow = 187, Room;
+    /// An index of the state events in a timeline.
+    StateLog { room: RoomId, point: Point } = 0xd7, StateLogRow = 188, Room;
+    /// What a message's Matrix event shows, if the message's row does not.
+    Original { room: RoomId, seq: Seq } = 0xd8, OriginalRow = 189, Message;
+    /// The content of an edit, a reaction or another event that refers to the message.
+    Related { room: RoomId, seq: Seq, relation: u32, point: Point } = 0xd9, RelatedRow = 190, Message;
+    /// The events of one user's reactions to a message.
+    Annotations { room: RoomId, seq: Seq, user: UserId } = 0xda, AnnotationsRow = 191, Message;
+    /// A user's Matrix membership. It outlives the native one, and the room.
+    MatrixMember { user: UserId, room: RoomId } = 0xdb, MatrixMemberRow = 192, User;
+    /// A member's Matrix receipts.
+    MatrixReceipts { room: RoomId, user: UserId } = 0xdc, MatrixReceiptsRow = 193, Room;
+    /// An item of a user's account data. Room 0 stands for the items that belong to no room.
+    AccountData<'a> { user: UserId, room: RoomId, kind: &'a str } = 0xdd, AccountDataRow = 194, User;
+    /// The event that a device sent under a transaction id, keyed by the day on the replicated clock.
+    SentTransaction { day: u64, hash: TokenHash } = 0xde, SentTransactionRow = 195, Nothing;
+    /// Maps a Matrix alias to its room.
+    Alias<'a> { alias: &'a str } = 0xdf, AliasRow = 196, Nothing;
+    /// The reverse index of `Alias`.
+    RoomAlias<'a> { room: RoomId, alias: &'a str } = 0xe0, RoomAliasRow = 197, Room;
+    /// Marks a room that is in the Matrix directory.
+    Published { room: RoomId } = 0xe1, PublishedRow = 198, Room;
+
     /// The changes that one log entry made, keyed by the entry's first revision.
     Journal { rev: Revision } = 0x60, JournalRow = 39, Nothing;
     /// Marks that a block of consecutive revisions contains a change of this kind.
@@ -482,6 +521,8 @@ pub enum Expiring {
     Message(RoomId, Seq),
     /// A room's running call.
     Call(RoomId),
+    /// A ban, whose end Matrix clients must be told of.
+    Ban(RoomId, UserId),
 }
 
 /// The tags of the `Expiring` variants in the expiry queue's keys. Tags are never reused.
@@ -495,6 +536,7 @@ mod expiring {
     pub(super) const INSTANCE: u8 = 7;
     pub(super) const MESSAGE: u8 = 8;
     pub(super) const CALL: u8 = 9;
+    pub(super) const BAN: u8 = 10;
 }
 
 /// Joins a name and a text, because a key can have only one text field. Names cannot contain `/`, so all keys with the
@@ -645,6 +687,17 @@ impl KeyField<'_> for u32 {
     }
 }
 
+impl KeyField<'_> for Point {
+    fn write(&self, writer: &mut Writer) {
+        (self.rev, self.index).write_first(writer);
+    }
+
+    fn read(reader: &mut Reader<'_>) -> Option<Self> {
+        let (rev, index) = (KeyField::read(reader)?, reader.u64()?);
+        Some(Self { rev, index })
+    }
+}
+
 macro_rules! arrays {
     ($($id:ident),*) => {$(
         impl KeyField<'_> for $id {
@@ -711,6 +764,10 @@ impl KeyField<'_> for Expiring {
                 writer.bytes(&[expiring::CALL]);
                 room.write(writer);
             }
+            Expiring::Ban(room, user) => {
+                writer.bytes(&[expiring::BAN]);
+                (room, user).write_first(writer);
+            }
         }
     }
 
@@ -724,6 +781,7 @@ impl KeyField<'_> for Expiring {
             expiring::RECORD => Expiring::Record(KeyField::read(reader)?),
             expiring::INSTANCE => Expiring::Instance(KeyField::read(reader)?),
             expiring::CALL => Expiring::Call(KeyField::read(reader)?),
+            expiring::BAN => Expiring::Ban(KeyField::read(reader)?, KeyField::read(reader)?),
             expiring::MESSAGE => Expiring::Message(KeyField::read(reader)?, KeyField::read(reader)?),
             _ => return None,
         })

@@ -12,6 +12,7 @@
 //!   ttl.
 //! - Idempotency keys are kept, so a write from before the backup is not applied twice.
 
+use crate::moderation::bans::BanRow;
 use crate::bus::consumers;
 use crate::bus::records::RecordTimerRow;
 use crate::chat::calls::CallRow;
@@ -84,8 +85,8 @@ impl NewEpoch {
         Ok(!waiters.is_empty())
     }
 
-    /// Rebuilds the expiry queue so that it holds only the records that have a ttl, streaming messages and calls, one
-    /// batch per call. Returns false when the queue is complete.
+    /// Rebuilds the expiry queue so that it holds only the records that have a ttl, streaming messages, calls and
+    /// bans, one batch per call. Returns false when the queue is complete.
     fn rebuild_expiry_queue(&mut self, state: &mut Overlay<&dyn View>) -> Result<bool, Fatal> {
         let space = self.space;
         if self.timers_from.is_none() {
@@ -93,8 +94,10 @@ impl NewEpoch {
             state.delete_range(old.start, old.end);
         }
         let from = self.timers_from.get_or_insert_default();
+        let has_matrix = Reader { view: &*state, space }.row(at::Matrix {})?.is_some();
         // The groups are in the order of their keys.
         for group in [
+            KeyGroup::all::<at::Ban>(),
             KeyGroup::all::<at::RecordTimer>(),
             KeyGroup::all::<at::Streaming>(),
             KeyGroup::all::<at::Call>(),
@@ -107,6 +110,10 @@ impl NewEpoch {
                     Some((_, Key::Streaming(at::Streaming { room, seq }))) => (
                         Expiring::Message(room, seq),
                         Some(StreamingRow::from_bytes(value)?.expires_ms()),
+                    ),
+                    Some((_, Key::Ban(at::Ban { room, user }))) => (
+                        Expiring::Ban(room, user),
+                        BanRow::from_bytes(value)?.expires_ms.filter(|_| has_matrix),
                     ),
                     Some((_, Key::Call(at::Call { room }))) => {
                         (Expiring::Call(room), CallRow::from_bytes(value)?.expires_ms())

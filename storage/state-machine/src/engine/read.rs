@@ -2,6 +2,7 @@
 
 use std::cell::Cell;
 
+use crate::matrix::visibility::Floor;
 use crate::accounts::confirmation;
 use crate::chat::direct;
 use crate::engine::command::Caller;
@@ -284,7 +285,8 @@ impl<V: View + ?Sized> Reader<'_, V> {
         seq: Seq,
     ) -> Result<MessageRow, Stop> {
         let row = self.row(at::Message { room: room.room, seq })?;
-        row.ok_or_else(|| {
+        let floor = Floor::of(self, who, room)?;
+        row.filter(|_| seq >= floor.seq).ok_or_else(|| {
             let missing = Refusal::NoMessage {
                 room: name.to_owned(),
                 seq,

@@ -7,6 +7,7 @@ mod format_1;
 
 use bincode::{Decode, Encode};
 
+use crate::matrix::refusal::MatrixRefusal;
 use crate::accounts::refusal::AccountRefusal;
 use crate::bus::consumers::QueueRefusal;
 use crate::bus::txn::operation_name;
@@ -376,6 +377,7 @@ pub enum Refusal {
     Moderation(ModerationRefusal),
     Account(AccountRefusal),
     Chat(ChatRefusal),
+    Matrix(MatrixRefusal),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -435,7 +437,7 @@ pub enum PrivilegedAction {
 }
 
 impl Refusal {
-    fn code(&self) -> Code {
+    pub(crate) fn code(&self) -> Code {
         match self {
             Refusal::UnknownCaller { .. }
             | Refusal::NoSession
@@ -534,6 +536,7 @@ impl Refusal {
             Refusal::Queue(refusal) => refusal.code(),
             Refusal::Moderation(refusal) => refusal.code(),
             Refusal::Chat(refusal) => refusal.code(),
+            Refusal::Matrix(refusal) => refusal.code(),
             Refusal::Account(refusal) => refusal.code(),
             Refusal::IfMatch { .. } | Refusal::IfMatchAny { .. } | Refusal::IfNoneMatch { .. } => {
                 Code::PreconditionFailed
@@ -695,6 +698,7 @@ impl Refusal {
             Refusal::Queue(refusal) => refusal.text(),
             Refusal::Moderation(refusal) => refusal.text(),
             Refusal::Chat(refusal) => refusal.text(),
+            Refusal::Matrix(refusal) => refusal.text(),
             Refusal::Account(refusal) => refusal.text(),
             Refusal::NotAllowed { rule, room } => rule.text(room),
             Refusal::OnlyRoot { what } => what.text().to_owned(),

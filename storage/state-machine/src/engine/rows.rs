@@ -9,6 +9,7 @@ mod borrowed;
 use bincode::{Decode, Encode};
 
 pub(crate) use self::borrowed::MessageRowRef;
+use crate::matrix::EventId;
 use crate::accounts::grants::Grantor;
 use crate::accounts::sessions::SessionTerms;
 use crate::bus::consumers::Requeued;
@@ -198,6 +199,8 @@ pub(crate) struct RoomNameRow {
     pub(crate) has_hidden: Since<5, bool>,
     /// A copy of the field in `RoomRow`.
     pub(crate) posting: Since<5, Posting>,
+    /// True if a Matrix client created the room, so that power levels and history visibility are its rules.
+    pub(crate) is_matrix: Since<5, bool>,
 }
 
 impl RoomNameRow {
@@ -492,6 +495,7 @@ pub(crate) enum StoredResult {
         rev: Revision,
     },
     Requeued(Requeued),
+    MatrixEvent(EventId),
 }
 
 impl StoredResult {

@@ -11,7 +11,7 @@
 //! | 2 | a member of the Raft cluster may replace another in one change (`replaces`), and membership entries say so |
 //! | 3 | locks, sessions, edited and redacted messages |
 //! | 4 | the journal; idempotency records store the kind of a refusal, not its text; a message's thread; muted memberships; `If-Match` with `*` or a list; pins and reactions; ending one of several sessions; private user data; admins, who can sign other users in and issue password reset tokens; renaming users; avatars; private events in feeds; receipts, mentions and threads; bans, invitations, blocked users, direct rooms of a pair, retention; files; identities; the audit; notifications; the bus; `https://` in client URLs |
-//! | 5 | an index of the journal by kind of change; an index of mentions by thread; followed threads; threads that outlive their root message; redacted messages are not unread; outsiders learn nothing from refusals; hiding direct rooms, and fewer rights in them; copies in reports; removing reactions; deleting users in steps; bans and blocks that outlive accounts; grants that end with an admin's role; the policy and guests; look-alike names; suspensions; read-only rooms and slow mode; reports for moderators; checks; erasing users, files and disks; exclusive devices, and the outbox of notifications; read replicas; files in a bucket; second factors, passkeys, keys for bots, and roles from issuers; streaming messages, and edits of attributes and files; bots and their groups; extending deliveries; calls |
+//! | 5 | an index of the journal by kind of change; an index of mentions by thread; followed threads; threads that outlive their root message; redacted messages are not unread; outsiders learn nothing from refusals; hiding direct rooms, and fewer rights in them; copies in reports; removing reactions; deleting users in steps; bans and blocks that outlive accounts; grants that end with an admin's role; the policy and guests; look-alike names; suspensions; read-only rooms and slow mode; reports for moderators; checks; erasing users, files and disks; exclusive devices, and the outbox of notifications; read replicas; files in a bucket; second factors, passkeys, keys for bots, and roles from issuers; streaming messages, and edits of attributes and files; bots and their groups; extending deliveries; calls; the Matrix API |
 //!
 //! To change what is stored, raise [`VERSION_MAX`], add a line above and a constant below, and require that version:
 //! - for a command, in its [`CommandProperties`];
@@ -163,6 +163,9 @@ pub(crate) const STREAMING: u32 = 5;
 
 /// From this version on there are voice and video calls.
 pub(crate) const CALLS: u32 = 5;
+
+/// From this version on, the Matrix API can be enabled.
+pub(crate) const MATRIX: u32 = 5;
 
 /// From this version on, a node can ask the others for what `quorate doctor` examines.
 pub const DOCTOR: u32 = 5;

@@ -406,6 +406,7 @@ fn kind_from_journal(part: Touched) -> Option<ChangeKind> {
         | Touched::Thread { .. }
         | Touched::Audit
         | Touched::DiskErasure
+| Touched::Timeline { .. } | Touched::MatrixMember { .. } | Touched::AccountData { .. }
         | Touched::Queues
         | Touched::Policy => return None,
     })

@@ -116,6 +116,21 @@ pub enum Touched {
         room: RoomId,
         thread: Seq,
     },
+    /// Something changed that the room's members see only through the Matrix API.
+    Timeline {
+        room: RoomId,
+    },
+    /// The user's Matrix membership changed.
+    MatrixMember {
+        room: RoomId,
+        user: UserId,
+        is_joined: bool,
+    },
+    /// Something changed that only this user sees through the Matrix API.
+    AccountData {
+        user: UserId,
+        room: RoomId,
+    },
 }
 
 /// Writes the journal row for a log entry. Call it once per entry, after the entry's last command.

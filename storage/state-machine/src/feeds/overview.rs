@@ -1,6 +1,7 @@
 //! The overview that a client shows first: the caller's rooms, each with its last message. The queried node decides the
 //! order of the rooms: see [`ListActivity`].
 
+use crate::matrix::visibility::Floor;
 use crate::chat::receipts::{QUICK_COUNTS_MAX, Unread, unread};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
@@ -37,7 +38,8 @@ pub(crate) fn summary<V: View + ?Sized>(
         return Ok(None);
     };
     let tail = read.tail(room)?;
-    let last_message = match tail.is_empty() {
+    let is_hidden = !tail.is_empty() && tail.last_seq <= member.joined_seq && tail.last_seq < Floor::of_member(read, user, room)?.seq;
+    let last_message = match tail.is_empty() || is_hidden {
         true => None,
         false => {
             let seq = tail.last_seq;

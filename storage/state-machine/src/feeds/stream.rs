@@ -4,6 +4,7 @@
 //! Within a room, one revision holds either messages (a batch is one revision) or feed events, never both. So the index
 //! in a position counts whichever of the two the revision has.
 
+use crate::matrix::visibility::Floor;
 use crate::chat::history::{messages, search};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery, check_limit};
@@ -91,7 +92,8 @@ impl TypedQuery for GetChanges {
         let found = read.require_room(who, name)?;
         read.check_room_access(who, name, &found)?;
         let room = found.room;
-        let tail = read.tail(room)?;
+        let floor = Floor::of(read, who, &found)?;
+        let tail = floor.apply_to(read.tail(room)?);
         let now = Position::after(system.epoch, read.space, system.revision);
         let limit = self.limit as usize;
 
@@ -109,6 +111,10 @@ impl TypedQuery for GetChanges {
                 if position.revision > system.revision {
                     (Vec::new(), position)
                 } else {
+                    let position = match position.revision < floor.rev {
+                        true => Position::after(position.epoch, position.space, Revision(floor.rev.0 - 1)),
+                        false => position,
+                    };
                     let start = first_message(read, room, &tail, position)?;
                     let messages = message_items(read, room, name, &tail, start, limit + 1)?;
                     let events = feed_items(read, room, name, position, limit + 1)?;

@@ -5,6 +5,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::matrix::mirror;
 use crate::chat::{invitations, members};
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
 use crate::engine::codec::Since;
@@ -27,12 +28,12 @@ use crate::{fields, names};
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct BanRow {
     pub(crate) by: String,
-    reason: Option<String>,
+    pub(crate) reason: Option<String>,
     at_ms: u64,
     /// The end of the ban on the wall clock, for display only.
     until_ms: Option<u64>,
     /// The end of the ban on the replicated clock.
-    expires_ms: Option<u64>,
+    pub(crate) expires_ms: Option<u64>,
     rev: Revision,
 }
 
@@ -77,10 +78,12 @@ impl Rules for BanUser {
         let read = context.read();
         let found = read.require_room(&context.caller, &room_name)?;
         let room = found.room;
-        let ResolvedUser { id: user, name, .. } = read.require_user(&context.caller, &user)?;
+        let named = read.require_user(&context.caller, &user)?;
+        let access = RoomAccess::of(&read, &context.caller, &room_name, &found)?.about(&read, &named)?;
+        let ResolvedUser { id: user, name, .. } = named;
         let member = read.member(room, user, &name)?;
         let now = bans_of(&read, room, user)?;
-        RoomAccess::of(&read, &context.caller, &room_name, &found)?.check_ban(member.map(|member| member.role))?;
+        access.check_ban(member.map(|member| member.role), ban.is_none())?;
         if ban.is_none() && now.is_empty() {
             return Err(Refusal::NotBanned {
                 user: name,
@@ -122,13 +125,14 @@ impl Rules for BanUser {
             invitations::delete(context, (room, &room_name), user)?;
         }
         if member.is_some() && is_banned {
-            members::end_membership(context, room, &room_name, &name, false)?;
+            members::end_membership(context, room, &room_name, &name, found.is_matrix.0)?;
             context.delete(at::UserRoom { user, room: &room_name });
             private_events::record(context, user, PrivateEvent::Left { room: room_name })?;
             context.touch(Touched::Left { room, user });
         }
         let banned = is_banned;
         context.emit_and_record(room, EventBody::Banned { user: name, banned })?;
+        mirror::member_changed(context, room, user)?;
         Ok(Applied::new(Changed))
     }
 }
@@ -221,7 +225,7 @@ impl TypedQuery for ListBans {
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
         let found = read.require_room(who, &self.room)?;
         let room = found.room;
-        RoomAccess::of(read, who, &self.room, &found)?.check_ban(Some(Role::Member))?;
+        RoomAccess::of(read, who, &self.room, &found)?.check_ban(Some(Role::Member), false)?;
         let after = self.after.map(|user| at::Ban { room, user }.encode(read.space));
         let ban = |key: &[u8], value: &[u8]| {
             let (id, row) = (at::Ban::decode(key)?.user, BanRow::from_bytes(value)?);

@@ -5,6 +5,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::matrix::SendEvent;
 use crate::accounts::blocks;
 use crate::bus::hooks::Endpoint;
 use crate::chat::{messages, posting};
@@ -228,6 +229,8 @@ pub struct PlanChecks {
     pub client_ids: Vec<Option<String>>,
     /// The message that an edit changes.
     pub edited: Option<Seq>,
+    /// The Matrix event that is sent. It stands for `room`.
+    pub event: Option<SendEvent>,
     /// The node's estimate of the replicated clock. The stored clock does not advance while nothing is written.
     pub now_ms: u64,
 }
@@ -237,6 +240,7 @@ pub struct PlanChecks {
 pub struct CheckPlan {
     /// The checks to ask, in order. There is at least one.
     pub checks: Vec<Check>,
+    pub room: String,
     pub sender: String,
     pub sender_id: UserId,
     pub is_guest: bool,
@@ -254,7 +258,7 @@ impl TypedQuery for PlanChecks {
     }
 
     fn check(&self) -> Result<(), Rejection> {
-        names::check("room", &self.room)
+        self.event.as_ref().map_or_else(|| names::check("room", &self.room), |_| Ok(()))
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Option<CheckPlan>, Stop> {
@@ -263,8 +267,15 @@ impl TypedQuery for PlanChecks {
             Some(key) => read.row(at::Dedup { caller: sender, key })?,
             None => None,
         };
+        // An admin is a plain user of the Matrix API.
+        let plain = self.event.as_ref().map(|_| crate::matrix::caller(read, who)).transpose()?;
+        let who = plain.as_ref().unwrap_or(who);
         if who.may_use_bus() || record.is_some_and(|record| record.expires_ms > now_ms + RECORD_MARGIN_MS) {
             return Ok(None);
+        }
+        if let Some(event) = &self.event {
+            let Some(room) = event.room_to_check(read, who)? else { return Ok(None) };
+            self.room = room;
         }
         let found = read.require_room(who, &self.room)?;
         let room = found.room;
@@ -296,12 +307,13 @@ impl TypedQuery for PlanChecks {
         if new > 0 {
             posting::check_slow_mode(read, who, &found, new, now_ms)?;
         }
-        if new > 0 || self.edited.is_some() {
+        if new > 0 || self.edited.is_some() || self.event.is_some() {
             posting::check_sender(read, who, &found)?;
             quota::after(read, who, now_ms, Quota::Messages, new.max(1))?;
         }
         Ok(Some(CheckPlan {
             checks: checks.into_iter().map(Check::from).collect(),
+            room: self.room.clone(),
             sender: who.name.clone(),
             sender_id: sender,
             is_guest: who.is_guest,

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use bincode::{Decode, Encode};
 
+use crate::matrix::mirror;
 use crate::accounts::users::patch;
 use crate::chat::history::search;
 use crate::chat::uncounted::Uncounted;
@@ -291,6 +292,7 @@ fn remove_messages<V: View>(
     let next = context.read().row(at::Message { room, seq: to })?;
     let next_rev = next.map_or(context.rev, |next| next.head.created_rev);
     remove_events(context, room, first_rev, next_rev)?;
+    mirror::trim(context, room, next_rev)?;
     Ok((last, !replies.is_empty()))
 }
 

@@ -107,6 +107,7 @@ pub(crate) fn check_command(who: &AuthenticatedCaller, command: &Command) -> Res
         | Command::StartCall(_)
         | Command::JoinCall(_)
         | Command::LeaveCall(_)
+| Command::CreateMatrixRoom(_) | Command::SendEvent(_) | Command::PutReadMarkers(_) | Command::PutAccountData(_) | Command::ForgetRoom(_) | Command::KeepUpload(_)
         | Command::RedactMessage(_)
         | Command::RedactAllOf(_)
         | Command::React(_)

@@ -411,6 +411,7 @@ impl Index {
             | Touched::Invitation { .. }
             | Touched::Files
             | Touched::DiskErasure
+| Touched::Timeline { .. } | Touched::MatrixMember { .. } | Touched::AccountData { .. }
             | Touched::Report { .. }
             | Touched::Named { .. }
             | Touched::Queues

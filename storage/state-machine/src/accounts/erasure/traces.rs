@@ -5,6 +5,7 @@
 use blake2::{Blake2b256, Digest};
 
 use super::{ERASED_NAME, ErasedCounts, ErasureRow, Proof};
+use crate::matrix::erasure::ErasedIds;
 use crate::bus::consumers::{self, Queue, QueueRow};
 use crate::bus::incoming::IncomingRow;
 use crate::chat::files::{self, FileRow};
@@ -40,6 +41,7 @@ pub(super) struct Targets {
     users: Vec<(UserId, ErasureRow)>,
     /// Their names, except those that another user has taken since.
     names: Vec<(String, UserId)>,
+    matrix_ids: ErasedIds,
 }
 
 impl Targets {
@@ -55,7 +57,9 @@ impl Targets {
             }
             users.push((user, row));
         }
-        Ok(Self { users, names })
+        let proven = users.iter().filter(|(_, row)| row.proof != Proof::Missing);
+        let matrix_ids = ErasedIds::read(read, proven.map(|(user, _)| *user))?;
+        Ok(Self { users, names, matrix_ids })
     }
 
     pub(super) fn store_counts<V: View>(&self, context: &mut Context<'_, V>) {
@@ -104,7 +108,7 @@ impl Targets {
 
 /// Returns the groups of rows to scan. Their order is part of the stored position. Messages come before files, so
 /// that few messages are left that name a file.
-pub(super) fn groups() -> [KeyGroup; 16] {
+pub(super) fn groups() -> [KeyGroup; 20] {
     [
         KeyGroup::all::<at::Invitation>(),
         KeyGroup::all::<at::Incoming>(),
@@ -122,6 +126,10 @@ pub(super) fn groups() -> [KeyGroup; 16] {
         KeyGroup::all::<at::Own>(),
         KeyGroup::all::<at::Dedup>(),
         KeyGroup::all::<at::Audit>(),
+        KeyGroup::all::<at::Timeline>(),
+        KeyGroup::all::<at::Original>(),
+        KeyGroup::all::<at::Related>(),
+        KeyGroup::all::<at::AccountData>(),
     ]
 }
 
@@ -173,7 +181,7 @@ pub(super) fn is_trace(targets: &Targets, key: Key<'_>, value: &[u8]) -> Result<
             targets.has(key.caller) || (is_refusal && targets.occur_in(value))
         }
         Key::Audit(_) => targets.occur_in(value),
-        _ => false,
+        _ => targets.matrix_ids.is_trace(key, value)?,
     })
 }
 
@@ -224,7 +232,7 @@ pub(super) fn remove<V: View>(
         })?,
         Key::Dedup(key) => dedup::forget(context, key, &decode(value)?),
         Key::Audit(key) => context.delete_invisible(key),
-        _ => {}
+        _ => targets.matrix_ids.remove(context, key, value)?,
     }
     Ok(())
 }

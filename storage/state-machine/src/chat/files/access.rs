@@ -1,5 +1,5 @@
 //! Access to files. A file is readable by its sender, by anyone who may read a message that refers to it, and by all
-//! users if it is an avatar.
+//! users if it is an avatar or a Matrix upload that its sender has put into no message.
 
 use super::references::FILE_ROOMS_MAX;
 use super::{File, FileId, FileRow, LinkKey};
@@ -87,6 +87,11 @@ pub(super) fn may_read<V: View + ?Sized>(
     Ok(who.is_admin())
 }
 
+/// Returns whether the file exists, and the caller may send it in a message.
+pub(crate) fn may_attach<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller, file: FileId) -> Result<bool, Fatal> {
+    read.row(at::File { file })?.map_or(Ok(false), |row| may_read_as_user(read, who, &row))
+}
+
 /// Returns whether the caller may read the file without admin rights. Reads a few rows per room that refers to the
 /// file, regardless of the number of messages.
 pub(super) fn may_read_as_user<V: View + ?Sized>(
@@ -94,7 +99,7 @@ pub(super) fn may_read_as_user<V: View + ?Sized>(
     who: &AuthenticatedCaller,
     row: &FileRow,
 ) -> Result<bool, Fatal> {
-    if row.sender == who.id || row.avatars > 0 {
+    if row.sender == who.id || row.avatars > 0 || row.is_kept.0 {
         return Ok(true);
     }
     let plain = AuthenticatedCaller {

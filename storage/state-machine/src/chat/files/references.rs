@@ -5,6 +5,7 @@ use bincode::{Decode, Encode};
 
 use super::access::{may_read, may_read_as_user};
 use super::{FileId, FileRow, UNREFERENCED_TTL_MS, pack, unpack};
+use crate::feeds::journal::Touched;
 use crate::engine::apply::Context;
 use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, at};
@@ -41,13 +42,30 @@ pub(crate) struct UnreferencedRow {}
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ReleasedRow {}
 
+impl FileRow {
+    fn is_unreferenced(&self) -> bool {
+        self.rooms == 0 && self.avatars == 0 && !self.is_kept.0
+    }
+}
+
+/// Keeps a new upload of the caller until the caller sends it in a message.
+pub(crate) fn keep<V: View>(context: &mut Context<'_, V>, file: FileId) -> Result<(), Stop> {
+    let row = context.read().row(at::File { file })?.filter(|row| row.sender == context.caller.id);
+    let row = row.ok_or(Refusal::NoFile { file })?;
+    if row.is_unreferenced() {
+        put(context, FileRow { is_kept: Since(true), ..row });
+        context.touch(Touched::Files);
+    }
+    Ok(())
+}
+
 /// Writes a file's row and updates its entry in the removal queue.
 pub(super) fn put<V: View>(context: &mut Context<'_, V>, mut row: FileRow) {
     let file = row.file.id;
     if let Some(goes_ms) = row.remove_at_ms.take() {
         dequeue(context, at::Unnamed { goes_ms, file });
     }
-    if row.rooms == 0 && row.avatars == 0 {
+    if row.is_unreferenced() {
         let goes_ms = context.now_ms().saturating_add(UNREFERENCED_TTL_MS);
         context.put(at::Unnamed { goes_ms, file }, &UnreferencedRow {});
         row.remove_at_ms = Some(goes_ms);
@@ -57,7 +75,7 @@ pub(super) fn put<V: View>(context: &mut Context<'_, V>, mut row: FileRow) {
 
 /// Like [`put`], for a file that has just lost a reference.
 fn put_released<V: View>(context: &mut Context<'_, V>, row: FileRow) {
-    if row.rooms == 0 && row.avatars == 0 && context.version >= DISK_ERASURE {
+    if row.is_unreferenced() && context.version >= DISK_ERASURE {
         context.put(at::Released { file: row.file.id }, &ReleasedRow {});
     }
     put(context, row);
@@ -111,6 +129,7 @@ pub(crate) fn add_references<V: View>(
                 .into());
             }
             row.rooms += 1;
+            row.is_kept.0 &= row.sender != context.caller.id;
             put(context, row);
             context.put(at::RoomFile { room, file }, &RoomFileRow {});
         }

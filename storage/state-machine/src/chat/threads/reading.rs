@@ -5,6 +5,7 @@ use std::ops::Range;
 use bincode::{Decode, Encode};
 
 use super::{ReplyRow, ThreadRow, require_thread};
+use crate::matrix::mirror;
 use crate::chat::mentions::{self, MessageLocation};
 use crate::chat::receipts::ReadState;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
@@ -184,13 +185,14 @@ impl Rules for ReadThread {
             tail.feed_rev.0 = context.rev;
             context.put(at::RoomTail { room }, &tail);
             context.touch(Touched::Receipt { room, user });
+            mirror::message_read(context, room, Some(thread), receipt.seq)?;
         }
         Ok(Applied::new(Changed))
     }
 }
 
 /// Returns the receipt for the thread's last reply at or before `seq`. `None` if there is no such reply.
-pub(super) fn last_reply_through<V: View + ?Sized>(
+pub(crate) fn last_reply_through<V: View + ?Sized>(
     read: &Reader<'_, V>,
     (room, thread): (RoomId, Seq),
     seq: Seq,

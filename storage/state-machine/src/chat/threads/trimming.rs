@@ -19,7 +19,7 @@ use crate::entity::Message;
 use crate::ids::{Revision, RoomId, Seq};
 
 /// What a thread keeps of a root message that retention has removed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub(super) struct RemovedRoot {
     rev: Revision,
     removed_at_ms: u64,

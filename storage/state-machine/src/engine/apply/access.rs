@@ -16,11 +16,16 @@
 //!
 //! In a direct room, each member may redact only their own messages. A member whom the other has blocked may change
 //! nothing, but may still hide the room.
+//!
+//! In a room that a Matrix client created, the power levels replace this table wherever Matrix has a rule.
 
+use crate::matrix::kinds::{JOIN_RULES, NAME, PINNED_EVENTS, POWER_LEVELS};
+use crate::matrix::levels::Power;
+use crate::matrix::refusal::MatrixRefusal;
 use crate::accounts::blocks;
-use crate::engine::read::{AuthenticatedCaller, Reader};
+use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
 use crate::engine::refusal::{Refusal, RoomAction};
-use crate::engine::rejection::Stop;
+use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::rows::RoomNameRow;
 use crate::engine::version::DIRECT_ROOM_RIGHTS;
 use crate::engine::view::View;
@@ -40,6 +45,18 @@ pub(crate) struct RoomAccess<'a> {
     is_peer: bool,
     /// The other member of a direct room, if that member has blocked the caller.
     blocked_by: Option<String>,
+    /// The caller's power, if this is a Matrix room.
+    power: Option<Power>,
+}
+
+/// Which of a room's fields a command sets.
+pub(crate) struct RoomFields {
+    pub(crate) title: bool,
+    pub(crate) join: bool,
+    pub(crate) retention: bool,
+    pub(crate) senders: bool,
+    /// The attributes or slow mode.
+    pub(crate) others: bool,
 }
 
 impl<'a> RoomAccess<'a> {
@@ -64,16 +81,34 @@ impl<'a> RoomAccess<'a> {
                 None
             },
             is_open: room.is_open() && who.rights.public_rooms,
+            power: room.is_matrix.0.then(|| Power::of(read, who, room)).transpose()?,
         })
     }
 
-    pub(crate) fn check_update(&self) -> Result<(), Stop> {
-        self.check(self.is_moderator(), RoomAction::Change)
+    /// Names the user whom the caller acts on, whose level matters in a Matrix room.
+    pub(crate) fn about<V: View + ?Sized>(mut self, read: &Reader<'_, V>, user: &ResolvedUser) -> Result<Self, Fatal> {
+        self.power.iter_mut().try_for_each(|power| power.set_target(read, user))?;
+        Ok(self)
     }
 
-    /// Checks that the caller may change the room's join rule and retention.
-    pub(crate) fn check_settings(&self) -> Result<(), Stop> {
-        self.check(self.role == Some(Role::Owner), RoomAction::Settings)
+    /// Returns the role with which the user of [`Self::about`] joins.
+    pub(crate) fn first_role(&self) -> Role {
+        self.power.as_ref().map_or(Role::Member, |power| power.target_role)
+    }
+
+    pub(crate) fn check_update(&self, fields: &RoomFields) -> Result<(), Stop> {
+        let is_matrix = self.power.is_some();
+        let needs_moderator = fields.others || fields.senders || !is_matrix;
+        self.check(self.is_moderator() || (self.role.is_some() && !needs_moderator), RoomAction::Change)?;
+        let needs_owner = fields.retention || (fields.join && !is_matrix);
+        self.check(self.role == Some(Role::Owner) || !needs_owner, RoomAction::Settings)?;
+        let states = [(fields.title, NAME), (fields.join, JOIN_RULES), (fields.senders, POWER_LEVELS)];
+        let may_set = |power: &Power| states.iter().all(|(is_set, kind)| !is_set || power.may_set_state(kind));
+        self.check_by(may_set, true, RoomAction::Change)
+    }
+
+    pub(crate) fn check_pin(&self) -> Result<(), Stop> {
+        self.check_by(|power| power.may_set_state(PINNED_EVENTS), self.is_moderator(), RoomAction::Change)
     }
 
     pub(crate) fn check_delete(&self) -> Result<(), Stop> {
@@ -92,6 +127,11 @@ impl<'a> RoomAccess<'a> {
         if is_self && now == Some(wanted) {
             return Ok(());
         }
+        let keeps_level = wanted == now.unwrap_or(self.first_role());
+        if self.power.is_some() && self.role.is_none() {
+            return self.check(is_self && (self.is_open || is_invited) && keeps_level, RoomAction::Members);
+        }
+        let may_set = |power: &Power| (now.is_some() || power.may_invite()) && (keeps_level || power.may_give(wanted, is_self));
         let allowed = match (self.role, now) {
             (Some(Role::Owner), _) => true,
             // Members may lower their own role.
@@ -100,7 +140,12 @@ impl<'a> RoomAccess<'a> {
             (None, None) if is_self => (self.is_open || is_invited) && wanted == Role::Member,
             _ => false,
         };
-        self.check(allowed, RoomAction::Members)
+        self.check_by(may_set, allowed, RoomAction::Members)
+    }
+
+    /// Checks that the caller may withdraw another user's invitation.
+    pub(crate) fn check_withdraw(&self) -> Result<(), Stop> {
+        self.check_by(Power::may_kick, self.is_moderator(), RoomAction::Members)
     }
 
     /// Checks that the caller may remove a member whose role is `now`.
@@ -111,13 +156,14 @@ impl<'a> RoomAccess<'a> {
             Some(Role::Moderator) => now == Role::Member,
             _ => false,
         };
-        self.check(allowed, RoomAction::Members)
+        self.check_by(Power::may_kick, allowed, RoomAction::Members)
     }
 
-    /// Checks that the caller may ban a user whose role is `now`.
-    pub(crate) fn check_ban(&self, now: Option<Role>) -> Result<(), Stop> {
+    /// Checks that the caller may ban a user whose role is `now`, or may lift that ban.
+    pub(crate) fn check_ban(&self, now: Option<Role>, lifts: bool) -> Result<(), Stop> {
         let is_plain = matches!(now, None | Some(Role::Member));
-        self.check(self.is_moderator() && is_plain, RoomAction::Ban)
+        let may_ban = |power: &Power| power.may_ban() && (!lifts || power.may_kick());
+        self.check_by(may_ban, self.is_moderator() && is_plain, RoomAction::Ban)
     }
 
     /// Checks that the caller may edit a message. `own` is true if the caller is the sender, an admin or root. Room
@@ -133,12 +179,12 @@ impl<'a> RoomAccess<'a> {
         } else {
             RoomAction::Redact
         };
-        self.check(self.may_remove(own), action)
+        self.check_by(|power| power.may_redact(own), self.may_remove(own), action)
     }
 
     /// Checks that the caller may remove a reaction. `own` is true if it is the caller's.
     pub(crate) fn check_remove_reaction(&self, own: bool) -> Result<(), Stop> {
-        self.check(self.may_remove(own), RoomAction::RemoveReaction)
+        self.check_by(|power| power.may_redact(own), self.may_remove(own), RoomAction::RemoveReaction)
     }
 
     fn may_remove(&self, own: bool) -> bool {
@@ -155,7 +201,7 @@ impl<'a> RoomAccess<'a> {
 
     /// Checks that the caller may mention the whole room.
     pub(crate) fn check_mention_room(&self) -> Result<(), Stop> {
-        self.check(self.is_moderator(), RoomAction::MentionRoom)
+        self.check_by(Power::may_mention_room, self.is_moderator(), RoomAction::MentionRoom)
     }
 
     fn is_moderator(&self) -> bool {
@@ -165,6 +211,14 @@ impl<'a> RoomAccess<'a> {
     /// Returns whether the caller may read the room and write to it.
     fn can_read_and_write(&self) -> bool {
         self.is_public || self.role.is_some()
+    }
+
+    /// Decides `by_level` for a member of a Matrix room, and `by_role` otherwise.
+    fn check_by(&self, by_level: impl FnOnce(&Power) -> bool, by_role: bool, rule: RoomAction) -> Result<(), Stop> {
+        match &self.power {
+            Some(power) if self.role.is_some() => MatrixRefusal::LevelTooLow.unless(by_level(power)),
+            _ => self.check(by_role, rule),
+        }
     }
 
     /// Refuses unless `allowed`. A non-member of a private room gets `NotAMember`, and other callers get `NotAllowed`.

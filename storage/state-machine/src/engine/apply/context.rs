@@ -35,6 +35,8 @@ pub(crate) struct Context<'a, V: View> {
     pub(crate) key: Option<String>,
     /// The envelope's request id, for the audit.
     pub(crate) request_id: String,
+    /// Whether native commands add their Matrix events. It is false in a Matrix command, which writes its own.
+    pub(crate) mirrors_to_matrix: bool,
     conditions: Conditions,
     /// Whether the command has changed anything in its current revision, `rev`.
     changed: bool,
@@ -128,6 +130,7 @@ impl<'a, V: View> Context<'a, V> {
             version,
             key,
             request_id,
+            mirrors_to_matrix: true,
             conditions,
             changed: false,
             changed_before: false,
@@ -174,6 +177,11 @@ impl<'a, V: View> Context<'a, V> {
             self.rev = Revision(self.rev.0 + 1);
             (self.changed, self.changed_before) = (false, true);
         }
+    }
+
+    /// Returns whether the command has changed anything in its current revision.
+    pub(crate) fn has_changed(&self) -> bool {
+        self.changed
     }
 
     /// Stores the replicated clock even if nothing else changes. Call it when a command starts a ttl but creates no

@@ -23,7 +23,7 @@ mod outcome;
 mod rules;
 pub(crate) mod timers;
 
-pub(crate) use access::RoomAccess;
+pub(crate) use access::{RoomAccess, RoomFields};
 pub(crate) use context::{Applied, AppliedAny, Context};
 use context::{EventBatch, RequestInfo, StartState};
 pub use outcome::{
@@ -114,7 +114,7 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
         )?,
         false => None,
     };
-    let is_receipt = matches!(envelope.command, Command::PutReceipts(_));
+    let is_receipt = matches!(envelope.command, Command::PutReceipts(_) | Command::PutReadMarkers(_));
     let shared = state
         .shared_revision()
         .filter(|shared| is_receipt && *shared == system.revision);

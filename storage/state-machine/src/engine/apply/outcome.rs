@@ -2,6 +2,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::matrix::EventId;
 use crate::bus::consumers::{Late, QueueInfo, Requeued, Taken};
 use crate::bus::elections::Election;
 use crate::bus::incoming::Incoming;
@@ -96,6 +97,7 @@ responses! {
     Check(Box<Check>),
     Late(Late),
     Call(Call),
+    MatrixEvent(EventId),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

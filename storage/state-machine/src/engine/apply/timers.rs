@@ -9,6 +9,7 @@ use bincode::{Decode, Encode};
 use super::context::{Applied, Context};
 use super::outcome::Swept;
 use super::rules::{CommandProperties, Rules};
+use crate::matrix::mirror;
 use crate::accounts::sessions;
 use crate::bus::{elections, locks, records, services};
 use crate::chat::{calls, streaming};
@@ -23,7 +24,7 @@ use crate::limits::TICK_SWEPT_MAX;
 /// Adds an item to the expiry queue.
 pub(crate) fn set<V: View>(context: &mut Context<'_, V>, at_ms: u64, what: Expiring) -> Result<(), Stop> {
     context.put(at::Expiry { at_ms, what }, &ExpiryRow {});
-    schedule_sweep(context, at_ms)
+    Ok(schedule_sweep(context, at_ms)?)
 }
 
 /// Moves an item to a new time in the expiry queue. Heartbeats use this, so it creates no new revision.
@@ -34,14 +35,18 @@ pub(crate) fn reschedule<V: View>(
     what: Expiring,
 ) -> Result<(), Stop> {
     context.delete_invisible(at::Expiry { at_ms: from_ms, what });
-    context.put_invisible(at::Expiry { at_ms, what }, &ExpiryRow {});
     context.persist_clock();
-    // A shorter ttl can make the item expire earlier than before, so the next cleanup may have to run earlier.
+    Ok(set_invisible(context, at_ms, what)?)
+}
+
+/// Like [`set`], but creates no new revision.
+pub(crate) fn set_invisible<V: View>(context: &mut Context<'_, V>, at_ms: u64, what: Expiring) -> Result<(), Fatal> {
+    context.put_invisible(at::Expiry { at_ms, what }, &ExpiryRow {});
     schedule_sweep(context, at_ms)
 }
 
 /// Makes the next removal of expired items (`Tick`) due at `at_ms` at the latest.
-fn schedule_sweep<V: View>(context: &mut Context<'_, V>, at_ms: u64) -> Result<(), Stop> {
+fn schedule_sweep<V: View>(context: &mut Context<'_, V>, at_ms: u64) -> Result<(), Fatal> {
     let timers = context.timers()?;
     if timers.next_ms.is_none_or(|next| at_ms < next) {
         let next_ms = Some(at_ms);
@@ -103,6 +108,7 @@ fn tick<V: View>(context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
             Expiring::Instance(rev) => services::expire(context, rev)?,
             Expiring::Message(room, seq) => streaming::expire(context, *at_ms, room, seq)?,
             Expiring::Call(room) => calls::expire(context, *at_ms, room)?,
+            Expiring::Ban(room, user) => mirror::ban_expired(context, *at_ms, room, user)?,
             Expiring::Candidate(election, since) => {
                 // Give the change of leader its own revision. Tokens are derived from revisions, and `If-Lock` accepts
                 // the tokens of both locks and elections, so a new leader's token must differ from every lock's token.

@@ -101,6 +101,7 @@ actions! {
     ConfirmSession = "session.confirm";
     AddKey = "key.add";
     RevokeKey = "key.revoke";
+    EnableMatrix = "matrix.enable";
 }
 
 impl AuditAction {
@@ -356,6 +357,10 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
                 [room(&it.room)].into_iter().chain(sender).collect(),
             )
         }
+        Command::EnableMatrix(it) => (AuditAction::EnableMatrix, vec![AuditDetail::Name(it.server_name.clone())]),
+        // The native commands that these run get their own records.
+        Command::CreateMatrixRoom(_) | Command::SendEvent(_) | Command::PutReadMarkers(_) | Command::PutAccountData(_)
+        | Command::ForgetRoom(_) | Command::PutAlias(_) | Command::PublishRoom(_) | Command::KeepUpload(_) => return None,
         Command::EraseDisks(_) => (AuditAction::EraseDisks, vec![]),
         Command::SetFileLocation(it) => {
             let store = it.bucket.as_ref().map_or("nodes", |bucket| &bucket.url);

@@ -1,0 +1,119 @@
+//! The rules of the Matrix API: the same rooms and users as in `/v1`, shown as Matrix events.
+//!
+//! A room's timeline merges its messages with the `Timeline` rows, which hold all other events. So a native send writes
+//! nothing for Matrix. The other native commands add their events through `mirror`. A Matrix command runs the native
+//! commands that correspond to it, so the policy, bans, blocks and quotas apply to both APIs in one place.
+//!
+//! Nothing here is written before [`EnableMatrix`]. Start reading at `timeline`, then `send`, then `read`.
+
+mod account_data;
+mod content;
+mod create;
+mod directory;
+mod enable;
+pub(crate) mod erasure;
+pub mod ids;
+pub mod kinds;
+pub(crate) mod levels;
+mod messages;
+pub(crate) mod mirror;
+mod read;
+mod receipts;
+pub(crate) mod refusal;
+pub(crate) mod rows;
+mod send;
+mod timeline;
+mod uploads;
+pub(crate) mod users;
+pub(crate) mod visibility;
+
+pub use self::account_data::{ForgetRoom, PutAccountData};
+pub use self::content::EVENT_BYTES_MAX;
+pub use self::create::CreateMatrixRoom;
+pub use self::directory::{PublishRoom, PutAlias};
+pub(crate) use self::enable::continue_backfill;
+pub use self::enable::{EnableMatrix, GetMatrix, MatrixStatus};
+pub use self::ids::{EventId, Point};
+pub use self::read::{
+    Change, Event, EventPage, FollowChanges, Hint, OwnMembership, Profile, PublicRoom, ReadMatrix, RoomView, Snapshot,
+    StateScope, UnreadCount,
+};
+pub use self::receipts::PutReadMarkers;
+pub use self::rows::{Membership, Receipt};
+pub use self::send::SendEvent;
+pub use self::uploads::KeepUpload;
+
+use self::refusal::MatrixRefusal;
+use crate::engine::apply::{CommandProperties, Context, Response};
+use crate::engine::command::Command;
+use crate::engine::keys::at;
+use crate::engine::read::{AuthenticatedCaller, Reader};
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::rows::RoomNameRow;
+use crate::engine::version::MATRIX;
+use crate::engine::view::View;
+use crate::entity::UserRole;
+use crate::feeds::audit;
+use crate::ids::RoomId;
+
+/// The properties of most Matrix commands.
+const PROPERTIES: CommandProperties = CommandProperties {
+    since: MATRIX,
+    long: false,
+    frees_space: false,
+};
+
+fn server_name<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<String, Fatal> {
+    Ok(read.require(at::Matrix {})?.server_name)
+}
+
+/// Returns the caller as the Matrix API sees them: an admin is a plain user, and root is refused.
+pub(crate) fn caller<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<AuthenticatedCaller, Stop> {
+    if read.row(at::Matrix {})?.is_none() || read.row(at::MatrixBackfill {})?.is_some() {
+        return Err(MatrixRefusal::Disabled.into());
+    }
+    MatrixRefusal::Root.unless(!who.is_root())?;
+    let role = if who.is_admin() { UserRole::User } else { who.role };
+    Ok(AuthenticatedCaller { role, ..who.clone() })
+}
+
+/// Begins a Matrix command. It writes its own events, so the native commands that it runs add none.
+fn begin<V: View>(context: &mut Context<'_, V>) -> Result<(), Stop> {
+    context.caller = caller(&context.read(), &context.caller)?;
+    context.mirrors_to_matrix = false;
+    context.check_conditions(None)
+}
+
+/// Runs a native command in a new revision, and audits it.
+fn run_native<V: View>(context: &mut Context<'_, V>, command: impl Into<Command>) -> Result<Response, Stop> {
+    let mut command = command.into();
+    MatrixRefusal::InvalidValue.unless(command.check().is_ok())?;
+    context.next_revision();
+    let audit = audit::PendingRecord::of(&context.read(), &context.caller, &context.request_id, &command)?;
+    let response = context.run(command, false)?.response;
+    if let Some(audit) = audit.filter(|_| context.has_changed()) {
+        audit.write(context.state, context.space, (context.rev, context.wall_ms), &response)?;
+    }
+    Ok(response)
+}
+
+/// A room, in the form that native commands need.
+struct NativeRoom {
+    name: String,
+    found: RoomNameRow,
+}
+
+impl NativeRoom {
+    /// Finds a room. Room ids can be guessed, so an unknown room gets the refusal of a forbidden one.
+    fn find<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Self, Stop> {
+        let name = read.row(at::Room { room })?.ok_or(MatrixRefusal::NotInRoom)?.name;
+        let found = read.require(at::RoomName { name: &name })?;
+        Ok(Self { name, found })
+    }
+
+    /// Finds a room of which the caller is a member.
+    fn joined<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller, room: RoomId) -> Result<Self, Stop> {
+        MatrixRefusal::NotInRoom.unless(read.member(room, who.id, &who.name)?.is_some())?;
+        Self::find(read, room)
+    }
+}

@@ -1,0 +1,135 @@
+//! What a user's clients store for each other: account data, tags, and which rooms the user has forgotten.
+
+use bincode::{Decode, Encode};
+
+use super::content;
+use super::kinds::TAG;
+use super::refusal::MatrixRefusal;
+use super::rows::{AccountDataRow, MatrixMemberRow, Membership};
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::keys::at;
+use crate::engine::rejection::{Rejection, Stop};
+use crate::engine::view::View;
+use crate::feeds::journal::Touched;
+use crate::ids::RoomId;
+
+/// The maximum size of one item. The list of direct rooms is the largest that clients store.
+const ITEM_BYTES_MAX: usize = 256 << 10;
+/// The maximum size of all items of a user, which an initial sync reads at once. A larger write is refused.
+pub(super) const USER_DATA_BYTES_MAX: u64 = 4 << 20;
+/// What an item counts for beside its type and content.
+const ITEM_OVERHEAD_BYTES: usize = 64;
+
+/// Sets an item of the caller's account data, or one tag of a room.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct PutAccountData {
+    room: RoomId,
+    edit: Edit,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+enum Edit {
+    Item { kind: String, content: String },
+    Tag { tag: String, content: Option<String> },
+}
+
+impl PutAccountData {
+    /// The room of the account data that belongs to no room.
+    pub const GLOBAL: RoomId = RoomId(0);
+
+    pub fn item(room: RoomId, kind: String, content: String) -> Self {
+        let edit = Edit::Item { kind, content };
+        Self { room, edit }
+    }
+
+    /// Sets a tag, or removes it if `content` is `None`.
+    pub fn tag(room: RoomId, tag: String, content: Option<String>) -> Self {
+        let edit = Edit::Tag { tag, content };
+        Self { room, edit }
+    }
+}
+
+impl Rules for PutAccountData {
+    const PROPERTIES: CommandProperties = super::PROPERTIES;
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        let (what, name, content) = match &self.edit {
+            Edit::Item { kind, content } => ("a type", kind, Some(content)),
+            Edit::Tag { tag, content } => ("a tag", tag, content.as_ref()),
+        };
+        content::check_id(what, name)?;
+        content.map_or(Ok(()), |content| content::check(content, ITEM_BYTES_MAX, true))
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        super::begin(context)?;
+        let (user, room) = (context.caller.id, self.room);
+        match self.edit {
+            Edit::Item { kind, content } => put(context, room, &kind, content)?,
+            Edit::Tag { tag, content } => {
+                let before = context.read().row(at::AccountData { user, room, kind: TAG })?;
+                let before = content::parse(before.as_ref().map_or("{}", |row| &row.content));
+                let mut tags = before["tags"].as_object().cloned().unwrap_or_default();
+                match content {
+                    Some(content) => tags.insert(tag, content::parse(&content)),
+                    None => tags.remove(&tag),
+                };
+                let content = serde_json::json!({ "tags": tags }).to_string();
+                MatrixRefusal::AccountDataTooLarge.unless(content.len() <= ITEM_BYTES_MAX)?;
+                put(context, room, TAG, content)?;
+            }
+        }
+        Ok(Applied::new(Changed))
+    }
+}
+
+pub(super) fn put<V: View>(context: &mut Context<'_, V>, room: RoomId, kind: &str, content: String) -> Result<(), Stop> {
+    let (user, rev) = (context.caller.id, context.rev);
+    let before = context.read().row(at::AccountData { user, room, kind })?.map(|row| row.content);
+    if before.as_ref() == Some(&content) {
+        return Ok(());
+    }
+    let bytes = |content: &str| (ITEM_OVERHEAD_BYTES + kind.len() + content.len()) as u64;
+    let mut account = context.read().require(at::MatrixUser { user })?;
+    account.data_bytes = account.data_bytes.saturating_sub(before.as_deref().map_or(0, bytes)) + bytes(&content);
+    MatrixRefusal::AccountDataTooLarge.unless(account.data_bytes <= USER_DATA_BYTES_MAX)?;
+    context.put(at::MatrixUser { user }, &account);
+    context.put(at::AccountData { user, room, kind }, &AccountDataRow { content, rev });
+    context.touch(Touched::AccountData { user, room });
+    Ok(())
+}
+
+/// Gives up the history of a room that the caller has left, and takes the room out of the caller's syncs.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct ForgetRoom {
+    pub room: RoomId,
+}
+
+impl ForgetRoom {
+    pub fn new(room: RoomId) -> Self {
+        Self { room }
+    }
+}
+
+impl Rules for ForgetRoom {
+    const PROPERTIES: CommandProperties = super::PROPERTIES;
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        super::begin(context)?;
+        let (user, room, read) = (context.caller.id, self.room, context.read());
+        if let Some(row) = read.row(at::MatrixMember { user, room })?.filter(|row| !row.is_forgotten) {
+            let has_left = matches!(row.membership, Membership::Leave | Membership::Ban);
+            MatrixRefusal::StillInRoom.unless(has_left || read.row(at::Room { room })?.is_none())?;
+            let (stay, is_forgotten) = (None, true);
+            context.put(at::MatrixMember { user, room }, &MatrixMemberRow { stay, is_forgotten, ..row });
+            context.touch(Touched::AccountData { user, room });
+        }
+        Ok(Applied::new(Changed))
+    }
+}

@@ -1,0 +1,128 @@
+//! Creates a Matrix room. It is a native room of the kind `group`, whose rules are its power levels and join rules.
+
+use bincode::{Decode, Encode};
+use serde_json::Value;
+
+use super::ids::EventId;
+use super::kinds::{CREATE, MEMBER, POWER_LEVELS, ROOM_VERSION};
+use super::refusal::MatrixRefusal;
+use super::rows::Membership;
+use super::send::{self, SendEvent};
+use super::timeline::Timeline;
+use super::{EVENT_BYTES_MAX, content, directory, levels, run_native, users};
+use crate::chat::members;
+use crate::chat::rooms::CreateRoom;
+use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
+use crate::engine::codec::Since;
+use crate::engine::keys::at;
+use crate::engine::rejection::{Code, Rejection, Stop};
+use crate::engine::rows::{RoomNameRow, StoredResult};
+use crate::engine::view::View;
+use crate::entity::RoomKind;
+use crate::policy::enforce;
+
+/// The maximum number of state events and invitations of a new room.
+const FIRST_EVENTS_MAX: usize = 200;
+
+/// Creates a room with the caller as its member. The answer is the room's create event.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct CreateMatrixRoom {
+    create: String,
+    power_levels: String,
+    /// The state events that follow, which the power levels must allow. Their room is ignored.
+    pub events: Vec<SendEvent>,
+    /// The part of an alias between `#` and the server name.
+    pub alias: Option<String>,
+    pub is_published: bool,
+}
+
+impl CreateMatrixRoom {
+    /// Takes the contents of the create event and of the first power levels.
+    pub fn new(create: &Value, power_levels: &Value) -> Self {
+        Self {
+            create: create.to_string(),
+            power_levels: power_levels.to_string(),
+            events: Vec::new(),
+            alias: None,
+            is_published: false,
+        }
+    }
+}
+
+impl Rules for CreateMatrixRoom {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        long: true,
+        ..super::PROPERTIES
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        if self.events.len() > FIRST_EVENTS_MAX {
+            let detail = format!("a new room may have at most {FIRST_EVENTS_MAX} state events and invitations");
+            return Err(Rejection::new(Code::TooLarge, detail));
+        }
+        content::check(&self.create, EVENT_BYTES_MAX, false)?;
+        content::check(&self.power_levels, EVENT_BYTES_MAX, false)?;
+        self.alias.as_deref().map_or(Ok(()), directory::check_alias)?;
+        self.events.iter_mut().try_for_each(SendEvent::check)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<EventId>, Stop> {
+        super::begin(context)?;
+        let (user, room) = (context.caller.id, context.system.next_room);
+        let (mut create, power_levels) = (content::parse(&self.create), content::parse(&self.power_levels));
+        levels::check_form(&power_levels)?;
+        MatrixRefusal::InvalidValue.unless(self.events.iter().all(|event| event.state_key.is_some()))?;
+        let invitations = self.events.iter().filter(|event| event.kind == MEMBER);
+        enforce::check_lookups(&context.caller, invitations.count())?;
+
+        let mut name = format!("matrix:{room}");
+        for number in 2.. {
+            if context.read().room_named(&name)?.is_none() {
+                break;
+            }
+            name = format!("matrix:{room}:{number}");
+        }
+        let native = CreateRoom {
+            room: name.clone(),
+            kind: RoomKind::Group,
+            title: None,
+            members: Vec::new(),
+            attributes: None,
+        };
+        run_native(context, native)?;
+        let (found, is_matrix) = (context.read().require(at::RoomName { name: &name })?, Since(true));
+        context.put(at::RoomName { name: &name }, &RoomNameRow { is_matrix, ..found });
+
+        let (creator, profile) = (users::id_of(&context.read(), user)?, users::profile(&context.read(), user)?);
+        let role = levels::role_of(&power_levels["users"][&creator]);
+        (create["creator"], create["room_version"]) = (creator.into(), ROOM_VERSION.into());
+        let mut timeline = Timeline::create(context, room);
+        let point = timeline.put_state(CREATE, "", &create)?;
+        timeline.put_member(user, Membership::Join, profile)?;
+        timeline.put_state(POWER_LEVELS, "", &power_levels)?;
+        context.next_revision();
+        let caller = context.caller.name.clone();
+        members::set_role(context, room, &caller, role)?;
+        if let Some(alias) = &self.alias {
+            directory::add_alias(context, room, alias)?;
+        }
+        if self.is_published {
+            directory::publish(context, room, true)?;
+        }
+        for event in self.events {
+            send::store(context, SendEvent { room, ..event }, None)?;
+        }
+        Ok(Applied::new(EventId::new(room, point)))
+    }
+}
+
+impl Idempotent for CreateMatrixRoom {
+    fn to_record(event: &EventId, _now_ms: u64) -> StoredResult {
+        StoredResult::MatrixEvent(*event)
+    }
+
+    fn replay<V: View>(&self, stored: StoredResult, _now: &mut ReplayContext<'_, V>) -> Result<EventId, Stop> {
+        send::replay(stored)
+    }
+}

@@ -1,0 +1,187 @@
+//! Aliases of rooms, and the directory of published rooms. A native room that anybody may join needs neither: it is
+//! published, and its name is an alias.
+
+use bincode::{Decode, Encode};
+use serde_json::Value;
+
+use super::content::{self, ID_BYTES_MAX};
+use super::kinds::CANONICAL_ALIAS;
+use super::levels::Power;
+use super::refusal::MatrixRefusal;
+use super::rows::{AliasRow, PublishedRow, RoomAliasRow, scan_group};
+use super::timeline::{Timeline, state_content};
+use super::{NativeRoom, ids};
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::read::Reader;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::view::View;
+use crate::feeds::journal::Touched;
+use crate::ids::RoomId;
+use crate::names;
+use crate::policy::enforce::Restriction;
+use crate::policy::quota;
+
+/// The maximum number of a room's aliases, which are deleted with it in one step. Further ones are refused.
+pub(super) const ROOM_ALIASES_MAX: usize = 100;
+
+/// Creates an alias for a room that the caller is in, or deletes one.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct PutAlias {
+    /// The part between `#` and the server name.
+    pub alias: String,
+    /// `None` deletes the alias. Its creator may do that, and those who may set the room's canonical alias.
+    pub room: Option<RoomId>,
+}
+
+impl PutAlias {
+    pub fn new(alias: String, room: Option<RoomId>) -> Self {
+        Self { alias, room }
+    }
+}
+
+impl Rules for PutAlias {
+    const PROPERTIES: CommandProperties = super::PROPERTIES;
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        check_alias(&self.alias)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        super::begin(context)?;
+        match self.room {
+            Some(room) => {
+                NativeRoom::joined(&context.read(), &context.caller, room)?;
+                add_alias(context, room, &self.alias)?;
+            }
+            None => delete_alias(context, &self.alias)?,
+        }
+        Ok(Applied::new(Changed))
+    }
+}
+
+pub(super) fn check_alias(alias: &str) -> Result<(), Rejection> {
+    const { assert!(crate::limits::NAME_BYTES_MAX + super::enable::SERVER_NAME_BYTES_MAX + 2 <= ID_BYTES_MAX) };
+    // A colon would end the alias. It is checked as a slash, which no name may contain.
+    names::check("alias", &alias.replace(':', "/"))
+}
+
+/// Returns the room with this alias.
+pub(super) fn resolve<V: View + ?Sized>(read: &Reader<'_, V>, alias: &str) -> Result<Option<RoomId>, Fatal> {
+    if let Some(row) = read.row(at::Alias { alias })? {
+        return Ok(Some(row.room));
+    }
+    let named = read.room_named(alias)?;
+    Ok(named.filter(|found| found.is_open() && !found.is_matrix.0).map(|found| found.room))
+}
+
+pub(super) fn aliases_of<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Vec<String>, Fatal> {
+    let alias = |key: &[u8], _: RoomAliasRow| Ok(at::RoomAlias::decode(key)?.alias.to_owned());
+    scan_group(read, &KeyGroup::of::<at::RoomAlias>(room), ROOM_ALIASES_MAX, alias)
+}
+
+pub(super) fn add_alias<V: View>(context: &mut Context<'_, V>, room: RoomId, alias: &str) -> Result<(), Stop> {
+    MatrixRefusal::AliasTaken.unless(resolve(&context.read(), alias)?.is_none())?;
+    MatrixRefusal::TooManyAliases.unless(aliases_of(&context.read(), room)?.len() < ROOM_ALIASES_MAX)?;
+    quota::charge_messages(context, 1, alias.len())?;
+    let creator = context.caller.id;
+    context.put(at::Alias { alias }, &AliasRow { room, creator });
+    context.put(at::RoomAlias { room, alias }, &RoomAliasRow {});
+    context.touch(Touched::Timeline { room });
+    Ok(())
+}
+
+fn delete_alias<V: View>(context: &mut Context<'_, V>, alias: &str) -> Result<(), Stop> {
+    let (read, who) = (context.read(), &context.caller);
+    let AliasRow { room, creator } = read.row(at::Alias { alias })?.ok_or(MatrixRefusal::NoAlias)?;
+    let has_power = read.member(room, who.id, &who.name)?.is_some()
+        && Power::of(&read, who, &NativeRoom::find(&read, room)?.found)?.may_set_state(CANONICAL_ALIAS);
+    MatrixRefusal::LevelTooLow.unless(has_power || creator == who.id)?;
+    let id = format!("#{alias}:{}", super::server_name(&read)?);
+    let before = state_content(&read, room, CANONICAL_ALIAS)?;
+    context.delete(at::Alias { alias });
+    context.delete(at::RoomAlias { room, alias });
+    context.touch(Touched::Timeline { room });
+    let mut after = before.clone();
+    if before["alias"] == id {
+        content::remove(&mut after, &["alias"]);
+    }
+    if let Some(Value::Array(others)) = after.get_mut("alt_aliases") {
+        others.retain(|other| *other != id);
+    }
+    if after != before {
+        Timeline::require(context, room)?.put_state(CANONICAL_ALIAS, "", &after)?;
+    }
+    Ok(())
+}
+
+pub(super) fn delete_aliases<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
+    for alias in &aliases_of(&context.read(), room)? {
+        context.delete(at::Alias { alias });
+    }
+    Ok(())
+}
+
+/// Checks that the aliases which a `m.room.canonical_alias` event adds point to the room.
+pub(super) fn check_canonical<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, after: &Value) -> Result<(), Stop> {
+    fn listed(content: &Value) -> impl Iterator<Item = &Value> {
+        let alias = content.get("alias").filter(|alias| !alias.is_null() && *alias != "");
+        content["alt_aliases"].as_array().into_iter().flatten().chain(alias)
+    }
+    let (before, server_name) = (state_content(read, room, CANONICAL_ALIAS)?, super::server_name(read)?);
+    MatrixRefusal::InvalidValue.unless(after["alt_aliases"].is_null() || after["alt_aliases"].is_array())?;
+    MatrixRefusal::TooManyAliases.unless(listed(after).count() <= ROOM_ALIASES_MAX)?;
+    for id in listed(after).filter(|id| !listed(&before).any(|known| known == *id)) {
+        let id = id.as_str().filter(|id| id.starts_with('#') && id.contains(':'));
+        let alias = ids::local_part('#', id.ok_or(MatrixRefusal::InvalidValue)?, &server_name);
+        let target = alias.map(|alias| resolve(read, alias)).transpose()?.flatten();
+        MatrixRefusal::AliasOfOtherRoom.unless(target == Some(room))?;
+    }
+    Ok(())
+}
+
+/// Adds a Matrix room to the directory, or takes it out. For those who may set the room's canonical alias.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct PublishRoom {
+    pub room: RoomId,
+    pub is_published: bool,
+}
+
+impl PublishRoom {
+    pub fn new(room: RoomId, is_published: bool) -> Self {
+        Self { room, is_published }
+    }
+}
+
+impl Rules for PublishRoom {
+    const PROPERTIES: CommandProperties = super::PROPERTIES;
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        super::begin(context)?;
+        let (room, read) = (self.room, context.read());
+        let NativeRoom { found, .. } = NativeRoom::joined(&read, &context.caller, room)?;
+        MatrixRefusal::LevelTooLow.unless(Power::of(&read, &context.caller, &found)?.may_set_state(CANONICAL_ALIAS))?;
+        if read.row(at::Published { room })?.is_some() != self.is_published {
+            MatrixRefusal::FixedInNativeRoom.unless(found.is_matrix.0)?;
+            publish(context, room, self.is_published)?;
+        }
+        Ok(Applied::new(Changed))
+    }
+}
+
+pub(super) fn publish<V: View>(context: &mut Context<'_, V>, room: RoomId, is_published: bool) -> Result<(), Stop> {
+    if is_published {
+        Restriction::PublicRooms.unless(context.caller.rights.public_rooms)?;
+        context.put(at::Published { room }, &PublishedRow {});
+    } else {
+        context.delete(at::Published { room });
+    }
+    context.touch(Touched::Timeline { room });
+    Ok(())
+}

@@ -1,0 +1,207 @@
+//! Enables the Matrix API, and gives the existing users and rooms their Matrix rows (the backfill).
+//!
+//! The leader does the backfill in bounded steps, while native commands go on. It writes each room's present state
+//! before the room's first message, and each reaction right after its message. It invents no earlier joins or edits.
+
+use bincode::{Decode, Encode};
+
+use super::refusal::MatrixRefusal;
+use super::rows::{MatrixBackfillRow, MatrixRow};
+use super::timeline::Timeline;
+use super::users;
+use crate::chat::reactions;
+use crate::chat::receipts::ReadState;
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::keys::{Key, KeyGroup, RowKey, at};
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::rows::{MemberRow, Row};
+use crate::engine::view::{View, successor};
+use crate::feeds::journal::Touched;
+use crate::ids::{RoomId, UserId};
+
+/// With this limit, every user id fits into the specification's 255 bytes.
+pub(super) const SERVER_NAME_BYTES_MAX: usize = 100;
+/// The number of events and ids after which a step of the backfill ends.
+const STEP_WRITES_MAX: usize = 500;
+/// The number of rows that the backfill reads at once.
+const ROWS_AT_ONCE: usize = 20;
+
+/// Enables the Matrix API. Does nothing if it is enabled with this name. Admins only.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct EnableMatrix {
+    /// The part of every id after the colon. It is final, because clients sign it into their keys.
+    pub server_name: String,
+}
+
+impl EnableMatrix {
+    pub fn new(server_name: String) -> Self {
+        Self { server_name }
+    }
+}
+
+impl Rules for EnableMatrix {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        long: true,
+        ..super::PROPERTIES
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        let (host, port) = self.server_name.split_once(':').unwrap_or((&self.server_name, "1"));
+        let is_label = |label: &str| {
+            let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
+            !label.is_empty() && label.bytes().all(is_allowed)
+        };
+        let is_port = super::ids::number(port).is_some_and(|port| (1..=u64::from(u16::MAX)).contains(&port));
+        if host.split('.').all(is_label) && is_port && self.server_name.len() <= SERVER_NAME_BYTES_MAX {
+            return Ok(());
+        }
+        let detail = format!(
+            "server_name: must be a domain in lower case, such as example.com, without https:// and with at most \
+             {SERVER_NAME_BYTES_MAX} characters"
+        );
+        Err(Rejection::new(Code::BadRequest, detail))
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        MatrixRefusal::OnlyAdmins.unless(context.caller.is_admin())?;
+        context.check_conditions(None)?;
+        if let Some(row) = context.read().row(at::Matrix {})? {
+            MatrixRefusal::OtherServerName.unless(row.server_name == self.server_name)?;
+            return Ok(Applied::new(Changed));
+        }
+        let (server_name, transaction_day) = (self.server_name, 0);
+        context.put(at::Matrix {}, &MatrixRow { server_name, transaction_day });
+        context.touch(Touched::Policy);
+        users::assign(context, UserId::ROOT)?;
+        let (room, end, from) = (RoomId(0), context.system.next_room, Vec::new());
+        context.put(at::MatrixBackfill {}, &MatrixBackfillRow { room, end, from });
+        continue_backfill(context)?;
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Does one step of the backfill, if it is running.
+pub(crate) fn continue_backfill<V: View>(context: &mut Context<'_, V>) -> Result<(), Fatal> {
+    let Some(mut task) = context.read().row(at::MatrixBackfill {})? else {
+        return Ok(());
+    };
+    let mut writes = 0;
+    while writes < STEP_WRITES_MAX {
+        let rows = next_rows(context, &task)?;
+        for (key, value) in &rows {
+            writes += backfill_row(context, key, value)?;
+        }
+        if let Some((last, _)) = rows.last() {
+            task.from = successor(last);
+            continue;
+        }
+        let [from, to] = [RoomId(task.room.0 + 1), task.end].map(|room| at::Room { room }.encode(context.space));
+        let Some((key, value)) = context.state.scan(&from, &to, false, 1)?.pop() else {
+            context.delete_invisible(at::MatrixBackfill {});
+            return Ok(());
+        };
+        (task.room, task.from) = (at::Room::decode(&key)?.room, Vec::new());
+        writes += backfill_row(context, &key, &value)?;
+    }
+    context.put_invisible(at::MatrixBackfill {}, &task);
+    Ok(())
+}
+
+/// Returns the next rows of the task's room, or the next users.
+fn next_rows<V: View>(context: &Context<'_, V>, task: &MatrixBackfillRow) -> Result<Vec<(Vec<u8>, Vec<u8>)>, Fatal> {
+    // The groups are in the order of their keys.
+    let groups = match task.room {
+        RoomId(0) => vec![KeyGroup::all::<at::User>()],
+        room => vec![
+            KeyGroup::of::<at::Member>(room),
+            KeyGroup::of::<at::Ban>(room),
+            KeyGroup::of::<at::Invitation>(room),
+            KeyGroup::of::<at::Reacted>(room),
+        ],
+    };
+    for range in groups.iter().map(|group| group.range(context.space)) {
+        let rows = context.state.scan((&task.from).max(&range.start), &range.end, false, ROWS_AT_ONCE)?;
+        if !rows.is_empty() {
+            return Ok(rows);
+        }
+    }
+    Ok(Vec::new())
+}
+
+/// Writes what is missing for one native row, and returns roughly how many events that are.
+fn backfill_row<V: View>(context: &mut Context<'_, V>, key: &[u8], value: &[u8]) -> Result<usize, Fatal> {
+    match Key::decode(key).map(|(_, key)| key) {
+        Some(Key::User(at::User { user })) => users::assign(context, user)?,
+        Some(Key::Room(at::Room { room })) => {
+            at_creation(Timeline::create(context, room))?.begin_native_room(&Row::from_bytes(value)?)?;
+            return Ok(10);
+        }
+        Some(Key::Member(at::Member { room, .. })) => {
+            let member = MemberRow::from_bytes(value)?;
+            let read = ReadState::of(&context.read().tail(room)?, &member).read;
+            let mut timeline = at_creation(Timeline::require(context, room)?)?;
+            timeline.at_ms = member.joined_at_ms;
+            timeline.mirror_member(member.user)?;
+            if read > member.joined_seq {
+                timeline.mirror_receipt(member.user, None, read)?;
+            }
+        }
+        Some(Key::Ban(at::Ban { room, user }) | Key::Invitation(at::Invitation { room, user })) => {
+            at_creation(Timeline::require(context, room)?)?.mirror_member(user)?;
+        }
+        Some(Key::Reacted(own @ at::Reacted { room, seq, .. })) => {
+            let read = context.read();
+            let (message, keys) = (read.require(at::Message { room, seq })?, reactions::keys_of(&read, own)?);
+            let mut timeline = Timeline::require(context, room)?;
+            (timeline.rev, timeline.at_ms) = (message.head.created_rev, message.sent_at_ms);
+            keys.iter().try_for_each(|key| timeline.mirror_reaction(own, key, true))?;
+            return Ok(keys.len().max(1));
+        }
+        _ => return Err(Fatal::Corrupt(format!("malformed key: {key:02x?}"))),
+    }
+    Ok(1)
+}
+
+/// Makes the timeline write its events as the room's creator did, in the revision that created the room.
+fn at_creation<'c, 'a, V: View>(mut timeline: Timeline<'c, 'a, V>) -> Result<Timeline<'c, 'a, V>, Fatal> {
+    let read = timeline.context.read();
+    let row = read.room(timeline.room)?;
+    timeline.rev = read.require(at::RoomName { name: &row.name })?.created_rev;
+    (timeline.at_ms, timeline.sender) = (row.created_at_ms, row.created_by);
+    Ok(timeline)
+}
+
+/// Asks whether the Matrix API is enabled.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub struct GetMatrix {}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct MatrixStatus {
+    /// `None` until the API is enabled.
+    pub server_name: Option<String>,
+    /// The number of the room that the backfill has reached. `None` if it is not running.
+    pub backfill_at: Option<RoomId>,
+}
+
+impl TypedQuery for GetMatrix {
+    type Answer = MatrixStatus;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, .. }: &QueryContext<'_>) -> Result<MatrixStatus, Stop> {
+        Ok(MatrixStatus {
+            server_name: read.row(at::Matrix {})?.map(|row| row.server_name),
+            backfill_at: read.row(at::MatrixBackfill {})?.map(|task| task.room),
+        })
+    }
+}

@@ -1,0 +1,109 @@
+//! The traces of erased users in the Matrix rows. Their events are redacted, their member events lose the profile, and
+//! their ids are replaced in every content. The room's other state stays, like the title of a native room.
+
+use serde_json::json;
+
+use super::kinds::{MEMBER, REDACTION};
+use super::rows::{AccountDataRow, OriginalRow, RelatedRow, StoredContent, TimelineRow};
+use super::timeline::{Timeline, redacted_content};
+use super::users;
+use crate::engine::apply::Context;
+use crate::engine::keys::{Key, at};
+use crate::engine::read::Reader;
+use crate::engine::rejection::Fatal;
+use crate::engine::rows::Row;
+use crate::engine::view::View;
+use crate::ids::UserId;
+
+/// The erased users who have a Matrix id, each with that id and the one that replaces it.
+pub(crate) struct ErasedIds(Vec<(UserId, String, String)>);
+
+impl ErasedIds {
+    pub(crate) fn read<V: View + ?Sized>(read: &Reader<'_, V>, erased: impl Iterator<Item = UserId>) -> Result<Self, Fatal> {
+        let mut ids = Vec::new();
+        if read.row(at::Matrix {})?.is_some() {
+            for user in erased {
+                ids.push((user, users::id_of(read, user)?, users::anonymous_id(read, user)?));
+            }
+        }
+        Ok(Self(ids))
+    }
+
+    fn has(&self, user: UserId) -> bool {
+        self.0.iter().any(|(erased, ..)| *erased == user)
+    }
+
+    fn is_subject_of(&self, event: &TimelineRow) -> bool {
+        let user = event.state_key.as_deref().and_then(|key| key.parse().ok());
+        event.kind == MEMBER && user.is_some_and(|user| self.has(UserId(user)))
+    }
+
+    pub(crate) fn is_trace(&self, key: Key<'_>, value: &[u8]) -> Result<bool, Fatal> {
+        let has_id = self.0.iter().any(|(_, id, anonymous)| {
+            id != anonymous && value.windows(id.len()).any(|window| window == id.as_bytes())
+        });
+        Ok(match key {
+            Key::Timeline(_) => {
+                let event = TimelineRow::from_bytes(value)?;
+                has_id || self.has(event.sender) || self.is_subject_of(&event)
+            }
+            Key::Original(_) | Key::Related(_) | Key::AccountData(_) => has_id,
+            _ => false,
+        })
+    }
+
+    fn replace_in(&self, content: &mut String) {
+        for (_, id, anonymous) in &self.0 {
+            *content = content.replace(id, anonymous);
+        }
+    }
+
+    /// Changes a row for which [`Self::is_trace`] holds.
+    pub(crate) fn remove<V: View>(&self, context: &mut Context<'_, V>, key: Key<'_>, value: &[u8]) -> Result<(), Fatal> {
+        match key {
+            Key::Timeline(key) => self.erase_event(context, key, Row::from_bytes(value)?)?,
+            Key::Original(key) => {
+                let mut row = OriginalRow::from_bytes(value)?;
+                if let OriginalRow::Event(event) = &mut row {
+                    self.replace_in(&mut event.content);
+                }
+                context.put_invisible(key, &row);
+            }
+            Key::Related(key) => {
+                let mut row = RelatedRow::from_bytes(value)?;
+                self.replace_in(&mut row.content);
+                context.put_invisible(key, &row);
+            }
+            Key::AccountData(key) => {
+                let mut row = AccountDataRow::from_bytes(value)?;
+                self.replace_in(&mut row.content);
+                context.put_invisible(key, &row);
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn erase_event<V: View>(&self, context: &mut Context<'_, V>, key: at::Timeline, mut event: TimelineRow) -> Result<(), Fatal> {
+        let is_own = self.has(event.sender);
+        event.transaction.take_if(|_| is_own);
+        let is_redaction = event.kind == REDACTION && event.state_key.is_none();
+        if self.is_subject_of(&event) || (is_own && is_redaction) {
+            event.content = StoredContent::Inline(redacted_content(&event).to_string());
+        } else if is_own && event.state_key.is_none() && event.redacted_by.is_none() {
+            return Timeline::require(context, key.room)?.redact(key.point, event, &json!({})).map(drop);
+        } else if let StoredContent::Inline(content) = &mut event.content {
+            self.replace_in(content);
+        }
+        context.put_invisible(key, &event);
+        Ok(())
+    }
+}
+
+/// Removes an erased user's id. Its hash stays, so that nobody else gets it.
+pub(crate) fn forget_id<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    if context.read().row(at::MatrixUser { user })?.is_some() {
+        context.delete_invisible(at::MatrixUser { user });
+    }
+    Ok(())
+}

@@ -1,0 +1,158 @@
+//! The points of messages, and the contents that Matrix clients get for native ones.
+
+use serde_json::{Value, json};
+
+use super::ids::{EventId, Point, media_uri};
+use super::rows::OriginalRow;
+use super::{content, users};
+use crate::chat::files::{self, File};
+use crate::chat::history::search;
+use crate::chat::mentions::{self, Mentions};
+use crate::chat::messages::KIND_SYSTEM;
+use crate::engine::keys::{RowKey, at};
+use crate::engine::read::Reader;
+use crate::engine::rejection::Fatal;
+use crate::engine::rows::{MessageHead, MessageRow, RoomTailRow};
+use crate::engine::view::View;
+use crate::ids::{RoomId, Seq};
+
+/// The length of an edit's `body`, which only clients that do not know edits show.
+const EDIT_FALLBACK_BYTES_MAX: usize = 200;
+
+/// Returns the point of a message's first event, or `None` if retention has removed the message.
+pub(super) fn point_of<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, seq: Seq) -> Result<Option<Point>, Fatal> {
+    let mut point = None;
+    read.view.look(&at::Message { room, seq }.encode(read.space), &mut |value| {
+        point = Some(Point::of_message(MessageHead::decode(value)?.created_rev, seq, 0));
+        Ok(())
+    })?;
+    Ok(point)
+}
+
+/// Returns the message that has an event at this point.
+pub(super) fn at_point<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    point: Point,
+) -> Result<Option<(Seq, MessageRow)>, Fatal> {
+    let Some(seq) = point.seq() else { return Ok(None) };
+    let row = read.row(at::Message { room, seq })?;
+    Ok(row.filter(|row| row.head.created_rev == point.rev).map(|row| (seq, row)))
+}
+
+/// Returns the first message that does not end before the point, or the seq after the last message.
+pub(super) fn first_seq_from<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    tail: &RoomTailRow,
+    point: Point,
+) -> Result<Seq, Fatal> {
+    if point == Point::START {
+        return Ok(tail.first_seq);
+    }
+    if point.rev > tail.rev {
+        return Ok(Seq(tail.last_seq.0 + 1));
+    }
+    let first = || search(read, room, tail, |head| head.created_rev >= point.rev);
+    let end = || search(read, room, tail, |head| head.created_rev > point.rev);
+    match point.seq() {
+        Some(Seq(0)) => first(),
+        Some(seq) => Ok(seq.clamp(first()?, end()?)),
+        None => end(),
+    }
+}
+
+/// Returns the number of a message's events.
+pub(super) fn part_count(row: &MessageRow, original: Option<&OriginalRow>) -> Result<usize, Fatal> {
+    match original {
+        Some(OriginalRow::Event(_)) => Ok(1),
+        _ => Ok(files::unpack(&row.files.0)?.len().max(1)),
+    }
+}
+
+/// Returns the content of each event of a native message: one for each file, the first with the text as its caption.
+pub(super) fn native_contents<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    row: &MessageRow,
+    text: &str,
+) -> Result<Vec<Value>, Fatal> {
+    let mut contents = Vec::new();
+    for file in files::unpack(&row.files.0)? {
+        contents.push(file_content(&file, &super::server_name(read)?));
+    }
+    if contents.is_empty() {
+        let is_notice = row.kind == KIND_SYSTEM || row.kind == "call";
+        contents.push(json!({ "msgtype": if is_notice { "m.notice" } else { "m.text" }, "body": text }));
+    } else if !text.is_empty() {
+        contents[0]["body"] = text.into();
+    }
+    contents[0]["m.mentions"] = match Mentions::of_text(row.mentions.0.as_deref()) {
+        Mentions::Nobody => json!({}),
+        Mentions::Room => json!({ "room": true }),
+        Mentions::Users(_) => {
+            let mentioned = mentions::mentioned_users(read, row.mentions.0.as_deref())?;
+            let ids = mentioned.into_iter().map(|user| users::id_of(read, user));
+            json!({ "user_ids": ids.collect::<Result<Vec<_>, _>>()? })
+        }
+    };
+    let id_of = |seq: Option<Seq>| -> Result<Option<String>, Fatal> {
+        let point = seq.map(|seq| point_of(read, room, seq)).transpose()?.flatten();
+        Ok(point.map(|point| EventId::new(room, point).to_string()))
+    };
+    let relation = match (id_of(row.thread.0)?, id_of(row.reply_to)?) {
+        (None, None) => return Ok(contents),
+        (None, Some(target)) => json!({ "m.in_reply_to": { "event_id": target } }),
+        (Some(root), target) => json!({
+            "rel_type": "m.thread",
+            "event_id": root,
+            "is_falling_back": target.is_none(),
+            "m.in_reply_to": { "event_id": target.as_ref().unwrap_or(&root) },
+        }),
+    };
+    for content in &mut contents {
+        content["m.relates_to"] = relation.clone();
+    }
+    Ok(contents)
+}
+
+fn file_content(file: &File, server_name: &str) -> Value {
+    if file.is_removed() {
+        return json!({ "msgtype": "m.notice", "body": "A deleted file" });
+    }
+    let msgtype = match file.media_type.split_once('/') {
+        Some((kind @ ("image" | "video" | "audio"), _)) => format!("m.{kind}"),
+        _ => "m.file".to_owned(),
+    };
+    let mut info = json!({ "mimetype": file.media_type, "size": file.content.bytes });
+    if let Some((width, height)) = file.pixels {
+        (info["w"], info["h"]) = (width.into(), height.into());
+    }
+    let (name, url) = (file.name.as_deref().unwrap_or("file"), media_uri(file.id, server_name));
+    json!({ "msgtype": msgtype, "body": name, "filename": name, "url": url, "info": info })
+}
+
+/// Replaces the text of a content, and removes the formatted form of the earlier text.
+pub(super) fn set_text(content: &mut Value, text: &str) {
+    content::remove(content, &["format", "formatted_body"]);
+    if content["url"].is_string() && !content["filename"].is_string() {
+        content["filename"] = content["body"].take();
+    }
+    content["body"] = match content["filename"].as_str() {
+        Some(name) if text.is_empty() => name.into(),
+        _ => text.into(),
+    };
+}
+
+/// Returns the content of an edit that gives the target this new content.
+pub(super) fn edit_content(target: EventId, mut new_content: Value) -> Value {
+    content::remove(&mut new_content, &["m.relates_to"]);
+    let text = new_content["body"].as_str().unwrap_or_default();
+    json!({
+        "msgtype": "m.text",
+        "body": format!("* {}", &text[..text.floor_char_boundary(EDIT_FALLBACK_BYTES_MAX)]),
+        "m.mentions": {},
+        "m.new_content": new_content,
+        "m.relates_to": { "rel_type": "m.replace", "event_id": target.to_string() },
+    })
+}

@@ -1,0 +1,301 @@
+//! Shows the changes of native commands as Matrix events. Until Matrix is enabled, each function only reads one row.
+
+use serde_json::{Value, json};
+
+use super::ids::{EventId, Point};
+use super::kinds::{CREATE, HISTORY_VISIBILITY, JOIN_RULES, MESSAGE, NAME, PINNED_EVENTS, POWER_LEVELS, REACTION, ROOM_VERSION};
+use super::rows::{Deletion, Membership, OriginalRow, PublishedRow, Relation, scan, scan_group};
+use super::timeline::{Timeline, state_content};
+use super::{content, directory, levels, messages, users};
+use crate::chat::{pins, reactions};
+use crate::engine::apply::{Context, timers};
+use crate::engine::keys::{Expiring, KeyGroup, at};
+use crate::engine::rejection::Fatal;
+use crate::engine::rows::{MessageRow, RoomRow, UserRoomRow};
+use crate::engine::view::View;
+use crate::entity::{Role, RoomKind};
+use crate::feeds::journal::Touched;
+use crate::ids::{Revision, RoomId, Seq, UserId};
+
+/// The maximum number of rooms that are told of a new profile. The user's other rooms keep the earlier one.
+const PROFILE_ROOMS_MAX: usize = 1000;
+/// The maximum number of owners and moderators that a native room's power levels list. Further ones keep their rights.
+const LISTED_USERS_MAX: usize = 1000;
+/// The maximum number of events that one step of retention reads. The next step goes on from there.
+const TRIMMED_EVENTS_MAX: usize = 10_000;
+
+/// Returns the room's timeline, unless a Matrix command is running or the room has none.
+pub(super) fn open<'c, 'a, V: View>(context: &'c mut Context<'a, V>, room: RoomId) -> Result<Option<Timeline<'c, 'a, V>>, Fatal> {
+    match context.mirrors_to_matrix {
+        true => Timeline::open(context, room),
+        false => Ok(None),
+    }
+}
+
+pub(crate) fn room_created<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    mut members: impl Iterator<Item = UserId>,
+) -> Result<(), Fatal> {
+    if !context.mirrors_to_matrix || context.read().row(at::Matrix {})?.is_none() {
+        return Ok(());
+    }
+    let row = context.read().room(room)?;
+    let mut timeline = Timeline::create(context, room);
+    timeline.begin_native_room(&row)?;
+    members.try_for_each(|user| timeline.mirror_member(user))
+}
+
+/// Call it after the room's row has changed from `before` to `after`.
+pub(crate) fn room_changed<V: View>(context: &mut Context<'_, V>, room: RoomId, before: &RoomRow, after: &RoomRow) -> Result<(), Fatal> {
+    let is_native = !context.read().require(at::RoomName { name: &after.name })?.is_matrix.0;
+    if is_native && before.is_open() != after.is_open() && context.read().row(at::MatrixRoom { room })?.is_some() {
+        publish_if_open(context, room, after);
+    }
+    let Some(mut timeline) = open(context, room)? else { return Ok(()) };
+    if before.title != after.title {
+        timeline.put_state(NAME, "", &json!({ "name": shown_name(after, is_native) }))?;
+    }
+    if before.join != after.join {
+        timeline.put_state(JOIN_RULES, "", &join_rules(after))?;
+    }
+    if is_native && before.posting != after.posting {
+        let users = state_content(&timeline.context.read(), room, POWER_LEVELS)?["users"].take();
+        timeline.put_state(POWER_LEVELS, "", &levels::of_native_room(after, &users))?;
+    }
+    Ok(())
+}
+
+/// Call it before the room's rows are deleted. The mark stays, so that `/sync` can show the deletion as a leave.
+pub(crate) fn room_deleted<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
+    let Some(mut timeline) = Timeline::open(context, room)? else { return Ok(()) };
+    let (rev, at_ms) = (timeline.rev, timeline.at_ms);
+    timeline.row.deleted = Some(Deletion { rev, at_ms });
+    timeline.store(Touched::Timeline { room });
+    directory::delete_aliases(context, room)
+}
+
+/// Call it after a change of the user's membership, role, invitation or ban.
+pub(crate) fn member_changed<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
+    match context.read().row(at::MatrixRoom { room })? {
+        Some(row) if row.deleted.is_some() => {
+            context.touch(Touched::MatrixMember { room, user, is_joined: false });
+            Ok(())
+        }
+        _ => open(context, room)?.map_or(Ok(()), |mut timeline| timeline.mirror_member(user)),
+    }
+}
+
+/// Handles the timer of a ban. The ban may have been lifted or replaced since.
+pub(crate) fn ban_expired<V: View>(context: &mut Context<'_, V>, at_ms: u64, room: RoomId, user: UserId) -> Result<(), Fatal> {
+    let what = Expiring::Ban(room, user);
+    context.delete_invisible(at::Expiry { at_ms, what });
+    open(context, room)?.map_or(Ok(()), |mut timeline| timeline.mirror_member(user))
+}
+
+/// Call it after a change of the user's display name or avatar.
+pub(crate) fn profile_changed<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    let read = context.read();
+    if read.row(at::Matrix {})?.is_none() {
+        return Ok(());
+    }
+    let (profile, group) = (users::profile(&read, user)?, KeyGroup::of::<at::UserRoom>(user));
+    for room in scan_group(&read, &group, PROFILE_ROOMS_MAX, |_, row: UserRoomRow| Ok(row.room))? {
+        if let Some(mut timeline) = Timeline::open(context, room)? {
+            timeline.sender = user;
+            timeline.put_member(user, Membership::Join, profile.clone())?;
+        }
+    }
+    Ok(())
+}
+
+/// Call it before `after` replaces a message's row. The edit has the author as its sender, or clients would ignore it.
+pub(crate) fn before_edit<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq, after: &MessageRow) -> Result<(), Fatal> {
+    let (Some(mut timeline), Some(text)) = (open(context, room)?, &after.text) else {
+        return Ok(());
+    };
+    let read = timeline.context.read();
+    let before = read.require(at::Message { room, seq })?;
+    // Clients may have read any state of a streaming message, so its end is always an edit.
+    if before.text == after.text && before.streaming == after.streaming {
+        return Ok(());
+    }
+    let original = read.row(at::Original { room, seq })?;
+    let new_content = match &original {
+        Some(OriginalRow::Event(event)) => {
+            let mut content = content::parse(&event.content);
+            messages::set_text(&mut content, text);
+            content
+        }
+        _ => messages::native_contents(&read, room, after, text)?.swap_remove(0),
+    };
+    if original.is_none() {
+        keep_original_text(timeline.context, room, seq, before);
+    }
+    let target = EventId::new(room, Point::of_message(after.head.created_rev, seq, 0));
+    timeline.sender = after.sender;
+    timeline.add_related(MESSAGE, seq, Relation::Edit, &messages::edit_content(target, new_content))?;
+    Ok(())
+}
+
+/// Keeps the text that a native message's event has had so far.
+pub(super) fn keep_original_text<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq, row: MessageRow) {
+    context.put_invisible(at::Original { room, seq }, &OriginalRow::Text(row.text.unwrap_or_default()));
+}
+
+/// Call it before a message's content is removed.
+pub(crate) fn before_redaction<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq) -> Result<(), Fatal> {
+    let Some(mut timeline) = open(context, room)? else { return Ok(()) };
+    let read = timeline.context.read();
+    let row = read.require(at::Message { room, seq })?;
+    if row.text.is_some() {
+        for part in 0..messages::part_count(&row, read.row(at::Original { room, seq })?.as_ref())? {
+            timeline.add_redaction(Point::of_message(row.head.created_rev, seq, part), &json!({}))?;
+        }
+    }
+    Ok(())
+}
+
+pub(crate) fn reaction_changed<V: View>(context: &mut Context<'_, V>, own: at::Reacted, key: &str, there: bool) -> Result<(), Fatal> {
+    open(context, own.room)?.map_or(Ok(()), |mut timeline| timeline.mirror_reaction(own, key, there))
+}
+
+pub(crate) fn pins_changed<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
+    open(context, room)?.map_or(Ok(()), |mut timeline| timeline.mirror_pins())
+}
+
+/// Call it after the caller has read the room, or one of its threads, up to `seq`.
+pub(crate) fn message_read<V: View>(context: &mut Context<'_, V>, room: RoomId, thread: Option<Seq>, seq: Seq) -> Result<(), Fatal> {
+    let user = context.caller.id;
+    open(context, room)?.map_or(Ok(()), |mut timeline| timeline.mirror_receipt(user, thread, seq))
+}
+
+/// Removes the events before the revision, except the state. Retention calls it.
+pub(crate) fn trim<V: View>(context: &mut Context<'_, V>, room: RoomId, before: Revision) -> Result<(), Fatal> {
+    let Some(mut timeline) = Timeline::open(context, room)? else { return Ok(()) };
+    let [from, to] = [timeline.row.trimmed_to, Point::before(before)].map(|point| at::Timeline { room, point });
+    for (key, event) in scan(&timeline.context.read(), from..to, false, TRIMMED_EVENTS_MAX)? {
+        timeline.row.trimmed_to = key.point.next();
+        if event.state_key.is_none() {
+            timeline.context.delete_invisible(key);
+        }
+    }
+    timeline.context.put_invisible(at::MatrixRoom { room }, &timeline.row);
+    Ok(())
+}
+
+/// An untitled native room shows its name. A room without a name is shown with the names of its members.
+fn shown_name(room: &RoomRow, is_native: bool) -> &str {
+    let untitled = if is_native && room.kind != RoomKind::Direct { &room.name } else { "" };
+    room.title.as_deref().unwrap_or(untitled)
+}
+
+fn join_rules(room: &RoomRow) -> Value {
+    json!({ "join_rule": if room.is_open() { "public" } else { "invite" } })
+}
+
+/// A native room is in the directory of both APIs if anybody may join it.
+fn publish_if_open<V: View>(context: &mut Context<'_, V>, room: RoomId, row: &RoomRow) {
+    match row.is_open() {
+        true => context.put_invisible(at::Published { room }, &PublishedRow {}),
+        false => context.delete_invisible(at::Published { room }),
+    }
+}
+
+impl<V: View> Timeline<'_, '_, V> {
+    /// Writes the state of a native room, without its members.
+    pub(super) fn begin_native_room(&mut self, row: &RoomRow) -> Result<(), Fatal> {
+        users::assign(self.context, self.sender)?;
+        let creator = users::id_of(&self.context.read(), self.sender)?;
+        self.put_state(CREATE, "", &json!({ "creator": creator, "room_version": ROOM_VERSION }))?;
+        self.put_state(POWER_LEVELS, "", &levels::of_native_room(row, &json!({})))?;
+        self.put_state(JOIN_RULES, "", &join_rules(row))?;
+        let visibility = if row.kind == RoomKind::Public { "world_readable" } else { "shared" };
+        self.put_state(HISTORY_VISIBILITY, "", &json!({ "history_visibility": visibility }))?;
+        if !shown_name(row, true).is_empty() {
+            self.put_state(NAME, "", &json!({ "name": shown_name(row, true) }))?;
+        }
+        if !pins::pins(&self.context.read(), self.room)?.is_empty() {
+            self.mirror_pins()?;
+        }
+        publish_if_open(self.context, self.room, row);
+        Ok(())
+    }
+
+    /// Makes the user's member event and power level agree with the native rows.
+    pub(super) fn mirror_member(&mut self, user: UserId) -> Result<(), Fatal> {
+        users::assign(self.context, user)?;
+        let (room, read) = (self.room, self.context.read());
+        let Some(account) = read.row(at::User { user })? else { return Ok(()) };
+        let is_matrix = read.require(at::RoomName { name: &read.room(room)?.name })?.is_matrix.0;
+        let role = read.member(room, user, &account.name)?.map(|member| member.role);
+        let ban = read.row(at::Ban { room, user })?;
+        let ban = ban.filter(|ban| ban.expires_ms.is_none_or(|end| end > self.context.now_ms()));
+        let (membership, content) = match (role, &ban, read.row(at::Invitation { room, user })?) {
+            (Some(_), _, _) => (Membership::Join, users::profile(&read, user)?),
+            (_, Some(ban), _) => (Membership::Ban, ban.reason.as_ref().map_or(json!({}), |it| json!({ "reason": it }))),
+            (_, _, Some(_)) => (Membership::Invite, users::profile(&read, user)?),
+            _ => (Membership::Leave, json!({})),
+        };
+        let before = read.row(at::MatrixMember { user, room })?;
+        if before.map_or(Membership::Leave, |row| row.membership) != membership {
+            let actor = self.sender;
+            self.sender = if membership == Membership::Join { user } else { actor };
+            self.put_member(user, membership, content)?;
+            self.sender = actor;
+        }
+        if let Some(end_ms) = ban.and_then(|ban| ban.expires_ms) {
+            timers::set_invisible(self.context, end_ms, Expiring::Ban(room, user))?;
+        }
+        // In a Matrix room, a level outlives the membership.
+        match role {
+            Some(role) if !(is_matrix && account.is_guest.0) => self.mirror_role(user, role, is_matrix),
+            None if !is_matrix => self.mirror_role(user, Role::Member, is_matrix),
+            _ => Ok(()),
+        }
+    }
+
+    fn mirror_role(&mut self, user: UserId, role: Role, is_matrix: bool) -> Result<(), Fatal> {
+        let read = self.context.read();
+        let (id, mut content) = (users::id_of(&read, user)?, state_content(&read, self.room, POWER_LEVELS)?);
+        if levels::role_of(&content["users"][&id]) == role {
+            return Ok(());
+        }
+        let mut listed = content["users"].as_object().cloned().unwrap_or_default();
+        listed.remove(&id);
+        if is_matrix || (role != Role::Member && listed.len() < LISTED_USERS_MAX) {
+            listed.insert(id, levels::level_of(role).into());
+        }
+        content["users"] = listed.into();
+        self.put_state(POWER_LEVELS, "", &content).map(drop)
+    }
+
+    pub(super) fn mirror_reaction(&mut self, own: at::Reacted, key: &str, there: bool) -> Result<(), Fatal> {
+        let (at::Reacted { room, seq, user }, read) = (own, self.context.read());
+        let annotations = read.row(at::Annotations { room, seq, user })?.unwrap_or_default();
+        let found = annotations.0.iter().find(|(other, _)| reactions::is_same(other, key));
+        match (found, messages::point_of(&read, room, seq)?) {
+            (Some(&(_, point)), _) if !there => {
+                let event = read.require(at::Timeline { room, point })?;
+                self.redact(point, event, &json!({}))?;
+            }
+            (None, Some(target)) if there => {
+                let event_id = EventId::new(room, target).to_string();
+                let content = json!({ "m.relates_to": { "rel_type": "m.annotation", "event_id": event_id, "key": key } });
+                self.sender = user;
+                self.add_related(REACTION, seq, Relation::Annotation, &content)?;
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn mirror_pins(&mut self) -> Result<(), Fatal> {
+        let (room, read) = (self.room, self.context.read());
+        let mut pinned = Vec::new();
+        for (seq, _) in pins::pins(&read, room)? {
+            pinned.extend(messages::point_of(&read, room, seq)?.map(|point| EventId::new(room, point).to_string()));
+        }
+        self.put_state(PINNED_EVENTS, "", &json!({ "pinned": pinned })).map(drop)
+    }
+}

@@ -1,0 +1,231 @@
+//! Reading for the Matrix API. A request needs many kinds of rows from one state, so there is one query,
+//! [`ReadMatrix`], which passes a [`Snapshot`] to a function. Every method of the snapshot checks the caller's rights.
+
+mod changes;
+mod events;
+mod relations;
+mod room;
+mod state;
+mod unread;
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+pub use self::changes::{Change, FollowChanges, Hint};
+pub use self::events::{Event, EventPage};
+pub use self::room::{OwnMembership, RoomView};
+pub use self::state::StateScope;
+pub use self::unread::UnreadCount;
+use super::kinds::{AVATAR, CANONICAL_ALIAS, CREATE, GUEST_ACCESS, JOIN_RULES, NAME, TOPIC};
+use super::refusal::MatrixRefusal;
+use super::rows::{AccountDataRow, MatrixMemberRow, Membership, PublishedRow, scan_group};
+use super::timeline::state_content;
+use super::{directory, send, users};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::{AuthenticatedCaller, Reader};
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::MemberRow;
+use crate::engine::view::View;
+use crate::ids::{Position, Revision, RoomId, UserId};
+use crate::policy::enforce::{self, Restriction};
+
+/// The maximum number of rooms in the directory. Rooms that were created later are left out.
+const PUBLISHED_ROOMS_MAX: usize = 10_000;
+
+/// A query that answers with the result of a function. The function may run more than once.
+pub struct ReadMatrix<F> {
+    is_long: bool,
+    read: F,
+}
+
+impl<F> ReadMatrix<F> {
+    /// `is_long` says whether the function may read hundreds of rows.
+    pub fn new<T>(is_long: bool, read: F) -> Self
+    where
+        F: Fn(&Snapshot<'_>) -> Result<T, Stop>,
+    {
+        Self { is_long, read }
+    }
+}
+
+impl<T: Send, F: Fn(&Snapshot<'_>) -> Result<T, Stop> + Send> TypedQuery for ReadMatrix<F> {
+    type Answer = T;
+
+    fn may_take_long(&self) -> bool {
+        self.is_long
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<T, Stop> {
+        // The node asks as root for a client that has not signed in. Root is in no room.
+        let who = if who.is_root() { who.clone() } else { super::caller(read, who)? };
+        (self.read)(&Snapshot {
+            read: Reader { view: read.view, space: read.space },
+            position: Position::after(system.epoch, read.space, system.revision),
+            device_id: send::device_id(read, &who)?,
+            who,
+            user_ids: RefCell::default(),
+        })
+    }
+}
+
+/// One state of the store, as one caller may see it.
+pub struct Snapshot<'a> {
+    read: Reader<'a, dyn View + 'a>,
+    who: AuthenticatedCaller,
+    pub position: Position,
+    pub device_id: String,
+    user_ids: RefCell<BTreeMap<UserId, String>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Profile {
+    /// The user's name in `/v1`.
+    pub name: String,
+    /// An object with `displayname` and `avatar_url`.
+    pub fields: Value,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PublicRoom {
+    pub room: RoomId,
+    pub members: u64,
+    pub is_world_readable: bool,
+}
+
+impl Snapshot<'_> {
+    pub fn me(&self) -> UserId {
+        self.who.id
+    }
+
+    /// Returns the caller's name in `/v1`.
+    pub fn my_name(&self) -> &str {
+        &self.who.name
+    }
+
+    pub fn user_id(&self, user: UserId) -> Result<String, Fatal> {
+        if let Some(id) = self.user_ids.borrow().get(&user) {
+            return Ok(id.clone());
+        }
+        let id = users::id_of(&self.read, user)?;
+        self.user_ids.borrow_mut().insert(user, id.clone());
+        Ok(id)
+    }
+
+    /// Returns the id of the user who has this name in `/v1`.
+    pub fn user_id_of_name(&self, name: &str) -> Result<Option<String>, Fatal> {
+        self.read.user_named(name)?.map(|user| self.user_id(user.id)).transpose()
+    }
+
+    /// Returns whether a new user cannot get this id, because somebody has it or had it.
+    pub fn is_user_id_taken(&self, id: &str) -> Result<bool, Fatal> {
+        Ok(users::find(&self.read, id)?.is_some())
+    }
+
+    /// Returns a user's profile, unless the policy hides the user from the caller.
+    pub fn profile(&self, id: &str) -> Result<Option<Profile>, Fatal> {
+        match users::find_named(&self.read, id)? {
+            Some((user, name)) if enforce::may_find(&self.read, &self.who, user)? => {
+                let fields = users::profile(&self.read, user)?;
+                Ok(Some(Profile { name, fields }))
+            }
+            _ => Ok(None),
+        }
+    }
+
+    /// Returns the types and contents of the caller's account data for a room that changed after `since`.
+    pub fn account_data(&self, room: RoomId, since: Revision) -> Result<Vec<(String, String)>, Fatal> {
+        let item = |key: &[u8], row: AccountDataRow| {
+            let kind = at::AccountData::decode(key)?.kind;
+            Ok((row.rev > since).then(|| (kind.to_owned(), row.content)))
+        };
+        let items = scan_group(&self.read, &KeyGroup::of::<at::AccountData>((self.who.id, room)), usize::MAX, item)?;
+        Ok(items.into_iter().flatten().collect())
+    }
+
+    pub fn account_data_item(&self, room: RoomId, kind: &str) -> Result<Option<String>, Fatal> {
+        let user = self.who.id;
+        Ok(self.read.row(at::AccountData { user, room, kind })?.map(|row| row.content))
+    }
+
+    /// Returns every room that the caller has a member event in, also the forgotten and the deleted ones.
+    fn member_rows(&self) -> Result<Vec<(RoomId, MatrixMemberRow)>, Fatal> {
+        let with_room = |key: &[u8], row| Ok((at::MatrixMember::decode(key)?.room, row));
+        scan_group(&self.read, &KeyGroup::of::<at::MatrixMember>(self.who.id), usize::MAX, with_room)
+    }
+
+    pub fn joined_rooms(&self) -> Result<Vec<RoomId>, Fatal> {
+        let mut rooms = Vec::new();
+        for (room, row) in self.member_rows()? {
+            if row.membership == Membership::Join && self.read.require(at::MatrixRoom { room })?.deleted.is_none() {
+                rooms.push(room);
+            }
+        }
+        Ok(rooms)
+    }
+
+    /// Returns the caller's native direct rooms, each with the id of the other member.
+    pub fn native_direct_rooms(&self) -> Result<Vec<(RoomId, String)>, Fatal> {
+        let mut rooms = Vec::new();
+        for (room, _) in self.member_rows()?.into_iter().filter(|(_, row)| row.is_direct) {
+            let members = scan_group(&self.read, &KeyGroup::of::<at::Member>(room), 2, |_, row: MemberRow| Ok(row.user))?;
+            for user in members.into_iter().filter(|user| *user != self.who.id) {
+                rooms.push((room, self.user_id(user)?));
+            }
+        }
+        Ok(rooms)
+    }
+
+    /// Returns the room of an alias, given the part between `#` and the server name.
+    pub fn resolve_alias(&self, alias: &str) -> Result<RoomId, Stop> {
+        match directory::resolve(&self.read, alias)? {
+            Some(room) if enforce::may_find_room(&self.read, &self.who, room, true)? => Ok(room),
+            _ => Err(MatrixRefusal::NoAlias.into()),
+        }
+    }
+
+    pub fn is_published(&self, room: RoomId) -> Result<bool, Fatal> {
+        Ok(self.who.rights.public_rooms && self.read.row(at::Published { room })?.is_some())
+    }
+
+    /// Returns the rooms in the directory, oldest first.
+    pub fn public_rooms(&self) -> Result<Vec<PublicRoom>, Stop> {
+        Restriction::PublicRooms.unless(self.who.rights.public_rooms)?;
+        let room_of = |key: &[u8], _: PublishedRow| Ok(at::Published::decode(key)?.room);
+        let rooms = scan_group(&self.read, &KeyGroup::all::<at::Published>(), PUBLISHED_ROOMS_MAX, room_of)?;
+        let describe = |room| {
+            Ok(PublicRoom {
+                room,
+                members: self.read.tail(room)?.members,
+                is_world_readable: self.read.require(at::MatrixRoom { room })?.world_readable_from.is_some(),
+            })
+        };
+        rooms.into_iter().map(describe).collect()
+    }
+
+    /// Returns the fields of a published room's state that the directory shows, by their names in the directory.
+    pub fn describe(&self, PublicRoom { room, .. }: &PublicRoom) -> Result<BTreeMap<&'static str, String>, Fatal> {
+        let mut shown = BTreeMap::new();
+        for (name, kind, field) in [
+            ("avatar_url", AVATAR, "url"),
+            ("canonical_alias", CANONICAL_ALIAS, "alias"),
+            ("guest_access", GUEST_ACCESS, "guest_access"),
+            ("join_rule", JOIN_RULES, "join_rule"),
+            ("name", NAME, "name"),
+            ("room_type", CREATE, "type"),
+            ("topic", TOPIC, "topic"),
+        ] {
+            let content = state_content(&self.read, *room, kind)?;
+            shown.extend(content[field].as_str().filter(|text| !text.is_empty()).map(|text| (name, text.to_owned())));
+        }
+        Ok(shown)
+    }
+}

@@ -1,0 +1,140 @@
+//! Finds the rooms that have changed for a user. A node follows the journal and gives each sync a [`Hint`], so that quiet
+//! rooms cost no read. Without a hint, the answer comes from lasting rows, so a sync token never expires.
+
+use std::collections::BTreeSet;
+
+use super::Snapshot;
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::Reader;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::view::View;
+use crate::feeds::journal::{self, Touched};
+use crate::ids::{Position, Revision, RoomId, UserId};
+use crate::matrix::refusal::MatrixRefusal;
+use crate::matrix::rows::{AccountDataRow, scan_group};
+
+/// The number of revisions that one query reads from the journal.
+const REVISIONS_MAX: usize = 500;
+
+/// A change that a sync may have to show.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Change {
+    /// A change for all members of the room.
+    Room(RoomId),
+    RoomDeleted(RoomId),
+    /// A change that only this user sees. The room is [`crate::matrix::PutAccountData::GLOBAL`] if it concerns none.
+    Private(UserId, RoomId),
+    /// The user's membership has changed. The flag says whether the user is now a member.
+    Membership(UserId, RoomId, bool),
+    /// A session of the user may have ended.
+    Account(UserId),
+}
+
+impl Change {
+    fn of(touched: Touched) -> Option<Self> {
+        Some(match touched {
+            Touched::Messages { room, .. } | Touched::Timeline { room } => Self::Room(room),
+            Touched::RoomDeleted { room } => Self::RoomDeleted(room),
+            Touched::AccountData { user, room } | Touched::Receipt { user, room } => Self::Private(user, room),
+            Touched::MatrixMember { room, user, is_joined } => Self::Membership(user, room, is_joined),
+            Touched::Session { user } | Touched::User { user } => Self::Account(user),
+            _ => return None,
+        })
+    }
+}
+
+/// The changes after a position, and the position after them.
+type Changes = (Vec<(Revision, Change)>, Position);
+
+fn changes_after<V: View + ?Sized>(read: &Reader<'_, V>, after: Position) -> Result<Option<Changes>, Fatal> {
+    let Some(entries) = journal::after(read.view, read.space, after, REVISIONS_MAX)? else {
+        return Ok(None);
+    };
+    let last = entries.last().map_or(after.revision, |entry| entry.rev);
+    let items = entries.iter().flat_map(|entry| entry.touched.iter().map(|touched| (entry.rev, *touched)));
+    let changes = items.filter_map(|(rev, touched)| Some((rev, Change::of(touched)?)));
+    Ok(Some((changes.collect(), Position::after(after.epoch, after.space, last))))
+}
+
+/// Reads the next changes from the journal. The answer is `None` if the journal does not reach back that far. Root only:
+/// the node asks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct FollowChanges {
+    pub after: Position,
+}
+
+impl FollowChanges {
+    pub fn new(after: Position) -> Self {
+        Self { after }
+    }
+}
+
+impl TypedQuery for FollowChanges {
+    type Answer = Option<Changes>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        MatrixRefusal::OnlyAdmins.unless(who.is_root())?;
+        Ok(changes_after(read, self.after)?)
+    }
+}
+
+/// What a node knows of a user's changes since a sync token.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Hint {
+    /// No other room has changed for the user between the token and `through`.
+    pub rooms: BTreeSet<RoomId>,
+    pub through: Revision,
+}
+
+impl Hint {
+    pub fn new(rooms: BTreeSet<RoomId>, through: Revision) -> Self {
+        Self { rooms, through }
+    }
+}
+
+impl Snapshot<'_> {
+    /// Returns the rooms that may have changed for the caller after `since`.
+    pub fn changed_rooms(&self, since: Revision, hint: Option<&Hint>) -> Result<BTreeSet<RoomId>, Fatal> {
+        let (read, me) = (&self.read, self.who.id);
+        if let Some(Hint { rooms, through }) = hint
+            && let Some((changes, end)) = changes_after(read, Position { revision: since.max(*through), ..self.position })?
+            && end == self.position
+        {
+            let mut rooms = rooms.clone();
+            for (_, change) in changes {
+                match change {
+                    Change::Room(room) | Change::RoomDeleted(room) if !rooms.contains(&room) => {
+                        rooms.extend(read.row(at::MatrixMember { user: me, room })?.map(|_| room));
+                    }
+                    Change::Private(user, room) | Change::Membership(user, room, _) if user == me => drop(rooms.insert(room)),
+                    _ => {}
+                }
+            }
+            return Ok(rooms);
+        }
+        let changed = |key: &[u8], row: AccountDataRow| Ok((row.rev > since).then_some(at::AccountData::decode(key)?.room));
+        let with_data = scan_group(read, &KeyGroup::of::<at::AccountData>(me), usize::MAX, changed)?;
+        let mut rooms: BTreeSet<RoomId> = with_data.into_iter().flatten().collect();
+        for (room, _) in self.member_rows()? {
+            let row = read.require(at::MatrixRoom { room })?;
+            let last = match row.deleted {
+                Some(deletion) => deletion.rev,
+                None => read.tail(room).map(|tail| tail.rev.max(tail.feed_rev.0))?,
+            };
+            rooms.extend((last.max(row.event_rev).max(row.receipt_rev) > since).then_some(room));
+        }
+        Ok(rooms)
+    }
+}

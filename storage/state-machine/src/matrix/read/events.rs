@@ -1,0 +1,247 @@
+//! Reads a room's timeline, by merging its messages with its other events.
+
+use std::ops::Range;
+
+use super::{RoomView, Snapshot};
+use crate::engine::keys::at;
+use crate::engine::rejection::Fatal;
+use crate::engine::rows::MessageRow;
+use crate::ids::{RoomId, Seq, UserId};
+use crate::matrix::ids::{EventId, Point};
+use crate::matrix::kinds::{MEMBER, MESSAGE, MESSAGES, REDACTION};
+use crate::matrix::messages;
+use crate::matrix::rows::{OriginalRow, StoredContent, TimelineRow, Transaction, scan};
+use crate::matrix::timeline::related_key;
+
+/// The maximum number of rows that a page skips because of a filter. The page then ends early.
+const SKIPPED_MAX: usize = 1000;
+/// The maximum number of rows of each kind that are read at once.
+const ROWS_AT_ONCE_MAX: usize = 64;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Event {
+    pub id: EventId,
+    pub sender: String,
+    pub sender_number: UserId,
+    pub at_ms: u64,
+    pub kind: String,
+    pub state_key: Option<String>,
+    /// A JSON object as text.
+    pub content: String,
+    pub redacts: Option<EventId>,
+    /// Only the device that sent the event gets its transaction id.
+    pub transaction_id: Option<String>,
+    pub(super) previous: Option<Point>,
+    /// The redaction, or the revision in which the event's message was redacted.
+    pub(super) redacted_by: Option<Point>,
+    pub(super) may_have_edits: bool,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct EventPage {
+    /// The events, in the order of reading.
+    pub events: Vec<Event>,
+    /// The bound at which the next page begins. `None` if no event follows.
+    pub next: Option<Point>,
+}
+
+enum Stored {
+    Message(Seq, Box<MessageRow>),
+    Other(Box<TimelineRow>),
+}
+
+impl Snapshot<'_> {
+    pub(super) fn new_event(&self, id: EventId, sender: UserId, at_ms: u64, kind: &str) -> Result<Event, Fatal> {
+        Ok(Event {
+            id,
+            sender: self.user_id(sender)?,
+            sender_number: sender,
+            at_ms,
+            kind: kind.to_owned(),
+            state_key: None,
+            content: "{}".to_owned(),
+            redacts: None,
+            transaction_id: None,
+            previous: None,
+            redacted_by: None,
+            may_have_edits: false,
+        })
+    }
+
+    fn own_transaction(&self, sender: UserId, transaction: Option<Transaction>) -> Option<String> {
+        transaction.filter(|it| sender == self.who.id && it.device == self.device_id).map(|it| it.id)
+    }
+
+    /// Converts a row without looking for its content elsewhere.
+    pub(super) fn inline_event(&self, room: RoomId, point: Point, row: TimelineRow) -> Result<Event, Fatal> {
+        let member = row.state_key.as_deref().filter(|_| row.kind == MEMBER).and_then(|key| key.parse().ok());
+        Ok(Event {
+            content: row.inline_content().to_owned(),
+            state_key: member.map(|user| self.user_id(UserId(user))).transpose()?.or(row.state_key),
+            redacts: row.redacts.map(|target| EventId::new(room, target)),
+            transaction_id: self.own_transaction(row.sender, row.transaction),
+            previous: row.previous,
+            redacted_by: row.redacted_by,
+            ..self.new_event(EventId::new(room, point), row.sender, row.at_ms, &row.kind)?
+        })
+    }
+}
+
+impl RoomView<'_> {
+    /// Returns an event, if the caller may read it.
+    pub fn event(&self, point: Point) -> Result<Option<Event>, Fatal> {
+        let (read, room) = (&self.snapshot.read, self.id);
+        let stored = match messages::at_point(read, room, point)? {
+            Some((seq, row)) => Some(Stored::Message(seq, Box::new(row))),
+            None => read.row(at::Timeline { room, point })?.map(Box::new).map(Stored::Other),
+        };
+        let events = stored.filter(|_| self.visible.contains(&point)).map(|stored| self.render(point, stored));
+        Ok(events.transpose()?.into_iter().flatten().find(|event| event.id.point == point))
+    }
+
+    /// Returns the first `limit` events in the range that `is_wanted` accepts, from its end if `backwards`.
+    pub fn events(
+        &self,
+        range: Range<Point>,
+        backwards: bool,
+        limit: usize,
+        is_wanted: &dyn Fn(&Event) -> bool,
+    ) -> Result<EventPage, Fatal> {
+        let mut range = range.start.max(self.visible.start)..range.end.min(self.visible.end);
+        let (mut events, mut skipped) = (Vec::<Event>::new(), 0);
+        let bound = |range: &Range<Point>| if backwards { range.end } else { range.start };
+        loop {
+            // One row more shows whether the page is the last. Another may be a message at the edge of the range.
+            let wanted = (limit - events.len() + 2 + skipped).min(ROWS_AT_ONCE_MAX);
+            let rows = self.rows(&range, backwards, wanted)?;
+            let is_last = rows.len() < wanted;
+            for (point, stored) in rows {
+                let (mut parts, count) = (self.render(point, stored)?, events.len());
+                let row_end = point.seq().map_or(point.next(), |seq| Point::of_message(point.rev, Seq(seq.0 + 1), 0));
+                if backwards {
+                    parts.reverse();
+                }
+                for event in parts.into_iter().filter(|event| range.contains(&event.id.point) && is_wanted(event)) {
+                    if events.len() == limit {
+                        let last = events.last().map(|last| last.id.point);
+                        let next = last.map(|last| if backwards { last } else { last.next() });
+                        return Ok(EventPage { events, next: next.or(Some(bound(&range))) });
+                    }
+                    events.push(event);
+                }
+                skipped += usize::from(events.len() == count);
+                match backwards {
+                    true => range.end = range.end.min(point),
+                    false => range.start = range.start.max(row_end),
+                }
+            }
+            if is_last || skipped >= SKIPPED_MAX {
+                return Ok(EventPage { events, next: (!is_last).then(|| bound(&range)) });
+            }
+        }
+    }
+
+    /// Returns the first `limit` rows in the range, each with the point of its first event.
+    fn rows(&self, range: &Range<Point>, backwards: bool, limit: usize) -> Result<Vec<(Point, Stored)>, Fatal> {
+        let (read, room, mut rows) = (&self.snapshot.read, self.id, Vec::new());
+        if range.is_empty() {
+            return Ok(rows);
+        }
+        let first = messages::first_seq_from(read, room, &self.tail, range.start)?;
+        if first <= self.tail.last_seq {
+            // The range may end among the parts of a message.
+            let end = Seq(messages::first_seq_from(read, room, &self.tail, range.end)?.0 + 1);
+            for (key, row) in scan(read, at::Message { room, seq: first }..at::Message { room, seq: end }, backwards, limit)? {
+                let point = Point::of_message(row.head.created_rev, key.seq, 0);
+                rows.push((point, Stored::Message(key.seq, Box::new(row))));
+            }
+        }
+        if self.row.event_rev >= range.start.rev {
+            let [from, to] = [range.start, range.end].map(|point| at::Timeline { room, point });
+            let others = scan(read, from..to, backwards, limit)?.into_iter();
+            rows.extend(others.map(|(key, row)| (key.point, Stored::Other(Box::new(row)))));
+        }
+        rows.sort_by_key(|(point, _)| *point);
+        if backwards {
+            rows.reverse();
+        }
+        rows.truncate(limit);
+        Ok(rows)
+    }
+
+    fn render(&self, point: Point, stored: Stored) -> Result<Vec<Event>, Fatal> {
+        let (read, room) = (&self.snapshot.read, self.id);
+        let row = match stored {
+            Stored::Message(seq, row) => return self.render_message(seq, *row),
+            Stored::Other(row) => *row,
+        };
+        let StoredContent::Related(seq, relation) = row.content else {
+            return Ok(vec![self.snapshot.inline_event(room, point, row)?]);
+        };
+        let mut event = self.snapshot.inline_event(room, point, row)?;
+        if let Some(related) = read.row(related_key(room, seq, relation, point))? {
+            event.content = related.content;
+        } else if let Some(message) = read.row(at::Message { room, seq })? {
+            event.redacted_by = Some(Point::first_event(message.rev));
+        } else {
+            // Retention has removed the message.
+            return Ok(Vec::new());
+        }
+        Ok(vec![event])
+    }
+
+    fn render_message(&self, seq: Seq, row: MessageRow) -> Result<Vec<Event>, Fatal> {
+        let (read, room) = (&self.snapshot.read, self.id);
+        let id_of = |part| EventId::new(room, Point::of_message(row.head.created_rev, seq, part));
+        let mut event = self.snapshot.new_event(id_of(0), row.sender, row.sent_at_ms, MESSAGE)?;
+        let Some(text) = &row.text else {
+            event.redacted_by = Some(Point::first_event(row.rev));
+            if MESSAGES.contains(&row.kind.as_str()) {
+                event.kind = row.kind;
+            }
+            return Ok(vec![event]);
+        };
+        event.may_have_edits = self.row.event_rev > row.head.created_rev;
+        let contents = match read.row(at::Original { room, seq })? {
+            Some(OriginalRow::Event(sent)) => {
+                event.transaction_id = self.snapshot.own_transaction(row.sender, sent.transaction);
+                event.kind = sent.kind;
+                vec![sent.content]
+            }
+            original => {
+                event.may_have_edits = original.is_some();
+                let text = if let Some(OriginalRow::Text(first)) = &original { first } else { text };
+                messages::native_contents(read, room, &row, text)?.iter().map(ToString::to_string).collect()
+            }
+        };
+        let part = |(part, content)| Event {
+            id: id_of(part),
+            content,
+            may_have_edits: event.may_have_edits && part == 0,
+            ..event.clone()
+        };
+        Ok(contents.into_iter().enumerate().map(part).collect())
+    }
+
+    /// Returns the redaction of an event, or `None` if the event is not redacted.
+    pub fn redaction_of(&self, event: &Event) -> Result<Option<Event>, Fatal> {
+        let Some(point) = event.redacted_by else { return Ok(None) };
+        let (snapshot, room) = (self.snapshot, self.id);
+        let row = snapshot.read.row(at::Timeline { room, point })?;
+        let redaction = match row.filter(|row| row.kind == REDACTION && point < self.visible.end) {
+            Some(row) => snapshot.inline_event(room, point, row)?,
+            // Clients need a redaction even if it is from before Matrix was enabled, or they may not read it.
+            None => snapshot.new_event(EventId::new(room, point), event.sender_number, event.at_ms, REDACTION)?,
+        };
+        Ok(Some(Event { redacts: Some(event.id), ..redaction }))
+    }
+
+    /// Returns the state event that this one replaced.
+    pub fn replaced_by(&self, event: &Event) -> Result<Option<Event>, Fatal> {
+        let (snapshot, room) = (self.snapshot, self.id);
+        let read = |point| snapshot.inline_event(room, point, snapshot.read.require(at::Timeline { room, point })?);
+        event.previous.map(read).transpose()
+    }
+}

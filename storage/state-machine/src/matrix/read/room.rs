@@ -1,0 +1,150 @@
+//! Decides which part of a room the caller may read.
+//!
+//! | caller | Matrix room | native room |
+//! |---|---|---|
+//! | member | from the point that the history visibility gave them | all |
+//! | former member | the same, up to their leave, until they forget the room | nothing |
+//! | other user | since the room is `world_readable` | all, if it is `public` |
+
+use std::ops::Range;
+
+use serde_json::json;
+
+use super::{Event, Snapshot};
+use crate::engine::keys::at;
+use crate::engine::rejection::{Fatal, Stop, split_fatal};
+use crate::engine::rows::RoomTailRow;
+use crate::ids::RoomId;
+use crate::matrix::ids::{EventId, Point};
+use crate::matrix::kinds::{AVATAR, CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, MEMBER, NAME, TOPIC};
+use crate::matrix::refusal::MatrixRefusal;
+use crate::matrix::rows::{MatrixRoomRow, Membership};
+use crate::matrix::timeline::state_event;
+use crate::matrix::{NativeRoom, directory};
+use crate::moderation::bans;
+
+/// A room, as far as the caller may read it.
+pub struct RoomView<'a> {
+    pub(super) snapshot: &'a Snapshot<'a>,
+    pub id: RoomId,
+    /// The points of the events that the caller may read.
+    pub visible: Range<Point>,
+    pub(super) row: MatrixRoomRow,
+    pub(super) tail: RoomTailRow,
+}
+
+/// The caller's relation to a room. The deletion of a room counts as a leave.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct OwnMembership {
+    pub membership: Membership,
+    /// The caller's current member event.
+    pub event: Point,
+    /// The caller's last join.
+    pub joined: Option<Point>,
+    pub is_forgotten: bool,
+    /// Whether this is a native direct room.
+    pub is_direct: bool,
+}
+
+impl Snapshot<'_> {
+    pub fn membership(&self, room: RoomId) -> Result<Option<OwnMembership>, Fatal> {
+        let Some(row) = self.read.row(at::MatrixMember { user: self.who.id, room })? else {
+            return Ok(None);
+        };
+        let is_present = matches!(row.membership, Membership::Join | Membership::Invite);
+        let (membership, event) = match self.read.require(at::MatrixRoom { room })?.deleted {
+            Some(deletion) if is_present => (Membership::Leave, Point::first_event(deletion.rev)),
+            _ => (row.membership, row.event),
+        };
+        Ok(Some(OwnMembership {
+            membership,
+            event,
+            joined: row.stay.map(|stay| stay.joined),
+            is_forgotten: row.is_forgotten,
+            is_direct: row.is_direct,
+        }))
+    }
+
+    /// Returns the caller's current member event, which the caller may always read.
+    pub fn own_member_event(&self, room: RoomId, own: &OwnMembership) -> Result<Event, Fatal> {
+        let Some(deletion) = self.read.require(at::MatrixRoom { room })?.deleted else {
+            let row = self.read.require(at::Timeline { room, point: own.event })?;
+            return self.inline_event(room, own.event, row);
+        };
+        let content = json!({ "membership": own.membership.word(), "reason": "The room was deleted" });
+        let mut event = self.new_event(EventId::new(room, own.event), self.who.id, deletion.at_ms, MEMBER)?;
+        (event.state_key, event.content) = (Some(event.sender.clone()), content.to_string());
+        Ok(event)
+    }
+
+    /// Returns the state that tells an invited caller about the room, or nothing if the caller is not invited.
+    pub fn invite_state(&self, room: RoomId, own: &OwnMembership) -> Result<Vec<Event>, Fatal> {
+        if own.membership != Membership::Invite {
+            return Ok(Vec::new());
+        }
+        let invitation = self.own_member_event(room, own)?;
+        let inviter = invitation.sender_number.to_string();
+        let shown = [CREATE, NAME, AVATAR, TOPIC, JOIN_RULES, CANONICAL_ALIAS, ENCRYPTION].map(|kind| (kind, ""));
+        let mut events = Vec::new();
+        for (kind, key) in shown.into_iter().chain([(MEMBER, inviter.as_str())]) {
+            if let Some((point, row)) = state_event(&self.read, room, kind, key)? {
+                events.push(self.inline_event(room, point, row)?);
+            }
+        }
+        events.push(invitation);
+        Ok(events)
+    }
+
+    /// Returns the room, or refuses if the caller may read nothing of it.
+    pub fn room(&self, room: RoomId) -> Result<RoomView<'_>, Stop> {
+        Ok(self.find_room(room)?.ok_or(MatrixRefusal::NotInRoom)?)
+    }
+
+    /// Returns the room, or `None` if the caller may read nothing of it.
+    pub fn find_room(&self, id: RoomId) -> Result<Option<RoomView<'_>>, Fatal> {
+        let (read, who) = (&self.read, &self.who);
+        let row = read.row(at::MatrixRoom { room: id })?;
+        let Some(row) = row.filter(|row| row.deleted.is_none() && !who.is_root()) else {
+            return Ok(None);
+        };
+        let stay = read.row(at::MatrixMember { user: who.id, room: id })?.and_then(|own| own.stay);
+        let now = Point::after(self.position.revision);
+        let visible = match stay {
+            Some(stay) if stay.left.is_none() => stay.first..now,
+            _ => {
+                let Ok(NativeRoom { name, found }) = split_fatal(NativeRoom::find(read, id))? else {
+                    return Ok(None);
+                };
+                let is_welcome = who.rights.public_rooms && split_fatal(bans::check(read, who, &name, &found))?.is_ok();
+                let own = stay.filter(|_| found.is_matrix.0).and_then(|stay| Some(stay.first..stay.left?.next()));
+                match (row.world_readable_from.filter(|_| is_welcome), own) {
+                    (Some(_), _) if !found.is_matrix.0 => Point::START..now,
+                    (Some(from), Some(own)) if own.end >= from => own.start.min(from)..now,
+                    (Some(from), _) => from..now,
+                    (None, Some(own)) => own,
+                    (None, None) => return Ok(None),
+                }
+            }
+        };
+        let (snapshot, tail) = (self, read.tail(id)?);
+        Ok(Some(RoomView { snapshot, id, visible, row, tail }))
+    }
+}
+
+impl RoomView<'_> {
+    /// Returns the numbers of joined and of invited users.
+    pub fn member_counts(&self) -> (u64, u64) {
+        (self.tail.members, self.row.invited)
+    }
+
+    /// Returns the room's name in `/v1`.
+    pub fn native_name(&self) -> Result<String, Fatal> {
+        Ok(self.snapshot.read.room(self.id)?.name)
+    }
+
+    /// Returns the part of each alias between `#` and the server name.
+    pub fn aliases(&self) -> Result<Vec<String>, Fatal> {
+        directory::aliases_of(&self.snapshot.read, self.id)
+    }
+}

@@ -1,0 +1,97 @@
+//! Reads a room's state at a point, by following each current event back to the events that it replaced.
+
+use std::collections::BTreeSet;
+
+use super::{Event, RoomView};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::rejection::Fatal;
+use crate::ids::UserId;
+use crate::matrix::ids::Point;
+use crate::matrix::kinds::MEMBER;
+use crate::matrix::rows::{RoomStateRow, scan, scan_bytes};
+use crate::matrix::timeline::state_name;
+use crate::matrix::users;
+
+/// A part of a room's state.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum StateScope {
+    All,
+    WithoutMembers,
+    /// The first member events, at most this many.
+    Members(usize),
+    /// The events that were set at this point or later.
+    ChangedFrom(Point),
+}
+
+impl RoomView<'_> {
+    /// Returns a part of the state as it was before the point. The caller gets no state from outside the visible range.
+    pub fn state(&self, scope: StateScope, before: Point) -> Result<Vec<Event>, Fatal> {
+        let (read, room) = (&self.snapshot.read, self.id);
+        let all = KeyGroup::of::<at::RoomState>(room).range(read.space);
+        let [members, after_members] = ['\0', '\u{1}'].map(|end| {
+            let name = &format!("{MEMBER}{end}");
+            at::RoomState { room, name }.encode(read.space)
+        });
+        let current = |keys, limit| scan_bytes(read, keys, false, limit, |_, row: RoomStateRow| Ok(row.event));
+        let (points, from) = match scope {
+            StateScope::All => (current(all, usize::MAX)?, Point::START),
+            StateScope::Members(limit) => (current(members..after_members, limit)?, Point::START),
+            StateScope::WithoutMembers => {
+                let parts = [current(all.start..members, usize::MAX)?, current(after_members..all.end, usize::MAX)?];
+                (parts.concat(), Point::START)
+            }
+            StateScope::ChangedFrom(from) => (self.changed_from(from)?, from),
+        };
+        let mut events = Vec::new();
+        for point in points {
+            events.extend(self.follow_back(point, before)?.filter(|event| event.id.point >= from));
+        }
+        Ok(events)
+    }
+
+    /// Returns the current event of each state that was set at this point or later.
+    fn changed_from(&self, from: Point) -> Result<Vec<Point>, Fatal> {
+        let (read, room) = (&self.snapshot.read, self.id);
+        if !self.has_state_from(from) {
+            return Ok(Vec::new());
+        }
+        let [from, to] = [from, self.visible.end].map(|point| at::StateLog { room, point });
+        let names: BTreeSet<String> = scan(read, from..to, false, usize::MAX)?.into_iter().map(|(_, row)| row.name).collect();
+        names.iter().map(|name| Ok(read.require(at::RoomState { room, name })?.event)).collect()
+    }
+
+    /// Returns whether a state event may have been sent at this point or later.
+    pub fn has_state_from(&self, point: Point) -> bool {
+        self.row.state_rev >= point.rev
+    }
+
+    /// Returns one state event as it was before the point.
+    pub fn state_event(&self, kind: &str, key: &str, before: Point) -> Result<Option<Event>, Fatal> {
+        match kind {
+            MEMBER => users::find(&self.snapshot.read, key)?.map_or(Ok(None), |user| self.member_event(user, before)),
+            _ => self.named_event(&state_name(kind, key), before),
+        }
+    }
+
+    pub fn member_event(&self, user: UserId, before: Point) -> Result<Option<Event>, Fatal> {
+        self.named_event(&state_name(MEMBER, &user.to_string()), before)
+    }
+
+    fn named_event(&self, name: &str, before: Point) -> Result<Option<Event>, Fatal> {
+        let current = self.snapshot.read.row(at::RoomState { room: self.id, name })?;
+        current.map_or(Ok(None), |row| self.follow_back(row.event, before))
+    }
+
+    fn follow_back(&self, mut point: Point, before: Point) -> Result<Option<Event>, Fatal> {
+        let (room, before) = (self.id, before.clamp(self.visible.start, self.visible.end));
+        loop {
+            let row = self.snapshot.read.require(at::Timeline { room, point })?;
+            match row.previous {
+                _ if point < before => return self.snapshot.inline_event(room, point, row).map(Some),
+                Some(previous) => point = previous,
+                None => return Ok(None),
+            }
+        }
+    }
+}

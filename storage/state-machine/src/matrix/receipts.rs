@@ -1,0 +1,133 @@
+//! Read receipts and the fully-read marker. Only a public receipt moves the native read position, which everybody sees.
+
+use bincode::{Decode, Encode};
+use serde_json::json;
+
+use super::ids::{EventId, Point};
+use super::kinds::FULLY_READ;
+use super::refusal::MatrixRefusal;
+use super::rows::Receipt;
+use super::timeline::Timeline;
+use super::{NativeRoom, account_data, content, messages, run_native};
+use crate::chat::receipts::{self, PutReceipts, RECEIPT_BROADCAST_MEMBERS_MAX};
+use crate::chat::threads::{ReadThread, last_reply_through};
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::keys::at;
+use crate::engine::read::Reader;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::view::View;
+use crate::feeds::journal::Touched;
+use crate::ids::{RoomId, Seq, UserId};
+
+/// The maximum number of a member's receipts in a room: one for each thread and type. A new one replaces the oldest.
+const MEMBER_RECEIPTS_MAX: usize = 20;
+/// The thread id of the messages that are in no thread.
+pub(super) const MAIN: &str = "main";
+
+/// Moves the caller's receipts and fully-read marker in one room. A receipt never moves backwards.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[non_exhaustive]
+pub struct PutReadMarkers {
+    pub room: RoomId,
+    pub public: Option<Point>,
+    pub private: Option<Point>,
+    pub fully_read: Option<Point>,
+    /// The thread of the receipts.
+    pub thread: Option<String>,
+}
+
+impl Rules for PutReadMarkers {
+    const PROPERTIES: CommandProperties = super::PROPERTIES;
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        content::check_id("thread_id", self.thread.as_deref().unwrap_or_default())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        super::begin(context)?;
+        let (room, user, read) = (self.room, context.caller.id, context.read());
+        let NativeRoom { name, .. } = NativeRoom::joined(&read, &context.caller, room)?;
+        for point in [self.public, self.private, self.fully_read].into_iter().flatten() {
+            let exists = messages::at_point(&read, room, point)?.is_some() || read.row(at::Timeline { room, point })?.is_some();
+            MatrixRefusal::NoEvent.unless(exists)?;
+        }
+        // The native command must come first, because receipts share a revision and so must not end one.
+        if let Some(point) = self.public {
+            move_native_receipt(context, (room, name), self.thread.as_deref(), point)?;
+        }
+        let mut timeline = Timeline::require(context, room)?;
+        for (point, is_private) in [(self.public, false), (self.private, true)] {
+            if let Some(point) = point {
+                timeline.put_receipt(user, point, is_private, self.thread.clone())?;
+            }
+        }
+        if let Some(point) = self.fully_read {
+            let content = json!({ "event_id": EventId::new(room, point).to_string() });
+            account_data::put(context, room, FULLY_READ, content.to_string())?;
+        }
+        Ok(Applied::new(Changed))
+    }
+}
+
+fn move_native_receipt<V: View>(
+    context: &mut Context<'_, V>,
+    (room, name): (RoomId, String),
+    thread: Option<&str>,
+    point: Point,
+) -> Result<(), Stop> {
+    let read = context.read();
+    let seq = last_seq_through(&read, room, point)?;
+    let Some(root) = thread.filter(|thread| *thread != MAIN) else {
+        let rooms = vec![receipts::Receipt { room: name, delivered: None, read: Some(seq) }];
+        return run_native(context, PutReceipts { rooms, where_possible: false }).map(drop);
+    };
+    if let Some(thread) = EventId::parse_in(room, root).and_then(Point::seq)
+        && let Some(last) = last_reply_through(&read, (room, thread), seq)?
+    {
+        run_native(context, ReadThread { room: name, thread, seq: last.seq })?;
+    }
+    Ok(())
+}
+
+/// Returns the last message that is not after the event at this point, which must exist.
+pub(super) fn last_seq_through<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, point: Point) -> Result<Seq, Fatal> {
+    match point.seq() {
+        Some(seq) => Ok(seq),
+        None => Ok(Seq(messages::first_seq_from(read, room, &read.tail(room)?, point)?.0 - 1)),
+    }
+}
+
+impl<V: View> Timeline<'_, '_, V> {
+    /// Shows that the user has read the room or a thread up to the message `seq`.
+    pub(super) fn mirror_receipt(&mut self, user: UserId, thread: Option<Seq>, seq: Seq) -> Result<(), Fatal> {
+        let (room, read) = (self.room, self.context.read());
+        let root = thread.map(|root| messages::point_of(&read, room, root)).transpose()?;
+        // Retention may have removed the message or the thread's root.
+        let (Some(point), None | Some(Some(_))) = (messages::point_of(&read, room, seq)?, root) else {
+            return Ok(());
+        };
+        let thread = root.flatten().map(|root| EventId::new(room, root).to_string());
+        self.put_receipt(user, point, false, thread)
+    }
+
+    fn put_receipt(&mut self, user: UserId, event: Point, is_private: bool, thread: Option<String>) -> Result<(), Fatal> {
+        let (room, read) = (self.room, self.context.read());
+        let mut row = read.row(at::MatrixReceipts { room, user })?.unwrap_or_default();
+        let is_same = |other: &Receipt| other.is_private == is_private && other.thread == thread;
+        if row.0.iter().any(|other| is_same(other) && other.event >= event) {
+            return Ok(());
+        }
+        let is_shared = !is_private && read.tail(room)?.members <= RECEIPT_BROADCAST_MEMBERS_MAX;
+        row.0.retain(|other| !is_same(other));
+        if row.0.len() >= MEMBER_RECEIPTS_MAX {
+            let is_in_thread = |receipt: &Receipt| receipt.thread.as_ref().is_some_and(|thread| thread != MAIN);
+            row.0.remove(row.0.iter().position(is_in_thread).unwrap_or(0));
+        }
+        let (at_ms, rev) = (self.at_ms, self.rev);
+        row.0.push(Receipt { event, is_private, thread, at_ms, rev });
+        self.context.put_invisible(at::MatrixReceipts { room, user }, &row);
+        self.row.receipt_rev = self.row.receipt_rev.max(rev);
+        self.store(if is_shared { Touched::Timeline { room } } else { Touched::AccountData { user, room } });
+        Ok(())
+    }
+}

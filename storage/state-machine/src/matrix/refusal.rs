@@ -1,0 +1,105 @@
+//! The refusals of the Matrix API.
+
+use bincode::{Decode, Encode};
+
+use super::account_data::USER_DATA_BYTES_MAX;
+use super::directory::ROOM_ALIASES_MAX;
+use super::send::STATE_BYTES_MAX;
+use crate::chat::reactions::KEYS_MAX;
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Code, Stop};
+
+/// One kind of refusal. It is stored, so tags are never reused.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub enum MatrixRefusal {
+    Disabled,
+    OnlyAdmins,
+    OtherServerName,
+    Root,
+    NotInRoom,
+    LevelTooLow,
+    InvalidValue,
+    InvalidLevels,
+    FixedInNativeRoom,
+    FixedState,
+    StateOfOtherUser,
+    StateTooLarge,
+    NoUser,
+    NoEvent,
+    WrongMembership,
+    StillInRoom,
+    DuplicateReaction,
+    TooManyReactions,
+    NoAlias,
+    AliasOfOtherRoom,
+    AliasTaken,
+    TooManyAliases,
+    AccountDataTooLarge,
+}
+
+impl MatrixRefusal {
+    /// Refuses unless `allowed`.
+    pub(crate) fn unless(self, allowed: bool) -> Result<(), Stop> {
+        if allowed { Ok(()) } else { Err(self.into()) }
+    }
+
+    pub(crate) fn code(self) -> Code {
+        match self {
+            Self::OnlyAdmins
+            | Self::Root
+            | Self::NotInRoom
+            | Self::LevelTooLow
+            | Self::FixedInNativeRoom
+            | Self::FixedState
+            | Self::StateOfOtherUser
+            | Self::WrongMembership => Code::Forbidden,
+            Self::Disabled | Self::OtherServerName => Code::Conflict,
+            Self::InvalidValue | Self::StillInRoom | Self::TooManyReactions | Self::TooManyAliases => Code::Invalid,
+            Self::InvalidLevels => Code::BadRequest,
+            Self::StateTooLarge | Self::AccountDataTooLarge => Code::TooLarge,
+            Self::NoUser | Self::NoEvent | Self::NoAlias | Self::AliasOfOtherRoom => Code::NotFound,
+            Self::DuplicateReaction | Self::AliasTaken => Code::AlreadyExists,
+        }
+    }
+
+    pub(crate) fn text(self) -> String {
+        let text = match self {
+            Self::Disabled => "the Matrix API is not enabled",
+            Self::OnlyAdmins => "only admins and root may enable the Matrix API",
+            Self::OtherServerName => "the Matrix API is enabled with another server name, which cannot be changed",
+            Self::Root => "root cannot use the Matrix API: sign in as a user",
+            Self::NotInRoom => "there is no such room, or you are not in it",
+            Self::LevelTooLow => "your power level in the room is too low for this",
+            Self::InvalidValue => "a value in the event is malformed or too long",
+            Self::InvalidLevels => "power levels must be integers, and the keys of `users` must be user ids",
+            Self::FixedInNativeRoom => {
+                "this room was not created through Matrix, so its rules are fixed: it is public or for invited users, \
+                 and its members have the levels 0, 50 or 100"
+            }
+            Self::FixedState => "this state event cannot be replaced or redacted",
+            Self::StateOfOtherUser => "only that user may send a state event whose key is a user id",
+            Self::StateTooLarge => return format!("a room's state may have at most {STATE_BYTES_MAX} bytes"),
+            Self::NoUser => "there is no such user on this server, which does not federate",
+            Self::NoEvent => "there is no such event in the room, or you may not read it",
+            Self::WrongMembership => "the user's membership in the room does not allow this",
+            Self::StillInRoom => "leave the room before you forget it",
+            Self::DuplicateReaction => "you have already reacted to the message with this key",
+            Self::TooManyReactions => return format!("you may react to a message with at most {KEYS_MAX} keys"),
+            Self::NoAlias => "there is no such alias on this server",
+            Self::AliasOfOtherRoom => "an alias does not point to this room",
+            Self::AliasTaken => "the alias is taken",
+            Self::TooManyAliases => return format!("a room may have at most {ROOM_ALIASES_MAX} aliases"),
+            Self::AccountDataTooLarge => {
+                return format!("your account data may have at most {USER_DATA_BYTES_MAX} bytes");
+            }
+        };
+        text.to_owned()
+    }
+}
+
+impl From<MatrixRefusal> for Stop {
+    fn from(refusal: MatrixRefusal) -> Self {
+        Stop::Refused(Refusal::Matrix(refusal))
+    }
+}

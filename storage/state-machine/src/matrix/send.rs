@@ -1,0 +1,215 @@
+//! Sends one event of any type. Each kind of event has a file that stores it and runs its native commands.
+
+mod member;
+mod message;
+mod redaction;
+mod state;
+
+use bincode::{Decode, Encode};
+use serde_json::Value;
+
+pub(super) use self::state::STATE_BYTES_MAX;
+use super::content::{self, EVENT_BYTES_MAX};
+use super::ids::{EventId, Point};
+use super::kinds::{MEMBER, MESSAGE, REDACTION};
+use super::refusal::MatrixRefusal;
+use super::rows::{SentTransactionRow, Transaction};
+use super::{NativeRoom, users};
+use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
+use crate::engine::keys::{KeyGroup, at};
+use crate::engine::read::{AuthenticatedCaller, Reader};
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::rows::StoredResult;
+use crate::engine::view::View;
+use crate::fields;
+use crate::ids::{RoomId, TokenHash};
+
+/// A transaction id is remembered for the rest of its day and the next one, on the replicated clock.
+const DAY_MS: u64 = 24 * 3_600_000;
+/// Begins the device label of a session that a Matrix client has opened. The device id follows.
+const DEVICE_LABEL: &str = "Matrix ";
+
+/// Sends an event as the caller. A repeated transaction id of the same device gets the earlier event.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct SendEvent {
+    pub(super) room: RoomId,
+    pub kind: String,
+    pub(super) state_key: Option<String>,
+    /// A JSON object as text.
+    pub content: String,
+    pub(super) redacts: Option<Point>,
+    pub transaction_id: Option<String>,
+    /// The text of a message or an edit, which checks see and may replace. `None` for other events.
+    pub text: Option<String>,
+    /// For a member event, whether the user must be banned now or must not. A kick and an unban differ only in this.
+    pub expects_ban: Option<bool>,
+}
+
+impl SendEvent {
+    /// Creates an event that is neither state nor a redaction.
+    pub fn new(room: RoomId, kind: &str, content: &Value) -> Self {
+        Self {
+            room,
+            kind: kind.to_owned(),
+            state_key: None,
+            content: content.to_string(),
+            redacts: None,
+            transaction_id: None,
+            text: message::checked_text(kind, content).map(str::to_owned),
+            expects_ban: None,
+        }
+    }
+
+    pub fn state(room: RoomId, kind: &str, key: &str, content: &Value) -> Self {
+        Self {
+            state_key: Some(key.to_owned()),
+            text: None,
+            ..Self::new(room, kind, content)
+        }
+    }
+
+    pub fn redaction(target: EventId, content: &Value) -> Self {
+        Self {
+            redacts: Some(target.point),
+            ..Self::new(target.room, REDACTION, content)
+        }
+    }
+
+    /// Returns the label of the session of a Matrix device.
+    pub fn device_label(device_id: &str) -> String {
+        format!("{DEVICE_LABEL}{device_id}")
+    }
+
+    /// Returns the native name of the room, or `None` if the event was sent before and so needs no check.
+    pub(crate) fn room_to_check<V: View + ?Sized>(
+        &self,
+        read: &Reader<'_, V>,
+        who: &AuthenticatedCaller,
+    ) -> Result<Option<String>, Stop> {
+        if let Some((_, hash)) = self.transaction(read, who)?
+            && find_transaction(read, who.now_ms, hash)?.is_some()
+        {
+            return Ok(None);
+        }
+        Ok(Some(NativeRoom::joined(read, who, self.room)?.name))
+    }
+
+    /// Returns the event's transaction, and the hash of all that identifies it.
+    fn transaction<V: View + ?Sized>(
+        &self,
+        read: &Reader<'_, V>,
+        who: &AuthenticatedCaller,
+    ) -> Result<Option<(Transaction, TokenHash)>, Fatal> {
+        let Some(id) = self.transaction_id.clone() else { return Ok(None) };
+        let (device, target) = (device_id(read, who)?, self.redacts.unwrap_or_default());
+        let hash = users::hash(&format!("{}\0{}\0{target}\0{device}\0{}\0{id}", who.id, self.room, self.kind));
+        Ok(Some((Transaction { device, id }, hash)))
+    }
+}
+
+impl Rules for SendEvent {
+    const PROPERTIES: CommandProperties = super::PROPERTIES;
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        content::check_id("a type", &self.kind)?;
+        content::check_id("a state key", self.state_key.as_deref().unwrap_or_default())?;
+        content::check_id("a transaction id", self.transaction_id.as_deref().unwrap_or_default())?;
+        content::check(&self.content, EVENT_BYTES_MAX, false)?;
+        fields::optional(&self.text, fields::text)?;
+        if self.kind == MESSAGE && self.state_key.is_none() {
+            let content = content::parse(&self.content);
+            if !content["msgtype"].is_string() || !content["body"].is_string() {
+                return Err(Rejection::new(Code::BadRequest, "a message must have the strings `msgtype` and `body`"));
+            }
+        }
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<EventId>, Stop> {
+        super::begin(context)?;
+        let room = self.room;
+        let (transaction, hash) = self.transaction(&context.read(), &context.caller)?.unzip();
+        if let Some(hash) = hash
+            && let Some(point) = find_transaction(&context.read(), context.now_ms(), hash)?
+        {
+            let (answer, replayed) = (EventId::new(room, point), true);
+            return Ok(Applied { answer, replayed });
+        }
+        let point = store(context, self, transaction)?;
+        if let Some(hash) = hash {
+            remember_transaction(context, hash, point)?;
+        }
+        Ok(Applied::new(EventId::new(room, point)))
+    }
+}
+
+impl Idempotent for SendEvent {
+    fn to_record(event: &EventId, _now_ms: u64) -> StoredResult {
+        StoredResult::MatrixEvent(*event)
+    }
+
+    fn replay<V: View>(&self, stored: StoredResult, _now: &mut ReplayContext<'_, V>) -> Result<EventId, Stop> {
+        replay(stored)
+    }
+}
+
+pub(super) fn replay(stored: StoredResult) -> Result<EventId, Stop> {
+    match stored {
+        StoredResult::MatrixEvent(event) => Ok(event),
+        _ => Err(Refusal::KeyUsed.into()),
+    }
+}
+
+/// Authorizes and stores an event.
+pub(super) fn store<V: View>(
+    context: &mut Context<'_, V>,
+    event: SendEvent,
+    transaction: Option<Transaction>,
+) -> Result<Point, Stop> {
+    let content = content::parse(&event.content);
+    if let (MEMBER, Some(user_id)) = (event.kind.as_str(), &event.state_key) {
+        return member::put(context, event.room, user_id, content, event.expects_ban);
+    }
+    let room = NativeRoom::joined(&context.read(), &context.caller, event.room)?;
+    match (&event.state_key, event.redacts) {
+        (Some(key), _) => state::put(context, &room, &event.kind, key, &content),
+        (None, Some(target)) => redaction::send(context, &room, target, &content, transaction),
+        (None, None) => {
+            MatrixRefusal::InvalidValue.unless(event.kind != REDACTION && event.kind != MEMBER)?;
+            message::send(context, &room, &event, content, transaction)
+        }
+    }
+}
+
+/// Returns the id of the caller's device. A session that no Matrix client has opened is a device of its own.
+pub(super) fn device_id<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<String, Fatal> {
+    let Some((token, began)) = who.session else { return Ok(String::new()) };
+    let label = read.require(at::Session { token })?.device;
+    let id = label.as_deref().and_then(|label| label.strip_prefix(DEVICE_LABEL));
+    Ok(id.map_or_else(|| began.to_string(), str::to_owned))
+}
+
+fn find_transaction<V: View + ?Sized>(read: &Reader<'_, V>, now_ms: u64, hash: TokenHash) -> Result<Option<Point>, Fatal> {
+    let today = now_ms / DAY_MS;
+    for day in (today.saturating_sub(1)..=today).rev() {
+        if let Some(row) = read.row(at::SentTransaction { day, hash })? {
+            return Ok(Some(row.event));
+        }
+    }
+    Ok(None)
+}
+
+/// Stores a transaction. The first one of a day deletes those from before yesterday.
+fn remember_transaction<V: View>(context: &mut Context<'_, V>, hash: TokenHash, event: Point) -> Result<(), Fatal> {
+    let (day, mut row) = (context.now_ms() / DAY_MS, context.read().require(at::Matrix {})?);
+    if row.transaction_day < day {
+        let [from, to] = [0, day - 1].map(|day: u64| KeyGroup::of::<at::SentTransaction>(day).range(context.space).start);
+        context.state.delete_range(from, to);
+        row.transaction_day = day;
+        context.put_invisible(at::Matrix {}, &row);
+    }
+    context.put_invisible(at::SentTransaction { day, hash }, &SentTransactionRow { event });
+    Ok(())
+}

@@ -1,0 +1,114 @@
+//! Member events: joining, inviting, leaving, kicking and banning, and a member's profile in one room.
+
+use serde_json::Value;
+
+use crate::chat::invitations::Invite;
+use crate::chat::members::{PutMember, RemoveMember};
+use crate::engine::apply::Context;
+use crate::engine::keys::at;
+use crate::engine::rejection::{Code, Stop};
+use crate::engine::view::View;
+use crate::entity::RoomKind;
+use crate::fields;
+use crate::ids::{RoomId, UserId};
+use crate::matrix::ids::Point;
+use crate::matrix::refusal::MatrixRefusal;
+use crate::matrix::rows::Membership::{self, Ban, Join, Leave};
+use crate::matrix::timeline::Timeline;
+use crate::matrix::{NativeRoom, content, run_native, users};
+use crate::moderation::bans::{BanUser, NewBan};
+use crate::policy::{look_alikes, quota};
+
+/// The maximum size of a member event's content. A list of members reads one for each member.
+const CONTENT_BYTES_MAX: usize = 4 << 10;
+
+pub(super) fn put<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    user_id: &str,
+    mut content: Value,
+    expects_ban: Option<bool>,
+) -> Result<Point, Stop> {
+    let (read, who) = (context.read(), &context.caller);
+    let wanted = content["membership"].as_str().and_then(Membership::parse);
+    let wanted = wanted.ok_or(MatrixRefusal::InvalidValue)?;
+    MatrixRefusal::InvalidValue.unless(content.to_string().len() <= CONTENT_BYTES_MAX)?;
+    let target = users::find_named(&read, user_id)?;
+    let is_self = target.as_ref().is_some_and(|(user, _)| *user == who.id);
+    let NativeRoom { name, found } = match is_self {
+        true => NativeRoom::find(&read, room)?,
+        false => NativeRoom::joined(&read, who, room)?,
+    };
+    // The policy may hide the user, who then seems not to exist.
+    let target = target.map(|(_, name)| read.visible_user(who, &name)).transpose()?.flatten();
+    let (id, user) = match target {
+        Some(target) => (target.id, target.name),
+        None if wanted == Leave => return Err(MatrixRefusal::WrongMembership.into()),
+        None => return Err(MatrixRefusal::NoUser.into()),
+    };
+    let before = read.row(at::MatrixMember { user: id, room })?;
+    let was = before.map_or(Leave, |row| row.membership);
+    MatrixRefusal::WrongMembership.unless(expects_ban.is_none_or(|expected| expected == (was == Ban)))?;
+    set_profile(context, id, wanted, &mut content)?;
+
+    match (was, wanted, is_self) {
+        (Join, Join, true) => quota::charge_messages(context, 1, 0)?,
+        (_, Join, true) => join(context, name, user)?,
+        (Join, Leave, _) if found.kind == RoomKind::Direct => return Err(MatrixRefusal::FixedInNativeRoom.into()),
+        (Join, Leave, _) => drop(run_native(context, RemoveMember { room: name, user })?),
+        (Membership::Invite, Leave, _) => drop(run_native(context, Invite { room: name, user, invited: false })?),
+        (Leave | Ban, Leave, true) => return Ok(before.ok_or(MatrixRefusal::NotInRoom)?.event),
+        (Ban, Leave, false) => drop(run_native(context, BanUser { room: name, user, ban: None })?),
+        (Leave | Ban | Membership::Invite, Membership::Invite, false) => {
+            run_native(context, Invite { room: name, user, invited: true })?;
+            // A repeated invitation is free, so it must not write another event.
+            if let Some(before) = before.filter(|_| was == wanted) {
+                return Ok(before.event);
+            }
+        }
+        (_, Ban, false) => {
+            let reason = content["reason"].as_str().filter(|reason| fields::reason(reason).is_ok());
+            let (until_ms, reason) = (None, reason.map(str::to_owned));
+            run_native(context, BanUser { room: name, user, ban: Some(NewBan { until_ms, reason }) })?;
+        }
+        (Join, _, _) | (_, _, false) => return Err(MatrixRefusal::WrongMembership.into()),
+        _ => return Err(MatrixRefusal::NotInRoom.into()),
+    }
+    let mut timeline = Timeline::require(context, room)?;
+    let point = timeline.put_member(id, wanted, content)?;
+    timeline.mirror_member(id)?;
+    Ok(point)
+}
+
+/// Joins a room. A caller who may not do so learns nothing about the room, unless they are banned from it.
+fn join<V: View>(context: &mut Context<'_, V>, room: String, user: String) -> Result<(), Stop> {
+    match run_native(context, PutMember { room, user, role: None }) {
+        Err(Stop::Refused(refusal)) if refusal.code() != Code::Banned => Err(MatrixRefusal::NotInRoom.into()),
+        joined => joined.map(drop),
+    }
+}
+
+/// Adds the user's profile to the content. Users whom the policy lets change their profile may choose another for a room.
+fn set_profile<V: View>(context: &Context<'_, V>, user: UserId, wanted: Membership, content: &mut Value) -> Result<(), Stop> {
+    let (read, who) = (context.read(), &context.caller);
+    let profile = users::profile(&read, user)?;
+    if wanted != Join || !who.rights.profile {
+        content::remove(content, &["displayname", "avatar_url"]);
+    }
+    for field in ["displayname", "avatar_url"] {
+        match content.get(field) {
+            Some(value) => MatrixRefusal::InvalidValue.unless(value.is_string() || value.is_null())?,
+            None if matches!(wanted, Join | Membership::Invite) && profile[field].is_string() => {
+                content[field] = profile[field].clone();
+            }
+            None => {}
+        }
+    }
+    if let Some(name) = content["displayname"].as_str().filter(|name| profile["displayname"] != *name) {
+        MatrixRefusal::InvalidValue.unless(fields::display_name(name).is_ok())?;
+        if !who.rights.look_alike_names {
+            look_alikes::check(&read, Some(user), None, Some(name))?;
+        }
+    }
+    Ok(())
+}

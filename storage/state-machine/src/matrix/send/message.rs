@@ -1,0 +1,189 @@
+//! Messages, edits, reactions and custom events. Where a native rule would refuse a part of a valid event, such as the
+//! mention of a stranger, the event is kept and only its native form lacks that part.
+
+use serde_json::Value;
+
+use super::SendEvent;
+use crate::accounts::blocks;
+use crate::chat::edits::EditMessage;
+use crate::chat::files::{self, FileId};
+use crate::chat::mentions::{MENTIONS_MAX, Mentions};
+use crate::chat::messages::{NewMessage, SendMessages};
+use crate::chat::reactions::{self, React};
+use crate::engine::apply::{Context, Response};
+use crate::engine::codec::Since;
+use crate::engine::keys::at;
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::rows::MessageRow;
+use crate::engine::view::View;
+use crate::ids::{RoomId, Seq};
+use crate::matrix::content::{self, ID_BYTES_MAX};
+use crate::matrix::ids::{EventId, Point, parse_media_uri};
+use crate::matrix::kinds::{ENCRYPTED, MESSAGE, MESSAGES, REACTION};
+use crate::matrix::levels::Power;
+use crate::matrix::refusal::MatrixRefusal;
+use crate::matrix::rows::{OriginalRow, Relation, SentEvent, Transaction};
+use crate::matrix::timeline::Timeline;
+use crate::matrix::visibility::Floor;
+use crate::matrix::{NativeRoom, messages, mirror, run_native, server_name, users};
+use crate::policy::quota;
+
+const NEW_CONTENT: &str = "m.new_content";
+
+fn relation_of(content: &Value) -> Option<Relation> {
+    let relation = &content["m.relates_to"];
+    Some(match relation["rel_type"].as_str().filter(|_| relation["event_id"].is_string())? {
+        "m.replace" => Relation::Edit,
+        "m.annotation" => Relation::Annotation,
+        _ => Relation::Other,
+    })
+}
+
+/// Returns whether the content is an edit whose new text the server can read.
+fn is_plain_edit(content: &Value) -> bool {
+    relation_of(content) == Some(Relation::Edit) && content[NEW_CONTENT]["body"].is_string()
+}
+
+/// Returns the text that checks see: that of every event which a client shows as a message or an edit.
+pub(super) fn checked_text<'a>(kind: &str, content: &'a Value) -> Option<&'a str> {
+    let shown = if is_plain_edit(content) { &content[NEW_CONTENT] } else { content };
+    MESSAGES.contains(&kind).then(|| shown["body"].as_str().unwrap_or_default())
+}
+
+/// Returns the native text of a content: without the quote that older clients put before a reply, and empty for a file
+/// without a caption.
+fn native_text(content: &Value) -> &str {
+    let body = content["body"].as_str().unwrap_or_default();
+    let is_file = content["msgtype"].is_string() && content["url"].is_string();
+    if is_file && content["filename"].as_str().is_none_or(|name| name == body) {
+        return "";
+    }
+    let is_reply = content["m.relates_to"]["m.in_reply_to"].is_object() && body.starts_with("> ");
+    body.split_once("\n\n").filter(|_| is_reply).map_or(body, |(_, reply)| reply)
+}
+
+pub(super) fn send<V: View>(
+    context: &mut Context<'_, V>,
+    room: &NativeRoom,
+    event: &SendEvent,
+    mut content: Value,
+    transaction: Option<Transaction>,
+) -> Result<Point, Stop> {
+    let (read, kind, id) = (context.read(), event.kind.as_str(), room.found.room);
+    let power = Power::of(&read, &context.caller, &room.found)?;
+    MatrixRefusal::LevelTooLow.unless(power.may_send(kind))?;
+    blocks::check_direct(&read, &context.caller, &room.found)?;
+    if let Some(text) = event.text.as_deref().filter(|text| checked_text(kind, &content) != Some(text)) {
+        if is_plain_edit(&content) {
+            messages::set_text(&mut content[NEW_CONTENT], text);
+        }
+        messages::set_text(&mut content, text);
+    }
+    let (relation, target) = (relation_of(&content), find_message(context, room, &content["m.relates_to"]["event_id"])?);
+    let target = target.filter(|(_, row)| row.text.is_some());
+    let is_own = target.as_ref().is_some_and(|(_, row)| row.sender == context.caller.id);
+    match (kind, relation, &target) {
+        (MESSAGE, Some(Relation::Edit), Some((seq, row))) if is_own && is_plain_edit(&content) => {
+            if read.row(at::Original { room: id, seq: *seq })?.is_none() {
+                mirror::keep_original_text(context, id, *seq, row.clone());
+            }
+            let (room, text) = (room.name.clone(), native_text(&content[NEW_CONTENT]).to_owned());
+            run_native(context, EditMessage { room, seq: *seq, text, mentions: Since(None) })?;
+        }
+        (REACTION, Some(Relation::Annotation), Some((seq, _))) => react(context, room, *seq, &content)?,
+        (ENCRYPTED, Some(_), _) if content["m.relates_to"]["rel_type"] != "m.thread" => {}
+        _ if MESSAGES.contains(&kind) => return send_message(context, room, kind, &power, content, transaction),
+        _ => {}
+    }
+    quota::charge_messages(context, u64::from(!context.has_changed()), event.content.len())?;
+    let mut timeline = Timeline::require(context, id)?.with_transaction(transaction);
+    Ok(match (relation, target) {
+        // Only a plain edit by the author has changed the message.
+        (Some(Relation::Edit), Some((seq, _))) if kind != MESSAGE => timeline.add_related(kind, seq, Relation::Other, &content)?,
+        (Some(relation), Some((seq, _))) => timeline.add_related(kind, seq, relation, &content)?,
+        _ => timeline.add(kind, &content)?,
+    })
+}
+
+/// Returns the message with this event id, if it is in the room and the caller may read it.
+fn find_message<V: View>(context: &Context<'_, V>, room: &NativeRoom, id: &Value) -> Result<Option<(Seq, MessageRow)>, Fatal> {
+    let Some(point) = id.as_str().and_then(|id| EventId::parse_in(room.found.room, id)) else {
+        return Ok(None);
+    };
+    let floor = Floor::of(&context.read(), &context.caller, &room.found)?;
+    Ok(messages::at_point(&context.read(), room.found.room, point)?.filter(|(seq, _)| *seq >= floor.seq))
+}
+
+fn react<V: View>(context: &mut Context<'_, V>, room: &NativeRoom, seq: Seq, content: &Value) -> Result<(), Stop> {
+    let key = content["m.relates_to"]["key"].as_str().filter(|key| key.len() <= ID_BYTES_MAX);
+    let key = key.ok_or(MatrixRefusal::InvalidValue)?.to_owned();
+    let own = at::Annotations { room: room.found.room, seq, user: context.caller.id };
+    let own = context.read().row(own)?.unwrap_or_default().0;
+    MatrixRefusal::DuplicateReaction.unless(!own.iter().any(|(other, _)| reactions::is_same(other, &key)))?;
+    MatrixRefusal::TooManyReactions.unless(own.len() < reactions::KEYS_MAX)?;
+    if reactions::check_key(&key).is_ok() {
+        run_native(context, React { room: room.name.clone(), seq, key, there: true })?;
+    }
+    Ok(())
+}
+
+fn send_message<V: View>(
+    context: &mut Context<'_, V>,
+    room: &NativeRoom,
+    kind: &str,
+    power: &Power,
+    content: Value,
+    transaction: Option<Transaction>,
+) -> Result<Point, Stop> {
+    let (relation, id) = (&content["m.relates_to"], room.found.room);
+    let root = find_message(context, room, &relation["event_id"])?;
+    let thread = root.filter(|(_, root)| relation["rel_type"] == "m.thread" && root.thread.0.is_none());
+    let target = find_message(context, room, &relation["m.in_reply_to"]["event_id"])?;
+    let file = readable_file(context, &content)?;
+    let text = match native_text(&content) {
+        "" if file.is_none() => content["body"].as_str().unwrap_or_default(),
+        text => text,
+    };
+    let mentions = match content["m.mentions"]["room"] == true && thread.is_none() && power.may_mention_room() {
+        true => Mentions::Room,
+        false => mentioned_members(context, id, &content)?,
+    };
+    let message = NewMessage {
+        text: text.to_owned(),
+        kind: (kind != MESSAGE).then(|| kind.to_owned()),
+        reply_to: target.filter(|_| relation["is_falling_back"] != true).map(|(seq, _)| seq),
+        thread: Since(thread.map(|(seq, _)| seq)),
+        mentions: Since(mentions),
+        files: Since(file.into_iter().collect()),
+        ..NewMessage::default()
+    };
+    let (text_bytes, messages) = (message.text.len(), vec![message]);
+    let Response::Sent(sent) = run_native(context, SendMessages { room: room.name.clone(), messages, batch: false })? else {
+        unreachable!("a send that is no batch answers with one message");
+    };
+    let (kind, content) = (kind.to_owned(), content.to_string());
+    quota::charge_messages(context, 0, content.len().saturating_sub(text_bytes))?;
+    let original = OriginalRow::Event(SentEvent { kind, content, transaction });
+    context.put(at::Original { room: id, seq: sent.seq }, &original);
+    Ok(Point::of_message(sent.rev, sent.seq, 0))
+}
+
+/// Returns the upload that a message names. A sticker's picture is used again and again, so it is not attached.
+fn readable_file<V: View>(context: &Context<'_, V>, content: &Value) -> Result<Option<FileId>, Fatal> {
+    let (read, url) = (context.read(), content["url"].as_str().filter(|_| content["msgtype"].is_string()));
+    let Some(url) = url else { return Ok(None) };
+    let Some(file) = parse_media_uri(url, &server_name(&read)?) else { return Ok(None) };
+    Ok(files::may_attach(&read, &context.caller, file)?.then_some(file))
+}
+
+fn mentioned_members<V: View>(context: &Context<'_, V>, room: RoomId, content: &Value) -> Result<Mentions, Fatal> {
+    let (read, mut names) = (context.read(), Vec::new());
+    for id in content::strings(&content["m.mentions"]["user_ids"]).take(MENTIONS_MAX) {
+        if let Some((user, name)) = users::find_named(&read, id)?
+            && read.member(room, user, &name)?.is_some()
+        {
+            names.push(name);
+        }
+    }
+    Ok(if names.is_empty() { Mentions::Nobody } else { Mentions::Users(names) })
+}

@@ -1,0 +1,100 @@
+//! Redactions. Redacting an edit or a reaction also undoes its native form.
+
+use serde_json::{Value, json};
+
+use super::state;
+use crate::chat::edits::{self, RedactMessage};
+use crate::chat::reactions;
+use crate::engine::apply::{Context, RoomAccess};
+use crate::engine::keys::at;
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::view::View;
+use crate::ids::{Revision, RoomId, Seq};
+use crate::matrix::ids::Point;
+use crate::matrix::kinds::{CREATE, ENCRYPTION, HISTORY_VISIBILITY, JOIN_RULES, NAME, POWER_LEVELS};
+use crate::matrix::refusal::MatrixRefusal;
+use crate::matrix::rows::{Relation, StoredContent, Transaction, scan};
+use crate::matrix::timeline::{Timeline, related_key, state_event};
+use crate::matrix::visibility::Floor;
+use crate::matrix::{NativeRoom, messages, run_native};
+use crate::policy::quota;
+
+/// The state events that decide a room's rules. A redaction would change those rules for clients only.
+const RULES: [&str; 5] = [CREATE, ENCRYPTION, HISTORY_VISIBILITY, JOIN_RULES, POWER_LEVELS];
+/// The maximum size of a redaction's content. A redaction is never refused for a quota, so it must be small.
+const CONTENT_BYTES_MAX: usize = 2 << 10;
+
+pub(super) fn send<V: View>(
+    context: &mut Context<'_, V>,
+    room: &NativeRoom,
+    target: Point,
+    content: &Value,
+    transaction: Option<Transaction>,
+) -> Result<Point, Stop> {
+    let (read, who, id) = (context.read(), &context.caller, room.found.room);
+    MatrixRefusal::InvalidValue.unless(content.to_string().len() <= CONTENT_BYTES_MAX)?;
+    MatrixRefusal::NoEvent.unless(target.rev >= Floor::of(&read, who, &room.found)?.rev)?;
+    let access = RoomAccess::of(&read, who, &room.name, &room.found)?;
+    if let Some((seq, row)) = messages::at_point(&read, id, target)? {
+        access.check_redact(row.sender == who.id)?;
+        let parts = messages::part_count(&row, read.row(at::Original { room: id, seq })?.as_ref())?;
+        match row.text {
+            Some(_) => drop(run_native(context, RedactMessage { room: room.name.clone(), seq })?),
+            None => quota::charge_messages(context, 1, 0)?,
+        }
+        let mut timeline = Timeline::require(context, id)?.with_transaction(transaction);
+        let redaction = timeline.add_redaction(target, content)?;
+        for part in (0..parts).map(|part| Point::of_message(target.rev, seq, part)).filter(|part| *part != target) {
+            timeline.add_redaction(part, &json!({}))?;
+        }
+        return Ok(redaction);
+    }
+
+    let event = read.row(at::Timeline { room: id, point: target })?.ok_or(MatrixRefusal::NoEvent)?;
+    access.check_redact(event.sender == who.id)?;
+    MatrixRefusal::FixedState.unless(event.state_key.is_none() || !RULES.contains(&event.kind.as_str()))?;
+    match event.content {
+        StoredContent::Related(seq, Relation::Edit) => undo_edit(context, id, seq, target)?,
+        StoredContent::Related(seq, Relation::Annotation) => {
+            let user = event.sender;
+            let own = read.row(at::Annotations { room: id, seq, user })?.unwrap_or_default();
+            if let Some((key, _)) = own.0.into_iter().find(|(_, point)| *point == target) {
+                reactions::set(context, at::Reacted { room: id, seq, user }, key, false)?;
+            }
+        }
+        _ if state_event(&read, id, NAME, "")?.is_some_and(|(current, _)| current == target) => {
+            state::set_title(context, room, None)?;
+        }
+        // Without this, redactions of redactions would be an unlimited way to write.
+        _ if event.redacts.is_some() || event.redacted_by.is_some() => quota::charge_messages(context, 1, 0)?,
+        _ => {}
+    }
+    let mut timeline = Timeline::require(context, id)?.with_transaction(transaction);
+    Ok(timeline.redact(target, event, content)?)
+}
+
+/// Removes the text of an edit from the message's earlier texts. If it is the newest edit, restores the text before it.
+fn undo_edit<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq, edit: Point) -> Result<(), Fatal> {
+    let read = context.read();
+    let [from, to] = [edit, Point::END].map(|point| related_key(room, seq, Relation::Edit, point));
+    let edits = scan(&read, from..to, false, 2)?;
+    // The message may have been redacted or removed.
+    if edits.first().is_none_or(|(key, _)| key.point != edit) {
+        return Ok(());
+    }
+    let next = edits.get(1).map(|(key, _)| key.point.rev);
+    let text_key = |rev| at::MessageRevision { room, seq, rev };
+    let texts = scan(&read, text_key(edit.rev)..text_key(next.unwrap_or(Revision(u64::MAX))), false, usize::MAX)?;
+    let earlier = scan(&read, text_key(Revision(0))..text_key(edit.rev), true, 1)?.pop();
+    let mut message = read.require(at::Message { room, seq })?;
+    // A streaming message and a call have no earlier texts.
+    let Some((_, earlier)) = earlier else { return Ok(()) };
+    for (key, _) in texts {
+        context.delete_invisible(key);
+    }
+    if next.is_none() {
+        message.text = Some(earlier.text);
+        edits::store_amended(context, room, seq, message)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,146 @@
+//! State events other than members. The name, the pins, the join rule and the power levels also have a native form.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use crate::accounts::blocks;
+use crate::chat::members::{self, PutMember};
+use crate::chat::pins::{self, PinMessage};
+use crate::chat::rooms::UpdateRoom;
+use crate::engine::apply::Context;
+use crate::engine::codec::Since;
+use crate::engine::command::Patch;
+use crate::engine::rejection::Stop;
+use crate::engine::view::View;
+use crate::entity::{Join, Role};
+use crate::fields;
+use crate::ids::Seq;
+use crate::matrix::ids::{EventId, Point};
+use crate::matrix::kinds::{CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, NAME, PINNED_EVENTS, POWER_LEVELS};
+use crate::matrix::levels::{self, Power};
+use crate::matrix::refusal::MatrixRefusal;
+use crate::matrix::timeline::{Timeline, state_event};
+use crate::matrix::visibility::Floor;
+use crate::matrix::{NativeRoom, content, directory, messages, run_native, users};
+use crate::policy::quota;
+
+/// The maximum size of a room's current state without its members, which every new member's sync reads at once.
+pub(in crate::matrix) const STATE_BYTES_MAX: u64 = 2 << 20;
+
+pub(super) fn put<V: View>(
+    context: &mut Context<'_, V>,
+    room: &NativeRoom,
+    kind: &str,
+    key: &str,
+    content: &Value,
+) -> Result<Point, Stop> {
+    let (read, who, id) = (context.read(), &context.caller, room.found.room);
+    let (power, own_id) = (Power::of(&read, who, &room.found)?, users::id_of(&read, who.id)?);
+    MatrixRefusal::FixedState.unless(kind != CREATE)?;
+    MatrixRefusal::LevelTooLow.unless(power.may_set_state(kind))?;
+    MatrixRefusal::StateOfOtherUser.unless(!key.starts_with('@') || key == own_id)?;
+    blocks::check_direct(&read, who, &room.found)?;
+    let (text, current) = (content.to_string(), state_event(&read, id, kind, key)?);
+    if let Some((point, _)) = current.as_ref().filter(|(_, event)| event.inline_content() == text) {
+        return Ok(*point);
+    }
+    match (kind, key) {
+        (NAME, "") => set_title(context, room, content["name"].as_str())?,
+        (JOIN_RULES, "") => set_join_rule(context, room, content)?,
+        (PINNED_EVENTS, "") => set_pins(context, room, content)?,
+        (CANONICAL_ALIAS, "") => directory::check_canonical(&read, id, content)?,
+        (ENCRYPTION, "") => MatrixRefusal::InvalidValue.unless(content["algorithm"].is_string())?,
+        (POWER_LEVELS, "") => {
+            levels::check_form(content)?;
+            if room.found.is_matrix.0 {
+                MatrixRefusal::LevelTooLow.unless(power.may_replace_levels(&own_id, content))?;
+            }
+            set_roles(context, room, &power.levels, content)?;
+        }
+        _ => {}
+    }
+    quota::charge_messages(context, u64::from(!context.has_changed()), text.len())?;
+    // Each event gets its own revision, so that it does not replace power levels that have just been written.
+    context.next_revision();
+    let mut timeline = Timeline::require(context, id)?;
+    let bytes_before = timeline.row.state_bytes;
+    let point = timeline.put_state(kind, key, content)?;
+    MatrixRefusal::StateTooLarge.unless(timeline.row.state_bytes <= STATE_BYTES_MAX.max(bytes_before))?;
+    Ok(point)
+}
+
+/// Sets the native title. A name that is no valid title leaves the room without one.
+pub(super) fn set_title<V: View>(context: &mut Context<'_, V>, room: &NativeRoom, name: Option<&str>) -> Result<(), Stop> {
+    let title = name.filter(|name| !name.is_empty() && fields::title(name).is_ok());
+    let update = UpdateRoom {
+        room: room.name.clone(),
+        title: title.map_or(Patch::Remove, |title| Patch::Set(title.to_owned())),
+        ..UpdateRoom::default()
+    };
+    run_native(context, update).map(drop)
+}
+
+fn set_join_rule<V: View>(context: &mut Context<'_, V>, room: &NativeRoom, content: &Value) -> Result<(), Stop> {
+    let rule = content["join_rule"].as_str().ok_or(MatrixRefusal::InvalidValue)?;
+    MatrixRefusal::FixedInNativeRoom.unless(room.found.is_matrix.0 || matches!(rule, "public" | "invite"))?;
+    let update = UpdateRoom {
+        room: room.name.clone(),
+        join: Since(Patch::Set(if rule == "public" { Join::Open } else { Join::Invite })),
+        ..UpdateRoom::default()
+    };
+    run_native(context, update).map(drop)
+}
+
+/// Pins the listed messages natively, as far as the caller may read them and the native limit allows.
+fn set_pins<V: View>(context: &mut Context<'_, V>, room: &NativeRoom, content: &Value) -> Result<(), Stop> {
+    let (read, id) = (context.read(), room.found.room);
+    let floor = Floor::of(&read, &context.caller, &room.found)?.seq;
+    let (hidden, before): (BTreeSet<Seq>, _) = pins::pins(&read, id)?.iter().map(|(seq, _)| *seq).partition(|seq| *seq < floor);
+    let points = content::strings(&content["pinned"]).filter_map(|event| EventId::parse_in(id, event));
+    let mut after = BTreeSet::new();
+    for point in points.take(pins::PINS_MAX) {
+        let message = messages::at_point(&read, id, point)?;
+        let has_space = hidden.len() + after.len() < pins::PINS_MAX;
+        after.extend(message.filter(|(seq, row)| *seq >= floor && row.text.is_some() && has_space).map(|(seq, _)| seq));
+    }
+    for &seq in before.difference(&after).chain(after.difference(&before)) {
+        let (room, pinned) = (room.name.clone(), after.contains(&seq));
+        run_native(context, PinMessage { room, seq, pinned })?;
+    }
+    Ok(())
+}
+
+/// Gives the members whose levels have changed their new roles. In a native room, nothing else may change.
+fn set_roles<V: View>(context: &mut Context<'_, V>, room: &NativeRoom, before: &Value, after: &Value) -> Result<(), Stop> {
+    let (read, id, is_matrix) = (context.read(), room.found.room, room.found.is_matrix.0);
+    let fields = levels::changed_keys(before, after);
+    MatrixRefusal::FixedInNativeRoom.unless(is_matrix || fields.iter().all(|field| *field == "users"))?;
+    let mut changes = Vec::new();
+    for user_id in levels::changed_keys(&before["users"], &after["users"]) {
+        let (entry, mut member) = (&after["users"][user_id], None);
+        if let Some((user, name)) = users::find_named(&read, user_id)?
+            && read.member(id, user, &name)?.is_some()
+        {
+            member = Some((user, name));
+        }
+        let role = levels::role_of(entry);
+        let is_native_level = entry.is_null() || *entry == levels::level_of(role);
+        MatrixRefusal::FixedInNativeRoom.unless(is_matrix || (is_native_level && member.is_some()))?;
+        if let Some((user, name)) = member {
+            let role = if is_matrix && read.user(user)?.is_guest.0 { Role::Member } else { role };
+            changes.push((user, name, role));
+        }
+    }
+    // The caller's own role changes last, because the other changes need it.
+    changes.sort_by_key(|(user, ..)| *user == context.caller.id);
+    for (_, user, role) in changes {
+        if is_matrix {
+            context.next_revision();
+            members::set_role(context, id, &user, role)?;
+        } else {
+            run_native(context, PutMember { room: room.name.clone(), user, role: Some(role) })?;
+        }
+    }
+    Ok(())
+}

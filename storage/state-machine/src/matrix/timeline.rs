@@ -1,0 +1,292 @@
+//! Writes the events of a room that are not messages, and keeps the indexes of its state and its members.
+
+use serde_json::{Value, json};
+
+use super::content;
+use super::ids::Point;
+use super::kinds::{HISTORY_VISIBILITY, MEMBER, POWER_LEVELS, REACTION, REDACTION};
+use super::rows::{
+    MatrixMemberRow, MatrixRoomRow, Membership, RelatedRow, Relation, RoomStateRow, StateLogRow, Stay, StoredContent,
+    TimelineRow, Transaction, scan,
+};
+use super::{messages, visibility};
+use crate::engine::apply::Context;
+use crate::engine::keys::at;
+use crate::engine::read::Reader;
+use crate::engine::rejection::Fatal;
+use crate::engine::view::View;
+use crate::entity::RoomKind;
+use crate::feeds::journal::Touched;
+use crate::ids::{Revision, RoomId, Seq, UserId};
+
+/// What a state event counts for beside its type, key and content.
+const STATE_OVERHEAD_BYTES: usize = 256;
+
+/// A writer for one room.
+pub(super) struct Timeline<'c, 'a, V: View> {
+    pub(super) context: &'c mut Context<'a, V>,
+    pub(super) room: RoomId,
+    pub(super) row: MatrixRoomRow,
+    /// The revision, time and sender of new events. The revision is an earlier one only in the backfill.
+    pub(super) rev: Revision,
+    pub(super) at_ms: u64,
+    pub(super) sender: UserId,
+    /// The transaction of the next event.
+    pub(super) transaction: Option<Transaction>,
+}
+
+impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
+    /// Begins the timeline of a room that has none.
+    pub(super) fn create(context: &'c mut Context<'a, V>, room: RoomId) -> Self {
+        let row = MatrixRoomRow {
+            shared_from: Some(Point::START),
+            ..MatrixRoomRow::default()
+        };
+        Self::new(context, room, row)
+    }
+
+    /// Returns `None` if Matrix is not enabled, the backfill has not reached the room, or the room is being deleted.
+    pub(super) fn open(context: &'c mut Context<'a, V>, room: RoomId) -> Result<Option<Self>, Fatal> {
+        let row = context.read().row(at::MatrixRoom { room })?;
+        let row = row.filter(|row| row.deleted.is_none());
+        Ok(row.map(|row| Self::new(context, room, row)))
+    }
+
+    /// Opens the timeline of an existing room after the backfill.
+    pub(super) fn require(context: &'c mut Context<'a, V>, room: RoomId) -> Result<Self, Fatal> {
+        let row = context.read().require(at::MatrixRoom { room })?;
+        Ok(Self::new(context, room, row))
+    }
+
+    fn new(context: &'c mut Context<'a, V>, room: RoomId, row: MatrixRoomRow) -> Self {
+        Self {
+            room,
+            row,
+            rev: context.rev,
+            at_ms: context.wall_ms,
+            sender: context.caller.id,
+            transaction: None,
+            context,
+        }
+    }
+
+    pub(super) fn with_transaction(self, transaction: Option<Transaction>) -> Self {
+        Self { transaction, ..self }
+    }
+
+    /// Stores the room's row and records the change in the journal. No client can see the backfill, so it records none.
+    pub(super) fn store(&mut self, change: Touched) {
+        let key = at::MatrixRoom { room: self.room };
+        if self.rev == self.context.rev {
+            self.context.put(key, &self.row);
+            self.context.touch(change);
+        } else {
+            self.context.put_invisible(key, &self.row);
+        }
+    }
+
+    /// Appends an event. `complete` sets the fields that only some events have.
+    fn append(&mut self, kind: &str, content: StoredContent, complete: impl FnOnce(&mut TimelineRow)) -> Result<Point, Fatal> {
+        let (room, mut point) = (self.room, Point::first_event(self.rev));
+        if self.row.event_rev >= self.rev {
+            let [from, to] = [point, Point::after(self.rev)].map(|point| at::Timeline { room, point });
+            let last = scan(&self.context.read(), from..to, true, 1)?.pop();
+            point = last.map_or(point, |(last, _)| last.point.next());
+        }
+        let mut event = TimelineRow {
+            sender: self.sender,
+            at_ms: self.at_ms,
+            kind: kind.to_owned(),
+            content,
+            state_key: None,
+            previous: None,
+            redacts: None,
+            redacted_by: None,
+            transaction: self.transaction.take(),
+        };
+        complete(&mut event);
+        self.context.put_invisible(at::Timeline { room, point }, &event);
+        self.row.event_rev = self.row.event_rev.max(self.rev);
+        self.store(Touched::Timeline { room });
+        Ok(point)
+    }
+
+    pub(super) fn add(&mut self, kind: &str, content: &Value) -> Result<Point, Fatal> {
+        self.append(kind, StoredContent::Inline(content.to_string()), |_| {})
+    }
+
+    /// Appends an event that refers to the message `seq`.
+    pub(super) fn add_related(&mut self, kind: &str, seq: Seq, relation: Relation, content: &Value) -> Result<Point, Fatal> {
+        let point = self.append(kind, StoredContent::Related(seq, relation), |_| {})?;
+        let (key, room) = (content["m.relates_to"]["key"].as_str(), self.room);
+        if let (REACTION, Relation::Annotation, Some(key)) = (kind, relation, key) {
+            let user = self.sender;
+            let mut own = self.context.read().row(at::Annotations { room, seq, user })?.unwrap_or_default();
+            own.0.push((key.to_owned(), point));
+            self.context.put_invisible(at::Annotations { room, seq, user }, &own);
+        }
+        let content = content.to_string();
+        self.context.put_invisible(related_key(room, seq, relation, point), &RelatedRow { content });
+        Ok(point)
+    }
+
+    /// Appends a redaction. The calling code must remove the target's content.
+    pub(super) fn add_redaction(&mut self, target: Point, content: &Value) -> Result<Point, Fatal> {
+        let content = StoredContent::Inline(content.to_string());
+        self.append(REDACTION, content, |event| event.redacts = Some(target))
+    }
+
+    /// Redacts an event that is not a message, and returns the redaction.
+    pub(super) fn redact(&mut self, point: Point, mut event: TimelineRow, content: &Value) -> Result<Point, Fatal> {
+        let (room, redaction) = (self.room, self.add_redaction(point, content)?);
+        if let StoredContent::Related(seq, relation) = event.content {
+            self.context.delete(related_key(room, seq, relation, point));
+            let key = at::Annotations { room, seq, user: event.sender };
+            let mut own = self.context.read().row(key)?.unwrap_or_default();
+            own.0.retain(|(_, other)| *other != point);
+            match own.0.is_empty() {
+                true => self.context.delete(key),
+                false => self.context.put(key, &own),
+            }
+        }
+        let kept = redacted_content(&event).to_string();
+        if let Some(key) = event.state_key.as_deref()
+            && state_event(&self.context.read(), room, &event.kind, key)?.is_some_and(|(current, _)| current == point)
+        {
+            self.count_state(&event.kind, key, Some(event.inline_content()), &kept);
+            self.store(Touched::Timeline { room });
+        }
+        (event.content, event.redacts) = (StoredContent::Inline(kept), None);
+        event.redacted_by.get_or_insert(redaction);
+        self.context.put(at::Timeline { room, point }, &event);
+        Ok(redaction)
+    }
+
+    /// Sets a state event. Returns the current event if it has this content already.
+    pub(super) fn put_state(&mut self, kind: &str, key: &str, content: &Value) -> Result<Point, Fatal> {
+        let (room, text) = (self.room, content.to_string());
+        let before = state_event(&self.context.read(), room, kind, key)?;
+        let before_text = before.as_ref().map(|(_, event)| event.inline_content());
+        if let Some((point, _)) = before.as_ref().filter(|_| before_text == Some(&text)) {
+            return Ok(*point);
+        }
+        self.count_state(kind, key, before_text, &text);
+        let previous = before.as_ref().map(|(point, _)| *point);
+        // The members of a new room and of the backfill get their levels in one event, which nobody has seen yet.
+        if let Some((point, mut event)) = before.filter(|(point, _)| kind == POWER_LEVELS && point.rev >= self.rev) {
+            event.content = StoredContent::Inline(text);
+            self.context.put_invisible(at::Timeline { room, point }, &event);
+            self.store(Touched::Timeline { room });
+            return Ok(point);
+        }
+        self.row.state_rev = self.row.state_rev.max(self.rev);
+        let point = self.append(kind, StoredContent::Inline(text), |event| {
+            (event.state_key, event.previous) = (Some(key.to_owned()), previous);
+        })?;
+        let name = state_name(kind, key);
+        self.context.put_invisible(at::RoomState { room, name: &name }, &RoomStateRow { event: point });
+        self.context.put_invisible(at::StateLog { room, point }, &StateLogRow { name });
+        if (kind, key) == (HISTORY_VISIBILITY, "") {
+            visibility::change(&mut self.row, point, content);
+            self.store(Touched::Timeline { room });
+        }
+        Ok(point)
+    }
+
+    fn count_state(&mut self, kind: &str, key: &str, before: Option<&str>, after: &str) {
+        if kind != MEMBER {
+            let bytes = |content: &str| (STATE_OVERHEAD_BYTES + kind.len() + key.len() + content.len()) as u64;
+            self.row.state_bytes = self.row.state_bytes.saturating_sub(before.map_or(0, bytes)) + bytes(after);
+        }
+    }
+
+    /// Sets a user's member event. The native rows must already show this membership.
+    pub(super) fn put_member(&mut self, user: UserId, membership: Membership, mut content: Value) -> Result<Point, Fatal> {
+        let room = self.room;
+        content["membership"] = membership.word().into();
+        let event = self.put_state(MEMBER, &user.to_string(), &content)?;
+        let read = self.context.read();
+        let before = read.row(at::MatrixMember { user, room })?;
+        if before.is_some_and(|before| before.event == event) {
+            return Ok(event);
+        }
+        let was = |wanted| before.is_some_and(|before| before.membership == wanted);
+        let (is_joined, mut stay) = (membership == Membership::Join, before.and_then(|before| before.stay));
+        if is_joined && !was(Membership::Join) {
+            let invitation = before.filter(|_| was(Membership::Invite) && self.row.shows_since_invitation);
+            let first = self.row.shared_from.or(invitation.map(|row| row.event)).unwrap_or(event);
+            stay = Some(Stay {
+                joined: event,
+                left: None,
+                first,
+                first_seq: messages::first_seq_from(&read, room, &read.tail(room)?, first)?,
+            });
+        }
+        let row = MatrixMemberRow {
+            membership,
+            event,
+            stay: stay.map(|stay| Stay {
+                left: stay.left.or((!is_joined).then_some(event)),
+                ..stay
+            }),
+            is_forgotten: !is_joined && membership != Membership::Invite && before.is_some_and(|row| row.is_forgotten),
+            is_direct: read.room(room)?.kind == RoomKind::Direct,
+        };
+        self.row.invited += u64::from(membership == Membership::Invite);
+        self.row.invited -= u64::from(was(Membership::Invite));
+        self.context.put_invisible(at::MatrixMember { user, room }, &row);
+        if !is_joined {
+            self.context.delete_invisible(at::MatrixReceipts { room, user });
+        }
+        self.store(Touched::MatrixMember { room, user, is_joined });
+        Ok(event)
+    }
+}
+
+impl TimelineRow {
+    /// Returns the content, unless it is in a `Related` row.
+    pub(super) fn inline_content(&self) -> &str {
+        match &self.content {
+            StoredContent::Inline(text) => text,
+            StoredContent::Related(..) => "{}",
+        }
+    }
+}
+
+/// Returns what a redaction leaves of an event. The other events of which something would stay cannot be redacted.
+pub(super) fn redacted_content(event: &TimelineRow) -> Value {
+    match event.kind == MEMBER && event.state_key.is_some() {
+        true => json!({ "membership": content::parse(event.inline_content())["membership"] }),
+        false => json!({}),
+    }
+}
+
+pub(super) fn related_key(room: RoomId, seq: Seq, relation: Relation, point: Point) -> at::Related {
+    let relation = relation as u32;
+    at::Related { room, seq, relation, point }
+}
+
+/// Joins a type and a state key. Neither contains NUL.
+pub(super) fn state_name(kind: &str, key: &str) -> String {
+    format!("{kind}\0{key}")
+}
+
+/// Returns a current state event.
+pub(super) fn state_event<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    kind: &str,
+    key: &str,
+) -> Result<Option<(Point, TimelineRow)>, Fatal> {
+    let name = &state_name(kind, key);
+    let Some(RoomStateRow { event: point }) = read.row(at::RoomState { room, name })? else {
+        return Ok(None);
+    };
+    Ok(Some((point, read.require(at::Timeline { room, point })?)))
+}
+
+/// Returns the content of the current state event with an empty key, or an empty object.
+pub(super) fn state_content<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, kind: &str) -> Result<Value, Fatal> {
+    let event = state_event(read, room, kind, "")?;
+    Ok(content::parse(event.as_ref().map_or("{}", |(_, event)| event.inline_content())))
+}

@@ -1,0 +1,36 @@
+//! Uploads of Matrix clients. The server cannot see which files encrypted messages and custom events name. So an upload
+//! stays, readable by every user who knows its random id, until its sender puts it into a plain message.
+
+use bincode::{Decode, Encode};
+
+use crate::chat::files::{self, FileId};
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::rejection::{Rejection, Stop};
+use crate::engine::view::View;
+
+/// Keeps a file that the caller has just uploaded, although nothing refers to it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct KeepUpload {
+    pub file: FileId,
+}
+
+impl KeepUpload {
+    pub fn new(file: FileId) -> Self {
+        Self { file }
+    }
+}
+
+impl Rules for KeepUpload {
+    const PROPERTIES: CommandProperties = super::PROPERTIES;
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        super::begin(context)?;
+        files::keep(context, self.file)?;
+        Ok(Applied::new(Changed))
+    }
+}

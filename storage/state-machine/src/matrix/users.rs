@@ -1,0 +1,110 @@
+//! User ids. Each is assigned once, survives a rename and a deletion, and is never given to another user.
+
+use blake2::{Blake2b256, Digest};
+use serde_json::{Value, json};
+
+use super::ids::{self, is_user_id_byte, local_part, media_uri};
+use super::rows::{LocalpartRow, MatrixUserRow};
+use crate::engine::apply::Context;
+use crate::engine::keys::at;
+use crate::engine::read::Reader;
+use crate::engine::rejection::Fatal;
+use crate::engine::view::View;
+use crate::ids::{TokenHash, UserId};
+use crate::limits::NAME_BYTES_MAX;
+
+/// Begins the local part of a user who was erased, or was deleted before Matrix was enabled. No name has a slash.
+const DELETED: &str = "deleted/";
+
+pub(super) fn hash(text: &str) -> TokenHash {
+    TokenHash(Blake2b256::digest(text).into())
+}
+
+/// Gives a new user an id, if Matrix is enabled.
+pub(crate) fn user_created<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    match context.read().row(at::Matrix {})? {
+        Some(_) => assign(context, user),
+        None => Ok(()),
+    }
+}
+
+/// Gives an id to a user who has none. A name that Matrix allows is taken as it is, and others are escaped.
+pub(super) fn assign<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    let read = context.read();
+    let (None, Some(name)) = (read.row(at::MatrixUser { user })?, read.name_of(user)?) else {
+        return Ok(());
+    };
+    let mut localpart = escape(&name);
+    // Leave a local part to the user who has exactly that name, even if that user has no id yet.
+    let is_taken = |localpart: &str| -> Result<bool, Fatal> {
+        let named = read.row(at::UserName { name: localpart })?;
+        let assigned = read.row(at::Localpart { hash: hash(localpart) })?;
+        Ok(assigned.is_some() || named.is_some_and(|named| named.user != user))
+    };
+    let base = localpart.clone();
+    for number in user.0.. {
+        if !is_taken(&localpart)? {
+            break;
+        }
+        localpart = format!("{base}.{number}");
+    }
+    context.put_invisible(at::Localpart { hash: hash(&localpart) }, &LocalpartRow { user });
+    let data_bytes = 0;
+    context.put_invisible(at::MatrixUser { user }, &MatrixUserRow { localpart, data_bytes });
+    Ok(())
+}
+
+fn escape(name: &str) -> String {
+    let escape = |byte: u8| match is_user_id_byte(byte) {
+        true => char::from(byte).to_string(),
+        false => format!("={byte:02x}"),
+    };
+    let mut escaped: String = name.to_ascii_lowercase().bytes().map(escape).collect();
+    escaped.truncate(NAME_BYTES_MAX);
+    escaped
+}
+
+pub(super) fn id_of<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<String, Fatal> {
+    match read.row(at::MatrixUser { user })? {
+        Some(row) => Ok(format!("@{}:{}", row.localpart, super::server_name(read)?)),
+        None => anonymous_id(read, user),
+    }
+}
+
+/// Returns the id that the user has after an erasure.
+pub(super) fn anonymous_id<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<String, Fatal> {
+    Ok(format!("@{DELETED}{user}:{}", super::server_name(read)?))
+}
+
+/// Returns the user who has or had this id.
+pub(super) fn find<V: View + ?Sized>(read: &Reader<'_, V>, id: &str) -> Result<Option<UserId>, Fatal> {
+    let Some(localpart) = local_part('@', id, &super::server_name(read)?) else {
+        return Ok(None);
+    };
+    if let Some(number) = localpart.strip_prefix(DELETED) {
+        let Some(user) = ids::number(number).map(UserId) else {
+            return Ok(None);
+        };
+        // Numbers must not be a way to find users.
+        return Ok(read.row(at::MatrixUser { user })?.is_none().then_some(user));
+    }
+    Ok(read.row(at::Localpart { hash: hash(localpart) })?.map(|row| row.user))
+}
+
+/// Returns the user who has this id, with the current name. `None` for a deleted user.
+pub(super) fn find_named<V: View + ?Sized>(read: &Reader<'_, V>, id: &str) -> Result<Option<(UserId, String)>, Fatal> {
+    let Some(user) = find(read, id)? else { return Ok(None) };
+    Ok(read.row(at::User { user })?.map(|row| (user, row.name)))
+}
+
+/// Returns the user's `displayname` and `avatar_url`. Matrix clients cannot show an avatar that is not an upload.
+pub(super) fn profile<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Value, Fatal> {
+    let Some(row) = read.row(at::User { user })? else {
+        return Ok(json!({}));
+    };
+    let mut profile = json!({ "displayname": row.display_name });
+    if let Some(Ok(file)) = row.avatar.0.as_deref().map(str::parse) {
+        profile["avatar_url"] = media_uri(file, &super::server_name(read)?).into();
+    }
+    Ok(profile)
+}
