@@ -11,7 +11,7 @@ from imports import cycles
 
 FOLDER_FILES_MAX = 25
 CYCLE_FILES_MAX = 8
-SERVER_SOURCES = ("api/src/", "api/service/src/", "raft-node/src/")
+SERVER_SOURCES = ("api/src/", "api/service/src/", "api/matrix/src/", "raft-node/src/")
 SOURCE = re.compile(r".*\.(?:rs|ts|js|mjs|py|sh)|cluster-scripts/[\w-]+")
 CODE_FOLDER = re.compile(r"/(?:src|tests?)/")
 # Released programs, aliases for them, generated files, and this list of words.

@@ -8,6 +8,7 @@ mod chat;
 mod cluster;
 mod disk_erasure;
 mod file_store;
+mod matrix;
 
 use std::time::Duration;
 
@@ -23,6 +24,7 @@ pub use self::chat::*;
 pub use self::cluster::*;
 pub use self::disk_erasure::*;
 pub use self::file_store::*;
+pub use self::matrix::*;
 use crate::attempt::{Request, decode};
 use crate::client::Client;
 use crate::error::Error;

@@ -48,7 +48,7 @@ impl Checks {
         let is_message = matches!(
             envelope.command,
             Command::SendMessages(_) | Command::StartStreaming(_) | Command::EditMessage(_) | Command::UpdateMessage(_)
-        );
+        ) || matches!(&envelope.command, Command::SendEvent(event) if event.text.is_some());
         if !is_message || envelope.caller == Caller::Root {
             return false;
         }
@@ -143,6 +143,10 @@ async fn plan(
             question.edited = Some(*seq);
             (room.clone(), Vec::new())
         }
+        Command::SendEvent(event) => {
+            question.event = Some(event.clone());
+            Default::default()
+        }
         _ => return Ok(None),
     };
     question.idempotency_key = envelope.idempotency.as_ref().map(|idempotency| idempotency.key.clone());
@@ -197,6 +201,13 @@ fn describe<'a>(command: &'a mut Command, plan: &CheckPlan) -> (CheckRequest, Ve
             shown.files = edit.files.iter().flatten().map(ToString::to_string).collect();
             (request.event, request.room, request.messages) = (CheckEvent::Edit, edit.room.clone(), vec![shown]);
             texts.extend(&mut edit.text);
+        }
+        Command::SendEvent(event) => {
+            let mut shown = CheckedMessage::default();
+            (shown.text, shown.kind) = (event.text.clone().unwrap_or_default(), Some(event.kind.clone()));
+            shown.attributes = RawValue::from_string(event.content.clone()).ok();
+            (request.room, request.messages) = (plan.room.clone(), vec![shown]);
+            texts.extend(&mut event.text);
         }
         _ => {}
     }

@@ -85,16 +85,8 @@ pub(crate) fn node_id(what: &str, id: u64) -> Result<(), Problem> {
     Ok(())
 }
 
-/// The maximum length of a password. Longer ones add no strength and take longer to hash.
-const PASSWORD_BYTES_MAX: usize = 1024;
-
 pub(crate) fn password(password: &str) -> Result<(), Problem> {
-    if password.is_empty() || password.len() > PASSWORD_BYTES_MAX {
-        return Err(Problem::bad_request(format!(
-            "a password must have 1 to {PASSWORD_BYTES_MAX} bytes"
-        )));
-    }
-    Ok(())
+    Ok(quorate_service::auth::password::check(password)?)
 }
 
 /// The maximum nesting depth of attributes. Many parsers stop at 128 levels, and responses add a few levels. Without

@@ -7,7 +7,7 @@ use futures::StreamExt;
 use futures::future::BoxFuture;
 use http::{HeaderMap, header};
 use quorate_service::Service;
-use quorate_service::admission::budget::{LARGE_BYTES, Share};
+use quorate_service::admission::budget::Share;
 use quorate_service::admission::concurrency::{Class, Permit};
 use quorate_service::admission::rate_key::RateKey;
 use quorate_service::auth::accounts::Accounts;
@@ -89,7 +89,8 @@ pub(crate) fn key(headers: &HeaderMap) -> Option<TokenHash> {
     token::is_key(token).then(|| token::hash(token))
 }
 
-fn claimed(service: &Service, headers: &HeaderMap) -> Option<Caller> {
+/// Returns the caller that the headers name, before it is verified.
+pub(crate) fn claimed(service: &Service, headers: &HeaderMap) -> Option<Caller> {
     caller(&service.accounts, headers).ok()?.ok()
 }
 
@@ -113,13 +114,9 @@ pub(crate) async fn acquire_permit(service: &Service, class: Class, headers: &He
     Ok(service.acquire_permit(class, || claimed(service, headers)).await?)
 }
 
-/// Returns an empty reservation in the memory budget, to be grown for a request or response body of this size. The
-/// caller is looked up only if the body is large.
+/// [`Service::share_for`] for the caller that the headers name.
 pub(crate) async fn share_for(service: &Service, headers: &HeaderMap, bytes: usize) -> Share {
-    match bytes > LARGE_BYTES {
-        true => Share::large(rate_key(service, headers).await),
-        false => Share::default(),
-    }
+    service.share_for(|| claimed(service, headers), bytes).await
 }
 
 /// Returns a future that completes when the request's root token is revoked. `None` if the request has a session token

@@ -16,18 +16,20 @@ use axum::response::Response;
 use futures::FutureExt;
 use http::header::{self, HeaderValue};
 use http::request::Parts;
-use http::{HeaderMap, Request, StatusCode, Version};
+use http::{Request, StatusCode, Version};
 use hyper::body::Body as _;
+use quorate_service::admission::body::{Received, drain, drain_in_background};
+use quorate_service::admission::response_budget;
 use quorate_service::admission::budget::LARGE_BYTES;
 use quorate_service::admission::offload::{self, HUGE_BYTES, Offload};
 use quorate_service::error::Kind;
 
 use crate::app::App;
-use crate::http::body::{self, Received, Streamed};
+use crate::http::body::{self, Streamed};
 use crate::http::operation::{BodyKind, Operation, RatePolicy, RouteKind};
 use crate::http::problem::Problem;
 use crate::http::request::Call;
-use crate::http::{credentials, response_budget};
+use crate::http::{credentials};
 use crate::streams::socket;
 use request_meta::RequestMeta;
 
@@ -71,8 +73,8 @@ where
         }
         Ok(Err(problem)) => {
             match rule {
-                RouteKind::Write(BodyKind::Streamed) => body::drain_in_background(body, meta.expects_continue),
-                _ => body::drain(body, meta.declared_bytes, meta.expects_continue).await,
+                RouteKind::Write(BodyKind::Streamed) => drain_in_background(body, meta.expects_continue),
+                _ => drain(body, meta.declared_bytes, meta.expects_continue).await,
             }
             problem.into_response(&request_id)
         }
@@ -200,15 +202,15 @@ async fn count_response(app: &App, meta: &RequestMeta, response: Response) -> Re
     if !counts {
         return Ok(response);
     }
-    let credentials = if is_large { meta.credentials() } else { HeaderMap::new() };
-    let held = response_budget::count_response(app, &credentials, response).await;
-    held.map_err(|problem| match meta.rule {
+    let claimed = || credentials::claimed(app, &meta.credentials());
+    let held = response_budget::count_response(app, claimed, response).await;
+    held.map_err(|error| match meta.rule {
         // The write succeeded, so do not respond with 429, which would tell the client that nothing was written.
         RouteKind::Write(_) if is_success => Problem::new(
             Kind::CommitUnknown,
             "the write was applied, but its response was dropped: this node holds too many unread responses \
              for clients",
         ),
-        _ => problem,
+        _ => error.into(),
     })
 }

@@ -1,9 +1,7 @@
 //! Percent-encoding of UTF-8 names in paths and headers.
 
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode, utf8_percent_encode};
-
-/// Everything but the unreserved characters of RFC 3986 is encoded.
-const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+use percent_encoding::{percent_decode, utf8_percent_encode};
+use quorate_service::files::served::RESERVED;
 
 pub(crate) fn encode(text: &str) -> String {
     utf8_percent_encode(text, RESERVED).to_string()

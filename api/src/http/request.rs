@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use http::header;
 use http::request::Parts;
+use quorate_service::admission::body;
 use quorate_service::admission::budget::LARGE_BYTES;
 use quorate_service::admission::concurrency::{Class, Permit};
 use quorate_service::admission::offload::Offload;
@@ -23,7 +24,7 @@ use crate::http::operation::Operation;
 use crate::http::params::{Params, number};
 use crate::http::problem::Problem;
 use crate::http::txn_step::Step;
-use crate::http::{body, checks, credentials, fingerprint, headers, json, percent};
+use crate::http::{checks, credentials, fingerprint, headers, json, percent};
 use crate::server::ReservedConnection;
 use quorate_service::error::{Error, Kind};
 
@@ -75,7 +76,8 @@ impl Call {
         self.check_connection_may_stay()?;
         let mut waiting = credentials::acquire_permit(&self.app, Class::Wait, &self.parts.headers).await?;
         if (body::WAITING_BYTES_MIN..=LARGE_BYTES).contains(&self.body.len()) {
-            body::count_waiting(&self.app, &self.parts, self.body.len(), &mut waiting.memory).await?;
+            let claimed = || credentials::claimed(&self.app, &self.parts.headers);
+            body::count_waiting(&self.app, &self.parts, &claimed, self.body.len(), &mut waiting.memory).await?;
         }
         *self.permit.lock().expect("nothing panics while it holds the lock") = Some(waiting);
         Ok(())

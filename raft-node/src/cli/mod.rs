@@ -83,6 +83,9 @@ enum Command {
     /// Show and change what users and guests may do (admins only)
     #[command(subcommand)]
     Policy(policy::Policy),
+    /// Let people use these rooms with Matrix clients (admins only)
+    #[command(subcommand)]
+    Matrix(quorate_cli::cluster::matrix::Matrix),
     /// Have a service check messages before they are stored (admins only)
     #[command(subcommand)]
     Check(quorate_cli::chat::check::Check),
@@ -264,6 +267,7 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
             let global = Global { token, ..global };
             block_on(user.run(global.client(DEFAULT_TIMEOUT)?, output))
         }
+        Command::Matrix(matrix) => block_on(matrix.run(global.client(DEFAULT_TIMEOUT)?, output)),
         Command::Policy(policy) => block_on(policy.run(global.client(DEFAULT_TIMEOUT)?, output)),
         Command::Check(check) => block_on(check.run(global.client(DEFAULT_TIMEOUT)?, output)),
         Command::Login(login) => {

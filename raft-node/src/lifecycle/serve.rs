@@ -337,11 +337,12 @@ fn spawn_http(
     stop: &CancellationToken,
 ) -> JoinHandle<std::io::Result<()>> {
     let stopped = stop.clone().cancelled_owned();
+    let matrix = quorate_matrix::router(Arc::clone(&service));
     tokio::spawn(quorate_api::serve_with(
         listener,
         tls,
         service,
-        Default::default(),
+        matrix,
         stopped,
     ))
 }

@@ -2,6 +2,7 @@
 
 pub mod doctor;
 pub mod file_store;
+pub mod matrix;
 pub mod nodes;
 pub mod status;
 pub(crate) mod verify;

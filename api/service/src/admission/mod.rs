@@ -1,5 +1,6 @@
 //! Whether the node has capacity for a request: concurrency limits, memory budgets, rate limits and fair queues.
 
+pub mod body;
 pub mod budget;
 pub mod caller_permits;
 pub mod client_address;
@@ -9,4 +10,5 @@ pub mod metered;
 pub mod offload;
 pub mod rate_key;
 pub mod rate_limit;
+pub mod response_budget;
 pub mod user_rate;

@@ -10,6 +10,7 @@ use quorate_state_machine::policy::look_alikes::CheckSignUpNames;
 use quorate_state_machine::{Caller, Code, Me, UserRole, WhoAmI};
 use unicode_normalization::UnicodeNormalization;
 
+use crate::admission::budget::{LARGE_BYTES, Share};
 use crate::admission::concurrency::{Class, Permit};
 use crate::admission::rate_key::RateKey;
 use crate::context::Request;
@@ -123,6 +124,15 @@ impl Service {
         match self.look_up_user(claimed).await {
             Some(user) => (user.role == UserRole::User).then_some(RateKey::User(user.id)),
             None => Some(RateKey::Anonymous),
+        }
+    }
+
+    /// Returns an empty reservation in the memory budget, to be grown for a request or response body of this size. The
+    /// caller is looked up only if the body is large.
+    pub async fn share_for(&self, claimed: impl FnOnce() -> Option<Caller>, bytes: usize) -> Share {
+        match bytes > LARGE_BYTES {
+            true => Share::large(self.rate_key(claimed()).await),
+            false => Share::default(),
         }
     }
 

@@ -153,6 +153,15 @@ fn normalize(password: &str) -> String {
     password.chars().map(space).nfc().collect()
 }
 
+/// Refuses a password that is empty or too long. A longer one adds no strength and takes longer to hash.
+pub fn check(password: &str) -> Result<(), Error> {
+    const BYTES_MAX: usize = 1024;
+    match (1..=BYTES_MAX).contains(&password.len()) {
+        true => Ok(()),
+        false => Err(Error::bad_request(format!("a password must have 1 to {BYTES_MAX} bytes"))),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::net::Ipv4Addr;

@@ -6,6 +6,7 @@ mod incoming;
 pub mod link;
 mod location;
 mod office;
+pub mod served;
 pub mod sniff;
 pub mod store;
 pub mod thumbnails;

@@ -36,6 +36,8 @@ const USERS_PER_MESSAGE_MAX: usize = 1000;
 /// The capacity of the queue through which a node receives its own gossip.
 const LOOPBACK_QUEUE_MAX: usize = 1024;
 
+/// How long a user counts as typing, unless the client says otherwise.
+const TYPING_TTL: Duration = Duration::from_secs(6);
 /// The maximum number of users whose presence one feed may watch.
 pub const WATCHED_MAX: usize = 500;
 
@@ -46,6 +48,8 @@ pub(crate) enum Gossip {
         name: String,
         user: String,
         typing: bool,
+        /// How long the user counts as typing, if the client has said so.
+        ttl_ms: Option<u64>,
     },
     Here(Vec<Heartbeat>),
     /// Asks which users have a feed open. Sent by the node that is about to send them push notifications.
@@ -89,6 +93,17 @@ pub struct Presence {
     table: Mutex<PresenceTable>,
     /// The channel that delivers this node's gossip to itself.
     loopback: broadcast::Sender<Bytes>,
+    typing: broadcast::Sender<Typing>,
+}
+
+/// Says that a user has started or stopped typing in a room.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Typing {
+    pub room: RoomId,
+    pub user: String,
+    /// How long the user counts as typing from now on. It is zero if the user has stopped.
+    pub ttl: Duration,
 }
 
 #[derive(Default)]
@@ -181,7 +196,13 @@ impl Presence {
         Arc::new(Self {
             table: Mutex::default(),
             loopback: broadcast::channel(LOOPBACK_QUEUE_MAX).0,
+            typing: broadcast::channel(LOOPBACK_QUEUE_MAX).0,
         })
+    }
+
+    /// Subscribes to the typing in all rooms. A receiver that falls behind misses the oldest events.
+    pub fn typing(&self) -> broadcast::Receiver<Typing> {
+        self.typing.subscribe()
     }
 
     fn lock(&self) -> MutexGuard<'_, PresenceTable> {
@@ -308,12 +329,13 @@ impl Service {
         self.replica.whisper(bytes);
     }
 
-    pub fn announce_typing(&self, (room, name): (RoomId, String), user: String, typing: bool) {
+    pub fn announce_typing(&self, (room, name): (RoomId, String), user: String, typing: bool, ttl_ms: Option<u64>) {
         self.gossip(&Gossip::Typing {
             room: room.0,
             name,
             user,
             typing,
+            ttl_ms,
         });
     }
 
@@ -402,7 +424,11 @@ impl Service {
                 name,
                 user,
                 typing,
+                ttl_ms,
             } => {
+                let ttl = if typing { ttl_ms.map_or(TYPING_TTL, Duration::from_millis) } else { Duration::ZERO };
+                // This fails only if nobody subscribes.
+                let _ = self.presence.typing.send(Typing { room: RoomId(room), user: user.clone(), ttl });
                 for hub in self.hubs() {
                     let data = (hub.encoding.typing)(&name, &user, typing);
                     hub.emit_ephemeral(Ephemeral::Typing, vec![(Recipients::Members(RoomId(room)), data)], &[])

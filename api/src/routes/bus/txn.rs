@@ -7,6 +7,7 @@ use axum::response::Response;
 use http::StatusCode;
 use http_body_util::BodyExt;
 use quorate_client::wire;
+use quorate_service::admission::response_budget;
 use quorate_service::dispatch::Committed;
 use quorate_state_machine::bus::txn::{CONDITIONS_MAX, Condition, OPERATIONS_MAX, Subject, operation_name};
 use quorate_state_machine::{Code, Command, Revision, Transact, Transacted};
@@ -17,7 +18,7 @@ use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::{Call, name_in_path, seq_in_path, text_in_path};
 use crate::http::txn_step::{self, PausedHandler, Route};
-use crate::http::{credentials, middleware, response_budget};
+use crate::http::{credentials, middleware};
 use crate::routes::Table;
 
 pub(super) fn routes(mut table: Table) -> Table {

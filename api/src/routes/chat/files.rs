@@ -2,13 +2,14 @@
 
 use std::io;
 
-use axum::body::Body;
 use axum::response::Response;
 use bytes::Bytes;
 use futures::StreamExt;
 use http::{HeaderValue, Method, StatusCode, header};
 use http_body_util::BodyStream;
 use quorate_client::wire;
+use quorate_service::files::served;
+use quorate_service::error::Kind;
 use quorate_service::files::link::Link;
 use quorate_service::files::thumbnails::{SIDE_MAX, Size};
 use quorate_service::files::{download, upload};
@@ -16,10 +17,8 @@ use quorate_service::replica::Level;
 use quorate_state_machine::chat::files::DeleteFile;
 use quorate_state_machine::{Code, FileId, GetFile, fields};
 use serde_json::{Value, json};
-use xxhash_rust::xxh3::xxh3_128;
 
 use crate::http::body::Streamed;
-use crate::http::download::Served;
 use crate::http::operation::{Operation, Parameter, RatePolicy};
 use crate::http::params::{Params, number};
 use crate::http::problem::Problem;
@@ -159,27 +158,16 @@ async fn download(call: Call) -> Result<Response, Problem> {
     let intent = if link.is_some() { intent.into_root() } else { intent };
     let (context, consistency) = intent.into_context(&call)?;
     let opened = download::open(&call.app, &context, consistency, id, link.as_ref(), frame).await?;
-    let (file, position) = (&opened.file, opened.position);
-    let mut served = Served {
-        tag: file.content.digest.to_string(),
-        bytes: file.content.bytes,
-        media_type: &file.media_type,
-        name: file.name.as_deref(),
-        link: link.as_ref(),
-    };
-    if let Some(smaller) = &opened.thumbnail {
-        // Derive the ETag from the scaled bytes, because another build may scale the picture differently.
-        served.tag = format!("{:032x}", xxh3_128(&smaller.bytes));
-        served.bytes = smaller.bytes.len() as u64;
-        (served.media_type, served.name) = (smaller.media_type, None);
+    let bytes = opened.thumbnail.as_ref().map_or(opened.file.content.bytes, |it| it.bytes.len() as u64);
+    let position = opened.position;
+    match served::respond(opened, &call.parts, link.as_ref()).await {
+        Ok(response) => Ok(response.with_position(position)),
+        Err(error) if error.kind == Kind::RangeNotSatisfiable => {
+            let range = HeaderValue::try_from(format!("bytes */{bytes}")).expect("digits are ASCII");
+            Err(Problem::from(error).with_header(header::CONTENT_RANGE, range))
+        }
+        Err(error) => Err(error.into()),
     }
-    let (mut response, range) = served.response(&call.parts)?;
-    match &opened.thumbnail {
-        _ if range.is_empty() => {}
-        Some(smaller) => *response.body_mut() = smaller.bytes.slice(range.start as usize..range.end as usize).into(),
-        None => *response.body_mut() = Body::from_stream(opened.read(range).await?),
-    }
-    Ok(response.with_position(position))
 }
 
 async fn delete(call: Call) -> Result<Response, Problem> {

@@ -72,7 +72,7 @@ pub(super) async fn typing(call: Call) -> Result<Response, Problem> {
         members,
     } = read.answer;
     if members <= BROADCAST_MEMBERS_MAX {
-        call.app.announce_typing((id, room), user, typing);
+        call.app.announce_typing((id, room), user, typing, None);
     }
     Ok(reply::empty(StatusCode::NO_CONTENT).with_position(read.position))
 }

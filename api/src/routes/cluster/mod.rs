@@ -4,6 +4,7 @@ mod backup;
 mod disk_erasure;
 mod file_store;
 mod health;
+mod matrix;
 mod metrics;
 mod nodes;
 pub(crate) mod status;
@@ -11,6 +12,7 @@ pub(crate) mod status;
 use super::Table;
 
 pub(super) fn routes(mut table: Table) -> Table {
+    table = matrix::routes(table);
     table = status::routes(table);
     table = nodes::routes(table);
     table = disk_erasure::routes(table);

@@ -11,6 +11,7 @@ use std::time::Duration;
 use futures::{FutureExt, SinkExt, StreamExt};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
+use quorate_service::admission::body::Pace;
 use quorate_service::Service;
 use quorate_service::admission::budget::Share;
 use quorate_service::admission::rate_key::RateKey;
@@ -23,7 +24,6 @@ use tokio_tungstenite::tungstenite::{Bytes, Error, Message, Utf8Bytes};
 
 use super::close_reason::CloseReason;
 use super::counting::CountingSocket;
-use crate::http::body::Pace;
 
 /// The size of the read buffer, which an idle socket keeps.
 const READ_BYTES: usize = 512;

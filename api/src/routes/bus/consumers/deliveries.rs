@@ -5,6 +5,7 @@ use std::time::Duration;
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
+use quorate_service::admission::response_budget;
 use quorate_service::auth::token;
 use quorate_state_machine::bus::consumers::{
     AckDeliveries, Delivery, DeliveryId, ExtendDeliveries, Nack, Peek, Peeked, Queue, SettleDeliveries, TakeDeliveries,
@@ -16,13 +17,14 @@ use quorate_state_machine::{Caller, Conditions, Position, fields};
 use super::{check_range, contents, parse_list, render_lost};
 use crate::bus::poll::{self, Poll};
 use crate::bus::{acks, scope_of};
+use crate::http::credentials;
 use crate::http::header_names::{IDEMPOTENCY_KEY, X_LATE};
 use crate::http::json::{Object, bodies};
 use crate::http::operation::WAIT_MS_MAX;
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
-use crate::http::{checks, headers, response_budget};
+use crate::http::{checks, headers};
 use crate::routes::bus::changes;
 
 /// Fetches the next deliveries for a member of a consumer group. It first checks with a read whether there are any, and
@@ -128,7 +130,7 @@ async fn build_response(call: &Call, taken: &Taken, at: Position) -> Result<(Res
         .optional("lost", taken.lost.map(render_lost));
     let response = reply::json_bytes(StatusCode::OK, body.finish()).with_position(at);
     Ok((
-        response_budget::count_response(&call.app, &call.parts.headers, response).await?,
+        response_budget::count_response(&call.app, || credentials::claimed(&call.app, &call.parts.headers), response).await?,
         count,
     ))
 }

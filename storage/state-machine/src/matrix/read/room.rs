@@ -101,6 +101,12 @@ impl Snapshot<'_> {
         Ok(self.find_room(room)?.ok_or(MatrixRefusal::NotInRoom)?)
     }
 
+    /// Like [`Self::room`], but only for a member.
+    pub fn joined_room(&self, room: RoomId) -> Result<RoomView<'_>, Stop> {
+        NativeRoom::joined(&self.read, &self.who, room)?;
+        self.room(room)
+    }
+
     /// Returns the room, or `None` if the caller may read nothing of it.
     pub fn find_room(&self, id: RoomId) -> Result<Option<RoomView<'_>>, Fatal> {
         let (read, who) = (&self.read, &self.who);

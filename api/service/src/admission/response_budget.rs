@@ -6,13 +6,12 @@ use std::task::{Context, Poll, ready};
 use axum::body::Body;
 use axum::response::Response;
 use bytes::Bytes;
-use http::HeaderMap;
+use quorate_state_machine::Caller;
+use crate::error::Error;
 use hyper::body::{Body as HttpBody, Frame, SizeHint};
-use quorate_service::Service;
-use quorate_service::admission::budget::{Budget, Share};
+use crate::Service;
+use crate::admission::budget::{Budget, Share};
 
-use crate::http::credentials;
-use crate::http::problem::Problem;
 
 /// The size of the pieces in which a response is passed to the connection, as fast as the client reads them. A response
 /// that was passed whole would sit in the connection's buffer without counting against the memory budget.
@@ -27,7 +26,7 @@ struct Counted;
 
 /// Returns the number of bytes of the response that do not count against the memory budget yet. Streams count their own
 /// chunks.
-pub(crate) fn uncounted_bytes(response: &Response) -> usize {
+pub fn uncounted_bytes(response: &Response) -> usize {
     match response.body().size_hint().exact() {
         Some(bytes) if bytes >= COUNTED_BYTES_MIN && response.extensions().get::<Counted>().is_none() => {
             usize::try_from(bytes).unwrap_or(usize::MAX)
@@ -38,16 +37,16 @@ pub(crate) fn uncounted_bytes(response: &Response) -> usize {
 
 /// Counts the response against its caller's limit in the memory budget for responses. Fails if the budget has no space
 /// for it.
-pub(crate) async fn count_response(
+pub async fn count_response(
     service: &Service,
-    headers: &HeaderMap,
+    claimed: impl FnOnce() -> Option<Caller>,
     response: Response,
-) -> Result<Response, Problem> {
-    let share = credentials::share_for(service, headers, uncounted_bytes(&response)).await;
+) -> Result<Response, Error> {
+    let share = service.share_for(claimed, uncounted_bytes(&response)).await;
     count_in(&service.responses, share, response)
 }
 
-fn count_in(budget: &Budget, mut share: Share, response: Response) -> Result<Response, Problem> {
+fn count_in(budget: &Budget, mut share: Share, response: Response) -> Result<Response, Error> {
     match uncounted_bytes(&response) {
         0 => Ok(response),
         bytes => {
@@ -59,7 +58,7 @@ fn count_in(budget: &Budget, mut share: Share, response: Response) -> Result<Res
 
 /// Attaches memory that was reserved from the budget in advance. Use it for a response that must not be refused at this
 /// point.
-pub(crate) fn attach_share(share: Share, bytes: u64, mut response: Response) -> Response {
+pub fn attach_share(share: Share, bytes: u64, mut response: Response) -> Response {
     response.extensions_mut().insert(Counted);
     response.map(|body| {
         Body::new(CountedBody {
@@ -113,8 +112,8 @@ mod tests {
     use prometheus::Registry;
 
     use super::*;
-    use quorate_service::config::Limits;
-    use quorate_service::metrics::Metrics;
+    use crate::config::Limits;
+    use crate::metrics::Metrics;
 
     fn budget(answers_bytes_max: usize) -> Budget {
         let limits = Limits {
@@ -131,7 +130,7 @@ mod tests {
         let answer = || count_in(&budget, Share::default(), Response::new(Body::from(text.clone())));
         let mut first = answer().unwrap().into_body();
         assert_eq!(first.size_hint().exact(), Some(150 << 10));
-        assert_eq!(answer().unwrap_err().code(), "overloaded");
+        assert_eq!(answer().unwrap_err().kind, crate::error::Kind::Overloaded);
         let (mut got, mut pieces) = (Vec::new(), 0);
         while let Some(frame) = first.frame().await {
             got.extend_from_slice(&frame.unwrap().into_data().unwrap());

@@ -1,4 +1,4 @@
-//! Builds the response headers for a download, and handles conditional and range requests (RFC 9110, sections 13 and
+//! Builds the response to a download, and handles conditional and range requests (RFC 9110, sections 13 and
 //! 14).
 
 use std::ops::Range;
@@ -9,75 +9,99 @@ use http::header::{self, HeaderValue};
 use http::request::Parts;
 use http::{Method, StatusCode};
 use http_range_header::parse_range_header;
-use quorate_service::error::Kind;
-use quorate_service::files::link::Link;
-use quorate_service::files::sniff;
-use quorate_service::names::invisible;
+use crate::error::{Error, Kind};
+use xxhash_rust::xxh3::xxh3_128;
+use crate::files::download::Download;
+use crate::files::link::Link;
+use crate::files::sniff;
+use crate::names::invisible;
 
-use crate::http::percent;
-use crate::http::problem::Problem;
-use crate::http::reply::{self, ResponseExt};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 /// The content security policy. If a browser does treat a file as a document, it gets no origin and runs no scripts.
 const POLICY: &str = "sandbox; default-src 'none'; img-src 'self'; media-src 'self'";
 
+/// Everything but the unreserved characters of RFC 3986.
+pub const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
 /// A file or thumbnail to be served.
-pub(crate) struct Served<'a> {
+struct Served<'a> {
     /// The entity tag, which identifies exactly these bytes.
-    pub(crate) tag: String,
-    pub(crate) bytes: u64,
-    pub(crate) media_type: &'a str,
-    pub(crate) name: Option<&'a str>,
-    pub(crate) link: Option<&'a Link>,
+    tag: String,
+    bytes: u64,
+    media_type: &'a str,
+    name: Option<&'a str>,
+    link: Option<&'a Link>,
+}
+
+/// Returns the response to a download through `link`, or to one by a signed-in user.
+pub async fn respond(opened: Download, request: &Parts, link: Option<&Link>) -> Result<Response, Error> {
+    let file = &opened.file;
+    let mut served = Served {
+        tag: file.content.digest.to_string(),
+        bytes: file.content.bytes,
+        media_type: &file.media_type,
+        name: file.name.as_deref(),
+        link,
+    };
+    if let Some(smaller) = &opened.thumbnail {
+        // Derive the ETag from the scaled bytes, because another build may scale the picture differently.
+        served.tag = format!("{:032x}", xxh3_128(&smaller.bytes));
+        served.bytes = smaller.bytes.len() as u64;
+        (served.media_type, served.name) = (smaller.media_type, None);
+    }
+    let (mut response, range) = served.response(request)?;
+    match &opened.thumbnail {
+        _ if range.is_empty() => {}
+        Some(smaller) => *response.body_mut() = smaller.bytes.slice(range.start as usize..range.end as usize).into(),
+        None => *response.body_mut() = Body::from_stream(opened.read(range).await?),
+    }
+    Ok(response)
 }
 
 impl Served<'_> {
     /// Returns the response without its body, and the byte range to send.
-    pub(crate) fn response(&self, request: &Parts) -> Result<(Response, Range<u64>), Problem> {
+    fn response(&self, request: &Parts) -> Result<(Response, Range<u64>), Error> {
         let tag = format!("\"{}\"", self.tag);
         let caching = match self.link {
             Some(link) => format!("private, max-age={}", link.left_s()),
             // The file never changes, but access to it can be revoked, so the browser must revalidate each time.
             None => "private, no-cache".to_owned(),
         };
-        let begun = |status| {
-            reply::empty(status)
-                .with(header::ETAG, value(&tag))
-                .with(header::CACHE_CONTROL, value(&caching))
-        };
+        let mut response = Response::new(Body::empty());
+        response.headers_mut().extend([(header::ETAG, value(&tag)), (header::CACHE_CONTROL, value(&caching))]);
         if matches_if_none_match(request, &tag) {
+            *response.status_mut() = StatusCode::NOT_MODIFIED;
             // Use a body of unknown length, so that no `Content-Length: 0` is added, which a cache might store.
-            let nothing = Body::from_stream(futures::stream::empty::<std::io::Result<Vec<u8>>>());
-            return Ok((begun(StatusCode::NOT_MODIFIED).map(|_| nothing), 0..0));
+            *response.body_mut() = Body::from_stream(futures::stream::empty::<std::io::Result<Vec<u8>>>());
+            return Ok((response, 0..0));
         }
-        let (response, range) = match self.requested_range(request, &tag)? {
-            None => (begun(StatusCode::OK), 0..self.bytes),
-            Some(range) => {
-                let part = value(&format!("bytes {}-{}/{}", range.start, range.end - 1, self.bytes));
-                (
-                    begun(StatusCode::PARTIAL_CONTENT).with(header::CONTENT_RANGE, part),
-                    range,
-                )
-            }
-        };
+        let requested = self.requested_range(request, &tag)?;
+        if let Some(range) = &requested {
+            let part = value(&format!("bytes {}-{}/{}", range.start, range.end - 1, self.bytes));
+            *response.status_mut() = StatusCode::PARTIAL_CONTENT;
+            response.headers_mut().insert(header::CONTENT_RANGE, part);
+        }
+        let range = requested.unwrap_or(0..self.bytes);
         let media_type = match self.media_type {
             sniff::TEXT => "text/plain; charset=utf-8",
             other => other,
         };
-        let response = response
-            .with(header::CONTENT_LENGTH, HeaderValue::from(range.end - range.start))
-            .with(header::CONTENT_TYPE, value(media_type))
-            .with(header::CONTENT_DISPOSITION, value(&self.disposition()))
-            .with(header::ACCEPT_RANGES, value("bytes"))
-            .with(header::X_CONTENT_TYPE_OPTIONS, value("nosniff"))
-            .with(header::CONTENT_SECURITY_POLICY, value(POLICY))
-            .with(header::REFERRER_POLICY, value("no-referrer"));
+        response.headers_mut().extend([
+            (header::CONTENT_LENGTH, HeaderValue::from(range.end - range.start)),
+            (header::CONTENT_TYPE, value(media_type)),
+            (header::CONTENT_DISPOSITION, value(&self.disposition())),
+            (header::ACCEPT_RANGES, value("bytes")),
+            (header::X_CONTENT_TYPE_OPTIONS, value("nosniff")),
+            (header::CONTENT_SECURITY_POLICY, value(POLICY)),
+            (header::REFERRER_POLICY, value("no-referrer")),
+        ]);
         Ok((response, if request.method == Method::HEAD { 0..0 } else { range }))
     }
 
     /// Returns the requested range, or `None` for the whole file. Multiple ranges and a malformed header also give
     /// `None`.
-    fn requested_range(&self, request: &Parts, tag: &str) -> Result<Option<Range<u64>>, Problem> {
+    fn requested_range(&self, request: &Parts, tag: &str) -> Result<Option<Range<u64>>, Error> {
         let is_same = request.headers.get(header::IF_RANGE).is_none_or(|known| known == tag);
         let asked = request
             .headers
@@ -88,14 +112,13 @@ impl Served<'_> {
             return Ok(None);
         };
         let ranges = ranges.validate(self.bytes).map_err(|_| {
-            Problem::new(
+            Error::new(
                 Kind::RangeNotSatisfiable,
                 format!(
                     "the requested range cannot be served: the file has only {} bytes",
                     self.bytes
                 ),
             )
-            .with_header(header::CONTENT_RANGE, value(&format!("bytes */{}", self.bytes)))
         })?;
         Ok(ranges.first().map(|range| *range.start()..*range.end() + 1))
     }
@@ -118,7 +141,7 @@ impl Served<'_> {
         );
         format!(
             "{how}; filename=\"{plain}\"; filename*=UTF-8''{}",
-            percent::encode(&name)
+            utf8_percent_encode(&name, RESERVED)
         )
     }
 }

@@ -1,0 +1,62 @@
+//! `quorate matrix`: enables the API for Matrix clients, and shows whether it is ready.
+
+use std::time::Duration;
+
+use quorate_client::wire::MatrixStatus;
+use quorate_client::{Client, Error};
+
+use crate::terminal::exit::Failure;
+use crate::terminal::output::{Output, escape_text};
+use crate::terminal::status_line::StatusLine;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
+
+const EXAMPLES: &str = "Example:
+  quorate matrix enable example.com      the user ada becomes @ada:example.com
+
+The nodes must run with --auth on. The server name is final, and the API cannot be disabled again.
+Quorate does not federate: its users talk only to each other.
+
+The cluster keeps serving while the existing rooms are prepared. If you interrupt the command, that goes on.";
+
+#[derive(Debug, clap::Subcommand)]
+pub enum Matrix {
+    /// Serve the Matrix client API beside /v1, on the same rooms
+    #[command(after_help = EXAMPLES)]
+    Enable {
+        /// Your domain, which ends every Matrix id. It need not be the address of the nodes
+        server_name: String,
+    },
+    /// Show whether Matrix clients are served
+    Status,
+}
+
+impl Matrix {
+    pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        let is_enabling = matches!(self, Self::Enable { .. });
+        if let Self::Enable { server_name } = &self {
+            client.enable_matrix(server_name).await?;
+        }
+        let (mut now, mut status) = (client.matrix_status().await?, StatusLine::new(output.format()));
+        while is_enabling && !now.ready {
+            status.report(&describe(&now));
+            tokio::time::sleep(POLL_INTERVAL).await;
+            match client.matrix_status().await {
+                Ok(latest) => now = latest,
+                Err(Error::Unavailable { .. }) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        drop(status);
+        output.value(&now, || escape_text(&describe(&now)))
+    }
+}
+
+fn describe(status: &MatrixStatus) -> String {
+    match (&status.server_name, status.preparing_room) {
+        (None, _) => "the Matrix API is not enabled: run `quorate matrix enable SERVER_NAME`".to_owned(),
+        (Some(name), None) => format!("Matrix clients are served, with user ids such as @ada:{name}"),
+        (Some(name), Some(0)) => format!("preparing the users for {name}"),
+        (Some(name), Some(room)) => format!("preparing the rooms for {name}: at room number {room}"),
+    }
+}

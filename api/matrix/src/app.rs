@@ -1,0 +1,57 @@
+//! What all Matrix requests on a node share.
+
+use std::sync::{Arc, OnceLock};
+use std::time::Instant;
+
+use http::StatusCode;
+use quorate_service::Service;
+use quorate_service::replica::Level;
+use quorate_state_machine::Caller;
+use quorate_state_machine::matrix::GetMatrix;
+
+use crate::error::Error;
+use crate::sync::notifier::Notifier;
+
+pub(crate) struct App {
+    pub(crate) service: Arc<Service>,
+    pub(crate) notifier: Arc<Notifier>,
+    /// Set once this node has seen that the API is ready. It never changes.
+    server_name: OnceLock<String>,
+}
+
+impl App {
+    pub(crate) fn new(service: Arc<Service>) -> Self {
+        Self {
+            service,
+            notifier: Arc::default(),
+            server_name: OnceLock::new(),
+        }
+    }
+
+    /// Returns the server name, or an error while the API is not ready.
+    pub(crate) async fn server_name(&self) -> Result<&str, Error> {
+        if let Some(name) = self.server_name.get() {
+            return Ok(name);
+        }
+        let disabled = |why| Error::new(StatusCode::NOT_FOUND, "M_UNRECOGNIZED", why);
+        if !self.service.accounts.enforced {
+            return Err(disabled("this node serves no Matrix clients, because it runs without `--auth on`"));
+        }
+        let (deadline, mut is_enabled) = (Instant::now() + self.service.limits.request_timeout, false);
+        // This node may not have applied the command yet.
+        for level in [Level::Present, Level::Linearizable] {
+            let status = self.service.query("", &Caller::Root, GetMatrix::default(), level, deadline).await??;
+            is_enabled = status.server_name.is_some();
+            if let (Some(name), None) = (status.server_name, status.backfill_at) {
+                return Ok(self.server_name.get_or_init(|| {
+                    self.notifier.start(&self.service);
+                    name
+                }));
+            }
+        }
+        Err(match is_enabled {
+            true => Error::unavailable("the rooms are still being prepared for Matrix clients"),
+            false => disabled("the Matrix API is not enabled: an admin can run `quorate matrix enable SERVER_NAME`"),
+        })
+    }
+}

@@ -1,0 +1,277 @@
+//! One request as its handler sees it: the parameters, and reads and writes that wait out an election.
+//!
+//! Matrix clients show an error, or pause for seconds, after one failed request. So this API repeats a read or a write
+//! itself while the cluster has no leader. Each write is safe to repeat: it has a transaction id, gets an idempotency
+//! key, or only sets a value.
+
+use std::net::IpAddr;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+use axum::Json;
+use axum::body::Body;
+use axum::extract::RawPathParams;
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use http::StatusCode;
+use http::request::Parts;
+use quorate_service::Service;
+use quorate_service::admission::client_address;
+use quorate_service::admission::offload::Offload;
+use quorate_service::context::{Context, Request};
+use quorate_service::dispatch::{Consistency, WriteTerms};
+use quorate_service::error::{Error as ServiceError, Kind};
+use quorate_service::replica::Level;
+use quorate_state_machine::engine::rejection::Stop;
+use quorate_state_machine::matrix::{EventId, Point, ReadMatrix, Snapshot, ids};
+use quorate_state_machine::{Caller, Command, Conditions, Idempotency, RoomId, TypedCommand, TypedQuery};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::app::App;
+use crate::error::{Error, UNKNOWN_TOKEN};
+
+/// How long a request waits for a leader. It then fails with 503, or with 504 if a write may have been applied.
+const OUTAGE_WAIT_MAX: Duration = Duration::from_secs(20);
+const RETRY_PAUSE: Duration = Duration::from_millis(50);
+
+pub(crate) type Reply = Result<Response, Error>;
+
+pub(crate) fn reply(body: impl Serialize) -> Reply {
+    Ok(Json(body).into_response())
+}
+
+pub(crate) fn reply_empty() -> Reply {
+    reply(serde_json::Map::new())
+}
+
+pub(crate) struct Call<'a> {
+    pub(crate) app: &'a App,
+    pub(crate) service: &'a Service,
+    pub(crate) server_name: &'a str,
+    pub(crate) id: String,
+    /// `None` without a token, and `Some(None)` if the token is malformed.
+    pub(crate) caller: Option<Option<Caller>>,
+    pub(crate) parts: Parts,
+    pub(crate) path: RawPathParams,
+    pub(crate) query: Vec<(String, String)>,
+    pub(crate) body: Bytes,
+    /// The unread body of an upload. The lock is held only to take it or to put it back.
+    pub(crate) upload: Mutex<Option<Body>>,
+    pub(crate) offload: Offload,
+}
+
+impl Request for Call<'_> {
+    fn id(&self) -> &str {
+        &self.id
+    }
+
+    fn address(&self) -> Option<IpAddr> {
+        client_address::of(&self.parts, &self.service.accounts.trusted_proxies)
+    }
+
+    /// Leaves out the query, which may hold the access token.
+    fn path_and_query(&self) -> &str {
+        self.parts.uri.path()
+    }
+
+    fn room(&self) -> Option<String> {
+        None
+    }
+
+    fn offload(&self) -> &Offload {
+        &self.offload
+    }
+}
+
+impl Call<'_> {
+    /// Returns a part of the path, or an empty text if the route has no such part.
+    pub(crate) fn segment(&self, name: &str) -> &str {
+        self.path.iter().find(|(own, _)| *own == name).map_or("", |(_, value)| value)
+    }
+
+    pub(crate) fn param(&self, name: &str) -> Option<&str> {
+        self.query.iter().find(|(own, _)| own == name).map(|(_, value)| value.as_str())
+    }
+
+    pub(crate) fn parsed<T: std::str::FromStr>(&self, name: &str) -> Result<Option<T>, Error> {
+        let parse = |text: &str| text.parse().map_err(|_| Error::invalid(format!("the parameter `{name}` is malformed")));
+        self.param(name).map(parse).transpose()
+    }
+
+    /// Parses the body. An empty body counts as an empty object.
+    pub(crate) fn json<T: DeserializeOwned>(&self) -> Result<T, Error> {
+        let text = str::from_utf8(&self.body).map_err(|_| Error::bad_request("M_NOT_JSON", "the body is not UTF-8"))?;
+        parse_json(if text.trim().is_empty() { "{}" } else { text })
+    }
+
+    /// Parses the body as the content of an event or of account data.
+    pub(crate) fn content(&self) -> Result<serde_json::Value, Error> {
+        self.json().map(serde_json::Value::Object)
+    }
+
+    pub(crate) fn take_upload(&self) -> Option<Body> {
+        self.upload.lock().expect("nothing panics while it holds the lock").take()
+    }
+
+    /// Parses a room id. One of another form or server stands for a room that does not exist.
+    pub(crate) fn parse_room(&self, id: &str) -> Result<RoomId, Error> {
+        match id.starts_with('!') {
+            true => Ok(ids::parse_room_id(id, self.server_name).filter(|room| room.0 > 0).unwrap_or(RoomId(u64::MAX))),
+            false => Err(Error::invalid("a room id must begin with `!`")),
+        }
+    }
+
+    pub(crate) fn room_in_path(&self) -> Result<RoomId, Error> {
+        self.parse_room(self.segment("room"))
+    }
+
+    pub(crate) fn room_id(&self, room: RoomId) -> String {
+        ids::room_id(room, self.server_name)
+    }
+
+    /// Returns the room in the path, and the point of the event. An unknown id gives a point that no event has.
+    pub(crate) fn event_in_path(&self) -> Result<(RoomId, Point), Error> {
+        let room = self.room_in_path()?;
+        Ok((room, EventId::parse_in(room, self.segment("event")).unwrap_or(Point::END)))
+    }
+
+    /// Refuses a path that names another user than the caller.
+    pub(crate) async fn check_own_path(&self) -> Result<(), Error> {
+        match self.read_local(false, |state| Ok(state.user_id(state.me())?)).await? == self.segment("user") {
+            true => Ok(()),
+            false => Err(Error::forbidden("you may do this only for yourself")),
+        }
+    }
+
+    /// Returns a context for one attempt as the signed-in caller.
+    pub(crate) fn context(&self) -> Result<Context<'_>, Error> {
+        let unauthorized = |code, text| Err(Error::new(StatusCode::UNAUTHORIZED, code, text));
+        match &self.caller {
+            None => unauthorized("M_MISSING_TOKEN", "this request needs an access token"),
+            Some(None) => unauthorized(UNKNOWN_TOKEN, "the token is invalid or has expired"),
+            Some(Some(Caller::Root)) => Err(Error::forbidden("root cannot use the Matrix API: sign in as a user")),
+            Some(Some(caller)) => Ok(Context {
+                caller: caller.clone(),
+                is_anonymous: false,
+                ..self.anonymous()
+            }),
+        }
+    }
+
+    /// Returns a context for one attempt in which the node acts for a client that has not signed in.
+    pub(crate) fn anonymous(&self) -> Context<'_> {
+        Context {
+            caller: Caller::Root,
+            is_anonymous: true,
+            deadline: Instant::now() + self.service.limits.request_timeout,
+            request: self,
+        }
+    }
+
+    /// Repeats an attempt while the cluster has no leader. Each attempt gets the context with a new deadline.
+    pub(crate) async fn retry<'c, T, F: Future<Output = Result<T, ServiceError>>>(
+        &'c self,
+        context: Context<'c>,
+        attempt: impl Fn(Context<'c>) -> F,
+    ) -> Result<T, Error> {
+        let (give_up_at, mut unknown) = (Instant::now() + OUTAGE_WAIT_MAX, None);
+        loop {
+            let (caller, is_anonymous) = (context.caller.clone(), context.is_anonymous);
+            let error = match attempt(Context { caller, is_anonymous, ..self.anonymous() }).await {
+                Ok(done) => return Ok(done),
+                Err(error) if error.refusal_code().is_some() => return Err(error.into()),
+                Err(error) => error,
+            };
+            let is_outage = matches!(error.kind, Kind::NoLeader | Kind::NotReady | Kind::CommitUnknown) && error.cause.is_none();
+            if !is_outage || Instant::now() >= give_up_at || self.service.closing.is_cancelled() {
+                // A later error must not claim that nothing was written.
+                return Err(unknown.unwrap_or(error).into());
+            }
+            unknown = unknown.or(error.outcome_unknown.then_some(error));
+            tokio::time::sleep(RETRY_PAUSE).await;
+        }
+    }
+
+    /// Runs a query. Only the leader's state may refuse it, because this node may lack the caller's latest write.
+    pub(crate) async fn query<Q: TypedQuery>(
+        &self,
+        context: Context<'_>,
+        level: Level,
+        question: impl Fn() -> Q + Sync,
+    ) -> Result<Q::Answer, Error> {
+        let (service, question) = (self.service, &question);
+        let read = async move |context: Context<'_>| {
+            let read = |level| service.read(&context, Consistency { level, min_position: None }, question());
+            match read(level).await {
+                Err(error) if error.position.is_some() && level != Level::Linearizable => {}
+                answered => return answered.map(|read| read.answer),
+            }
+            read(Level::Linearizable).await.map(|read| read.answer)
+        };
+        self.retry(context, |context| read(context)).await
+    }
+
+    /// Reads the latest state as the caller. `is_long` says whether the function may read hundreds of rows.
+    pub(crate) async fn read<T: Send>(
+        &self,
+        is_long: bool,
+        read: impl Fn(&Snapshot<'_>) -> Result<T, Stop> + Send + Sync,
+    ) -> Result<T, Error> {
+        self.query(self.context()?, Level::Linearizable, || ReadMatrix::new(is_long, &read)).await
+    }
+
+    /// Like [`Self::read`], but from this node's state, which needs no leader.
+    pub(crate) async fn read_local<T: Send>(
+        &self,
+        is_long: bool,
+        read: impl Fn(&Snapshot<'_>) -> Result<T, Stop> + Send + Sync,
+    ) -> Result<T, Error> {
+        self.query(self.context()?, Level::Local, || ReadMatrix::new(is_long, &read)).await
+    }
+
+    /// Like [`Self::read`], for a client that has not signed in.
+    pub(crate) async fn read_as_root<T: Send>(
+        &self,
+        read: impl Fn(&Snapshot<'_>) -> Result<T, Stop> + Send + Sync,
+    ) -> Result<T, Error> {
+        self.query(self.anonymous(), Level::Linearizable, || ReadMatrix::new(false, &read)).await
+    }
+
+    pub(crate) async fn write<C: TypedCommand>(&self, command: C) -> Result<C::Answer, Error> {
+        self.write_in(self.context()?, command).await
+    }
+
+    pub(crate) async fn write_in<C: TypedCommand>(&self, context: Context<'_>, command: C) -> Result<C::Answer, Error> {
+        let mut command: Command = command.into();
+        command.check()?;
+        let has_transaction = matches!(&command, Command::SendEvent(event) if event.transaction_id.is_some());
+        let idempotency = (command.takes_key() && !has_transaction).then(|| Idempotency {
+            key: format!("{:032x}", rand::random::<u128>()),
+            fingerprint: 0,
+        });
+        let write = |context| {
+            let (command, idempotency) = (command.clone(), idempotency.clone());
+            async move { self.service.write(&context, WriteTerms { idempotency, ..terms() }, command).await }
+        };
+        Ok(self.retry(context, write).await?.into_typed::<C>()?.result)
+    }
+}
+
+/// Returns the terms of a write without a key or conditions.
+pub(crate) fn terms() -> WriteTerms {
+    WriteTerms {
+        conditions: Conditions::default(),
+        idempotency: None,
+        redirect: false,
+    }
+}
+
+/// Parses a JSON object.
+pub(crate) fn parse_json<T: DeserializeOwned>(text: &str) -> Result<T, Error> {
+    match serde_json::from_str(text) {
+        Err(error) if !error.is_data() => Err(Error::bad_request("M_NOT_JSON", error)),
+        _ if !text.trim_start().starts_with('{') => Err(Error::bad_request("M_BAD_JSON", "expected a JSON object")),
+        parsed => parsed.map_err(|error| Error::bad_request("M_BAD_JSON", error)),
+    }
+}

@@ -1,0 +1,164 @@
+//! Events as clients get them.
+
+use std::collections::BTreeSet;
+
+use quorate_state_machine::Fatal;
+use quorate_state_machine::matrix::{Event, Point, PutAccountData, RoomView, Snapshot};
+use serde::Serialize;
+use serde_json::Value;
+use serde_json::value::RawValue;
+
+/// JSON that is passed on unparsed. Parsed, a content can take sixteen times its size.
+pub(crate) type Raw = Box<RawValue>;
+
+pub(crate) fn raw(json: String) -> Result<Raw, Fatal> {
+    RawValue::from_string(json).map_err(|error| Fatal::Corrupt(format!("malformed content: {error}")))
+}
+
+#[derive(Debug, Serialize)]
+pub(crate) struct ClientEvent {
+    #[serde(rename = "type")]
+    kind: String,
+    event_id: String,
+    sender: String,
+    origin_server_ts: u64,
+    pub(crate) content: Raw,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    state_key: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) room_id: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    redacts: Option<String>,
+    unsigned: Unsigned,
+}
+
+#[derive(Debug, Default, Serialize)]
+struct Unsigned {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    transaction_id: Option<String>,
+    #[serde(flatten)]
+    replaced: Option<Replaced>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    redacted_because: Option<Box<ClientEvent>>,
+    #[serde(rename = "m.relations", skip_serializing_if = "Option::is_none")]
+    relations: Option<Box<Relations>>,
+}
+
+#[derive(Debug, Serialize)]
+struct Replaced {
+    replaces_state: String,
+    prev_sender: String,
+    prev_content: Raw,
+}
+
+#[derive(Debug, Serialize)]
+struct Relations {
+    #[serde(rename = "m.replace", skip_serializing_if = "Option::is_none")]
+    edit: Option<ClientEvent>,
+    #[serde(rename = "m.thread", skip_serializing_if = "Option::is_none")]
+    thread: Option<Thread>,
+}
+
+#[derive(Debug, Serialize)]
+struct Thread {
+    count: u64,
+    latest_event: ClientEvent,
+    current_user_participated: bool,
+}
+
+/// An event outside the timeline, such as account data or typing.
+#[derive(Debug, Serialize)]
+pub(crate) struct PlainEvent {
+    #[serde(rename = "type")]
+    pub(crate) kind: String,
+    content: Raw,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) room_id: Option<String>,
+}
+
+impl PlainEvent {
+    pub(crate) fn new(kind: &str, content: String) -> Result<Self, Fatal> {
+        let (kind, content) = (kind.to_owned(), raw(content)?);
+        Ok(Self { kind, content, room_id: None })
+    }
+}
+
+impl ClientEvent {
+    /// Converts an event without looking up what refers to it.
+    pub(crate) fn bare(event: Event, room_id: Option<&str>) -> Result<Self, Fatal> {
+        Ok(Self {
+            kind: event.kind,
+            event_id: event.id.to_string(),
+            sender: event.sender,
+            origin_server_ts: event.at_ms,
+            content: raw(event.content)?,
+            state_key: event.state_key,
+            room_id: room_id.map(str::to_owned),
+            redacts: event.redacts.map(|target| target.to_string()),
+            unsigned: Unsigned {
+                transaction_id: event.transaction_id,
+                ..Unsigned::default()
+            },
+        })
+    }
+
+    /// Converts an event with its redaction, the state that it replaced, its last edit and its thread.
+    pub(crate) fn new(room: &RoomView<'_>, event: Event, room_id: Option<&str>) -> Result<Self, Fatal> {
+        let bare = |event| Self::bare(event, room_id);
+        let redacted_because = room.redaction_of(&event)?.map(bare).transpose()?.map(Box::new);
+        let replaced = room.replaced_by(&event)?.map(|earlier| {
+            Ok::<_, Fatal>(Replaced {
+                replaces_state: earlier.id.to_string(),
+                prev_sender: earlier.sender,
+                prev_content: raw(earlier.content)?,
+            })
+        });
+        let edit = room.last_edit(&event)?.map(bare).transpose()?;
+        // A reply has no thread of its own, so this recursion ends.
+        let thread = room.thread_of(&event)?.map(|(count, last, current_user_participated)| {
+            let latest_event = Self::new(room, last, room_id)?;
+            Ok::<_, Fatal>(Thread { count, latest_event, current_user_participated })
+        });
+        let (thread, mut converted) = (thread.transpose()?, bare(event)?);
+        converted.unsigned = Unsigned {
+            replaced: replaced.transpose()?,
+            redacted_because,
+            relations: (edit.is_some() || thread.is_some()).then(|| Box::new(Relations { edit, thread })),
+            ..converted.unsigned
+        };
+        Ok(converted)
+    }
+
+    pub(crate) fn all(room: &RoomView<'_>, events: Vec<Event>, room_id: Option<&str>) -> Result<Vec<Self>, Fatal> {
+        events.into_iter().map(|event| Self::new(room, event, room_id)).collect()
+    }
+}
+
+pub(crate) fn content_of(event: &Event) -> Value {
+    serde_json::from_str(&event.content).unwrap_or_default()
+}
+
+/// Returns the member event of each sender, as it was before the point.
+pub(crate) fn members_of_senders(room: &RoomView<'_>, events: &[Event], before: Point) -> Result<Vec<Event>, Fatal> {
+    let senders: BTreeSet<_> = events.iter().map(|event| event.sender_number).collect();
+    senders.into_iter().filter_map(|user| room.member_event(user, before).transpose()).collect()
+}
+
+/// The users whose events the caller does not want.
+pub(crate) struct Ignored(Value);
+
+impl Ignored {
+    pub(crate) fn read(state: &Snapshot<'_>) -> Result<Self, Fatal> {
+        let list = state.account_data_item(PutAccountData::GLOBAL, "m.ignored_user_list")?;
+        Ok(Self(list.and_then(|list| serde_json::from_str(&list).ok()).unwrap_or_default()))
+    }
+
+    pub(crate) fn has(&self, user_id: &str) -> bool {
+        !self.0["ignored_users"][user_id].is_null()
+    }
+
+    /// State events are never hidden, because the client needs them.
+    pub(crate) fn hides(&self, event: &Event) -> bool {
+        event.state_key.is_none() && self.has(&event.sender)
+    }
+}

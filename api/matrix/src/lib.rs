@@ -1,0 +1,21 @@
+//! The Matrix client-server API, served beside `/v1` on the same users and rooms. It does not federate.
+//!
+//! This crate has the routes, tokens, filters and JSON. The rules, and every check of who may read what, are in
+//! `quorate_state_machine::matrix`. Sign-in, limits and files are shared with `/v1` through `quorate-service`.
+//!
+//! Start reading at `routes`, which lists the endpoints. `call` waits out elections, and `sync` answers `/sync`.
+
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+mod app;
+mod call;
+mod error;
+mod events;
+mod filter;
+mod middleware;
+mod push_rules;
+mod routes;
+mod sync;
+mod tokens;
+
+pub use routes::router;

@@ -1,0 +1,154 @@
+//! What happens around every request: CORS, the access token, the node's limits, the metrics and the log.
+
+use std::panic::AssertUnwindSafe;
+use std::pin::pin;
+use std::sync::Mutex;
+use std::time::Instant;
+
+use axum::body::Body;
+use axum::extract::{FromRequestParts, Query, RawPathParams, Request};
+use axum::response::{IntoResponse, Response};
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use http::request::Parts;
+use http::{HeaderValue, Method, StatusCode, header};
+use quorate_service::admission::body::{self, BodyRules, Received};
+use quorate_service::admission::budget::LARGE_BYTES;
+use quorate_service::admission::concurrency::Class;
+use quorate_service::admission::offload::{self, Offload};
+use quorate_service::admission::response_budget;
+use quorate_service::auth::token;
+use quorate_service::config::Limits;
+use quorate_service::error::{Error as ServiceError, Kind};
+
+use crate::app::App;
+use crate::call::{Call, Reply};
+use crate::error::Error;
+
+/// The maximum size of a JSON body. An event is smaller, but account data and a new room may need this much.
+const BODY_BYTES_MAX: usize = 256 << 10;
+/// Parsed JSON takes up to this many times the memory of its text.
+const PARSED_FACTOR: usize = 16;
+
+pub(crate) type Handler = for<'a> fn(&'a Call<'a>) -> BoxFuture<'a, Reply>;
+
+/// One method of a path.
+#[derive(Clone)]
+pub(crate) struct Endpoint {
+    pub(crate) method: Method,
+    pub(crate) class: Class,
+    pub(crate) handler: Handler,
+}
+
+/// Handles a request for the path `route`, which has these endpoints.
+pub(crate) async fn handle(app: &App, route: &str, endpoints: &[Endpoint], request: Request) -> Response {
+    let (started, id) = (Instant::now(), format!("{:032x}", rand::random::<u128>()));
+    let (parts, mut body) = request.into_parts();
+    let method = if parts.method == Method::HEAD { Method::GET } else { parts.method.clone() };
+    let endpoint = endpoints.iter().find(|endpoint| endpoint.method == method);
+    let (declared_bytes, expects_continue) = (declared_bytes(&parts), parts.headers.contains_key(header::EXPECT));
+    let answered = match endpoint {
+        _ if method == Method::OPTIONS => Ok(StatusCode::NO_CONTENT.into_response()),
+        None if endpoints.is_empty() => Err(ServiceError::new(Kind::NoRoute, "this server has no such endpoint").into()),
+        None => Err(ServiceError::new(Kind::MethodNotAllowed, "this endpoint has no such method").into()),
+        Some(endpoint) => {
+            let answered = AssertUnwindSafe(admit(app, endpoint, id.clone(), parts, &mut body)).catch_unwind().await;
+            // The panic hook has already reported the panic and its location.
+            answered.unwrap_or_else(|_| Err(ServiceError::internal("the request failed because of a bug in this node", true).into()))
+        }
+    };
+    let mut response = match answered {
+        Ok(response) => response,
+        Err(error) => {
+            body::drain(body, declared_bytes, expects_continue).await;
+            error.into_response()
+        }
+    };
+    // No cookie identifies a caller, so every page may ask.
+    let cors = [
+        (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
+        (header::ACCESS_CONTROL_ALLOW_METHODS, "GET, HEAD, POST, PUT, DELETE, OPTIONS"),
+        (header::ACCESS_CONTROL_ALLOW_HEADERS, "X-Requested-With, Content-Type, Authorization"),
+        (header::ACCESS_CONTROL_MAX_AGE, "7200"),
+    ];
+    let headers = response.headers_mut();
+    headers.extend(cors.map(|(name, value)| (name, HeaderValue::from_static(value))));
+    headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
+
+    // The log gets only the route, because the query may hold the access token.
+    let (method, took) = (endpoint.map_or("other", |endpoint| endpoint.method.as_str()), started.elapsed());
+    let (status, ms) = (response.status().as_u16(), took.as_secs_f64() * 1000.0);
+    app.service.metrics.record_response(route, method, status, took);
+    match status {
+        500.. => tracing::warn!(request_id = id, method, route, status, ms, "request failed"),
+        400.. => tracing::info!(request_id = id, method, route, status, ms, "request refused"),
+        _ => tracing::debug!(request_id = id, method, route, status, ms, "request answered"),
+    }
+    response
+}
+
+/// Applies the node's limits, reads the body and calls the handler.
+async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, body: &mut Body) -> Reply {
+    let (service, class, server_name) = (&*app.service, endpoint.class, app.server_name().await?);
+    let path = RawPathParams::from_request_parts(&mut parts, &()).await.map_err(Error::invalid)?;
+    let Query(query) = Query::<Vec<(String, String)>>::try_from_uri(&parts.uri).map_err(Error::invalid)?;
+    let token = access_token(&parts, &query);
+    let caller = token.map(|token| service.accounts.caller_of_token(token));
+    let key = token.filter(|token| token::is_key(token)).map(token::hash);
+    let claimed = || caller.clone().flatten();
+    // Sign-ins have their own limit, and the other requests without a token read nothing.
+    if service.user_rate.limiter.is_some() && caller.is_some() {
+        service.user_rate.check(service.rate_key(claimed()).await.as_ref())?;
+    }
+    service.concurrency.check_capacity(class)?;
+    let (mut upload, mut received) = (None, Received::default());
+    if class == Class::Upload {
+        upload = Some(std::mem::take(body));
+    } else if endpoint.method == Method::GET {
+        *body = Body::empty();
+    } else {
+        let rules = BodyRules {
+            bytes_max: BODY_BYTES_MAX.min(service.limits.body_bytes_max),
+            expanded_bytes: |body, limits: &Limits| (PARSED_FACTOR * body.len()).min(limits.bodies_bytes_max / 4),
+        };
+        received = body::read(body, declared_bytes(&parts), service, &parts, &claimed, rules).await?;
+    }
+    let mut permit = service.acquire_permit(class, claimed).await?;
+    if class == Class::Wait {
+        body::count_waiting(service, &parts, &claimed, 0, &mut permit.memory).await?;
+    }
+    let call = Call {
+        app,
+        service,
+        server_name,
+        id,
+        caller: caller.clone(),
+        parts,
+        path,
+        query,
+        offload: Offload::new(received.bytes.len() > LARGE_BYTES),
+        body: received.bytes.clone(),
+        upload: Mutex::new(upload),
+    };
+    let answered = offload::run(pin!((endpoint.handler)(&call)), &call.offload, None).await;
+    if let Some(rest) = call.take_upload() {
+        *body = rest;
+    }
+    let response = answered?;
+    if let Some(key) = key {
+        service.note_key_use(key);
+    }
+    Ok(response_budget::count_response(service, claimed, response).await?)
+}
+
+pub(crate) fn declared_bytes(parts: &Parts) -> Option<u64> {
+    parts.headers.get(header::CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
+}
+
+fn access_token<'a>(parts: &'a Parts, query: &'a [(String, String)]) -> Option<&'a str> {
+    let Some(value) = parts.headers.get(header::AUTHORIZATION) else {
+        return query.iter().find(|(name, _)| name == "access_token").map(|(_, token)| token.as_str());
+    };
+    let (scheme, token) = value.to_str().ok()?.split_once(' ')?;
+    scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
+}

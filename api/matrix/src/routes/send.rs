@@ -1,0 +1,46 @@
+//! Sending messages, state events and redactions.
+
+use http::StatusCode;
+use quorate_state_machine::matrix::kinds::{CANONICAL_ALIAS, REDACTION};
+use quorate_state_machine::matrix::{EventId, SendEvent};
+use quorate_state_machine::{Code, RoomId};
+use serde_json::{Value, json};
+
+use crate::call::{Call, Reply, reply};
+use crate::error::Error;
+
+pub(super) async fn send(call: &Call<'_>) -> Reply {
+    let (room, kind, content) = (call.room_in_path()?, call.segment("type"), call.content()?);
+    let event = match kind {
+        REDACTION => redaction(room, content["redacts"].as_str().unwrap_or_default(), &content)?,
+        _ => SendEvent::new(room, kind, &content),
+    };
+    let sent = write(call, event).await;
+    sent.map_err(|error| error.on(Code::AlreadyExists, StatusCode::BAD_REQUEST, "M_DUPLICATE_ANNOTATION"))
+}
+
+pub(super) async fn redact(call: &Call<'_>) -> Reply {
+    write(call, redaction(call.room_in_path()?, call.segment("event"), &call.content()?)?).await
+}
+
+fn redaction(room: RoomId, target: &str, content: &Value) -> Result<SendEvent, Error> {
+    match EventId::parse(target) {
+        Some(target) if target.room == room => Ok(SendEvent::redaction(target, content)),
+        Some(_) => Err(Error::invalid("the event is in another room")),
+        None => Err(Error::not_found("there is no such event")),
+    }
+}
+
+pub(super) async fn state(call: &Call<'_>) -> Reply {
+    let kind = call.segment("type");
+    let sent = write(call, SendEvent::state(call.room_in_path()?, kind, call.segment("key"), &call.content()?)).await;
+    match kind {
+        CANONICAL_ALIAS => sent.map_err(|error| error.on(Code::NotFound, StatusCode::BAD_REQUEST, "M_BAD_ALIAS")),
+        _ => sent,
+    }
+}
+
+async fn write(call: &Call<'_>, mut event: SendEvent) -> Reply {
+    event.transaction_id = Some(call.segment("transaction")).filter(|id| !id.is_empty()).map(str::to_owned);
+    reply(json!({ "event_id": call.write(event).await?.to_string() }))
+}

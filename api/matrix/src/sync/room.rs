@@ -1,0 +1,220 @@
+//! One room's part of a sync: its last events, the state before them, and what is not in the timeline.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_state_machine::matrix::kinds::{CANONICAL_ALIAS, MEMBER, NAME};
+use quorate_state_machine::matrix::{Event, EventId, OwnMembership, Point, RoomView, Snapshot, StateScope};
+use quorate_state_machine::{Fatal, Revision, RoomId};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::response::Query;
+use crate::events::{ClientEvent, Ignored, PlainEvent, content_of, members_of_senders};
+use crate::filter::EVENTS_MAX;
+use crate::tokens::PageToken;
+
+const TIMELINE_EVENTS_DEFAULT: usize = 10;
+/// The number of members by which a client names a room without a name, and the number among whom they are chosen.
+const HEROES_MAX: usize = 5;
+const HERO_CANDIDATES_MAX: usize = 50;
+
+#[derive(Serialize)]
+pub(super) struct Events<T> {
+    pub(super) events: Vec<T>,
+}
+
+impl<T> Default for Events<T> {
+    fn default() -> Self {
+        Self { events: Vec::new() }
+    }
+}
+
+#[derive(Default, Serialize)]
+pub(super) struct RoomSection {
+    pub(super) timeline: Timeline,
+    state: Events<ClientEvent>,
+    pub(super) account_data: Events<PlainEvent>,
+    pub(super) ephemeral: Events<PlainEvent>,
+    /// The summary and the unread counts of a joined room.
+    #[serde(flatten)]
+    counts: BTreeMap<&'static str, Value>,
+}
+
+#[derive(Default, Serialize)]
+pub(super) struct Timeline {
+    pub(super) events: Vec<ClientEvent>,
+    limited: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    prev_batch: Option<PageToken>,
+}
+
+pub(super) struct RoomReader<'a> {
+    pub(super) state: &'a Snapshot<'a>,
+    pub(super) query: &'a Query<'a>,
+    pub(super) ignored: &'a Ignored,
+    pub(super) room: RoomId,
+    pub(super) id: &'a str,
+    pub(super) own: OwnMembership,
+}
+
+impl RoomReader<'_> {
+    /// Returns whether the client knows nothing of the room's history, and so gets it as in an initial sync.
+    fn is_new(&self) -> bool {
+        self.own.joined >= Some(self.query.start())
+    }
+
+    /// Returns the revision up to which the client knows the room.
+    fn since(&self) -> Revision {
+        self.query.since.filter(|_| !self.is_new()).unwrap_or_default()
+    }
+
+    /// Returns `None` if nothing has changed that the client wants.
+    pub(super) fn joined(&self) -> Result<Option<RoomSection>, Fatal> {
+        let Some(room) = self.state.find_room(self.room)? else { return Ok(None) };
+        let is_complete = self.is_new() || self.query.full_state;
+        let summary = (is_complete || room.has_state_from(self.query.start())).then(|| self.summary(&room)).transpose()?;
+        let (summary, heroes) = summary.unwrap_or_else(|| (json!({}), Vec::new()));
+        let mut section = self.section(&room, Point::END, heroes)?;
+        section.ephemeral.events = self.ephemeral(&room)?;
+        let RoomSection { timeline, state, account_data, ephemeral, .. } = &section;
+        let count = timeline.events.len() + state.events.len() + account_data.events.len() + ephemeral.events.len();
+        if count == 0 && !timeline.limited && !is_complete {
+            return Ok(None);
+        }
+        section.counts.insert("summary", summary);
+        for count in room.unread(self.query.filter.room.timeline.unread_thread_notifications)? {
+            let numbers = json!({ "notification_count": count.messages, "highlight_count": count.mentions });
+            match count.thread {
+                None => *section.counts.entry("unread_notifications").or_default() = numbers,
+                Some(root) => section.counts.entry("unread_thread_notifications").or_default()[root.to_string()] = numbers,
+            }
+        }
+        Ok(Some(section))
+    }
+
+    /// Returns a room that the user has left. It ends with the user's member event, even if they may read nothing else.
+    pub(super) fn left(&self) -> Result<RoomSection, Fatal> {
+        let (end, room) = (self.own.event.next(), self.state.find_room(self.room)?);
+        let room = room.filter(|_| self.own.joined.is_some());
+        let mut section = room.as_ref().map(|room| self.section(room, end, Vec::new())).transpose()?.unwrap_or_default();
+        if room.is_none_or(|room| !room.visible.contains(&self.own.event)) {
+            let event = self.state.own_member_event(self.room, &self.own)?;
+            let is_shown = self.query.filter.room.timeline.wants(&event);
+            let list = if is_shown { &mut section.timeline.events } else { &mut section.state.events };
+            list.push(ClientEvent::bare(event, None)?);
+            section.timeline.prev_batch.get_or_insert(PageToken(self.own.event));
+        }
+        Ok(section)
+    }
+
+    /// Reads the timeline up to `end`, its state and the account data.
+    fn section(&self, room: &RoomView<'_>, end: Point, heroes: Vec<Event>) -> Result<RoomSection, Fatal> {
+        let (filter, end) = (&self.query.filter.room, end.min(room.visible.end));
+        let from = if self.is_new() { Point::START } else { self.query.start() };
+        let limit = filter.timeline.limit.unwrap_or(TIMELINE_EVENTS_DEFAULT).min(EVENTS_MAX);
+        let is_wanted = |event: &Event| filter.timeline.wants(event) && !self.ignored.hides(event);
+        let mut page = match filter.timeline.wants_room(self.id) {
+            true => room.events(from..end, true, limit, &is_wanted)?,
+            false => Default::default(),
+        };
+        page.events.reverse();
+        let start = page.events.first().map_or(end, |first| first.id.point);
+        let mut state = self.state_before(room, &page.events, start..end, heroes)?;
+        state.retain(|event| filter.state.wants(event) && filter.state.wants_room(self.id));
+        let mut section = RoomSection::default();
+        section.state.events = ClientEvent::all(room, state, None)?;
+        section.timeline = Timeline {
+            events: ClientEvent::all(room, page.events, None)?,
+            // A client that rejoins must drop the timeline that it has.
+            limited: page.next.is_some() || (self.is_new() && self.query.since.is_some()),
+            prev_batch: Some(PageToken(start)),
+        };
+        for (kind, content) in self.state.account_data(self.room, self.since())? {
+            if filter.account_data.wants_type(&kind) && filter.account_data.wants_room(self.id) {
+                section.account_data.events.push(PlainEvent::new(&kind, content)?);
+            }
+        }
+        Ok(section)
+    }
+
+    /// Returns the state that the client lacks before the timeline. A change that the timeline leaves out is included.
+    fn state_before(
+        &self,
+        room: &RoomView<'_>,
+        timeline: &[Event],
+        span: std::ops::Range<Point>,
+        heroes: Vec<Event>,
+    ) -> Result<Vec<Event>, Fatal> {
+        let (is_complete, is_lazy) = (self.is_new() || self.query.full_state, self.query.filter.room.state.lazy_load_members);
+        let (scope, from) = match (is_complete, is_lazy) {
+            (true, false) => (StateScope::All, Point::START),
+            (true, true) => (StateScope::WithoutMembers, Point::START),
+            (false, _) => (StateScope::ChangedFrom(self.query.start()), self.query.start()),
+        };
+        let in_timeline: BTreeSet<Point> = timeline.iter().map(|event| event.id.point).collect();
+        let mut state = BTreeMap::new();
+        let mut add = |event: Event| drop(state.entry((event.kind.clone(), event.state_key.clone())).or_insert(event));
+        for last in room.state(scope, span.end)? {
+            match in_timeline.contains(&last.id.point) {
+                false => add(last),
+                true => {
+                    let earlier = room.state_event(&last.kind, last.state_key.as_deref().unwrap_or_default(), span.start)?;
+                    earlier.filter(|earlier| earlier.id.point >= from).into_iter().for_each(&mut add);
+                }
+            }
+        }
+        if is_lazy {
+            let own = is_complete.then(|| room.member_event(self.state.me(), span.start)).transpose()?.flatten();
+            let heroes = heroes.into_iter().filter(|hero| hero.id.point < span.start);
+            members_of_senders(room, timeline, span.start)?.into_iter().chain(own).chain(heroes).for_each(add);
+        }
+        Ok(state.into_values().collect())
+    }
+
+    /// Returns the room's summary, and the member events of its heroes.
+    fn summary(&self, room: &RoomView<'_>) -> Result<(Value, Vec<Event>), Fatal> {
+        let (joined, invited) = room.member_counts();
+        let mut summary = json!({ "m.joined_member_count": joined, "m.invited_member_count": invited });
+        for (kind, field) in [(NAME, "name"), (CANONICAL_ALIAS, "alias")] {
+            let content = room.state_event(kind, "", Point::END)?.map(|event| content_of(&event)).unwrap_or_default();
+            if content[field].as_str().is_some_and(|name| !name.is_empty()) {
+                return Ok((summary, Vec::new()));
+            }
+        }
+        let own_id = self.state.user_id(self.state.me())?;
+        let mut others = room.state(StateScope::Members(HERO_CANDIDATES_MAX), Point::END)?;
+        others.retain(|event| event.kind == MEMBER && event.state_key.as_ref() != Some(&own_id));
+        others.sort_by_key(|event| event.id.point);
+        let is_present = |event: &Event| matches!(content_of(event)["membership"].as_str(), Some("join" | "invite"));
+        let (present, former): (Vec<_>, _) = others.into_iter().partition(is_present);
+        let mut heroes = if present.is_empty() { former } else { present };
+        heroes.truncate(HEROES_MAX);
+        summary["m.heroes"] = heroes.iter().filter_map(|event| event.state_key.clone()).collect();
+        Ok((summary, heroes))
+    }
+
+    fn ephemeral(&self, room: &RoomView<'_>) -> Result<Vec<PlainEvent>, Fatal> {
+        let mut events = Vec::new();
+        if let Some(names) = self.query.typists.get(&self.room) {
+            let ids = names.iter().filter_map(|name| self.state.user_id_of_name(name).transpose());
+            let ids: Vec<String> = ids.collect::<Result<_, _>>()?;
+            events.push(PlainEvent::new("m.typing", json!({ "user_ids": ids }).to_string())?);
+        }
+        // One event can hold only one receipt of a user for a type and an event, so each thread gets its own.
+        let mut by_thread: BTreeMap<Option<String>, Value> = BTreeMap::new();
+        for (user_id, receipt) in room.receipts(self.since())? {
+            let (event, mut data) = (EventId::new(self.room, receipt.event).to_string(), json!({ "ts": receipt.at_ms }));
+            if let Some(thread) = &receipt.thread {
+                data["thread_id"] = thread.as_str().into();
+            }
+            let kind = if receipt.is_private { "m.read.private" } else { "m.read" };
+            by_thread.entry(receipt.thread).or_default()[event][kind][user_id] = data;
+        }
+        for content in by_thread.into_values() {
+            events.push(PlainEvent::new("m.receipt", content.to_string())?);
+        }
+        let filter = &self.query.filter.room.ephemeral;
+        events.retain(|event| filter.wants_type(&event.kind) && filter.wants_room(self.id));
+        Ok(events)
+    }
+}
