@@ -35,12 +35,17 @@ impl App {
         }
         let disabled = |why| Error::new(StatusCode::NOT_FOUND, "M_UNRECOGNIZED", why);
         if !self.service.accounts.enforced {
-            return Err(disabled("this node serves no Matrix clients, because it runs without `--auth on`"));
+            return Err(disabled(
+                "this node serves no Matrix clients, because it runs without `--auth on`",
+            ));
         }
         let (deadline, mut is_enabled) = (Instant::now() + self.service.limits.request_timeout, false);
         // This node may not have applied the command yet.
         for level in [Level::Present, Level::Linearizable] {
-            let status = self.service.query("", &Caller::Root, GetMatrix::default(), level, deadline).await??;
+            let status = self
+                .service
+                .query("", &Caller::Root, GetMatrix::default(), level, deadline)
+                .await??;
             is_enabled = status.server_name.is_some();
             if let (Some(name), None) = (status.server_name, status.backfill_at) {
                 return Ok(self.server_name.get_or_init(|| {

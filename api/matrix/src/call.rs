@@ -87,15 +87,24 @@ impl Request for Call<'_> {
 impl Call<'_> {
     /// Returns a part of the path, or an empty text if the route has no such part.
     pub(crate) fn segment(&self, name: &str) -> &str {
-        self.path.iter().find(|(own, _)| *own == name).map_or("", |(_, value)| value)
+        self.path
+            .iter()
+            .find(|(own, _)| *own == name)
+            .map_or("", |(_, value)| value)
     }
 
     pub(crate) fn param(&self, name: &str) -> Option<&str> {
-        self.query.iter().find(|(own, _)| own == name).map(|(_, value)| value.as_str())
+        self.query
+            .iter()
+            .find(|(own, _)| own == name)
+            .map(|(_, value)| value.as_str())
     }
 
     pub(crate) fn parsed<T: std::str::FromStr>(&self, name: &str) -> Result<Option<T>, Error> {
-        let parse = |text: &str| text.parse().map_err(|_| Error::invalid(format!("the parameter `{name}` is malformed")));
+        let parse = |text: &str| {
+            text.parse()
+                .map_err(|_| Error::invalid(format!("the parameter `{name}` is malformed")))
+        };
         self.param(name).map(parse).transpose()
     }
 
@@ -111,13 +120,18 @@ impl Call<'_> {
     }
 
     pub(crate) fn take_upload(&self) -> Option<Body> {
-        self.upload.lock().expect("nothing panics while it holds the lock").take()
+        self.upload
+            .lock()
+            .expect("nothing panics while it holds the lock")
+            .take()
     }
 
     /// Parses a room id. One of another form or server stands for a room that does not exist.
     pub(crate) fn parse_room(&self, id: &str) -> Result<RoomId, Error> {
         match id.starts_with('!') {
-            true => Ok(ids::parse_room_id(id, self.server_name).filter(|room| room.0 > 0).unwrap_or(RoomId(u64::MAX))),
+            true => Ok(ids::parse_room_id(id, self.server_name)
+                .filter(|room| room.0 > 0)
+                .unwrap_or(RoomId(u64::MAX))),
             false => Err(Error::invalid("a room id must begin with `!`")),
         }
     }
@@ -133,7 +147,10 @@ impl Call<'_> {
     /// Returns the room in the path, and the point of the event. An unknown id gives a point that no event has.
     pub(crate) fn event_in_path(&self) -> Result<(RoomId, Point), Error> {
         let room = self.room_in_path()?;
-        Ok((room, EventId::parse_in(room, self.segment("event")).unwrap_or(Point::END)))
+        Ok((
+            room,
+            EventId::parse_in(room, self.segment("event")).unwrap_or(Point::END),
+        ))
     }
 
     /// Refuses a path that names another user than the caller.
@@ -178,12 +195,19 @@ impl Call<'_> {
         let (give_up_at, mut unknown) = (Instant::now() + OUTAGE_WAIT_MAX, None);
         loop {
             let (caller, is_anonymous) = (context.caller.clone(), context.is_anonymous);
-            let error = match attempt(Context { caller, is_anonymous, ..self.anonymous() }).await {
+            let error = match attempt(Context {
+                caller,
+                is_anonymous,
+                ..self.anonymous()
+            })
+            .await
+            {
                 Ok(done) => return Ok(done),
                 Err(error) if error.refusal_code().is_some() => return Err(error.into()),
                 Err(error) => error,
             };
-            let is_outage = matches!(error.kind, Kind::NoLeader | Kind::NotReady | Kind::CommitUnknown) && error.cause.is_none();
+            let is_outage =
+                matches!(error.kind, Kind::NoLeader | Kind::NotReady | Kind::CommitUnknown) && error.cause.is_none();
             if !is_outage || Instant::now() >= give_up_at || self.service.closing.is_cancelled() {
                 // A later error must not claim that nothing was written.
                 return Err(unknown.unwrap_or(error).into());
@@ -202,7 +226,16 @@ impl Call<'_> {
     ) -> Result<Q::Answer, Error> {
         let (service, question) = (self.service, &question);
         let read = async move |context: Context<'_>| {
-            let read = |level| service.read(&context, Consistency { level, min_position: None }, question());
+            let read = |level| {
+                service.read(
+                    &context,
+                    Consistency {
+                        level,
+                        min_position: None,
+                    },
+                    question(),
+                )
+            };
             match read(level).await {
                 Err(error) if error.position.is_some() && level != Level::Linearizable => {}
                 answered => return answered.map(|read| read.answer),
@@ -218,7 +251,8 @@ impl Call<'_> {
         is_long: bool,
         read: impl Fn(&Snapshot<'_>) -> Result<T, Stop> + Send + Sync,
     ) -> Result<T, Error> {
-        self.query(self.context()?, Level::Linearizable, || ReadMatrix::new(is_long, &read)).await
+        self.query(self.context()?, Level::Linearizable, || ReadMatrix::new(is_long, &read))
+            .await
     }
 
     /// Like [`Self::read`], but from this node's state, which needs no leader.
@@ -227,7 +261,8 @@ impl Call<'_> {
         is_long: bool,
         read: impl Fn(&Snapshot<'_>) -> Result<T, Stop> + Send + Sync,
     ) -> Result<T, Error> {
-        self.query(self.context()?, Level::Local, || ReadMatrix::new(is_long, &read)).await
+        self.query(self.context()?, Level::Local, || ReadMatrix::new(is_long, &read))
+            .await
     }
 
     /// Like [`Self::read`], for a client that has not signed in.
@@ -235,7 +270,8 @@ impl Call<'_> {
         &self,
         read: impl Fn(&Snapshot<'_>) -> Result<T, Stop> + Send + Sync,
     ) -> Result<T, Error> {
-        self.query(self.anonymous(), Level::Linearizable, || ReadMatrix::new(false, &read)).await
+        self.query(self.anonymous(), Level::Linearizable, || ReadMatrix::new(false, &read))
+            .await
     }
 
     pub(crate) async fn write<C: TypedCommand>(&self, command: C) -> Result<C::Answer, Error> {
@@ -252,7 +288,11 @@ impl Call<'_> {
         });
         let write = |context| {
             let (command, idempotency) = (command.clone(), idempotency.clone());
-            async move { self.service.write(&context, WriteTerms { idempotency, ..terms() }, command).await }
+            async move {
+                self.service
+                    .write(&context, WriteTerms { idempotency, ..terms() }, command)
+                    .await
+            }
         };
         Ok(self.retry(context, write).await?.into_typed::<C>()?.result)
     }

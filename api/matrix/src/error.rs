@@ -67,7 +67,9 @@ impl From<ServiceError> for Error {
             _ if error.cause == Some(Cause::Suspended) => (S::FORBIDDEN, "M_USER_SUSPENDED"),
             Kind::Refused(Code::Unauthenticated) => (S::UNAUTHORIZED, UNKNOWN_TOKEN),
             Kind::Refused(Code::NotFound) => (S::NOT_FOUND, "M_NOT_FOUND"),
-            Kind::Refused(Code::Forbidden | Code::NotAMember | Code::Banned | Code::Conflict) => (S::FORBIDDEN, "M_FORBIDDEN"),
+            Kind::Refused(Code::Forbidden | Code::NotAMember | Code::Banned | Code::Conflict) => {
+                (S::FORBIDDEN, "M_FORBIDDEN")
+            }
             Kind::Refused(Code::RateLimited) => (S::TOO_MANY_REQUESTS, "M_LIMIT_EXCEEDED"),
             Kind::Refused(Code::TooLarge) | Kind::TooLarge => (S::PAYLOAD_TOO_LARGE, "M_TOO_LARGE"),
             Kind::Refused(Code::BadRequest) => (S::BAD_REQUEST, "M_BAD_JSON"),
@@ -76,7 +78,9 @@ impl From<ServiceError> for Error {
             Kind::MethodNotAllowed => (S::METHOD_NOT_ALLOWED, "M_UNRECOGNIZED"),
             Kind::BodyTimeout => (S::REQUEST_TIMEOUT, "M_UNKNOWN"),
             Kind::RangeNotSatisfiable => (S::RANGE_NOT_SATISFIABLE, "M_UNKNOWN"),
-            Kind::Overloaded | Kind::NoLeader | Kind::NotReady | Kind::ShuttingDown => (S::SERVICE_UNAVAILABLE, "M_UNKNOWN"),
+            Kind::Overloaded | Kind::NoLeader | Kind::NotReady | Kind::ShuttingDown => {
+                (S::SERVICE_UNAVAILABLE, "M_UNKNOWN")
+            }
             Kind::CommitUnknown => (S::GATEWAY_TIMEOUT, "M_UNKNOWN"),
             Kind::DiskFull => (S::INSUFFICIENT_STORAGE, "M_UNKNOWN"),
             Kind::Internal => (S::INTERNAL_SERVER_ERROR, "M_UNKNOWN"),
@@ -98,13 +102,18 @@ impl From<Rejection> for Error {
 impl IntoResponse for Error {
     fn into_response(self) -> Response {
         let mut body = json!({ "errcode": self.code, "error": self.text });
-        let is_temporary = matches!(self.status, StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE);
+        let is_temporary = matches!(
+            self.status,
+            StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE
+        );
         let wait_s = self.retry_after_s.or(is_temporary.then_some(1));
         if let Some(wait_s) = wait_s {
             body["retry_after_ms"] = wait_s.saturating_mul(1000).into();
         }
         let mut response = (self.status, Json(body)).into_response();
-        response.headers_mut().extend(wait_s.map(|wait_s| (header::RETRY_AFTER, HeaderValue::from(wait_s))));
+        response
+            .headers_mut()
+            .extend(wait_s.map(|wait_s| (header::RETRY_AFTER, HeaderValue::from(wait_s))));
         response
     }
 }

@@ -79,7 +79,11 @@ pub(crate) struct PlainEvent {
 impl PlainEvent {
     pub(crate) fn new(kind: &str, content: String) -> Result<Self, Fatal> {
         let (kind, content) = (kind.to_owned(), raw(content)?);
-        Ok(Self { kind, content, room_id: None })
+        Ok(Self {
+            kind,
+            content,
+            room_id: None,
+        })
     }
 }
 
@@ -117,7 +121,11 @@ impl ClientEvent {
         // A reply has no thread of its own, so this recursion ends.
         let thread = room.thread_of(&event)?.map(|(count, last, current_user_participated)| {
             let latest_event = Self::new(room, last, room_id)?;
-            Ok::<_, Fatal>(Thread { count, latest_event, current_user_participated })
+            Ok::<_, Fatal>(Thread {
+                count,
+                latest_event,
+                current_user_participated,
+            })
         });
         let (thread, mut converted) = (thread.transpose()?, bare(event)?);
         converted.unsigned = Unsigned {
@@ -130,7 +138,10 @@ impl ClientEvent {
     }
 
     pub(crate) fn all(room: &RoomView<'_>, events: Vec<Event>, room_id: Option<&str>) -> Result<Vec<Self>, Fatal> {
-        events.into_iter().map(|event| Self::new(room, event, room_id)).collect()
+        events
+            .into_iter()
+            .map(|event| Self::new(room, event, room_id))
+            .collect()
     }
 }
 
@@ -141,7 +152,10 @@ pub(crate) fn content_of(event: &Event) -> Value {
 /// Returns the member event of each sender, as it was before the point.
 pub(crate) fn members_of_senders(room: &RoomView<'_>, events: &[Event], before: Point) -> Result<Vec<Event>, Fatal> {
     let senders: BTreeSet<_> = events.iter().map(|event| event.sender_number).collect();
-    senders.into_iter().filter_map(|user| room.member_event(user, before).transpose()).collect()
+    senders
+        .into_iter()
+        .filter_map(|user| room.member_event(user, before).transpose())
+        .collect()
 }
 
 /// The users whose events the caller does not want.
@@ -150,7 +164,10 @@ pub(crate) struct Ignored(Value);
 impl Ignored {
     pub(crate) fn read(state: &Snapshot<'_>) -> Result<Self, Fatal> {
         let list = state.account_data_item(PutAccountData::GLOBAL, "m.ignored_user_list")?;
-        Ok(Self(list.and_then(|list| serde_json::from_str(&list).ok()).unwrap_or_default()))
+        Ok(Self(
+            list.and_then(|list| serde_json::from_str(&list).ok())
+                .unwrap_or_default(),
+        ))
     }
 
     pub(crate) fn has(&self, user_id: &str) -> bool {

@@ -60,14 +60,21 @@ pub(crate) fn id_of(filter: &serde_json::Value) -> Result<String, Error> {
 
 /// Parses a parameter that holds a filter or its id.
 pub(crate) fn parse<T: DeserializeOwned + Default>(parameter: Option<&str>) -> Result<T, Error> {
-    let Some(parameter) = parameter.filter(|text| !text.is_empty()) else { return Ok(T::default()) };
+    let Some(parameter) = parameter.filter(|text| !text.is_empty()) else {
+        return Ok(T::default());
+    };
     let text = match parameter.starts_with('{') {
         true => Some(parameter.to_owned()),
-        false => BASE64_URL_SAFE_NO_PAD.decode(parameter).ok().and_then(|bytes| String::from_utf8(bytes).ok()),
+        false => BASE64_URL_SAFE_NO_PAD
+            .decode(parameter)
+            .ok()
+            .and_then(|bytes| String::from_utf8(bytes).ok()),
     };
     match text.filter(|text| text.starts_with('{')) {
         None => Err(Error::invalid("there is no filter with this id")),
-        Some(text) if text.len() > FILTER_BYTES_MAX => Err(Error::invalid(format!("a filter may have at most {FILTER_BYTES_MAX} bytes"))),
+        Some(text) if text.len() > FILTER_BYTES_MAX => Err(Error::invalid(format!(
+            "a filter may have at most {FILTER_BYTES_MAX} bytes"
+        ))),
         Some(text) => parse_json(&text),
     }
 }
@@ -79,11 +86,18 @@ fn is_selected(only: &Option<Vec<String>>, except: &Option<Vec<String>>, matches
 
 /// Matches a pattern in which `*` stands for any text.
 fn matches_pattern(pattern: &str, text: &str) -> bool {
-    let Some((first, pattern)) = pattern.split_once('*') else { return pattern == text };
+    let Some((first, pattern)) = pattern.split_once('*') else {
+        return pattern == text;
+    };
     let (middle, last) = pattern.rsplit_once('*').unwrap_or(("", pattern));
     let rest = text.strip_prefix(first).and_then(|rest| rest.strip_suffix(last));
     let skip = |rest: &str, part: &str| rest.find(part).map(|at| at + part.len());
-    rest.is_some_and(|rest| middle.split('*').try_fold(0, |at, part| Some(at + skip(&rest[at..], part)?)).is_some())
+    rest.is_some_and(|rest| {
+        middle
+            .split('*')
+            .try_fold(0, |at, part| Some(at + skip(&rest[at..], part)?))
+            .is_some()
+    })
 }
 
 impl RoomFilter {

@@ -44,17 +44,27 @@ pub(crate) struct Endpoint {
 pub(crate) async fn handle(app: &App, route: &str, endpoints: &[Endpoint], request: Request) -> Response {
     let (started, id) = (Instant::now(), format!("{:032x}", rand::random::<u128>()));
     let (parts, mut body) = request.into_parts();
-    let method = if parts.method == Method::HEAD { Method::GET } else { parts.method.clone() };
+    let method = if parts.method == Method::HEAD {
+        Method::GET
+    } else {
+        parts.method.clone()
+    };
     let endpoint = endpoints.iter().find(|endpoint| endpoint.method == method);
     let (declared_bytes, expects_continue) = (declared_bytes(&parts), parts.headers.contains_key(header::EXPECT));
     let answered = match endpoint {
         _ if method == Method::OPTIONS => Ok(StatusCode::NO_CONTENT.into_response()),
-        None if endpoints.is_empty() => Err(ServiceError::new(Kind::NoRoute, "this server has no such endpoint").into()),
+        None if endpoints.is_empty() => {
+            Err(ServiceError::new(Kind::NoRoute, "this server has no such endpoint").into())
+        }
         None => Err(ServiceError::new(Kind::MethodNotAllowed, "this endpoint has no such method").into()),
         Some(endpoint) => {
-            let answered = AssertUnwindSafe(admit(app, endpoint, id.clone(), parts, &mut body)).catch_unwind().await;
+            let answered = AssertUnwindSafe(admit(app, endpoint, id.clone(), parts, &mut body))
+                .catch_unwind()
+                .await;
             // The panic hook has already reported the panic and its location.
-            answered.unwrap_or_else(|_| Err(ServiceError::internal("the request failed because of a bug in this node", true).into()))
+            answered.unwrap_or_else(|_| {
+                Err(ServiceError::internal("the request failed because of a bug in this node", true).into())
+            })
         }
     };
     let mut response = match answered {
@@ -67,16 +77,27 @@ pub(crate) async fn handle(app: &App, route: &str, endpoints: &[Endpoint], reque
     // No cookie identifies a caller, so every page may ask.
     let cors = [
         (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
-        (header::ACCESS_CONTROL_ALLOW_METHODS, "GET, HEAD, POST, PUT, DELETE, OPTIONS"),
-        (header::ACCESS_CONTROL_ALLOW_HEADERS, "X-Requested-With, Content-Type, Authorization"),
+        (
+            header::ACCESS_CONTROL_ALLOW_METHODS,
+            "GET, HEAD, POST, PUT, DELETE, OPTIONS",
+        ),
+        (
+            header::ACCESS_CONTROL_ALLOW_HEADERS,
+            "X-Requested-With, Content-Type, Authorization",
+        ),
         (header::ACCESS_CONTROL_MAX_AGE, "7200"),
     ];
     let headers = response.headers_mut();
     headers.extend(cors.map(|(name, value)| (name, HeaderValue::from_static(value))));
-    headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
+    headers
+        .entry(header::CACHE_CONTROL)
+        .or_insert(HeaderValue::from_static("no-store"));
 
     // The log gets only the route, because the query may hold the access token.
-    let (method, took) = (endpoint.map_or("other", |endpoint| endpoint.method.as_str()), started.elapsed());
+    let (method, took) = (
+        endpoint.map_or("other", |endpoint| endpoint.method.as_str()),
+        started.elapsed(),
+    );
     let (status, ms) = (response.status().as_u16(), took.as_secs_f64() * 1000.0);
     app.service.metrics.record_response(route, method, status, took);
     match status {
@@ -90,7 +111,9 @@ pub(crate) async fn handle(app: &App, route: &str, endpoints: &[Endpoint], reque
 /// Applies the node's limits, reads the body and calls the handler.
 async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, body: &mut Body) -> Reply {
     let (service, class, server_name) = (&*app.service, endpoint.class, app.server_name().await?);
-    let path = RawPathParams::from_request_parts(&mut parts, &()).await.map_err(Error::invalid)?;
+    let path = RawPathParams::from_request_parts(&mut parts, &())
+        .await
+        .map_err(Error::invalid)?;
     let Query(query) = Query::<Vec<(String, String)>>::try_from_uri(&parts.uri).map_err(Error::invalid)?;
     let token = access_token(&parts, &query);
     let caller = token.map(|token| service.accounts.caller_of_token(token));
@@ -147,7 +170,10 @@ pub(crate) fn declared_bytes(parts: &Parts) -> Option<u64> {
 
 fn access_token<'a>(parts: &'a Parts, query: &'a [(String, String)]) -> Option<&'a str> {
     let Some(value) = parts.headers.get(header::AUTHORIZATION) else {
-        return query.iter().find(|(name, _)| name == "access_token").map(|(_, token)| token.as_str());
+        return query
+            .iter()
+            .find(|(name, _)| name == "access_token")
+            .map(|(_, token)| token.as_str());
     };
     let (scheme, token) = value.to_str().ok()?.split_once(' ')?;
     scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())

@@ -14,10 +14,14 @@ pub(crate) fn defaults(user_id: &str) -> Value {
             "actions": actions,
         })
     };
-    let (sound, highlight) = (json!({ "set_tweak": "sound", "value": "default" }), json!({ "set_tweak": "highlight" }));
+    let (sound, highlight) = (
+        json!({ "set_tweak": "sound", "value": "default" }),
+        json!({ "set_tweak": "highlight" }),
+    );
     let (nothing, notify, with_sound) = (json!([]), json!(["notify"]), json!(["notify", sound]));
     let member = || is("type", "m.room.member");
-    let mentions_user = json!({ "kind": "event_property_contains", "key": "content.m\\.mentions.user_ids", "value": user_id });
+    let mentions_user =
+        json!({ "kind": "event_property_contains", "key": "content.m\\.mentions.user_ids", "value": user_id });
     let may_mention_room = json!({ "kind": "sender_notification_permission", "key": "room" });
     let is_pair = || json!({ "kind": "room_member_count", "is": "2" });
     json!({ "global": {

@@ -123,13 +123,19 @@ pub fn router(service: Arc<Service>) -> Router {
     };
     let mut routes: BTreeMap<String, Vec<Endpoint>> = BTreeMap::from([("/_matrix/{*unknown}".to_owned(), Vec::new())]);
     for (prefixes, paths, endpoint) in table {
-        for path in prefixes.iter().flat_map(|prefix| paths.iter().map(move |path| format!("{prefix}{path}"))) {
+        for path in prefixes
+            .iter()
+            .flat_map(|prefix| paths.iter().map(move |path| format!("{prefix}{path}")))
+        {
             routes.entry(path).or_default().push(endpoint.clone());
         }
     }
     let app = Arc::new(App::new(service));
     routes.into_iter().fold(Router::new(), |router, (path, endpoints)| {
         let route = Arc::new((Arc::clone(&app), path.clone(), endpoints));
-        router.route(&path, any(async move |request: Request| middleware::handle(&route.0, &route.1, &route.2, request).await))
+        router.route(
+            &path,
+            any(async move |request: Request| middleware::handle(&route.0, &route.1, &route.2, request).await),
+        )
     })
 }

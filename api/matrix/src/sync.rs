@@ -27,7 +27,10 @@ use crate::tokens::SyncToken;
 const TIMEOUT_MS_MAX: u64 = 60_000;
 
 pub(crate) async fn sync(call: &Call<'_>) -> Reply {
-    let (filter, full_state) = (filter::parse(call.param("filter"))?, call.parsed("full_state")? == Some(true));
+    let (filter, full_state) = (
+        filter::parse(call.param("filter"))?,
+        call.parsed("full_state")? == Some(true),
+    );
     let (user, _, since) = begin(call, "since").await?;
     if call.param("set_presence") != Some("offline") {
         call.service.announce_presence(user, None);
@@ -50,7 +53,11 @@ pub(crate) async fn events(call: &Call<'_>) -> Reply {
         chunk: Vec<Any>,
     }
     let (user, Position { epoch, revision, .. }, from) = begin(call, "from").await?;
-    let from = from.unwrap_or(SyncToken { epoch, revision, typing: Default::default() });
+    let from = from.unwrap_or(SyncToken {
+        epoch,
+        revision,
+        typing: Default::default(),
+    });
     let (start, mut filter) = (from.to_string(), Filter::default());
     filter.room.timeline.limit = Some(EVENTS_MAX);
     let response = wait(call, user, Some(from), &filter, false).await?;
@@ -65,7 +72,11 @@ pub(crate) async fn events(call: &Call<'_>) -> Reply {
             chunk.push(Any::Other(event));
         }
     }
-    reply(Body { start, end: response.next_batch, chunk })
+    reply(Body {
+        start,
+        end: response.next_batch,
+        chunk,
+    })
 }
 
 /// Returns the caller, this node's position, and the token in the parameter `name`. A token from before a restore is
@@ -74,7 +85,10 @@ async fn begin(call: &Call<'_>, name: &str) -> Result<(UserId, Position, Option<
     let token: Option<SyncToken> = call.parsed(name)?;
     let identify = |state: &Snapshot<'_>| Ok::<_, Stop>((state.me(), state.position));
     // A request that waits will be woken when this node catches up, so it needs no leader.
-    if let Some(token) = token.clone().filter(|_| timeout(call).is_ok_and(|timeout| !timeout.is_zero())) {
+    if let Some(token) = token
+        .clone()
+        .filter(|_| timeout(call).is_ok_and(|timeout| !timeout.is_zero()))
+    {
         let (user, position) = call.read_local(false, identify).await?;
         if token.epoch == position.epoch && token.revision <= position.revision {
             return Ok((user, position, Some(token)));
@@ -86,7 +100,9 @@ async fn begin(call: &Call<'_>, name: &str) -> Result<(UserId, Position, Option<
 }
 
 fn timeout(call: &Call<'_>) -> Result<Duration, Error> {
-    Ok(Duration::from_millis(call.parsed("timeout")?.unwrap_or(0).min(TIMEOUT_MS_MAX)))
+    Ok(Duration::from_millis(
+        call.parsed("timeout")?.unwrap_or(0).min(TIMEOUT_MS_MAX),
+    ))
 }
 
 async fn wait(
@@ -117,7 +133,11 @@ async fn wait(
             };
             let read = |state: &Snapshot<'_>| Ok((response::build(state, &query)?, state.position));
             let (mut response, Position { epoch, revision, .. }) = call.read_local(query.is_long(), read).await?;
-            let token = SyncToken { epoch, revision, typing };
+            let token = SyncToken {
+                epoch,
+                revision,
+                typing,
+            };
             if is_last || !response.is_empty() {
                 response.next_batch = token.to_string();
                 return Ok(response);

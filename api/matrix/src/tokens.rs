@@ -21,7 +21,9 @@ pub(crate) struct SyncToken {
 impl fmt::Display for SyncToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "s{}_{}", self.epoch, self.revision)?;
-        self.typing.iter().try_for_each(|(room, hash)| write!(f, "_{room}-{hash}"))
+        self.typing
+            .iter()
+            .try_for_each(|(room, hash)| write!(f, "_{room}-{hash}"))
     }
 }
 

@@ -21,9 +21,25 @@ pub(crate) struct Streamed {
     pub(crate) declared_bytes: Option<u64>,
 }
 
-pub(crate) async fn read(body: &mut Body, declared_bytes: Option<u64>, app: &Service, parts: &Parts) -> Result<Received, Problem> {
+pub(crate) async fn read(
+    body: &mut Body,
+    declared_bytes: Option<u64>,
+    app: &Service,
+    parts: &Parts,
+) -> Result<Received, Problem> {
     let (claimed, bytes_max) = (|| credentials::claimed(app, &parts.headers), app.limits.body_bytes_max);
-    Ok(body::read(body, declared_bytes, app, parts, &claimed, BodyRules { bytes_max, expanded_bytes }).await?)
+    Ok(body::read(
+        body,
+        declared_bytes,
+        app,
+        parts,
+        &claimed,
+        BodyRules {
+            bytes_max,
+            expanded_bytes,
+        },
+    )
+    .await?)
 }
 
 /// Returns the maximum length of the body after conversion to canonical JSON, which can make it longer. The added
@@ -37,4 +53,3 @@ pub(crate) fn expanded_bytes(body: &[u8], limits: &Limits) -> usize {
     let expanded = body.len() + block_in_place_if(body.len() > HUGE_BYTES, || scan::growth(body));
     expanded.min(limits.bodies_bytes_max / 4).max(body.len())
 }
-

@@ -19,17 +19,17 @@ use http::request::Parts;
 use http::{Request, StatusCode, Version};
 use hyper::body::Body as _;
 use quorate_service::admission::body::{Received, drain, drain_in_background};
-use quorate_service::admission::response_budget;
 use quorate_service::admission::budget::LARGE_BYTES;
 use quorate_service::admission::offload::{self, HUGE_BYTES, Offload};
+use quorate_service::admission::response_budget;
 use quorate_service::error::Kind;
 
 use crate::app::App;
 use crate::http::body::{self, Streamed};
+use crate::http::credentials;
 use crate::http::operation::{BodyKind, Operation, RatePolicy, RouteKind};
 use crate::http::problem::Problem;
 use crate::http::request::Call;
-use crate::http::{credentials};
 use crate::streams::socket;
 use request_meta::RequestMeta;
 

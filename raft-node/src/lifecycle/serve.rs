@@ -338,13 +338,7 @@ fn spawn_http(
 ) -> JoinHandle<std::io::Result<()>> {
     let stopped = stop.clone().cancelled_owned();
     let matrix = quorate_matrix::router(Arc::clone(&service));
-    tokio::spawn(quorate_api::serve_with(
-        listener,
-        tls,
-        service,
-        matrix,
-        stopped,
-    ))
+    tokio::spawn(quorate_api::serve_with(listener, tls, service, matrix, stopped))
 }
 
 /// Serves HTTP while the node waits to bootstrap its cluster, until the returned guard is dropped. The server uses a

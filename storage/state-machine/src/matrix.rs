@@ -68,7 +68,10 @@ fn server_name<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<String, Fatal> 
 }
 
 /// Returns the caller as the Matrix API sees them: an admin is a plain user, and root is refused.
-pub(crate) fn caller<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<AuthenticatedCaller, Stop> {
+pub(crate) fn caller<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+) -> Result<AuthenticatedCaller, Stop> {
     if read.row(at::Matrix {})?.is_none() || read.row(at::MatrixBackfill {})?.is_some() {
         return Err(MatrixRefusal::Disabled.into());
     }

@@ -11,6 +11,8 @@ use crate::terminal::status_line::StatusLine;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
+const NEEDS_AUTH: &str = "Matrix clients sign in with passwords: start the nodes with `--auth on` first";
+
 const EXAMPLES: &str = "Example:
   quorate matrix enable example.com      the user ada becomes @ada:example.com
 
@@ -35,10 +37,13 @@ impl Matrix {
     pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         let is_enabling = matches!(self, Self::Enable { .. });
         if let Self::Enable { server_name } = &self {
+            if !client.matrix_status().await?.auth {
+                return Err(Failure::conflict(NEEDS_AUTH.to_owned()));
+            }
             client.enable_matrix(server_name).await?;
         }
         let (mut now, mut status) = (client.matrix_status().await?, StatusLine::new(output.format()));
-        while is_enabling && !now.ready {
+        while is_enabling && now.preparing_room.is_some() {
             status.report(&describe(&now));
             tokio::time::sleep(POLL_INTERVAL).await;
             match client.matrix_status().await {
@@ -54,6 +59,7 @@ impl Matrix {
 
 fn describe(status: &MatrixStatus) -> String {
     match (&status.server_name, status.preparing_room) {
+        _ if !status.auth => NEEDS_AUTH.to_owned(),
         (None, _) => "the Matrix API is not enabled: run `quorate matrix enable SERVER_NAME`".to_owned(),
         (Some(name), None) => format!("Matrix clients are served, with user ids such as @ada:{name}"),
         (Some(name), Some(0)) => format!("preparing the users for {name}"),

@@ -17,6 +17,8 @@ pub struct MatrixStatus {
     pub server_name: Option<String>,
     /// Whether Matrix clients are served. It is false while the existing rooms are prepared.
     pub ready: bool,
+    /// Whether the answering node runs with `--auth on`. Otherwise it serves no Matrix clients.
+    pub auth: bool,
     /// The id of the room that is being prepared.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub preparing_room: Option<u64>,

@@ -57,13 +57,23 @@ pub(super) async fn create(call: &Call<'_>) -> Reply {
 
 fn command_of(body: Body, creator: &str, server_name: &str) -> Result<CreateMatrixRoom, Error> {
     if body.room_version.is_some_and(|version| version != ROOM_VERSION) {
-        return Err(Error::bad_request("M_UNSUPPORTED_ROOM_VERSION", format!("all rooms have version {ROOM_VERSION}")));
+        return Err(Error::bad_request(
+            "M_UNSUPPORTED_ROOM_VERSION",
+            format!("all rooms have version {ROOM_VERSION}"),
+        ));
     }
     let is_published = body.visibility == Some(Visibility::Public);
-    let preset = body.preset.unwrap_or(if is_published { Preset::Public } else { Preset::Private });
+    let preset = body
+        .preset
+        .unwrap_or(if is_published { Preset::Public } else { Preset::Private });
     let (invited, mut given) = (body.invite.unwrap_or_default(), body.initial_state.unwrap_or_default());
-    let given_levels = given.extract_if(.., |event| event.kind == POWER_LEVELS && event.state_key.is_empty()).last();
-    let mut levels = given_levels.map_or_else(|| default_levels(preset, creator, &invited), |event| event.content.into());
+    let given_levels = given
+        .extract_if(.., |event| event.kind == POWER_LEVELS && event.state_key.is_empty())
+        .last();
+    let mut levels = given_levels.map_or_else(
+        || default_levels(preset, creator, &invited),
+        |event| event.content.into(),
+    );
     for (name, value) in body.power_level_content_override.unwrap_or_default() {
         levels[name] = value;
     }
@@ -71,31 +81,69 @@ fn command_of(body: Body, creator: &str, server_name: &str) -> Result<CreateMatr
     let alias = body.room_alias_name.filter(|alias| !alias.is_empty());
     let is_public = preset == Preset::Public;
     let defaults = [
-        (CANONICAL_ALIAS, "alias", alias.as_ref().map(|alias| format!("#{alias}:{server_name}"))),
-        (JOIN_RULES, "join_rule", Some(if is_public { "public" } else { "invite" }.to_owned())),
+        (
+            CANONICAL_ALIAS,
+            "alias",
+            alias.as_ref().map(|alias| format!("#{alias}:{server_name}")),
+        ),
+        (
+            JOIN_RULES,
+            "join_rule",
+            Some(if is_public { "public" } else { "invite" }.to_owned()),
+        ),
         (HISTORY_VISIBILITY, "history_visibility", Some("shared".to_owned())),
-        (GUEST_ACCESS, "guest_access", (!is_public).then(|| "can_join".to_owned())),
+        (
+            GUEST_ACCESS,
+            "guest_access",
+            (!is_public).then(|| "can_join".to_owned()),
+        ),
     ];
     let state = |kind: &str, key: &str, content: Value| SendEvent::state(RoomId(0), kind, key, &content);
-    let with_field = |(kind, field, value): (&str, &str, Option<String>)| Some(state(kind, "", json!({ field: value? })));
-    let is_given = |kind: &str| given.iter().any(|event| event.kind == kind && event.state_key.is_empty());
+    let with_field =
+        |(kind, field, value): (&str, &str, Option<String>)| Some(state(kind, "", json!({ field: value? })));
+    let is_given = |kind: &str| {
+        given
+            .iter()
+            .any(|event| event.kind == kind && event.state_key.is_empty())
+    };
 
     let mut command = CreateMatrixRoom::new(&body.creation_content.unwrap_or_default().into(), &levels);
-    command.events.extend(defaults.into_iter().filter(|(kind, ..)| !is_given(kind)).filter_map(with_field));
-    command.events.extend(given.into_iter().map(|event| state(&event.kind, &event.state_key, event.content.into())));
-    command.events.extend([(NAME, "name", body.name), (TOPIC, "topic", body.topic)].into_iter().filter_map(with_field));
+    command.events.extend(
+        defaults
+            .into_iter()
+            .filter(|(kind, ..)| !is_given(kind))
+            .filter_map(with_field),
+    );
+    command.events.extend(
+        given
+            .into_iter()
+            .map(|event| state(&event.kind, &event.state_key, event.content.into())),
+    );
+    command.events.extend(
+        [(NAME, "name", body.name), (TOPIC, "topic", body.topic)]
+            .into_iter()
+            .filter_map(with_field),
+    );
     let mut invitation = json!({ "membership": "invite" });
     if body.is_direct == Some(true) {
         invitation["is_direct"] = true.into();
     }
-    command.events.extend(invited.iter().map(|user| state(MEMBER, user, invitation.clone())));
+    command
+        .events
+        .extend(invited.iter().map(|user| state(MEMBER, user, invitation.clone())));
     (command.alias, command.is_published) = (alias, is_published);
     Ok(command)
 }
 
 fn default_levels(preset: Preset, creator: &str, invited: &[String]) -> Value {
-    let trusted = invited.iter().map(String::as_str).filter(|_| preset == Preset::TrustedPrivate);
-    let users: Map<String, Value> = trusted.chain([creator]).map(|user| (user.to_owned(), 100.into())).collect();
+    let trusted = invited
+        .iter()
+        .map(String::as_str)
+        .filter(|_| preset == Preset::TrustedPrivate);
+    let users: Map<String, Value> = trusted
+        .chain([creator])
+        .map(|user| (user.to_owned(), 100.into()))
+        .collect();
     json!({
         "users": users,
         "users_default": 0,

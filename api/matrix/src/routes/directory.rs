@@ -45,20 +45,29 @@ pub(super) async fn put_alias(call: &Call<'_>) -> Reply {
     struct Body {
         room_id: String,
     }
-    let (alias, room) = (local_alias(call, call.segment("alias"))?, call.parse_room(&call.json::<Body>()?.room_id)?);
+    let (alias, room) = (
+        local_alias(call, call.segment("alias"))?,
+        call.parse_room(&call.json::<Body>()?.room_id)?,
+    );
     let written = call.write(PutAlias::new(alias.to_owned(), Some(room))).await;
     written.map_err(|error| error.on(Code::AlreadyExists, StatusCode::CONFLICT, "M_UNKNOWN"))?;
     reply_empty()
 }
 
 pub(super) async fn delete_alias(call: &Call<'_>) -> Reply {
-    call.write(PutAlias::new(local_alias(call, call.segment("alias"))?.to_owned(), None)).await?;
+    call.write(PutAlias::new(
+        local_alias(call, call.segment("alias"))?.to_owned(),
+        None,
+    ))
+    .await?;
     reply_empty()
 }
 
 pub(super) async fn aliases(call: &Call<'_>) -> Reply {
     let room = call.room_in_path()?;
-    let aliases = call.read(false, |state| Ok(state.joined_room(room)?.aliases()?)).await?;
+    let aliases = call
+        .read(false, |state| Ok(state.joined_room(room)?.aliases()?))
+        .await?;
     reply(json!({ "aliases": aliases.iter().map(|alias| format!("#{alias}:{}", call.server_name)).collect::<Value>() }))
 }
 
@@ -94,13 +103,28 @@ struct SearchFilter {
 /// Lists the published rooms, the largest first. A token is an offset into that list.
 pub(super) async fn public_rooms(call: &Call<'_>) -> Reply {
     if call.param("server").is_some_and(|server| server != call.server_name) {
-        return Err(Error::invalid("this server does not federate, so it lists only its own rooms"));
+        return Err(Error::invalid(
+            "this server does not federate, so it lists only its own rooms",
+        ));
     }
     let search: Search = call.json()?;
-    let limit = search.limit.or(call.parsed("limit")?).filter(|limit| *limit > 0).unwrap_or(ROOMS_MAX).min(ROOMS_MAX);
-    let since = search.since.as_deref().or(call.param("since")).map(str::parse::<usize>).transpose();
+    let limit = search
+        .limit
+        .or(call.parsed("limit")?)
+        .filter(|limit| *limit > 0)
+        .unwrap_or(ROOMS_MAX)
+        .min(ROOMS_MAX);
+    let since = search
+        .since
+        .as_deref()
+        .or(call.param("since"))
+        .map(str::parse::<usize>)
+        .transpose();
     let offset = since.map_err(|_| Error::invalid("`since` is malformed"))?.unwrap_or(0);
-    let SearchFilter { generic_search_term, room_types } = search.filter.unwrap_or_default();
+    let SearchFilter {
+        generic_search_term,
+        room_types,
+    } = search.filter.unwrap_or_default();
     let term = generic_search_term.unwrap_or_default().to_lowercase();
     let read = call.read(true, |state| {
         let mut rooms = state.public_rooms()?;
@@ -108,9 +132,15 @@ pub(super) async fn public_rooms(call: &Call<'_>) -> Reply {
         let (mut skipped, mut chunk) = (0, Vec::new());
         for room in &rooms {
             let mut fields = state.describe(room)?;
-            let mut texts = ["name", "topic", "canonical_alias"].into_iter().filter_map(|name| fields.get(name));
+            let mut texts = ["name", "topic", "canonical_alias"]
+                .into_iter()
+                .filter_map(|name| fields.get(name));
             let has_term = term.is_empty() || texts.any(|text| text.to_lowercase().contains(&term));
-            if !has_term || room_types.as_ref().is_some_and(|types| !types.contains(&fields.get("room_type").cloned())) {
+            if !has_term
+                || room_types
+                    .as_ref()
+                    .is_some_and(|types| !types.contains(&fields.get("room_type").cloned()))
+            {
                 continue;
             }
             if skipped < offset {

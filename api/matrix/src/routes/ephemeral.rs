@@ -29,11 +29,16 @@ pub(super) async fn typing(call: &Call<'_>) -> Reply {
     }
     call.check_own_path().await?;
     let (room, Body { typing, timeout }) = (call.room_in_path()?, call.json()?);
-    let name = call.read_local(false, |state| Ok(state.joined_room(room)?.native_name()?)).await?;
-    let typist = call.query(call.context()?, Level::Local, || CheckTyping { room: name.clone() }).await?;
+    let name = call
+        .read_local(false, |state| Ok(state.joined_room(room)?.native_name()?))
+        .await?;
+    let typist = call
+        .query(call.context()?, Level::Local, || CheckTyping { room: name.clone() })
+        .await?;
     if typist.members <= BROADCAST_MEMBERS_MAX {
         let ttl_ms = timeout.unwrap_or(TYPING_MS_DEFAULT).min(TYPING_MS_MAX);
-        call.service.announce_typing((room, name), typist.user, typing, Some(ttl_ms));
+        call.service
+            .announce_typing((room, name), typist.user, typing, Some(ttl_ms));
     }
     reply_empty()
 }
@@ -43,19 +48,31 @@ pub(super) async fn receipt(call: &Call<'_>) -> Reply {
     markers.thread = match &call.content()?["thread_id"] {
         serde_json::Value::Null => None,
         serde_json::Value::String(thread) if !thread.is_empty() && kind != FULLY_READ => Some(thread.clone()),
-        _ => return Err(Error::invalid("`thread_id` must be `main` or an event id, and only a receipt may have it")),
+        _ => {
+            return Err(Error::invalid(
+                "`thread_id` must be `main` or an event id, and only a receipt may have it",
+            ));
+        }
     };
     put_markers(call, markers, [(kind, call.segment("event"))]).await
 }
 
 pub(super) async fn read_markers(call: &Call<'_>) -> Reply {
     let body = call.content()?;
-    let given = [FULLY_READ, READ, READ_PRIVATE].into_iter().filter(|kind| !body[kind].is_null());
-    let given: Vec<_> = given.map(|kind| (kind, body[kind].as_str().unwrap_or_default())).collect();
+    let given = [FULLY_READ, READ, READ_PRIVATE]
+        .into_iter()
+        .filter(|kind| !body[kind].is_null());
+    let given: Vec<_> = given
+        .map(|kind| (kind, body[kind].as_str().unwrap_or_default()))
+        .collect();
     put_markers(call, PutReadMarkers::default(), given).await
 }
 
-async fn put_markers(call: &Call<'_>, mut markers: PutReadMarkers, given: impl IntoIterator<Item = (&str, &str)>) -> Reply {
+async fn put_markers(
+    call: &Call<'_>,
+    mut markers: PutReadMarkers,
+    given: impl IntoIterator<Item = (&str, &str)>,
+) -> Reply {
     markers.room = call.room_in_path()?;
     for (kind, event_id) in given {
         let marker = match kind {
@@ -64,7 +81,10 @@ async fn put_markers(call: &Call<'_>, mut markers: PutReadMarkers, given: impl I
             FULLY_READ => &mut markers.fully_read,
             _ => return Err(Error::invalid("there is no such type of receipt")),
         };
-        *marker = Some(EventId::parse_in(markers.room, event_id).ok_or_else(|| Error::not_found("there is no such event in the room"))?);
+        *marker = Some(
+            EventId::parse_in(markers.room, event_id)
+                .ok_or_else(|| Error::not_found("there is no such event in the room"))?,
+        );
     }
     call.write(markers).await?;
     reply_empty()
@@ -82,21 +102,38 @@ pub(super) async fn put_presence(call: &Call<'_>) -> Reply {
         "online" => PresenceState::Online,
         "unavailable" => PresenceState::Away,
         "offline" => PresenceState::Offline,
-        _ => return Err(Error::invalid("`presence` must be `online`, `unavailable` or `offline`")),
+        _ => {
+            return Err(Error::invalid(
+                "`presence` must be `online`, `unavailable` or `offline`",
+            ));
+        }
     };
     let status = body.status_msg.filter(|status| !status.is_empty());
-    if status.as_deref().is_some_and(|status| fields::display_name(status).is_err()) {
+    if status
+        .as_deref()
+        .is_some_and(|status| fields::display_name(status).is_err())
+    {
         return Err(Error::invalid("`status_msg` is too long or has control characters"));
     }
-    call.service.announce_presence(call.read_local(false, |state| Ok(state.me())).await?, Some((state, status)));
+    call.service.announce_presence(
+        call.read_local(false, |state| Ok(state.me())).await?,
+        Some((state, status)),
+    );
     reply_empty()
 }
 
 pub(super) async fn get_presence(call: &Call<'_>) -> Reply {
-    let profile = call.read_local(false, |state| Ok(state.profile(call.segment("user"))?)).await?;
-    let (name, context) = (profile.ok_or_else(|| Error::not_found("there is no such user"))?.name, call.context()?);
+    let profile = call
+        .read_local(false, |state| Ok(state.profile(call.segment("user"))?))
+        .await?;
+    let (name, context) = (
+        profile.ok_or_else(|| Error::not_found("there is no such user"))?.name,
+        call.context()?,
+    );
     let found = presence::find(call.service, &context.caller, vec![name], context.deadline).await?;
-    let (state, status) = found.first().map_or((PresenceState::Offline, None), |(user, _)| call.service.presence.get(*user));
+    let (state, status) = found.first().map_or((PresenceState::Offline, None), |(user, _)| {
+        call.service.presence.get(*user)
+    });
     let mut body = match state {
         PresenceState::Online => json!({ "presence": "online" }),
         PresenceState::Away => json!({ "presence": "unavailable" }),

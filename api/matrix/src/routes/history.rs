@@ -56,16 +56,38 @@ pub(super) async fn messages(call: &Call<'_>) -> Reply {
         state: Vec<ClientEvent>,
     }
     let (room, id) = (call.room_in_path()?, Some(call.segment("room")));
-    let (Paging { range, backwards, limit }, filter) = (Paging::parse(call, "f")?, filter::parse::<EventFilter>(call.param("filter"))?);
+    let (
+        Paging {
+            range,
+            backwards,
+            limit,
+        },
+        filter,
+    ) = (
+        Paging::parse(call, "f")?,
+        filter::parse::<EventFilter>(call.param("filter"))?,
+    );
     let read = call.read(true, |state| {
         let (room, ignored) = (state.room(room)?, Ignored::read(state)?);
         let is_wanted = |event: &Event| filter.wants(event) && !ignored.hides(event);
         let EventPage { events, next, .. } = room.events(range.clone(), backwards, limit, &is_wanted)?;
         // Clients expect an end with every event, and stop at an empty page.
-        let last = events.last().map(|last| if backwards { last.id.point } else { last.id.point.next() });
-        let newest = events.iter().map(|event| event.id.point.next()).max().filter(|_| filter.lazy_load_members);
-        let members = newest.map(|newest| members_of_senders(&room, &events, newest)).transpose()?;
-        let start = PageToken(if backwards { room.visible.end } else { room.visible.start });
+        let last = events
+            .last()
+            .map(|last| if backwards { last.id.point } else { last.id.point.next() });
+        let newest = events
+            .iter()
+            .map(|event| event.id.point.next())
+            .max()
+            .filter(|_| filter.lazy_load_members);
+        let members = newest
+            .map(|newest| members_of_senders(&room, &events, newest))
+            .transpose()?;
+        let start = PageToken(if backwards {
+            room.visible.end
+        } else {
+            room.visible.start
+        });
         Ok(Body {
             start: call.param("from").map_or_else(|| start.to_string(), str::to_owned),
             end: next.or(last).map(PageToken),
@@ -79,8 +101,13 @@ pub(super) async fn messages(call: &Call<'_>) -> Reply {
 pub(super) async fn event(call: &Call<'_>) -> Reply {
     let (room, point) = call.event_in_path()?;
     let read = call.read(false, |state| {
-        let Some(room) = state.find_room(room)? else { return Ok(None) };
-        Ok(room.event(point)?.map(|event| ClientEvent::new(&room, event, Some(call.segment("room")))).transpose()?)
+        let Some(room) = state.find_room(room)? else {
+            return Ok(None);
+        };
+        Ok(room
+            .event(point)?
+            .map(|event| ClientEvent::new(&room, event, Some(call.segment("room"))))
+            .transpose()?)
     });
     reply(read.await?.ok_or_else(no_event)?)
 }
@@ -96,17 +123,28 @@ pub(super) async fn context(call: &Call<'_>) -> Reply {
         state: Vec<ClientEvent>,
     }
     let ((room, point), id) = (call.event_in_path()?, Some(call.segment("room")));
-    let (limit, filter) = (Paging::parse(call, "f")?.limit, filter::parse::<EventFilter>(call.param("filter"))?);
+    let (limit, filter) = (
+        Paging::parse(call, "f")?.limit,
+        filter::parse::<EventFilter>(call.param("filter"))?,
+    );
     let read = call.read(true, |state| {
         let (room, ignored) = (state.room(room)?, Ignored::read(state)?);
-        let Some(event) = room.event(point)? else { return Ok(None) };
+        let Some(event) = room.event(point)? else {
+            return Ok(None);
+        };
         let is_wanted = |event: &Event| filter.wants(event) && !ignored.hides(event);
         let before = room.events(Point::START..point, true, limit / 2, &is_wanted)?.events;
-        let after = room.events(point.next()..Point::END, false, limit - limit / 2, &is_wanted)?.events;
+        let after = room
+            .events(point.next()..Point::END, false, limit - limit / 2, &is_wanted)?
+            .events;
         let end = after.last().map_or(point, |last| last.id.point).next();
         let state = match filter.lazy_load_members {
             true => members_of_senders(&room, &[&before, std::slice::from_ref(&event), &after].concat(), end)?,
-            false => room.state(StateScope::All, end)?.into_iter().filter(|event| filter.wants(event)).collect(),
+            false => room
+                .state(StateScope::All, end)?
+                .into_iter()
+                .filter(|event| filter.wants(event))
+                .collect(),
         };
         Ok(Some(Body {
             start: PageToken(before.last().map_or(point, |first| first.id.point)),
@@ -137,17 +175,29 @@ impl Chunk {
 }
 
 pub(super) async fn relations(call: &Call<'_>) -> Reply {
-    let ((room, point), Paging { range, backwards, limit }) = (call.event_in_path()?, Paging::parse(call, "b")?);
+    let (
+        (room, point),
+        Paging {
+            range,
+            backwards,
+            limit,
+        },
+    ) = (call.event_in_path()?, Paging::parse(call, "b")?);
     let [rel_type, kind] = ["rel_type", "type"].map(|name| Some(call.segment(name)).filter(|text| !text.is_empty()));
     let read = call.read(true, |state| {
         let (room, ignored) = (state.room(room)?, Ignored::read(state)?);
-        let Some(target) = room.event(point)? else { return Ok(None) };
+        let Some(target) = room.event(point)? else {
+            return Ok(None);
+        };
         let mut page = room.related(&target, rel_type, range.clone(), backwards, limit.max(1))?;
         page.events.retain(|event| {
             let content = content_of(event);
             // A redacted event has lost its relation.
             let own = content["m.relates_to"]["rel_type"].as_str();
-            own.is_some() && (rel_type.is_none() || own == rel_type) && kind.is_none_or(|kind| kind == event.kind) && !ignored.hides(event)
+            own.is_some()
+                && (rel_type.is_none() || own == rel_type)
+                && kind.is_none_or(|kind| kind == event.kind)
+                && !ignored.hides(event)
         });
         Ok(Some(Chunk::new(call, &room, page)?))
     });

@@ -25,11 +25,21 @@ pub(super) async fn upload(call: &Call<'_>) -> Reply {
     upload::check_size(bytes, &service.limits)?;
     // The body can be read only once. So the request waits for a leader before it begins, and again before it is recorded.
     call.read(false, |_| Ok(())).await?;
-    let pieces = call.take_upload().unwrap_or_default().into_data_stream().map_err(io::Error::other);
+    let pieces = call
+        .take_upload()
+        .unwrap_or_default()
+        .into_data_stream()
+        .map_err(io::Error::other);
     let received = upload::receive(service, &call.context()?, bytes, None, pieces.boxed()).await?;
     call.read(false, |_| Ok(())).await?;
-    let name = call.param("filename").filter(|name| fields::file_name(name).is_ok()).map(str::to_owned);
-    let file = upload::record(service, &call.context()?, terms(), received, name).await?.result.id;
+    let name = call
+        .param("filename")
+        .filter(|name| fields::file_name(name).is_ok())
+        .map(str::to_owned);
+    let file = upload::record(service, &call.context()?, terms(), received, name)
+        .await?
+        .result
+        .id;
     call.write(KeepUpload::new(file)).await?;
     reply(json!({ "content_uri": ids::media_uri(file, call.server_name) }))
 }
@@ -48,13 +58,20 @@ pub(super) async fn thumbnail(call: &Call<'_>) -> Reply {
 }
 
 async fn serve(call: &Call<'_>, size_max: Option<Size>) -> Reply {
-    let (context, uri) = (call.context()?, format!("mxc://{}/{}", call.segment("server"), call.segment("file")));
+    let (context, uri) = (
+        call.context()?,
+        format!("mxc://{}/{}", call.segment("server"), call.segment("file")),
+    );
     let file = ids::parse_media_uri(&uri, call.server_name).ok_or_else(|| Error::not_found("there is no such file"))?;
-    let open = |context| async move { download::open(call.service, &context, Consistency::LINEARIZABLE, file, None, size_max).await };
+    let open = |context| async move {
+        download::open(call.service, &context, Consistency::LINEARIZABLE, file, None, size_max).await
+    };
     let opened = call.retry(context, open).await;
     let opened = opened.map_err(|error| error.on(Code::Forbidden, StatusCode::NOT_FOUND, "M_NOT_FOUND"))?;
     let mut response = served::respond(opened, &call.parts, None).await?;
     let policy = HeaderName::from_static("cross-origin-resource-policy");
-    response.headers_mut().insert(policy, HeaderValue::from_static("cross-origin"));
+    response
+        .headers_mut()
+        .insert(policy, HeaderValue::from_static("cross-origin"));
     Ok(response)
 }

@@ -28,7 +28,12 @@ pub(super) async fn join(call: &Call<'_>) -> Reply {
 }
 
 pub(super) async fn leave(call: &Call<'_>) -> Reply {
-    put_own(call, call.room_in_path()?, content_of(Membership::Leave, call.json::<Body>()?.reason)).await?;
+    put_own(
+        call,
+        call.room_in_path()?,
+        content_of(Membership::Leave, call.json::<Body>()?.reason),
+    )
+    .await?;
     reply_empty()
 }
 
@@ -63,7 +68,9 @@ fn content_of(membership: Membership, reason: Option<String>) -> Value {
 
 async fn put_own(call: &Call<'_>, room: RoomId, content: Value) -> Result<(), Error> {
     let user_id = call.read_local(false, |state| Ok(state.user_id(state.me())?)).await?;
-    call.write(SendEvent::state(room, MEMBER, &user_id, &content)).await.map(drop)
+    call.write(SendEvent::state(room, MEMBER, &user_id, &content))
+        .await
+        .map(drop)
 }
 
 async fn put_other(call: &Call<'_>, membership: Membership, expects_ban: Option<bool>) -> Reply {

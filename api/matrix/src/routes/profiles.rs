@@ -3,10 +3,10 @@
 use quorate_search::{NameIndex, NameQuery};
 use quorate_service::name_search::NameRead;
 use quorate_service::replica::Level;
+use quorate_state_machine::UpdateUser;
 use quorate_state_machine::chat::search::{GetSuggestedUsers, NameList};
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::engine::command::Patch;
-use quorate_state_machine::UpdateUser;
 use quorate_state_machine::matrix::ids;
 use serde::Deserialize;
 use serde_json::json;
@@ -22,11 +22,16 @@ const RESULTS_MAX: u32 = 100;
 const TERM_CHARS_MAX: usize = 256;
 
 pub(super) async fn get(call: &Call<'_>) -> Reply {
-    let profile = call.read(false, |state| Ok(state.profile(call.segment("user"))?)).await?;
+    let profile = call
+        .read(false, |state| Ok(state.profile(call.segment("user"))?))
+        .await?;
     let mut fields = profile.ok_or_else(|| Error::not_found("there is no such user"))?.fields;
     match call.segment("field") {
         "" => {}
-        field @ (DISPLAY_NAME | AVATAR) => fields.as_object_mut().into_iter().for_each(|it| it.retain(|name, _| name == field)),
+        field @ (DISPLAY_NAME | AVATAR) => fields
+            .as_object_mut()
+            .into_iter()
+            .for_each(|it| it.retain(|name, _| name == field)),
         _ => return Err(Error::not_found("a profile has only `displayname` and `avatar_url`")),
     }
     reply(fields)
@@ -37,7 +42,12 @@ pub(super) async fn put(call: &Call<'_>) -> Reply {
     let (field, body) = (call.segment("field"), call.content()?);
     let value = match body.get(field) {
         Some(value) if value.is_string() || value.is_null() => value.as_str().filter(|text| !text.is_empty()),
-        _ => return Err(Error::bad_request("M_BAD_JSON", "the body must have the field of the path, as a string")),
+        _ => {
+            return Err(Error::bad_request(
+                "M_BAD_JSON",
+                "the body must have the field of the path, as a string",
+            ));
+        }
     };
     let mut update = UpdateUser {
         user: call.read_local(false, |state| Ok(state.my_name().to_owned())).await?,
@@ -48,7 +58,8 @@ pub(super) async fn put(call: &Call<'_>) -> Reply {
         (AVATAR, None) => update.avatar = Since(Patch::Remove),
         (AVATAR, Some(uri)) => {
             let file = ids::parse_media_uri(uri, call.server_name);
-            let file = file.ok_or_else(|| Error::invalid("an avatar must be the `mxc://` URI of an upload to this server"))?;
+            let file =
+                file.ok_or_else(|| Error::invalid("an avatar must be the `mxc://` URI of an upload to this server"))?;
             update.avatar = Since(Patch::Set(file.to_string()));
         }
         _ => return Err(Error::forbidden("a profile has only `displayname` and `avatar_url`")),
@@ -70,7 +81,10 @@ pub(super) async fn search(call: &Call<'_>) -> Reply {
     let limit = limit.unwrap_or(RESULTS_DEFAULT).clamp(1, RESULTS_MAX);
     let search = move |index: &NameIndex| GetSuggestedUsers::new(index.best_first(&query, None), limit);
     let (read, deadline) = (NameRead::Search(NameList::Users, me), call.context()?.deadline);
-    let suggested = call.service.search_names(call, read, position, deadline, search).await?;
+    let suggested = call
+        .service
+        .search_names(call, read, position, deadline, search)
+        .await?;
     let page = call.query(call.context()?, Level::Local, || suggested.clone()).await?;
     let results = call.read_local(true, |state| {
         let mut results = Vec::new();

@@ -20,7 +20,11 @@ pub(super) async fn send(call: &Call<'_>) -> Reply {
 }
 
 pub(super) async fn redact(call: &Call<'_>) -> Reply {
-    write(call, redaction(call.room_in_path()?, call.segment("event"), &call.content()?)?).await
+    write(
+        call,
+        redaction(call.room_in_path()?, call.segment("event"), &call.content()?)?,
+    )
+    .await
 }
 
 fn redaction(room: RoomId, target: &str, content: &Value) -> Result<SendEvent, Error> {
@@ -33,7 +37,11 @@ fn redaction(room: RoomId, target: &str, content: &Value) -> Result<SendEvent, E
 
 pub(super) async fn state(call: &Call<'_>) -> Reply {
     let kind = call.segment("type");
-    let sent = write(call, SendEvent::state(call.room_in_path()?, kind, call.segment("key"), &call.content()?)).await;
+    let sent = write(
+        call,
+        SendEvent::state(call.room_in_path()?, kind, call.segment("key"), &call.content()?),
+    )
+    .await;
     match kind {
         CANONICAL_ALIAS => sent.map_err(|error| error.on(Code::NotFound, StatusCode::BAD_REQUEST, "M_BAD_ALIAS")),
         _ => sent,
@@ -41,6 +49,8 @@ pub(super) async fn state(call: &Call<'_>) -> Reply {
 }
 
 async fn write(call: &Call<'_>, mut event: SendEvent) -> Reply {
-    event.transaction_id = Some(call.segment("transaction")).filter(|id| !id.is_empty()).map(str::to_owned);
+    event.transaction_id = Some(call.segment("transaction"))
+        .filter(|id| !id.is_empty())
+        .map(str::to_owned);
     reply(json!({ "event_id": call.write(event).await?.to_string() }))
 }

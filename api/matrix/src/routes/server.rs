@@ -12,7 +12,8 @@ const MINOR_VERSION: u32 = 11;
 
 pub(super) async fn well_known(call: &Call<'_>) -> Reply {
     let url = call.service.public_url.as_ref();
-    let url = url.ok_or_else(|| Error::not_found("the nodes do not know their address: start them with `--public-url`"))?;
+    let url =
+        url.ok_or_else(|| Error::not_found("the nodes do not know their address: start them with `--public-url`"))?;
     reply(json!({ "m.homeserver": { "base_url": url } }))
 }
 
@@ -32,7 +33,9 @@ pub(super) async fn capabilities(call: &Call<'_>) -> Reply {
 }
 
 pub(super) async fn push_rules(call: &Call<'_>) -> Reply {
-    reply(push_rules::defaults(&call.read_local(false, |state| Ok(state.user_id(state.me())?)).await?))
+    reply(push_rules::defaults(
+        &call.read_local(false, |state| Ok(state.user_id(state.me())?)).await?,
+    ))
 }
 
 pub(super) async fn create_filter(call: &Call<'_>) -> Reply {
@@ -42,5 +45,8 @@ pub(super) async fn create_filter(call: &Call<'_>) -> Reply {
 
 pub(super) async fn get_filter(call: &Call<'_>) -> Reply {
     call.check_own_path().await?;
-    reply(filter::parse::<Value>(Some(call.segment("filter"))).map_err(|_| Error::not_found("there is no such filter"))?)
+    reply(
+        filter::parse::<Value>(Some(call.segment("filter")))
+            .map_err(|_| Error::not_found("there is no such filter"))?,
+    )
 }

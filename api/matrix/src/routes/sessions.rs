@@ -54,19 +54,27 @@ pub(super) async fn login(call: &Call<'_>) -> Reply {
     let body: Login = call.json()?;
     let typed = body.identifier.and_then(|identifier| identifier.user).or(body.user);
     let (PASSWORD_LOGIN, Some(typed), Some(password)) = (body.kind.as_str(), typed, body.password) else {
-        return Err(Error::bad_request("M_UNKNOWN", "sign in with `m.login.password`, a user and a password"));
+        return Err(Error::bad_request(
+            "M_UNKNOWN",
+            "sign in with `m.login.password`, a user and a password",
+        ));
     };
     let (device_id, user) = (device_id(body.device_id)?, native_name(call, typed.trim()).await?);
     if password::check(&password).is_err() || names::valid_name(&user).is_err() {
         return Err(Error::forbidden("the user or the password is wrong"));
     }
     let attempt = |context| {
-        let typed = Typed { user: user.clone(), password: password.clone(), code: None };
+        let typed = Typed {
+            user: user.clone(),
+            password: password.clone(),
+            code: None,
+        };
         let label = Some(SendEvent::device_label(&device_id));
         async move { sign_in::with_password(call.service, &context, terms(), typed, label).await }
     };
     let signed_in = call.retry(call.anonymous(), attempt).await;
-    let (token, session) = signed_in.map_err(|error| error.on(Code::Unauthenticated, StatusCode::FORBIDDEN, "M_FORBIDDEN"))?;
+    let (token, session) =
+        signed_in.map_err(|error| error.on(Code::Unauthenticated, StatusCode::FORBIDDEN, "M_FORBIDDEN"))?;
     reply_session(call, &session.result.user, Some((token, device_id))).await
 }
 
@@ -88,7 +96,8 @@ async fn native_name(call: &Call<'_>, typed: &str) -> Result<String, Error> {
 fn device_id(given: Option<String>) -> Result<String, Error> {
     let id = given.filter(|id| !id.is_empty());
     let id = id.unwrap_or_else(|| Alphabetic.sample_string(&mut rand::rng(), 10).to_ascii_uppercase());
-    fields::device(&SendEvent::device_label(&id)).map_err(|_| Error::invalid("`device_id` is malformed or too long"))?;
+    fields::device(&SendEvent::device_label(&id))
+        .map_err(|_| Error::invalid("`device_id` is malformed or too long"))?;
     Ok(id)
 }
 
@@ -106,19 +115,28 @@ pub(super) async fn register(call: &Call<'_>) -> Reply {
     if call.param("kind").is_some_and(|kind| kind != "user") {
         return Err(Error::forbidden("this server has no guests of Matrix's kind"));
     }
-    let user = body.username.unwrap_or_else(|| Alphabetic.sample_string(&mut rand::rng(), 12)).to_ascii_lowercase();
+    let user = body
+        .username
+        .unwrap_or_else(|| Alphabetic.sample_string(&mut rand::rng(), 12))
+        .to_ascii_lowercase();
     check_name(call, &user)?;
     if body.auth["type"] != DUMMY_STAGE {
         let flows = json!({ "flows": [{ "stages": [DUMMY_STAGE] }], "params": {}, "session": call.id });
         return Ok((StatusCode::UNAUTHORIZED, Json(flows)).into_response());
     }
-    let password = body.password.ok_or_else(|| Error::bad_request("M_MISSING_PARAM", "a password is required"))?;
+    let password = body
+        .password
+        .ok_or_else(|| Error::bad_request("M_MISSING_PARAM", "a password is required"))?;
     password::check(&password)?;
     let (service, device_id) = (call.service, device_id(body.device_id)?);
     let from = service.sign_ins.check(call.address(), &user)?;
     check_available(call, &user).await?;
-    let is_strong = call.retry(call.anonymous(), |context| service.check_new_password(call, &password, context.deadline));
-    is_strong.await.map_err(|error| error.on(Code::Invalid, StatusCode::BAD_REQUEST, "M_WEAK_PASSWORD"))?;
+    let is_strong = call.retry(call.anonymous(), |context| {
+        service.check_new_password(call, &password, context.deadline)
+    });
+    is_strong
+        .await
+        .map_err(|error| error.on(Code::Invalid, StatusCode::BAD_REQUEST, "M_WEAK_PASSWORD"))?;
     let password_hash = service.hasher.hash(password, Some(from)).await?;
     let account = CreateUser {
         user: user.clone(),
@@ -159,21 +177,33 @@ pub(super) async fn is_available(call: &Call<'_>) -> Reply {
 /// Refuses a sign-up if it is closed, or if the name does not fit both APIs.
 fn check_name(call: &Call<'_>, user: &str) -> Result<(), Error> {
     if !call.service.accounts.sign_up_open {
-        return Err(Error::forbidden("sign-up is closed on this server: ask an admin for an account"));
+        return Err(Error::forbidden(
+            "sign-up is closed on this server: ask an admin for an account",
+        ));
     }
     let is_native = names::valid_name(user).is_ok() && quorate_service::names::refusal(user).is_none();
     match is_native && user.bytes().all(ids::is_user_id_byte) {
         true => Ok(()),
-        false => Err(Error::bad_request("M_INVALID_USERNAME", "a name has 1 to 128 of the characters a-z, 0-9 and ._=-+")),
+        false => Err(Error::bad_request(
+            "M_INVALID_USERNAME",
+            "a name has 1 to 128 of the characters a-z, 0-9 and ._=-+",
+        )),
     }
 }
 
 async fn check_available(call: &Call<'_>, user: &str) -> Result<(), Error> {
     let id = format!("@{user}:{}", call.server_name);
-    if call.read_as_root(|state| Ok(state.is_user_id_taken(&id)? || state.user_id_of_name(user)?.is_some())).await? {
+    if call
+        .read_as_root(|state| Ok(state.is_user_id_taken(&id)? || state.user_id_of_name(user)?.is_some()))
+        .await?
+    {
         return Err(Error::bad_request("M_USER_IN_USE", "the name is taken"));
     }
-    let allowed = call.query(call.anonymous(), Level::Local, || CheckSignUpNames::new(user.to_owned(), None)).await;
+    let allowed = call
+        .query(call.anonymous(), Level::Local, || {
+            CheckSignUpNames::new(user.to_owned(), None)
+        })
+        .await;
     allowed.map_err(|error| match error.refusal {
         Some(code) => error.on(code, StatusCode::BAD_REQUEST, "M_INVALID_USERNAME"),
         None => error,
@@ -200,9 +230,17 @@ pub(super) async fn logout(call: &Call<'_>) -> Reply {
 }
 
 pub(super) async fn logout_all(call: &Call<'_>) -> Reply {
-    let sessions = call.query(call.context()?, Level::Linearizable, || ListSessions { user: None }).await?;
+    let sessions = call
+        .query(call.context()?, Level::Linearizable, || ListSessions { user: None })
+        .await?;
     for session in sessions.into_iter().filter(|session| !session.current) {
-        match call.write(EndOneSession { user: None, session: session.session }).await {
+        match call
+            .write(EndOneSession {
+                user: None,
+                session: session.session,
+            })
+            .await
+        {
             Err(error) if error.refusal != Some(Code::NotFound) => return Err(error),
             _ => {}
         }

@@ -17,9 +17,14 @@ pub(super) async fn one(call: &Call<'_>) -> Reply {
     let read = call.read(false, |state| {
         let room = state.room(room)?;
         let event = room.state_event(call.segment("type"), call.segment("key"), Point::END)?;
-        Ok(event.map(|event| ClientEvent::new(&room, event, Some(call.segment("room")))).transpose()?)
+        Ok(event
+            .map(|event| ClientEvent::new(&room, event, Some(call.segment("room"))))
+            .transpose()?)
     });
-    match read.await?.ok_or_else(|| Error::not_found("the room has no such state event"))? {
+    match read
+        .await?
+        .ok_or_else(|| Error::not_found("the room has no such state event"))?
+    {
         event if call.param("format") == Some("event") => reply(event),
         event => reply(event.content),
     }
@@ -35,10 +40,14 @@ pub(super) async fn members(call: &Call<'_>) -> Reply {
     let is_wanted = |event: &Event| {
         let content = content_of(event);
         let membership = content["membership"].as_str();
-        (only, except) == (None, None) || (only.is_some() && membership == only) || (except.is_some() && membership != except)
+        (only, except) == (None, None)
+            || (only.is_some() && membership == only)
+            || (except.is_some() && membership != except)
     };
     let before = call.parsed("at")?.map_or(Point::END, |PageToken(point)| point);
-    reply(Body { chunk: read(call, StateScope::Members(usize::MAX), before, is_wanted).await? })
+    reply(Body {
+        chunk: read(call, StateScope::Members(usize::MAX), before, is_wanted).await?,
+    })
 }
 
 async fn read(
@@ -58,7 +67,11 @@ async fn read(
 
 pub(super) async fn joined_members(call: &Call<'_>) -> Reply {
     let room = call.room_in_path()?;
-    let read = call.read(true, |state| Ok(state.joined_room(room)?.state(StateScope::Members(usize::MAX), Point::END)?));
+    let read = call.read(true, |state| {
+        Ok(state
+            .joined_room(room)?
+            .state(StateScope::Members(usize::MAX), Point::END)?)
+    });
     let profile = |event: Event| {
         let content = content_of(&event);
         let profile = json!({ "display_name": content["displayname"], "avatar_url": content["avatar_url"] });

@@ -19,9 +19,14 @@ pub(crate) fn item(state: &Snapshot<'_>, server_name: &str, room: RoomId, kind: 
             if native.is_empty() {
                 return Ok(stored);
             }
-            let mut direct: Map<String, Value> = stored.and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default();
+            let mut direct: Map<String, Value> = stored
+                .and_then(|text| serde_json::from_str(&text).ok())
+                .unwrap_or_default();
             for (room, user_id) in native {
-                let (id, listed) = (Value::from(ids::room_id(room, server_name)), direct.entry(user_id).or_insert(Value::Null));
+                let (id, listed) = (
+                    Value::from(ids::room_id(room, server_name)),
+                    direct.entry(user_id).or_insert(Value::Null),
+                );
                 let mut rooms = listed.as_array().cloned().unwrap_or_default();
                 rooms.extend((!rooms.contains(&id)).then_some(id));
                 *listed = rooms.into();

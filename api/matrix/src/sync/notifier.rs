@@ -224,12 +224,18 @@ impl State {
     }
 
     fn set_member(&mut self, user: UserId, room: RoomId, is_member: bool) {
-        let Some(listener) = self.listeners.get_mut(&user) else { return };
+        let Some(listener) = self.listeners.get_mut(&user) else {
+            return;
+        };
         if is_member && listener.rooms.insert(room) {
             self.members.entry(room).or_default().insert(user);
             self.memberships += 1;
         } else if !is_member && listener.rooms.remove(&room) {
-            if self.members.get_mut(&room).is_some_and(|members| members.remove(&user) && members.is_empty()) {
+            if self
+                .members
+                .get_mut(&room)
+                .is_some_and(|members| members.remove(&user) && members.is_empty())
+            {
                 self.members.remove(&room);
             }
             self.memberships -= 1;
@@ -237,14 +243,22 @@ impl State {
     }
 
     fn drop_listener(&mut self, user: UserId) {
-        for room in self.listeners.get(&user).map(|listener| listener.rooms.clone()).unwrap_or_default() {
+        for room in self
+            .listeners
+            .get(&user)
+            .map(|listener| listener.rooms.clone())
+            .unwrap_or_default()
+        {
             self.set_member(user, room, false);
         }
         self.listeners.remove(&user);
     }
 
     fn drop_idle(&mut self) {
-        let idle = self.listeners.iter().filter(|(_, listener)| listener.used_at.elapsed() > IDLE_MAX);
+        let idle = self
+            .listeners
+            .iter()
+            .filter(|(_, listener)| listener.used_at.elapsed() > IDLE_MAX);
         for user in idle.map(|(user, _)| *user).collect::<Vec<_>>() {
             self.drop_listener(user);
         }

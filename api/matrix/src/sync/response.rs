@@ -97,19 +97,39 @@ pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<SyncRespo
         let id = ids::room_id(room, query.server_name);
         let Some(own) = state.membership(room)? else { continue };
         has_new_direct_room |= own.is_direct && own.joined >= Some(start);
-        let (is_new, reader) = (own.event >= start, RoomReader { state, query, ignored: &ignored, room, id: &id, own });
+        let (is_new, reader) = (
+            own.event >= start,
+            RoomReader {
+                state,
+                query,
+                ignored: &ignored,
+                room,
+                id: &id,
+                own,
+            },
+        );
         match own.membership {
             _ if !filter.room.wants_room(&id) => {}
-            Membership::Join => response.rooms.join.extend(reader.joined()?.map(|section| (id, section))),
+            Membership::Join => response
+                .rooms
+                .join
+                .extend(reader.joined()?.map(|section| (id, section))),
             Membership::Invite if is_new || is_complete => {
                 let events = state.invite_state(room, &own)?;
                 if events.last().is_some_and(|invitation| !ignored.has(&invitation.sender)) {
                     let events = events.into_iter().map(StrippedEvent::new).collect::<Result<_, _>>()?;
-                    response.rooms.invite.insert(id, InvitedRoom { invite_state: Events { events } });
+                    response.rooms.invite.insert(
+                        id,
+                        InvitedRoom {
+                            invite_state: Events { events },
+                        },
+                    );
                 }
             }
             Membership::Invite => {}
-            _ if (is_new && query.since.is_some()) || (is_complete && filter.room.include_leave && !own.is_forgotten) => {
+            _ if (is_new && query.since.is_some())
+                || (is_complete && filter.room.include_leave && !own.is_forgotten) =>
+            {
                 let section = reader.left()?;
                 response.rooms.leave.insert(id, section);
             }
@@ -121,12 +141,18 @@ pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<SyncRespo
     if has_global_data {
         items.extend(state.account_data(PutAccountData::GLOBAL, since)?);
     }
-    for (kind, is_due) in [(DIRECT, has_new_direct_room || items.contains_key(DIRECT)), (PUSH_RULES, query.since.is_none())] {
+    for (kind, is_due) in [
+        (DIRECT, has_new_direct_room || items.contains_key(DIRECT)),
+        (PUSH_RULES, query.since.is_none()),
+    ] {
         if is_due && let Some(content) = account_data::item(state, query.server_name, PutAccountData::GLOBAL, kind)? {
             items.insert(kind.to_owned(), content);
         }
     }
-    for (kind, content) in items.into_iter().filter(|(kind, _)| filter.account_data.wants_type(kind)) {
+    for (kind, content) in items
+        .into_iter()
+        .filter(|(kind, _)| filter.account_data.wants_type(kind))
+    {
         response.account_data.events.push(PlainEvent::new(&kind, content)?);
     }
     Ok(response)

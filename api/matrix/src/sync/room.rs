@@ -70,13 +70,23 @@ impl RoomReader<'_> {
 
     /// Returns `None` if nothing has changed that the client wants.
     pub(super) fn joined(&self) -> Result<Option<RoomSection>, Fatal> {
-        let Some(room) = self.state.find_room(self.room)? else { return Ok(None) };
+        let Some(room) = self.state.find_room(self.room)? else {
+            return Ok(None);
+        };
         let is_complete = self.is_new() || self.query.full_state;
-        let summary = (is_complete || room.has_state_from(self.query.start())).then(|| self.summary(&room)).transpose()?;
+        let summary = (is_complete || room.has_state_from(self.query.start()))
+            .then(|| self.summary(&room))
+            .transpose()?;
         let (summary, heroes) = summary.unwrap_or_else(|| (json!({}), Vec::new()));
         let mut section = self.section(&room, Point::END, heroes)?;
         section.ephemeral.events = self.ephemeral(&room)?;
-        let RoomSection { timeline, state, account_data, ephemeral, .. } = &section;
+        let RoomSection {
+            timeline,
+            state,
+            account_data,
+            ephemeral,
+            ..
+        } = &section;
         let count = timeline.events.len() + state.events.len() + account_data.events.len() + ephemeral.events.len();
         if count == 0 && !timeline.limited && !is_complete {
             return Ok(None);
@@ -86,7 +96,9 @@ impl RoomReader<'_> {
             let numbers = json!({ "notification_count": count.messages, "highlight_count": count.mentions });
             match count.thread {
                 None => *section.counts.entry("unread_notifications").or_default() = numbers,
-                Some(root) => section.counts.entry("unread_thread_notifications").or_default()[root.to_string()] = numbers,
+                Some(root) => {
+                    section.counts.entry("unread_thread_notifications").or_default()[root.to_string()] = numbers
+                }
             }
         }
         Ok(Some(section))
@@ -96,11 +108,19 @@ impl RoomReader<'_> {
     pub(super) fn left(&self) -> Result<RoomSection, Fatal> {
         let (end, room) = (self.own.event.next(), self.state.find_room(self.room)?);
         let room = room.filter(|_| self.own.joined.is_some());
-        let mut section = room.as_ref().map(|room| self.section(room, end, Vec::new())).transpose()?.unwrap_or_default();
+        let mut section = room
+            .as_ref()
+            .map(|room| self.section(room, end, Vec::new()))
+            .transpose()?
+            .unwrap_or_default();
         if room.is_none_or(|room| !room.visible.contains(&self.own.event)) {
             let event = self.state.own_member_event(self.room, &self.own)?;
             let is_shown = self.query.filter.room.timeline.wants(&event);
-            let list = if is_shown { &mut section.timeline.events } else { &mut section.state.events };
+            let list = if is_shown {
+                &mut section.timeline.events
+            } else {
+                &mut section.state.events
+            };
             list.push(ClientEvent::bare(event, None)?);
             section.timeline.prev_batch.get_or_insert(PageToken(self.own.event));
         }
@@ -110,7 +130,11 @@ impl RoomReader<'_> {
     /// Reads the timeline up to `end`, its state and the account data.
     fn section(&self, room: &RoomView<'_>, end: Point, heroes: Vec<Event>) -> Result<RoomSection, Fatal> {
         let (filter, end) = (&self.query.filter.room, end.min(room.visible.end));
-        let from = if self.is_new() { Point::START } else { self.query.start() };
+        let from = if self.is_new() {
+            Point::START
+        } else {
+            self.query.start()
+        };
         let limit = filter.timeline.limit.unwrap_or(TIMELINE_EVENTS_DEFAULT).min(EVENTS_MAX);
         let is_wanted = |event: &Event| filter.timeline.wants(event) && !self.ignored.hides(event);
         let mut page = match filter.timeline.wants_room(self.id) {
@@ -145,7 +169,10 @@ impl RoomReader<'_> {
         span: std::ops::Range<Point>,
         heroes: Vec<Event>,
     ) -> Result<Vec<Event>, Fatal> {
-        let (is_complete, is_lazy) = (self.is_new() || self.query.full_state, self.query.filter.room.state.lazy_load_members);
+        let (is_complete, is_lazy) = (
+            self.is_new() || self.query.full_state,
+            self.query.filter.room.state.lazy_load_members,
+        );
         let (scope, from) = match (is_complete, is_lazy) {
             (true, false) => (StateScope::All, Point::START),
             (true, true) => (StateScope::WithoutMembers, Point::START),
@@ -153,20 +180,35 @@ impl RoomReader<'_> {
         };
         let in_timeline: BTreeSet<Point> = timeline.iter().map(|event| event.id.point).collect();
         let mut state = BTreeMap::new();
-        let mut add = |event: Event| drop(state.entry((event.kind.clone(), event.state_key.clone())).or_insert(event));
+        let mut add = |event: Event| {
+            state
+                .entry((event.kind.clone(), event.state_key.clone()))
+                .or_insert(event);
+        };
         for last in room.state(scope, span.end)? {
             match in_timeline.contains(&last.id.point) {
                 false => add(last),
                 true => {
-                    let earlier = room.state_event(&last.kind, last.state_key.as_deref().unwrap_or_default(), span.start)?;
-                    earlier.filter(|earlier| earlier.id.point >= from).into_iter().for_each(&mut add);
+                    let earlier =
+                        room.state_event(&last.kind, last.state_key.as_deref().unwrap_or_default(), span.start)?;
+                    earlier
+                        .filter(|earlier| earlier.id.point >= from)
+                        .into_iter()
+                        .for_each(&mut add);
                 }
             }
         }
         if is_lazy {
-            let own = is_complete.then(|| room.member_event(self.state.me(), span.start)).transpose()?.flatten();
+            let own = is_complete
+                .then(|| room.member_event(self.state.me(), span.start))
+                .transpose()?
+                .flatten();
             let heroes = heroes.into_iter().filter(|hero| hero.id.point < span.start);
-            members_of_senders(room, timeline, span.start)?.into_iter().chain(own).chain(heroes).for_each(add);
+            members_of_senders(room, timeline, span.start)?
+                .into_iter()
+                .chain(own)
+                .chain(heroes)
+                .for_each(add);
         }
         Ok(state.into_values().collect())
     }
@@ -176,7 +218,10 @@ impl RoomReader<'_> {
         let (joined, invited) = room.member_counts();
         let mut summary = json!({ "m.joined_member_count": joined, "m.invited_member_count": invited });
         for (kind, field) in [(NAME, "name"), (CANONICAL_ALIAS, "alias")] {
-            let content = room.state_event(kind, "", Point::END)?.map(|event| content_of(&event)).unwrap_or_default();
+            let content = room
+                .state_event(kind, "", Point::END)?
+                .map(|event| content_of(&event))
+                .unwrap_or_default();
             if content[field].as_str().is_some_and(|name| !name.is_empty()) {
                 return Ok((summary, Vec::new()));
             }
@@ -196,14 +241,19 @@ impl RoomReader<'_> {
     fn ephemeral(&self, room: &RoomView<'_>) -> Result<Vec<PlainEvent>, Fatal> {
         let mut events = Vec::new();
         if let Some(names) = self.query.typists.get(&self.room) {
-            let ids = names.iter().filter_map(|name| self.state.user_id_of_name(name).transpose());
+            let ids = names
+                .iter()
+                .filter_map(|name| self.state.user_id_of_name(name).transpose());
             let ids: Vec<String> = ids.collect::<Result<_, _>>()?;
             events.push(PlainEvent::new("m.typing", json!({ "user_ids": ids }).to_string())?);
         }
         // One event can hold only one receipt of a user for a type and an event, so each thread gets its own.
         let mut by_thread: BTreeMap<Option<String>, Value> = BTreeMap::new();
         for (user_id, receipt) in room.receipts(self.since())? {
-            let (event, mut data) = (EventId::new(self.room, receipt.event).to_string(), json!({ "ts": receipt.at_ms }));
+            let (event, mut data) = (
+                EventId::new(self.room, receipt.event).to_string(),
+                json!({ "ts": receipt.at_ms }),
+            );
             if let Some(thread) = &receipt.thread {
                 data["thread_id"] = thread.as_str().into();
             }

@@ -42,10 +42,20 @@ impl Typists {
     }
 
     pub(super) fn in_rooms(&self, rooms: &HashSet<RoomId>) -> BTreeMap<RoomId, Vec<String>> {
-        let names = |room: &RoomId| Some((*room, self.0.get(room).filter(|it| !it.is_empty())?.keys().cloned().collect()));
+        let names = |room: &RoomId| {
+            Some((
+                *room,
+                self.0.get(room).filter(|it| !it.is_empty())?.keys().cloned().collect(),
+            ))
+        };
         match rooms.len() < self.0.len() {
             true => rooms.iter().filter_map(names).collect(),
-            false => self.0.keys().filter(|room| rooms.contains(room)).filter_map(names).collect(),
+            false => self
+                .0
+                .keys()
+                .filter(|room| rooms.contains(room))
+                .filter_map(names)
+                .collect(),
         }
     }
 }

@@ -2,11 +2,6 @@
 
 use std::time::Duration;
 
-use axum::body::Body;
-use bytes::{Bytes, BytesMut};
-use futures::FutureExt;
-use http::request::Parts;
-use http_body_util::BodyExt;
 use crate::Service;
 use crate::admission::budget::{BODY_COPIES, LARGE_BYTES, Share};
 use crate::admission::client_address;
@@ -14,9 +9,13 @@ use crate::admission::concurrency::{Class, Permit, Waiting};
 use crate::admission::rate_key::RateKey;
 use crate::config::Limits;
 use crate::error::{Error, Kind};
+use axum::body::Body;
+use bytes::{Bytes, BytesMut};
+use futures::FutureExt;
+use http::request::Parts;
+use http_body_util::BodyExt;
 use quorate_state_machine::Caller;
 use tokio::time::Instant;
-
 
 /// If a small body is still incomplete after this time, it counts against its caller's memory limit. Many clients send
 /// head and body separately, and the delay avoids looking up the caller for each such request.
@@ -52,7 +51,10 @@ pub async fn read(
     app: &Service,
     parts: &Parts,
     claimed: Claimed<'_>,
-    BodyRules { bytes_max, expanded_bytes }: BodyRules,
+    BodyRules {
+        bytes_max,
+        expanded_bytes,
+    }: BodyRules,
 ) -> Result<Received, Error> {
     let limits = &app.limits;
     let too_large = || Error::too_large(format!("a body may have at most {bytes_max} bytes"));
@@ -79,7 +81,8 @@ pub async fn read(
                 if Instant::now() < late_at {
                     look_at = look_at.min(late_at);
                 } else if !share.is_large()
-                    && let Err(error) = count_waiting(app, parts, claimed, first.len() + all.len(), &mut late_share).await
+                    && let Err(error) =
+                        count_waiting(app, parts, claimed, first.len() + all.len(), &mut late_share).await
                 {
                     // Drop the rest of the body instead of reading and discarding it. Waiting for it would keep using
                     // the memory that the budget has just refused.

@@ -3,15 +3,14 @@
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
+use crate::Service;
+use crate::admission::budget::{Budget, Share};
+use crate::error::Error;
 use axum::body::Body;
 use axum::response::Response;
 use bytes::Bytes;
-use quorate_state_machine::Caller;
-use crate::error::Error;
 use hyper::body::{Body as HttpBody, Frame, SizeHint};
-use crate::Service;
-use crate::admission::budget::{Budget, Share};
-
+use quorate_state_machine::Caller;
 
 /// The size of the pieces in which a response is passed to the connection, as fast as the client reads them. A response
 /// that was passed whole would sit in the connection's buffer without counting against the memory budget.

@@ -158,7 +158,9 @@ pub fn check(password: &str) -> Result<(), Error> {
     const BYTES_MAX: usize = 1024;
     match (1..=BYTES_MAX).contains(&password.len()) {
         true => Ok(()),
-        false => Err(Error::bad_request(format!("a password must have 1 to {BYTES_MAX} bytes"))),
+        false => Err(Error::bad_request(format!(
+            "a password must have 1 to {BYTES_MAX} bytes"
+        ))),
     }
 }
 

@@ -3,18 +3,18 @@
 
 use std::ops::Range;
 
+use crate::error::{Error, Kind};
+use crate::files::download::Download;
+use crate::files::link::Link;
+use crate::files::sniff;
+use crate::names::invisible;
 use axum::body::Body;
 use axum::response::Response;
 use http::header::{self, HeaderValue};
 use http::request::Parts;
 use http::{Method, StatusCode};
 use http_range_header::parse_range_header;
-use crate::error::{Error, Kind};
 use xxhash_rust::xxh3::xxh3_128;
-use crate::files::download::Download;
-use crate::files::link::Link;
-use crate::files::sniff;
-use crate::names::invisible;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
@@ -69,7 +69,9 @@ impl Served<'_> {
             None => "private, no-cache".to_owned(),
         };
         let mut response = Response::new(Body::empty());
-        response.headers_mut().extend([(header::ETAG, value(&tag)), (header::CACHE_CONTROL, value(&caching))]);
+        response
+            .headers_mut()
+            .extend([(header::ETAG, value(&tag)), (header::CACHE_CONTROL, value(&caching))]);
         if matches_if_none_match(request, &tag) {
             *response.status_mut() = StatusCode::NOT_MODIFIED;
             // Use a body of unknown length, so that no `Content-Length: 0` is added, which a cache might store.

@@ -426,9 +426,17 @@ impl Service {
                 typing,
                 ttl_ms,
             } => {
-                let ttl = if typing { ttl_ms.map_or(TYPING_TTL, Duration::from_millis) } else { Duration::ZERO };
+                let ttl = if typing {
+                    ttl_ms.map_or(TYPING_TTL, Duration::from_millis)
+                } else {
+                    Duration::ZERO
+                };
                 // This fails only if nobody subscribes.
-                let _ = self.presence.typing.send(Typing { room: RoomId(room), user: user.clone(), ttl });
+                let _ = self.presence.typing.send(Typing {
+                    room: RoomId(room),
+                    user: user.clone(),
+                    ttl,
+                });
                 for hub in self.hubs() {
                     let data = (hub.encoding.typing)(&name, &user, typing);
                     hub.emit_ephemeral(Ephemeral::Typing, vec![(Recipients::Members(RoomId(room)), data)], &[])

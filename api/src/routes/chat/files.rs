@@ -8,9 +8,9 @@ use futures::StreamExt;
 use http::{HeaderValue, Method, StatusCode, header};
 use http_body_util::BodyStream;
 use quorate_client::wire;
-use quorate_service::files::served;
 use quorate_service::error::Kind;
 use quorate_service::files::link::Link;
+use quorate_service::files::served;
 use quorate_service::files::thumbnails::{SIDE_MAX, Size};
 use quorate_service::files::{download, upload};
 use quorate_service::replica::Level;
@@ -158,7 +158,10 @@ async fn download(call: Call) -> Result<Response, Problem> {
     let intent = if link.is_some() { intent.into_root() } else { intent };
     let (context, consistency) = intent.into_context(&call)?;
     let opened = download::open(&call.app, &context, consistency, id, link.as_ref(), frame).await?;
-    let bytes = opened.thumbnail.as_ref().map_or(opened.file.content.bytes, |it| it.bytes.len() as u64);
+    let bytes = opened
+        .thumbnail
+        .as_ref()
+        .map_or(opened.file.content.bytes, |it| it.bytes.len() as u64);
     let position = opened.position;
     match served::respond(opened, &call.parts, link.as_ref()).await {
         Ok(response) => Ok(response.with_position(position)),

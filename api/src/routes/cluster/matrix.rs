@@ -3,7 +3,6 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_service::error::Kind;
 use quorate_state_machine::Code;
 use quorate_state_machine::matrix::{EnableMatrix, GetMatrix};
 use serde_json::json;
@@ -22,7 +21,7 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::post(PATH, "enableMatrix", "Enable the API for Matrix clients")
                 .description(
-                    "For admins and root, with `--auth on`. This cannot be undone. The existing rooms are prepared in \
+                    "For admins and root. This cannot be undone. The existing rooms are prepared in \
                      the background, and `getMatrix` shows the progress.",
                 )
                 .json::<wire::NewMatrix>()
@@ -39,22 +38,18 @@ pub(super) fn routes(table: Table) -> Table {
 
 async fn post(call: Call) -> Result<Response, Problem> {
     let wire::NewMatrix { server_name, .. } = call.json()?;
-    let intent = call.write_intent()?;
-    let mut command = quorate_state_machine::Command::from(EnableMatrix::new(server_name.clone()));
-    command.check().map_err(Problem::refused)?;
-    if !call.app.accounts.enforced {
-        call.authenticate(&intent.caller()?, intent.deadline()).await?;
-        let detail = "Matrix clients sign in with passwords: start the nodes with `--auth on` first";
-        return Err(Problem::new(Kind::Refused(Code::Conflict), detail));
-    }
-    let committed = call.write(intent, EnableMatrix::new(server_name)).await?;
+    let committed = call.write(call.write_intent()?, EnableMatrix::new(server_name)).await?;
     Ok(reply::empty(StatusCode::ACCEPTED).with_commit(&committed))
 }
 
 async fn get(call: Call) -> Result<Response, Problem> {
-    let read = call.read(call.read_intent(&call.params()?)?, GetMatrix::default()).await?;
+    let read = call
+        .read(call.read_intent(&call.params()?)?, GetMatrix::default())
+        .await?;
     let status = &read.answer;
-    let mut body = json!({ "ready": status.server_name.is_some() && status.backfill_at.is_none() });
+    let auth = call.app.accounts.enforced;
+    let mut body =
+        json!({ "ready": auth && status.server_name.is_some() && status.backfill_at.is_none(), "auth": auth });
     if let Some(name) = &status.server_name {
         body["server_name"] = name.as_str().into();
     }

@@ -378,6 +378,7 @@ fn conditions(route: &Route, world: &Fixture) -> Vec<Case> {
         "/v1/me/recovery-codes",
         "/v1/me/totp",
         "/v1/cluster/erase",
+        "/v1/matrix",
         "/v1/files/{file}",
         "/v1/rooms/{room}/incoming",
         "/v1/rooms/{room}/incoming/{name}",

@@ -6,7 +6,6 @@
 
 use bincode::{Decode, Encode};
 
-use crate::matrix;
 use crate::accounts::{deletion, erasure, grants};
 use crate::bus::eviction;
 use crate::chat::{files, push};
@@ -19,6 +18,7 @@ use crate::engine::rows::Row;
 use crate::engine::version::STEPWISE_DELETION;
 use crate::engine::view::View;
 use crate::ids::{Revision, SpaceId, UserId};
+use crate::matrix;
 use crate::moderation::suspensions;
 use crate::policy::look_alikes;
 

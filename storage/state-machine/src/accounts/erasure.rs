@@ -13,7 +13,6 @@ mod traces;
 use bincode::{Decode, Encode};
 
 pub use self::scan::{ContinueErasure, ErasureScanRow, is_due, next_step};
-use crate::matrix;
 use crate::accounts::{cleanup, deletion, identities, users};
 use crate::bus::eviction;
 use crate::chat::files;
@@ -28,6 +27,7 @@ use crate::engine::version::ERASURE;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::UserId;
+use crate::matrix;
 use crate::moderation::refusal::ModerationRefusal;
 use crate::names;
 

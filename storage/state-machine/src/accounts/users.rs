@@ -10,7 +10,6 @@
 use bincode::{Decode, Encode};
 
 pub use crate::accounts::deletion::DeleteUser;
-use crate::matrix::{self, mirror};
 use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{cleanup, confirmation, factors, password_reset};
 use crate::bus::consumers::bots;
@@ -30,6 +29,7 @@ use crate::entity::{Role, RoomKind, User, UserRole};
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, UserId};
 use crate::limits::{ATTRIBUTES_BYTES_MAX, MEMBERSHIPS_ENDED_MAX, USER_LOOKUP_MAX};
+use crate::matrix::{self, mirror};
 use crate::moderation::former_accounts;
 use crate::moderation::refusal::ModerationRefusal;
 use crate::policy::enforce::{self, Restriction};
@@ -465,7 +465,11 @@ impl NewUser {
 }
 
 /// Creates a user without a password. The name must not be taken.
-pub(crate) fn create_external<V: View>(context: &mut Context<'_, V>, new: NewUser, is_guest: bool) -> Result<ResolvedUser, Fatal> {
+pub(crate) fn create_external<V: View>(
+    context: &mut Context<'_, V>,
+    new: NewUser,
+    is_guest: bool,
+) -> Result<ResolvedUser, Fatal> {
     let NewUser {
         user: name,
         display_name,

@@ -7,7 +7,6 @@
 
 use bincode::{Decode, Encode};
 
-use crate::matrix::mirror;
 use crate::accounts::{blocks, users};
 use crate::chat::files::FileId;
 use crate::chat::mentions::{Mentions, MessageLocation};
@@ -30,6 +29,7 @@ use crate::entity::{Message, MessageRevision};
 use crate::event::EventBody;
 use crate::ids::{Revision, RoomId, Seq};
 use crate::limits::{MESSAGE_ATTRIBUTES_BYTES_MAX, MESSAGE_REVISIONS_MAX};
+use crate::matrix::mirror;
 use crate::policy::quota;
 use crate::{fields, names};
 

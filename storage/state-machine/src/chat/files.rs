@@ -16,16 +16,16 @@ use bincode::{Decode, Encode};
 pub(crate) use self::access::may_attach;
 pub use self::access::{GetFile, ReadableFile};
 pub(crate) use self::references::{
-    DroppedRoomRow, FileRoomRow, ReleasedRow, RoomFileRow, UnreferencedRow, add_references, change_avatar, drop_room, keep,
-    remove_references,
+    DroppedRoomRow, FileRoomRow, ReleasedRow, RoomFileRow, UnreferencedRow, add_references, change_avatar, drop_room,
+    keep, remove_references,
 };
 pub use self::removal::{DeleteFile, RemovedFileRow};
 pub(crate) use self::removal::{continue_removal, remove_now};
 pub(crate) use self::sweep::remove_released;
 pub use self::sweep::{SweepFiles, is_sweep_due};
-use crate::engine::codec::Since;
 use crate::chat::contents::{self, Content};
 use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
+use crate::engine::codec::Since;
 use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;

@@ -5,7 +5,6 @@ mod page;
 
 pub(crate) use self::page::visit_messages;
 pub use self::page::{PageBounds, PageSink, StoredPage};
-use crate::matrix::visibility::Floor;
 use crate::engine::keys::{RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery, check_limit, is_long};
 use crate::engine::read::Reader;
@@ -14,6 +13,7 @@ use crate::engine::rows::{MessageHead, RoomTailRow};
 use crate::engine::view::View;
 use crate::entity::Message;
 use crate::ids::{RoomId, Seq};
+use crate::matrix::visibility::Floor;
 use crate::names;
 
 #[derive(Debug, Clone, PartialEq, Eq)]

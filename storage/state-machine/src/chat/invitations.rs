@@ -2,7 +2,6 @@
 
 use bincode::{Decode, Encode};
 
-use crate::matrix::mirror;
 use crate::accounts::blocks;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
@@ -17,6 +16,7 @@ use crate::entity::{Role, RoomKind};
 use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, RoomId, UserId};
+use crate::matrix::mirror;
 use crate::moderation::bans;
 use crate::names;
 use crate::policy::quota::{self, Quota};

@@ -3,8 +3,6 @@
 
 use bincode::{Decode, Encode};
 
-use crate::matrix::visibility::may_join_restricted;
-use crate::matrix::mirror;
 use crate::accounts::blocks;
 use crate::chat::posting;
 use crate::chat::{hiding, invitations};
@@ -25,6 +23,8 @@ use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
+use crate::matrix::mirror;
+use crate::matrix::visibility::may_join_restricted;
 use crate::moderation::bans;
 use crate::names;
 use crate::policy::enforce::Restriction;
@@ -506,14 +506,29 @@ pub(crate) fn replace_last_owner<V: View>(
 }
 
 /// Gives a member a role without any check.
-pub(crate) fn set_role<V: View>(context: &mut Context<'_, V>, room: RoomId, user: &str, role: Role) -> Result<(), Fatal> {
-    let (member, mut tail) = (context.read().require(at::Member { room, user })?, context.read().tail(room)?);
+pub(crate) fn set_role<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    user: &str,
+    role: Role,
+) -> Result<(), Fatal> {
+    let (member, mut tail) = (
+        context.read().require(at::Member { room, user })?,
+        context.read().tail(room)?,
+    );
     if member.role == role {
         return Ok(());
     }
     tail.owners = tail.owners + u64::from(role == Role::Owner) - u64::from(member.role == Role::Owner);
     tail.rev = context.rev;
-    context.put(at::Member { room, user }, &MemberRow { role, rev: tail.rev, ..member });
+    context.put(
+        at::Member { room, user },
+        &MemberRow {
+            role,
+            rev: tail.rev,
+            ..member
+        },
+    );
     context.put(at::RoomTail { room }, &tail);
     let (user, role) = (user.to_owned(), Some(role));
     context.emit_and_record(room, EventBody::Member { user, role })?;

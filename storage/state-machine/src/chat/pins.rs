@@ -2,8 +2,6 @@
 
 use bincode::{Decode, Encode};
 
-use crate::matrix::visibility::Floor;
-use crate::matrix::mirror;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
@@ -16,6 +14,8 @@ use crate::engine::view::View;
 use crate::entity::Message;
 use crate::event::EventBody;
 use crate::ids::{RoomId, Seq};
+use crate::matrix::mirror;
+use crate::matrix::visibility::Floor;
 use crate::names;
 use crate::policy::quota;
 
@@ -115,14 +115,17 @@ impl TypedQuery for ListPins {
         let found = read.require_room(who, &self.room)?;
         read.check_room_access(who, &self.room, &found)?;
         let (room, floor) = (found.room, Floor::of(read, who, &found)?);
-        let shown = pins(read, room)?.into_iter().filter(|(seq, _)| *seq >= floor.seq).map(|(seq, pin)| {
-            let message = read.require(at::Message { room, seq })?;
-            Ok(Pinned {
-                message: message.entity(self.room.clone(), seq),
-                by: pin.by,
-                at_ms: pin.at_ms,
-            })
-        });
+        let shown = pins(read, room)?
+            .into_iter()
+            .filter(|(seq, _)| *seq >= floor.seq)
+            .map(|(seq, pin)| {
+                let message = read.require(at::Message { room, seq })?;
+                Ok(Pinned {
+                    message: message.entity(self.room.clone(), seq),
+                    by: pin.by,
+                    at_ms: pin.at_ms,
+                })
+            });
         Ok(shown.collect::<Result<_, Fatal>>()?)
     }
 }

@@ -2,7 +2,6 @@
 
 use bincode::{Decode, Encode};
 
-use crate::matrix::{kinds, levels};
 use crate::chat::rooms::{self, UpdateRoom};
 use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
 use crate::engine::keys::at;
@@ -12,6 +11,7 @@ use crate::engine::rows::{RoomNameRow, StoredResult};
 use crate::engine::version::MODERATION_TOOLS;
 use crate::engine::view::View;
 use crate::entity::{Role, Room, Senders};
+use crate::matrix::{kinds, levels};
 use crate::moderation::refusal::ModerationRefusal;
 use crate::policy::enforce::Restriction;
 

@@ -5,7 +5,6 @@
 
 use bincode::{Decode, Encode};
 
-use crate::matrix::{kinds, levels, mirror};
 use crate::accounts::blocks;
 use crate::accounts::erasure::{ERASED_NAME, is_erased};
 use crate::chat::history::StoredPage;
@@ -20,6 +19,7 @@ use crate::engine::version::{DIRECT_ROOM_RIGHTS, PINS_REACTIONS, REACTION_REMOVA
 use crate::engine::view::View;
 use crate::event::EventBody;
 use crate::ids::{RoomId, Seq, UserId};
+use crate::matrix::{kinds, levels, mirror};
 use crate::moderation::bulk_redactions::Sender;
 use crate::names;
 use crate::policy::quota;

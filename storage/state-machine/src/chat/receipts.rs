@@ -6,7 +6,6 @@
 
 use bincode::{Decode, Encode};
 
-use crate::matrix::mirror;
 use crate::chat::uncounted::Uncounted;
 use crate::chat::{mentions, threads};
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
@@ -23,6 +22,7 @@ use crate::feeds::journal::Touched;
 use crate::feeds::overview::check_has_feed;
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::RECEIPT_ROOMS_MAX;
+use crate::matrix::mirror;
 use crate::moderation::bans;
 use crate::names;
 

@@ -4,8 +4,6 @@ use std::collections::BTreeSet;
 
 use bincode::{Decode, Encode};
 
-use crate::matrix::visibility::Floor;
-use crate::matrix::mirror;
 use crate::accounts::blocks;
 use crate::accounts::users::{patch, patch_attributes};
 use crate::chat::{direct, files, invitations, members};
@@ -31,6 +29,8 @@ use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::{MEMBERSHIPS_ENDED_MAX, NEW_ROOM_MEMBERS_MAX};
+use crate::matrix::mirror;
+use crate::matrix::visibility::Floor;
 use crate::moderation::refusal::ModerationRefusal;
 use crate::moderation::retention;
 use crate::moderation::retention::RetentionPatch;

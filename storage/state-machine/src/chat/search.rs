@@ -12,7 +12,6 @@ pub use self::name_changes::{GetNameChanges, NameChanges, NameList, NameProgress
 pub use self::rooms::{FilterRooms, GetSuggestedRooms};
 pub use self::texts::{MessageId, RoomTextChanges, Text, TextChanges, first_kept, texts};
 pub use self::users::{GetSuggestedUsers, NameMatch};
-use crate::matrix::visibility::Floor;
 use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::refusal::Refusal;
@@ -21,6 +20,7 @@ use crate::engine::version::JOURNAL;
 use crate::entity::Message;
 use crate::feeds::overview::ListMemberships;
 use crate::ids::{RoomId, UserId};
+use crate::matrix::visibility::Floor;
 use crate::names;
 use crate::policy::enforce::Restriction;
 

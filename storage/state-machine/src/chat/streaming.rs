@@ -6,7 +6,6 @@
 
 use bincode::{Decode, Encode};
 
-use crate::matrix::mirror;
 use crate::accounts::blocks;
 use crate::chat::messages::{NewMessage, SendMessages};
 use crate::chat::posting;
@@ -25,6 +24,7 @@ use crate::entity::Role;
 use crate::event::EventBody;
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::TEXT_BYTES_MAX;
+use crate::matrix::mirror;
 use crate::moderation::checks;
 use crate::policy::quota::{self, Quota};
 use crate::{fields, names};

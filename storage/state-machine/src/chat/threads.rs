@@ -13,14 +13,13 @@ pub use self::following::FollowThread;
 pub(crate) use self::following::{
     FollowRow, FollowerRow, follow_on_edit, followed_at, followers_among, possible_followers,
 };
+pub(crate) use self::reading::last_reply_through;
 pub use self::reading::{ReadThread, ThreadReadRow};
 use self::trimming::RemovedRoot;
-pub(crate) use self::reading::last_reply_through;
 pub(crate) use self::trimming::trim;
 pub use self::unread::ListUnreadThreads;
 use self::unread::{Progress, unread_mentions_in};
 pub(crate) use self::unread::{unread_mentions, unread_replies};
-use crate::matrix::visibility::Floor;
 use crate::chat::history::StoredPage;
 use crate::chat::uncounted::Uncounted;
 use crate::engine::apply::Context;
@@ -36,6 +35,7 @@ use crate::engine::view::View;
 use crate::entity::Message;
 use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq, UserId};
+use crate::matrix::visibility::Floor;
 use crate::names;
 
 /// The summary of a thread, keyed by its root message.
@@ -289,7 +289,9 @@ impl TypedQuery for ListThreads {
             .map_or(range.end, |seq| at::LastAnswer { room, seq }.encode(read.space));
         let limit = self.limit as usize;
         let seq = Floor::of(read, who, &found)?.seq;
-        let rows = read.view.scan(&at::LastAnswer { room, seq }.encode(read.space), &to, true, limit + 1)?;
+        let rows = read
+            .view
+            .scan(&at::LastAnswer { room, seq }.encode(read.space), &to, true, limit + 1)?;
         let threads = rows.iter().take(limit).map(|(_, value)| {
             let LastReplyRow { thread } = LastReplyRow::from_bytes(value)?;
             let row = read.require(at::Thread { room, seq: thread })?;

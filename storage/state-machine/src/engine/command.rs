@@ -3,7 +3,6 @@
 
 use bincode::{BorrowDecode, Decode, Encode};
 
-use crate::matrix::{CreateMatrixRoom, EnableMatrix, EventId, ForgetRoom, KeepUpload, PublishRoom, PutAccountData, PutAlias, PutReadMarkers, SendEvent};
 use crate::accounts::blocks::BlockUser;
 use crate::accounts::bot_keys::{AddKey, NoteKeyUse, RevokeKey};
 use crate::accounts::cleanup::ContinueCleanup;
@@ -65,6 +64,10 @@ use crate::entity::{Message, Room, User};
 use crate::feeds::audit::{KeepAudit, NoteAudit};
 use crate::feeds::journal::{KeepPlace, TrimJournal};
 use crate::ids::{FencingToken, Revision, RunId, SpaceId, TokenHash};
+use crate::matrix::{
+    CreateMatrixRoom, EnableMatrix, EventId, ForgetRoom, KeepUpload, PublishRoom, PutAccountData, PutAlias,
+    PutReadMarkers, SendEvent,
+};
 use crate::moderation::bans::BanUser;
 use crate::moderation::bulk_redactions::{AdvanceRedactions, RedactAllOf};
 use crate::moderation::checks::{Check, DeleteCheck, PutCheck};

@@ -7,8 +7,6 @@
 use std::fmt::{self, Debug};
 use std::ops::Range;
 
-use crate::matrix::Point;
-use crate::matrix::rows::*;
 use crate::accounts::blocks::{BlockedRow, EverBlockedRow};
 use crate::accounts::cleanup::CleanupRow;
 use crate::accounts::erasure::{ErasureRow, ErasureScanRow, PendingErasureRow};
@@ -54,6 +52,8 @@ use crate::feeds::changes::NamedRow;
 use crate::feeds::changes::index::{KindBlockRow, KindIndexStartRow};
 use crate::feeds::private_events::PrivateEventRow;
 use crate::ids::{FencingToken, LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
+use crate::matrix::Point;
+use crate::matrix::rows::*;
 use crate::moderation::bans::BanRow;
 use crate::moderation::bulk_redactions::{PendingPurgeRow, PurgeRow};
 use crate::moderation::checks::CheckRow;

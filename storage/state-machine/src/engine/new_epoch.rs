@@ -12,7 +12,6 @@
 //!   ttl.
 //! - Idempotency keys are kept, so a write from before the backup is not applied twice.
 
-use crate::moderation::bans::BanRow;
 use crate::bus::consumers;
 use crate::bus::records::RecordTimerRow;
 use crate::chat::calls::CallRow;
@@ -26,6 +25,7 @@ use crate::engine::rows::{ExpiryRow, JournalStartRow, LockRow, Row, StoredResult
 use crate::engine::version::JOURNAL;
 use crate::engine::view::{Change, Overlay, View, successor};
 use crate::ids::{Epoch, Revision, RoomId, SpaceId, UserId};
+use crate::moderation::bans::BanRow;
 
 /// Lock waiters and timers are processed in batches of this size, so that memory stays bounded.
 const BATCH_ROWS: usize = 1000;

@@ -2,7 +2,6 @@
 
 use std::cell::Cell;
 
-use crate::matrix::visibility::Floor;
 use crate::accounts::confirmation;
 use crate::chat::direct;
 use crate::engine::command::Caller;
@@ -17,6 +16,7 @@ use crate::engine::version::{OPAQUE_REFUSALS, VERSION_FIRST};
 use crate::engine::view::{Pair, View};
 use crate::entity::{Message, Role, RoomKind, UserRole};
 use crate::ids::{LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
+use crate::matrix::visibility::Floor;
 use crate::moderation::{bans, suspensions};
 use crate::names;
 use crate::policy::{self, Rights, enforce};

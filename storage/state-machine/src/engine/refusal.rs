@@ -7,7 +7,6 @@ mod format_1;
 
 use bincode::{Decode, Encode};
 
-use crate::matrix::refusal::MatrixRefusal;
 use crate::accounts::refusal::AccountRefusal;
 use crate::bus::consumers::QueueRefusal;
 use crate::bus::txn::operation_name;
@@ -16,6 +15,7 @@ use crate::chat::refusal::ChatRefusal;
 use crate::engine::codec::Since;
 use crate::engine::rejection::{Cause, Code, Rejection};
 use crate::ids::{FencingToken, Position, Revision, Seq};
+use crate::matrix::refusal::MatrixRefusal;
 use crate::moderation::refusal::ModerationRefusal;
 use crate::policy::enforce::Restriction;
 use crate::policy::quota::Quota;

@@ -9,7 +9,6 @@ mod borrowed;
 use bincode::{Decode, Encode};
 
 pub(crate) use self::borrowed::MessageRowRef;
-use crate::matrix::EventId;
 use crate::accounts::grants::Grantor;
 use crate::accounts::sessions::SessionTerms;
 use crate::bus::consumers::Requeued;
@@ -26,6 +25,7 @@ use crate::entity::{Join, Member, Message, Posting, Retention, Role, Room, RoomK
 use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::ids::{Epoch, FencingToken, LockId, Position, Revision, RoomId, RunId, Seq, TokenHash, UserId, WaiterId};
+use crate::matrix::EventId;
 
 /// A stored value.
 pub(crate) trait Row: Encode + Decode<()> {

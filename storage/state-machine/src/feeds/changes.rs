@@ -406,7 +406,9 @@ fn kind_from_journal(part: Touched) -> Option<ChangeKind> {
         | Touched::Thread { .. }
         | Touched::Audit
         | Touched::DiskErasure
-| Touched::Timeline { .. } | Touched::MatrixMember { .. } | Touched::AccountData { .. }
+        | Touched::Timeline { .. }
+        | Touched::MatrixMember { .. }
+        | Touched::AccountData { .. }
         | Touched::Queues
         | Touched::Policy => return None,
     })

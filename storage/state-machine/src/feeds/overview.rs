@@ -1,7 +1,6 @@
 //! The overview that a client shows first: the caller's rooms, each with its last message. The queried node decides the
 //! order of the rooms: see [`ListActivity`].
 
-use crate::matrix::visibility::Floor;
 use crate::chat::receipts::{QUICK_COUNTS_MAX, Unread, unread};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
@@ -13,6 +12,7 @@ use crate::engine::version::FEEDS;
 use crate::engine::view::View;
 use crate::entity::{Message, Role, Room};
 use crate::ids::{Revision, RoomId, Seq, UserId};
+use crate::matrix::visibility::Floor;
 use crate::names;
 
 /// A room as seen by one of its members.
@@ -38,7 +38,9 @@ pub(crate) fn summary<V: View + ?Sized>(
         return Ok(None);
     };
     let tail = read.tail(room)?;
-    let is_hidden = !tail.is_empty() && tail.last_seq <= member.joined_seq && tail.last_seq < Floor::of_member(read, user, room)?.seq;
+    let is_hidden = !tail.is_empty()
+        && tail.last_seq <= member.joined_seq
+        && tail.last_seq < Floor::of_member(read, user, room)?.seq;
     let last_message = match tail.is_empty() || is_hidden {
         true => None,
         false => {

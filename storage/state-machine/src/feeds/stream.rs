@@ -4,7 +4,6 @@
 //! Within a room, one revision holds either messages (a batch is one revision) or feed events, never both. So the index
 //! in a position counts whichever of the two the revision has.
 
-use crate::matrix::visibility::Floor;
 use crate::chat::history::{messages, search};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery, check_limit};
@@ -16,6 +15,7 @@ use crate::engine::view::{View, successor};
 use crate::entity::{Message, Room};
 use crate::event::{Event, EventBody};
 use crate::ids::{Position, Revision, RoomId, Seq};
+use crate::matrix::visibility::Floor;
 use crate::names;
 use crate::planted::{Bug, is_planted};
 

@@ -84,9 +84,17 @@ impl Rules for PutAccountData {
     }
 }
 
-pub(super) fn put<V: View>(context: &mut Context<'_, V>, room: RoomId, kind: &str, content: String) -> Result<(), Stop> {
+pub(super) fn put<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    kind: &str,
+    content: String,
+) -> Result<(), Stop> {
     let (user, rev) = (context.caller.id, context.rev);
-    let before = context.read().row(at::AccountData { user, room, kind })?.map(|row| row.content);
+    let before = context
+        .read()
+        .row(at::AccountData { user, room, kind })?
+        .map(|row| row.content);
     if before.as_ref() == Some(&content) {
         return Ok(());
     }
@@ -123,11 +131,21 @@ impl Rules for ForgetRoom {
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         super::begin(context)?;
         let (user, room, read) = (context.caller.id, self.room, context.read());
-        if let Some(row) = read.row(at::MatrixMember { user, room })?.filter(|row| !row.is_forgotten) {
+        if let Some(row) = read
+            .row(at::MatrixMember { user, room })?
+            .filter(|row| !row.is_forgotten)
+        {
             let has_left = matches!(row.membership, Membership::Leave | Membership::Ban);
             MatrixRefusal::StillInRoom.unless(has_left || read.row(at::Room { room })?.is_none())?;
             let (stay, is_forgotten) = (None, true);
-            context.put(at::MatrixMember { user, room }, &MatrixMemberRow { stay, is_forgotten, ..row });
+            context.put(
+                at::MatrixMember { user, room },
+                &MatrixMemberRow {
+                    stay,
+                    is_forgotten,
+                    ..row
+                },
+            );
             context.touch(Touched::AccountData { user, room });
         }
         Ok(Applied::new(Changed))

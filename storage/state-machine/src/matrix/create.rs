@@ -94,7 +94,10 @@ impl Rules for CreateMatrixRoom {
         let (found, is_matrix) = (context.read().require(at::RoomName { name: &name })?, Since(true));
         context.put(at::RoomName { name: &name }, &RoomNameRow { is_matrix, ..found });
 
-        let (creator, profile) = (users::id_of(&context.read(), user)?, users::profile(&context.read(), user)?);
+        let (creator, profile) = (
+            users::id_of(&context.read(), user)?,
+            users::profile(&context.read(), user)?,
+        );
         let role = levels::role_of(&power_levels["users"][&creator]);
         (create["creator"], create["room_version"]) = (creator.into(), ROOM_VERSION.into());
         let mut timeline = Timeline::create(context, room);

@@ -73,7 +73,9 @@ pub(super) fn resolve<V: View + ?Sized>(read: &Reader<'_, V>, alias: &str) -> Re
         return Ok(Some(row.room));
     }
     let named = read.room_named(alias)?;
-    Ok(named.filter(|found| found.is_open() && !found.is_matrix.0).map(|found| found.room))
+    Ok(named
+        .filter(|found| found.is_open() && !found.is_matrix.0)
+        .map(|found| found.room))
 }
 
 pub(super) fn aliases_of<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Vec<String>, Fatal> {

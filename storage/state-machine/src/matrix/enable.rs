@@ -72,7 +72,13 @@ impl Rules for EnableMatrix {
             return Ok(Applied::new(Changed));
         }
         let (server_name, transaction_day) = (self.server_name, 0);
-        context.put(at::Matrix {}, &MatrixRow { server_name, transaction_day });
+        context.put(
+            at::Matrix {},
+            &MatrixRow {
+                server_name,
+                transaction_day,
+            },
+        );
         context.touch(Touched::Policy);
         users::assign(context, UserId::ROOT)?;
         let (room, end, from) = (RoomId(0), context.system.next_room, Vec::new());
@@ -122,7 +128,9 @@ fn next_rows<V: View>(context: &Context<'_, V>, task: &MatrixBackfillRow) -> Res
         ],
     };
     for range in groups.iter().map(|group| group.range(context.space)) {
-        let rows = context.state.scan((&task.from).max(&range.start), &range.end, false, ROWS_AT_ONCE)?;
+        let rows = context
+            .state
+            .scan((&task.from).max(&range.start), &range.end, false, ROWS_AT_ONCE)?;
         if !rows.is_empty() {
             return Ok(rows);
         }
@@ -153,10 +161,14 @@ fn backfill_row<V: View>(context: &mut Context<'_, V>, key: &[u8], value: &[u8])
         }
         Some(Key::Reacted(own @ at::Reacted { room, seq, .. })) => {
             let read = context.read();
-            let (message, keys) = (read.require(at::Message { room, seq })?, reactions::keys_of(&read, own)?);
+            let (message, keys) = (
+                read.require(at::Message { room, seq })?,
+                reactions::keys_of(&read, own)?,
+            );
             let mut timeline = Timeline::require(context, room)?;
             (timeline.rev, timeline.at_ms) = (message.head.created_rev, message.sent_at_ms);
-            keys.iter().try_for_each(|key| timeline.mirror_reaction(own, key, true))?;
+            keys.iter()
+                .try_for_each(|key| timeline.mirror_reaction(own, key, true))?;
             return Ok(keys.len().max(1));
         }
         _ => return Err(Fatal::Corrupt(format!("malformed key: {key:02x?}"))),

@@ -19,7 +19,10 @@ use crate::ids::UserId;
 pub(crate) struct ErasedIds(Vec<(UserId, String, String)>);
 
 impl ErasedIds {
-    pub(crate) fn read<V: View + ?Sized>(read: &Reader<'_, V>, erased: impl Iterator<Item = UserId>) -> Result<Self, Fatal> {
+    pub(crate) fn read<V: View + ?Sized>(
+        read: &Reader<'_, V>,
+        erased: impl Iterator<Item = UserId>,
+    ) -> Result<Self, Fatal> {
         let mut ids = Vec::new();
         if read.row(at::Matrix {})?.is_some() {
             for user in erased {
@@ -39,9 +42,10 @@ impl ErasedIds {
     }
 
     pub(crate) fn is_trace(&self, key: Key<'_>, value: &[u8]) -> Result<bool, Fatal> {
-        let has_id = self.0.iter().any(|(_, id, anonymous)| {
-            id != anonymous && value.windows(id.len()).any(|window| window == id.as_bytes())
-        });
+        let has_id = self
+            .0
+            .iter()
+            .any(|(_, id, anonymous)| id != anonymous && value.windows(id.len()).any(|window| window == id.as_bytes()));
         Ok(match key {
             Key::Timeline(_) => {
                 let event = TimelineRow::from_bytes(value)?;
@@ -59,7 +63,12 @@ impl ErasedIds {
     }
 
     /// Changes a row for which [`Self::is_trace`] holds.
-    pub(crate) fn remove<V: View>(&self, context: &mut Context<'_, V>, key: Key<'_>, value: &[u8]) -> Result<(), Fatal> {
+    pub(crate) fn remove<V: View>(
+        &self,
+        context: &mut Context<'_, V>,
+        key: Key<'_>,
+        value: &[u8],
+    ) -> Result<(), Fatal> {
         match key {
             Key::Timeline(key) => self.erase_event(context, key, Row::from_bytes(value)?)?,
             Key::Original(key) => {
@@ -84,14 +93,21 @@ impl ErasedIds {
         Ok(())
     }
 
-    fn erase_event<V: View>(&self, context: &mut Context<'_, V>, key: at::Timeline, mut event: TimelineRow) -> Result<(), Fatal> {
+    fn erase_event<V: View>(
+        &self,
+        context: &mut Context<'_, V>,
+        key: at::Timeline,
+        mut event: TimelineRow,
+    ) -> Result<(), Fatal> {
         let is_own = self.has(event.sender);
         event.transaction.take_if(|_| is_own);
         let is_redaction = event.kind == REDACTION && event.state_key.is_none();
         if self.is_subject_of(&event) || (is_own && is_redaction) {
             event.content = StoredContent::Inline(redacted_content(&event).to_string());
         } else if is_own && event.state_key.is_none() && event.redacted_by.is_none() {
-            return Timeline::require(context, key.room)?.redact(key.point, event, &json!({})).map(drop);
+            return Timeline::require(context, key.room)?
+                .redact(key.point, event, &json!({}))
+                .map(drop);
         } else if let StoredContent::Inline(content) = &mut event.content {
             self.replace_in(content);
         }

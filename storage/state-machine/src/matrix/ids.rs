@@ -162,7 +162,15 @@ mod tests {
     #[test]
     fn an_event_id_has_one_spelling() {
         assert!(EventId::parse("$7-12-m5").is_some());
-        for other in ["$07-12-m5", "$7-+12-m5", "$7-12-x5", "$7-12-m5_0", "$7-12-m4_16", "$7-12-é", "7-12-m5"] {
+        for other in [
+            "$07-12-m5",
+            "$7-+12-m5",
+            "$7-12-x5",
+            "$7-12-m5_0",
+            "$7-12-m4_16",
+            "$7-12-é",
+            "7-12-m5",
+        ] {
             assert_eq!(EventId::parse(other), None, "{other}");
         }
     }

@@ -25,7 +25,15 @@ const OWNER: i64 = 100;
 const NOBODY: i64 = 101;
 
 /// The fields of the content that hold one level, and those that hold a map of levels.
-const LEVELS: [&str; 7] = ["ban", "events_default", "invite", "kick", "redact", "state_default", "users_default"];
+const LEVELS: [&str; 7] = [
+    "ban",
+    "events_default",
+    "invite",
+    "kick",
+    "redact",
+    "state_default",
+    "users_default",
+];
 const MAPS: [&str; 3] = ["events", "notifications", "users"];
 
 pub(super) fn level_of(role: Role) -> i64 {
@@ -85,7 +93,10 @@ pub(super) fn check_form(content: &Value) -> Result<(), Stop> {
 }
 
 fn keys(map: &Value) -> impl Iterator<Item = &str> {
-    map.as_object().into_iter().flat_map(|map| map.keys()).map(String::as_str)
+    map.as_object()
+        .into_iter()
+        .flat_map(|map| map.keys())
+        .map(String::as_str)
 }
 
 /// Returns the keys whose values differ between two maps.
@@ -123,7 +134,11 @@ impl Power {
         })
     }
 
-    pub(crate) fn set_target<V: View + ?Sized>(&mut self, read: &Reader<'_, V>, user: &ResolvedUser) -> Result<(), Fatal> {
+    pub(crate) fn set_target<V: View + ?Sized>(
+        &mut self,
+        read: &Reader<'_, V>,
+        user: &ResolvedUser,
+    ) -> Result<(), Fatal> {
         let id = users::id_of(read, user.id)?;
         self.target = level_of_user(&self.levels, &id, user.is_guest);
         if !user.is_guest {
@@ -137,7 +152,10 @@ impl Power {
     }
 
     pub(crate) fn may_send(&self, kind: &str) -> bool {
-        self.reaches(&self.levels["events"][kind], self.levels["events_default"].as_i64().unwrap_or(0))
+        self.reaches(
+            &self.levels["events"][kind],
+            self.levels["events_default"].as_i64().unwrap_or(0),
+        )
     }
 
     pub(crate) fn may_set_state(&self, kind: &str) -> bool {
@@ -173,7 +191,8 @@ impl Power {
     /// one above their own, or the level of another user who has the same.
     pub(super) fn may_replace_levels(&self, own_id: &str, after: &Value) -> bool {
         let before = &self.levels;
-        let may_change = |from: &Value, to: &Value| from == to || [from, to].iter().all(|it| self.reaches(it, i64::MIN));
+        let may_change =
+            |from: &Value, to: &Value| from == to || [from, to].iter().all(|it| self.reaches(it, i64::MIN));
         let may_change_map = |name: &&str| {
             let (before, after) = (&before[name], &after[name]);
             changed_keys(before, after).into_iter().all(|key| {

@@ -22,10 +22,11 @@ const EDIT_FALLBACK_BYTES_MAX: usize = 200;
 /// Returns the point of a message's first event, or `None` if retention has removed the message.
 pub(super) fn point_of<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, seq: Seq) -> Result<Option<Point>, Fatal> {
     let mut point = None;
-    read.view.look(&at::Message { room, seq }.encode(read.space), &mut |value| {
-        point = Some(Point::of_message(MessageHead::decode(value)?.created_rev, seq, 0));
-        Ok(())
-    })?;
+    read.view
+        .look(&at::Message { room, seq }.encode(read.space), &mut |value| {
+            point = Some(Point::of_message(MessageHead::decode(value)?.created_rev, seq, 0));
+            Ok(())
+        })?;
     Ok(point)
 }
 
@@ -37,7 +38,9 @@ pub(super) fn at_point<V: View + ?Sized>(
 ) -> Result<Option<(Seq, MessageRow)>, Fatal> {
     let Some(seq) = point.seq() else { return Ok(None) };
     let row = read.row(at::Message { room, seq })?;
-    Ok(row.filter(|row| row.head.created_rev == point.rev).map(|row| (seq, row)))
+    Ok(row
+        .filter(|row| row.head.created_rev == point.rev)
+        .map(|row| (seq, row)))
 }
 
 /// Returns the first message that does not end before the point, or the seq after the last message.

@@ -3,7 +3,9 @@
 use serde_json::{Value, json};
 
 use super::ids::{EventId, Point};
-use super::kinds::{CREATE, HISTORY_VISIBILITY, JOIN_RULES, MESSAGE, NAME, PINNED_EVENTS, POWER_LEVELS, REACTION, ROOM_VERSION};
+use super::kinds::{
+    CREATE, HISTORY_VISIBILITY, JOIN_RULES, MESSAGE, NAME, PINNED_EVENTS, POWER_LEVELS, REACTION, ROOM_VERSION,
+};
 use super::rows::{Deletion, Membership, OriginalRow, PublishedRow, Relation, scan, scan_group};
 use super::timeline::{Timeline, state_content};
 use super::{content, directory, levels, messages, users};
@@ -25,7 +27,10 @@ const LISTED_USERS_MAX: usize = 1000;
 const TRIMMED_EVENTS_MAX: usize = 10_000;
 
 /// Returns the room's timeline, unless a Matrix command is running or the room has none.
-pub(super) fn open<'c, 'a, V: View>(context: &'c mut Context<'a, V>, room: RoomId) -> Result<Option<Timeline<'c, 'a, V>>, Fatal> {
+pub(super) fn open<'c, 'a, V: View>(
+    context: &'c mut Context<'a, V>,
+    room: RoomId,
+) -> Result<Option<Timeline<'c, 'a, V>>, Fatal> {
     match context.mirrors_to_matrix {
         true => Timeline::open(context, room),
         false => Ok(None),
@@ -47,12 +52,19 @@ pub(crate) fn room_created<V: View>(
 }
 
 /// Call it after the room's row has changed from `before` to `after`.
-pub(crate) fn room_changed<V: View>(context: &mut Context<'_, V>, room: RoomId, before: &RoomRow, after: &RoomRow) -> Result<(), Fatal> {
+pub(crate) fn room_changed<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    before: &RoomRow,
+    after: &RoomRow,
+) -> Result<(), Fatal> {
     let is_native = !context.read().require(at::RoomName { name: &after.name })?.is_matrix.0;
     if is_native && before.is_open() != after.is_open() && context.read().row(at::MatrixRoom { room })?.is_some() {
         publish_if_open(context, room, after);
     }
-    let Some(mut timeline) = open(context, room)? else { return Ok(()) };
+    let Some(mut timeline) = open(context, room)? else {
+        return Ok(());
+    };
     if before.title != after.title {
         timeline.put_state(NAME, "", &json!({ "name": shown_name(after, is_native) }))?;
     }
@@ -68,7 +80,9 @@ pub(crate) fn room_changed<V: View>(context: &mut Context<'_, V>, room: RoomId, 
 
 /// Call it before the room's rows are deleted. The mark stays, so that `/sync` can show the deletion as a leave.
 pub(crate) fn room_deleted<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
-    let Some(mut timeline) = Timeline::open(context, room)? else { return Ok(()) };
+    let Some(mut timeline) = Timeline::open(context, room)? else {
+        return Ok(());
+    };
     let (rev, at_ms) = (timeline.rev, timeline.at_ms);
     timeline.row.deleted = Some(Deletion { rev, at_ms });
     timeline.store(Touched::Timeline { room });
@@ -79,7 +93,11 @@ pub(crate) fn room_deleted<V: View>(context: &mut Context<'_, V>, room: RoomId) 
 pub(crate) fn member_changed<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
     match context.read().row(at::MatrixRoom { room })? {
         Some(row) if row.deleted.is_some() => {
-            context.touch(Touched::MatrixMember { room, user, is_joined: false });
+            context.touch(Touched::MatrixMember {
+                room,
+                user,
+                is_joined: false,
+            });
             Ok(())
         }
         _ => open(context, room)?.map_or(Ok(()), |mut timeline| timeline.mirror_member(user)),
@@ -87,7 +105,12 @@ pub(crate) fn member_changed<V: View>(context: &mut Context<'_, V>, room: RoomId
 }
 
 /// Handles the timer of a ban. The ban may have been lifted or replaced since.
-pub(crate) fn ban_expired<V: View>(context: &mut Context<'_, V>, at_ms: u64, room: RoomId, user: UserId) -> Result<(), Fatal> {
+pub(crate) fn ban_expired<V: View>(
+    context: &mut Context<'_, V>,
+    at_ms: u64,
+    room: RoomId,
+    user: UserId,
+) -> Result<(), Fatal> {
     let what = Expiring::Ban(room, user);
     context.delete_invisible(at::Expiry { at_ms, what });
     open(context, room)?.map_or(Ok(()), |mut timeline| timeline.mirror_member(user))
@@ -110,7 +133,12 @@ pub(crate) fn profile_changed<V: View>(context: &mut Context<'_, V>, user: UserI
 }
 
 /// Call it before `after` replaces a message's row. The edit has the author as its sender, or clients would ignore it.
-pub(crate) fn before_edit<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq, after: &MessageRow) -> Result<(), Fatal> {
+pub(crate) fn before_edit<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    seq: Seq,
+    after: &MessageRow,
+) -> Result<(), Fatal> {
     let (Some(mut timeline), Some(text)) = (open(context, room)?, &after.text) else {
         return Ok(());
     };
@@ -134,18 +162,28 @@ pub(crate) fn before_edit<V: View>(context: &mut Context<'_, V>, room: RoomId, s
     }
     let target = EventId::new(room, Point::of_message(after.head.created_rev, seq, 0));
     timeline.sender = after.sender;
-    timeline.add_related(MESSAGE, seq, Relation::Edit, &messages::edit_content(target, new_content))?;
+    timeline.add_related(
+        MESSAGE,
+        seq,
+        Relation::Edit,
+        &messages::edit_content(target, new_content),
+    )?;
     Ok(())
 }
 
 /// Keeps the text that a native message's event has had so far.
 pub(super) fn keep_original_text<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq, row: MessageRow) {
-    context.put_invisible(at::Original { room, seq }, &OriginalRow::Text(row.text.unwrap_or_default()));
+    context.put_invisible(
+        at::Original { room, seq },
+        &OriginalRow::Text(row.text.unwrap_or_default()),
+    );
 }
 
 /// Call it before a message's content is removed.
 pub(crate) fn before_redaction<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq) -> Result<(), Fatal> {
-    let Some(mut timeline) = open(context, room)? else { return Ok(()) };
+    let Some(mut timeline) = open(context, room)? else {
+        return Ok(());
+    };
     let read = timeline.context.read();
     let row = read.require(at::Message { room, seq })?;
     if row.text.is_some() {
@@ -156,7 +194,12 @@ pub(crate) fn before_redaction<V: View>(context: &mut Context<'_, V>, room: Room
     Ok(())
 }
 
-pub(crate) fn reaction_changed<V: View>(context: &mut Context<'_, V>, own: at::Reacted, key: &str, there: bool) -> Result<(), Fatal> {
+pub(crate) fn reaction_changed<V: View>(
+    context: &mut Context<'_, V>,
+    own: at::Reacted,
+    key: &str,
+    there: bool,
+) -> Result<(), Fatal> {
     open(context, own.room)?.map_or(Ok(()), |mut timeline| timeline.mirror_reaction(own, key, there))
 }
 
@@ -165,14 +208,21 @@ pub(crate) fn pins_changed<V: View>(context: &mut Context<'_, V>, room: RoomId) 
 }
 
 /// Call it after the caller has read the room, or one of its threads, up to `seq`.
-pub(crate) fn message_read<V: View>(context: &mut Context<'_, V>, room: RoomId, thread: Option<Seq>, seq: Seq) -> Result<(), Fatal> {
+pub(crate) fn message_read<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    thread: Option<Seq>,
+    seq: Seq,
+) -> Result<(), Fatal> {
     let user = context.caller.id;
     open(context, room)?.map_or(Ok(()), |mut timeline| timeline.mirror_receipt(user, thread, seq))
 }
 
 /// Removes the events before the revision, except the state. Retention calls it.
 pub(crate) fn trim<V: View>(context: &mut Context<'_, V>, room: RoomId, before: Revision) -> Result<(), Fatal> {
-    let Some(mut timeline) = Timeline::open(context, room)? else { return Ok(()) };
+    let Some(mut timeline) = Timeline::open(context, room)? else {
+        return Ok(());
+    };
     let [from, to] = [timeline.row.trimmed_to, Point::before(before)].map(|point| at::Timeline { room, point });
     for (key, event) in scan(&timeline.context.read(), from..to, false, TRIMMED_EVENTS_MAX)? {
         timeline.row.trimmed_to = key.point.next();
@@ -186,7 +236,11 @@ pub(crate) fn trim<V: View>(context: &mut Context<'_, V>, room: RoomId, before: 
 
 /// An untitled native room shows its name. A room without a name is shown with the names of its members.
 fn shown_name(room: &RoomRow, is_native: bool) -> &str {
-    let untitled = if is_native && room.kind != RoomKind::Direct { &room.name } else { "" };
+    let untitled = if is_native && room.kind != RoomKind::Direct {
+        &room.name
+    } else {
+        ""
+    };
     room.title.as_deref().unwrap_or(untitled)
 }
 
@@ -210,7 +264,11 @@ impl<V: View> Timeline<'_, '_, V> {
         self.put_state(CREATE, "", &json!({ "creator": creator, "room_version": ROOM_VERSION }))?;
         self.put_state(POWER_LEVELS, "", &levels::of_native_room(row, &json!({})))?;
         self.put_state(JOIN_RULES, "", &join_rules(row))?;
-        let visibility = if row.kind == RoomKind::Public { "world_readable" } else { "shared" };
+        let visibility = if row.kind == RoomKind::Public {
+            "world_readable"
+        } else {
+            "shared"
+        };
         self.put_state(HISTORY_VISIBILITY, "", &json!({ "history_visibility": visibility }))?;
         if !shown_name(row, true).is_empty() {
             self.put_state(NAME, "", &json!({ "name": shown_name(row, true) }))?;
@@ -226,14 +284,24 @@ impl<V: View> Timeline<'_, '_, V> {
     pub(super) fn mirror_member(&mut self, user: UserId) -> Result<(), Fatal> {
         users::assign(self.context, user)?;
         let (room, read) = (self.room, self.context.read());
-        let Some(account) = read.row(at::User { user })? else { return Ok(()) };
-        let is_matrix = read.require(at::RoomName { name: &read.room(room)?.name })?.is_matrix.0;
+        let Some(account) = read.row(at::User { user })? else {
+            return Ok(());
+        };
+        let is_matrix = read
+            .require(at::RoomName {
+                name: &read.room(room)?.name,
+            })?
+            .is_matrix
+            .0;
         let role = read.member(room, user, &account.name)?.map(|member| member.role);
         let ban = read.row(at::Ban { room, user })?;
         let ban = ban.filter(|ban| ban.expires_ms.is_none_or(|end| end > self.context.now_ms()));
         let (membership, content) = match (role, &ban, read.row(at::Invitation { room, user })?) {
             (Some(_), _, _) => (Membership::Join, users::profile(&read, user)?),
-            (_, Some(ban), _) => (Membership::Ban, ban.reason.as_ref().map_or(json!({}), |it| json!({ "reason": it }))),
+            (_, Some(ban), _) => (
+                Membership::Ban,
+                ban.reason.as_ref().map_or(json!({}), |it| json!({ "reason": it })),
+            ),
             (_, _, Some(_)) => (Membership::Invite, users::profile(&read, user)?),
             _ => (Membership::Leave, json!({})),
         };
@@ -257,7 +325,10 @@ impl<V: View> Timeline<'_, '_, V> {
 
     fn mirror_role(&mut self, user: UserId, role: Role, is_matrix: bool) -> Result<(), Fatal> {
         let read = self.context.read();
-        let (id, mut content) = (users::id_of(&read, user)?, state_content(&read, self.room, POWER_LEVELS)?);
+        let (id, mut content) = (
+            users::id_of(&read, user)?,
+            state_content(&read, self.room, POWER_LEVELS)?,
+        );
         if levels::role_of(&content["users"][&id]) == role {
             return Ok(());
         }
@@ -281,7 +352,8 @@ impl<V: View> Timeline<'_, '_, V> {
             }
             (None, Some(target)) if there => {
                 let event_id = EventId::new(room, target).to_string();
-                let content = json!({ "m.relates_to": { "rel_type": "m.annotation", "event_id": event_id, "key": key } });
+                let content =
+                    json!({ "m.relates_to": { "rel_type": "m.annotation", "event_id": event_id, "key": key } });
                 self.sender = user;
                 self.add_related(REACTION, seq, Relation::Annotation, &content)?;
             }
@@ -296,6 +368,7 @@ impl<V: View> Timeline<'_, '_, V> {
         for (seq, _) in pins::pins(&read, room)? {
             pinned.extend(messages::point_of(&read, room, seq)?.map(|point| EventId::new(room, point).to_string()));
         }
-        self.put_state(PINNED_EVENTS, "", &json!({ "pinned": pinned })).map(drop)
+        self.put_state(PINNED_EVENTS, "", &json!({ "pinned": pinned }))
+            .map(drop)
     }
 }

@@ -64,9 +64,16 @@ impl<T: Send, F: Fn(&Snapshot<'_>) -> Result<T, Stop> + Send> TypedQuery for Rea
 
     fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<T, Stop> {
         // The node asks as root for a client that has not signed in. Root is in no room.
-        let who = if who.is_root() { who.clone() } else { super::caller(read, who)? };
+        let who = if who.is_root() {
+            who.clone()
+        } else {
+            super::caller(read, who)?
+        };
         (self.read)(&Snapshot {
-            read: Reader { view: read.view, space: read.space },
+            read: Reader {
+                view: read.view,
+                space: read.space,
+            },
             position: Position::after(system.epoch, read.space, system.revision),
             device_id: send::device_id(read, &who)?,
             who,
@@ -122,7 +129,10 @@ impl Snapshot<'_> {
 
     /// Returns the id of the user who has this name in `/v1`.
     pub fn user_id_of_name(&self, name: &str) -> Result<Option<String>, Fatal> {
-        self.read.user_named(name)?.map(|user| self.user_id(user.id)).transpose()
+        self.read
+            .user_named(name)?
+            .map(|user| self.user_id(user.id))
+            .transpose()
     }
 
     /// Returns whether a new user cannot get this id, because somebody has it or had it.
@@ -147,19 +157,32 @@ impl Snapshot<'_> {
             let kind = at::AccountData::decode(key)?.kind;
             Ok((row.rev > since).then(|| (kind.to_owned(), row.content)))
         };
-        let items = scan_group(&self.read, &KeyGroup::of::<at::AccountData>((self.who.id, room)), usize::MAX, item)?;
+        let items = scan_group(
+            &self.read,
+            &KeyGroup::of::<at::AccountData>((self.who.id, room)),
+            usize::MAX,
+            item,
+        )?;
         Ok(items.into_iter().flatten().collect())
     }
 
     pub fn account_data_item(&self, room: RoomId, kind: &str) -> Result<Option<String>, Fatal> {
         let user = self.who.id;
-        Ok(self.read.row(at::AccountData { user, room, kind })?.map(|row| row.content))
+        Ok(self
+            .read
+            .row(at::AccountData { user, room, kind })?
+            .map(|row| row.content))
     }
 
     /// Returns every room that the caller has a member event in, also the forgotten and the deleted ones.
     fn member_rows(&self) -> Result<Vec<(RoomId, MatrixMemberRow)>, Fatal> {
         let with_room = |key: &[u8], row| Ok((at::MatrixMember::decode(key)?.room, row));
-        scan_group(&self.read, &KeyGroup::of::<at::MatrixMember>(self.who.id), usize::MAX, with_room)
+        scan_group(
+            &self.read,
+            &KeyGroup::of::<at::MatrixMember>(self.who.id),
+            usize::MAX,
+            with_room,
+        )
     }
 
     pub fn joined_rooms(&self) -> Result<Vec<RoomId>, Fatal> {
@@ -176,7 +199,9 @@ impl Snapshot<'_> {
     pub fn native_direct_rooms(&self) -> Result<Vec<(RoomId, String)>, Fatal> {
         let mut rooms = Vec::new();
         for (room, _) in self.member_rows()?.into_iter().filter(|(_, row)| row.is_direct) {
-            let members = scan_group(&self.read, &KeyGroup::of::<at::Member>(room), 2, |_, row: MemberRow| Ok(row.user))?;
+            let members = scan_group(&self.read, &KeyGroup::of::<at::Member>(room), 2, |_, row: MemberRow| {
+                Ok(row.user)
+            })?;
             for user in members.into_iter().filter(|user| *user != self.who.id) {
                 rooms.push((room, self.user_id(user)?));
             }
@@ -200,12 +225,21 @@ impl Snapshot<'_> {
     pub fn public_rooms(&self) -> Result<Vec<PublicRoom>, Stop> {
         Restriction::PublicRooms.unless(self.who.rights.public_rooms)?;
         let room_of = |key: &[u8], _: PublishedRow| Ok(at::Published::decode(key)?.room);
-        let rooms = scan_group(&self.read, &KeyGroup::all::<at::Published>(), PUBLISHED_ROOMS_MAX, room_of)?;
+        let rooms = scan_group(
+            &self.read,
+            &KeyGroup::all::<at::Published>(),
+            PUBLISHED_ROOMS_MAX,
+            room_of,
+        )?;
         let describe = |room| {
             Ok(PublicRoom {
                 room,
                 members: self.read.tail(room)?.members,
-                is_world_readable: self.read.require(at::MatrixRoom { room })?.world_readable_from.is_some(),
+                is_world_readable: self
+                    .read
+                    .require(at::MatrixRoom { room })?
+                    .world_readable_from
+                    .is_some(),
             })
         };
         rooms.into_iter().map(describe).collect()
@@ -224,7 +258,12 @@ impl Snapshot<'_> {
             ("topic", TOPIC, "topic"),
         ] {
             let content = state_content(&self.read, *room, kind)?;
-            shown.extend(content[field].as_str().filter(|text| !text.is_empty()).map(|text| (name, text.to_owned())));
+            shown.extend(
+                content[field]
+                    .as_str()
+                    .filter(|text| !text.is_empty())
+                    .map(|text| (name, text.to_owned())),
+            );
         }
         Ok(shown)
     }

@@ -48,7 +48,8 @@ impl Rules for PutReadMarkers {
         let (room, user, read) = (self.room, context.caller.id, context.read());
         let NativeRoom { name, .. } = NativeRoom::joined(&read, &context.caller, room)?;
         for point in [self.public, self.private, self.fully_read].into_iter().flatten() {
-            let exists = messages::at_point(&read, room, point)?.is_some() || read.row(at::Timeline { room, point })?.is_some();
+            let exists =
+                messages::at_point(&read, room, point)?.is_some() || read.row(at::Timeline { room, point })?.is_some();
             MatrixRefusal::NoEvent.unless(exists)?;
         }
         // The native command must come first, because receipts share a revision and so must not end one.
@@ -78,22 +79,46 @@ fn move_native_receipt<V: View>(
     let read = context.read();
     let seq = last_seq_through(&read, room, point)?;
     let Some(root) = thread.filter(|thread| *thread != MAIN) else {
-        let rooms = vec![receipts::Receipt { room: name, delivered: None, read: Some(seq) }];
-        return run_native(context, PutReceipts { rooms, where_possible: false }).map(drop);
+        let rooms = vec![receipts::Receipt {
+            room: name,
+            delivered: None,
+            read: Some(seq),
+        }];
+        return run_native(
+            context,
+            PutReceipts {
+                rooms,
+                where_possible: false,
+            },
+        )
+        .map(drop);
     };
     if let Some(thread) = EventId::parse_in(room, root).and_then(Point::seq)
         && let Some(last) = last_reply_through(&read, (room, thread), seq)?
     {
-        run_native(context, ReadThread { room: name, thread, seq: last.seq })?;
+        run_native(
+            context,
+            ReadThread {
+                room: name,
+                thread,
+                seq: last.seq,
+            },
+        )?;
     }
     Ok(())
 }
 
 /// Returns the last message that is not after the event at this point, which must exist.
-pub(super) fn last_seq_through<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, point: Point) -> Result<Seq, Fatal> {
+pub(super) fn last_seq_through<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    point: Point,
+) -> Result<Seq, Fatal> {
     match point.seq() {
         Some(seq) => Ok(seq),
-        None => Ok(Seq(messages::first_seq_from(read, room, &read.tail(room)?, point)?.0 - 1)),
+        None => Ok(Seq(
+            messages::first_seq_from(read, room, &read.tail(room)?, point)?.0 - 1
+        )),
     }
 }
 
@@ -110,7 +135,13 @@ impl<V: View> Timeline<'_, '_, V> {
         self.put_receipt(user, point, false, thread)
     }
 
-    fn put_receipt(&mut self, user: UserId, event: Point, is_private: bool, thread: Option<String>) -> Result<(), Fatal> {
+    fn put_receipt(
+        &mut self,
+        user: UserId,
+        event: Point,
+        is_private: bool,
+        thread: Option<String>,
+    ) -> Result<(), Fatal> {
         let (room, read) = (self.room, self.context.read());
         let mut row = read.row(at::MatrixReceipts { room, user })?.unwrap_or_default();
         let is_same = |other: &Receipt| other.is_private == is_private && other.thread == thread;
@@ -124,10 +155,20 @@ impl<V: View> Timeline<'_, '_, V> {
             row.0.remove(row.0.iter().position(is_in_thread).unwrap_or(0));
         }
         let (at_ms, rev) = (self.at_ms, self.rev);
-        row.0.push(Receipt { event, is_private, thread, at_ms, rev });
+        row.0.push(Receipt {
+            event,
+            is_private,
+            thread,
+            at_ms,
+            rev,
+        });
         self.context.put_invisible(at::MatrixReceipts { room, user }, &row);
         self.row.receipt_rev = self.row.receipt_rev.max(rev);
-        self.store(if is_shared { Touched::Timeline { room } } else { Touched::AccountData { user, room } });
+        self.store(if is_shared {
+            Touched::Timeline { room }
+        } else {
+            Touched::AccountData { user, room }
+        });
         Ok(())
     }
 }

@@ -257,10 +257,11 @@ pub(super) fn scan_bytes<R: Row, T, V: View + ?Sized>(
 ) -> Result<Vec<T>, Fatal> {
     let mut items = Vec::new();
     if !keys.is_empty() && limit > 0 {
-        read.view.visit(&keys.start, &keys.end, reverse, limit, &mut |key, value| {
-            items.push(item(key, R::from_bytes(value)?)?);
-            Ok(())
-        })?;
+        read.view
+            .visit(&keys.start, &keys.end, reverse, limit, &mut |key, value| {
+                items.push(item(key, R::from_bytes(value)?)?);
+                Ok(())
+            })?;
     }
     Ok(items)
 }

@@ -102,9 +102,14 @@ impl SendEvent {
         read: &Reader<'_, V>,
         who: &AuthenticatedCaller,
     ) -> Result<Option<(Transaction, TokenHash)>, Fatal> {
-        let Some(id) = self.transaction_id.clone() else { return Ok(None) };
+        let Some(id) = self.transaction_id.clone() else {
+            return Ok(None);
+        };
         let (device, target) = (device_id(read, who)?, self.redacts.unwrap_or_default());
-        let hash = users::hash(&format!("{}\0{}\0{target}\0{device}\0{}\0{id}", who.id, self.room, self.kind));
+        let hash = users::hash(&format!(
+            "{}\0{}\0{target}\0{device}\0{}\0{id}",
+            who.id, self.room, self.kind
+        ));
         Ok(Some((Transaction { device, id }, hash)))
     }
 }
@@ -121,7 +126,10 @@ impl Rules for SendEvent {
         if self.kind == MESSAGE && self.state_key.is_none() {
             let content = content::parse(&self.content);
             if !content["msgtype"].is_string() || !content["body"].is_string() {
-                return Err(Rejection::new(Code::BadRequest, "a message must have the strings `msgtype` and `body`"));
+                return Err(Rejection::new(
+                    Code::BadRequest,
+                    "a message must have the strings `msgtype` and `body`",
+                ));
             }
         }
         Ok(())
@@ -185,13 +193,19 @@ pub(super) fn store<V: View>(
 
 /// Returns the id of the caller's device. A session that no Matrix client has opened is a device of its own.
 pub(super) fn device_id<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<String, Fatal> {
-    let Some((token, began)) = who.session else { return Ok(String::new()) };
+    let Some((token, began)) = who.session else {
+        return Ok(String::new());
+    };
     let label = read.require(at::Session { token })?.device;
     let id = label.as_deref().and_then(|label| label.strip_prefix(DEVICE_LABEL));
     Ok(id.map_or_else(|| began.to_string(), str::to_owned))
 }
 
-fn find_transaction<V: View + ?Sized>(read: &Reader<'_, V>, now_ms: u64, hash: TokenHash) -> Result<Option<Point>, Fatal> {
+fn find_transaction<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    now_ms: u64,
+    hash: TokenHash,
+) -> Result<Option<Point>, Fatal> {
     let today = now_ms / DAY_MS;
     for day in (today.saturating_sub(1)..=today).rev() {
         if let Some(row) = read.row(at::SentTransaction { day, hash })? {
@@ -205,7 +219,8 @@ fn find_transaction<V: View + ?Sized>(read: &Reader<'_, V>, now_ms: u64, hash: T
 fn remember_transaction<V: View>(context: &mut Context<'_, V>, hash: TokenHash, event: Point) -> Result<(), Fatal> {
     let (day, mut row) = (context.now_ms() / DAY_MS, context.read().require(at::Matrix {})?);
     if row.transaction_day < day {
-        let [from, to] = [0, day - 1].map(|day: u64| KeyGroup::of::<at::SentTransaction>(day).range(context.space).start);
+        let [from, to] =
+            [0, day - 1].map(|day: u64| KeyGroup::of::<at::SentTransaction>(day).range(context.space).start);
         context.state.delete_range(from, to);
         row.transaction_day = day;
         context.put_invisible(at::Matrix {}, &row);

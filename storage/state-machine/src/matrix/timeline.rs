@@ -86,7 +86,12 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
     }
 
     /// Appends an event. `complete` sets the fields that only some events have.
-    fn append(&mut self, kind: &str, content: StoredContent, complete: impl FnOnce(&mut TimelineRow)) -> Result<Point, Fatal> {
+    fn append(
+        &mut self,
+        kind: &str,
+        content: StoredContent,
+        complete: impl FnOnce(&mut TimelineRow),
+    ) -> Result<Point, Fatal> {
         let (room, mut point) = (self.room, Point::first_event(self.rev));
         if self.row.event_rev >= self.rev {
             let [from, to] = [point, Point::after(self.rev)].map(|point| at::Timeline { room, point });
@@ -116,17 +121,28 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
     }
 
     /// Appends an event that refers to the message `seq`.
-    pub(super) fn add_related(&mut self, kind: &str, seq: Seq, relation: Relation, content: &Value) -> Result<Point, Fatal> {
+    pub(super) fn add_related(
+        &mut self,
+        kind: &str,
+        seq: Seq,
+        relation: Relation,
+        content: &Value,
+    ) -> Result<Point, Fatal> {
         let point = self.append(kind, StoredContent::Related(seq, relation), |_| {})?;
         let (key, room) = (content["m.relates_to"]["key"].as_str(), self.room);
         if let (REACTION, Relation::Annotation, Some(key)) = (kind, relation, key) {
             let user = self.sender;
-            let mut own = self.context.read().row(at::Annotations { room, seq, user })?.unwrap_or_default();
+            let mut own = self
+                .context
+                .read()
+                .row(at::Annotations { room, seq, user })?
+                .unwrap_or_default();
             own.0.push((key.to_owned(), point));
             self.context.put_invisible(at::Annotations { room, seq, user }, &own);
         }
         let content = content.to_string();
-        self.context.put_invisible(related_key(room, seq, relation, point), &RelatedRow { content });
+        self.context
+            .put_invisible(related_key(room, seq, relation, point), &RelatedRow { content });
         Ok(point)
     }
 
@@ -141,7 +157,11 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
         let (room, redaction) = (self.room, self.add_redaction(point, content)?);
         if let StoredContent::Related(seq, relation) = event.content {
             self.context.delete(related_key(room, seq, relation, point));
-            let key = at::Annotations { room, seq, user: event.sender };
+            let key = at::Annotations {
+                room,
+                seq,
+                user: event.sender,
+            };
             let mut own = self.context.read().row(key)?.unwrap_or_default();
             own.0.retain(|(_, other)| *other != point);
             match own.0.is_empty() {
@@ -184,8 +204,10 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
             (event.state_key, event.previous) = (Some(key.to_owned()), previous);
         })?;
         let name = state_name(kind, key);
-        self.context.put_invisible(at::RoomState { room, name: &name }, &RoomStateRow { event: point });
-        self.context.put_invisible(at::StateLog { room, point }, &StateLogRow { name });
+        self.context
+            .put_invisible(at::RoomState { room, name: &name }, &RoomStateRow { event: point });
+        self.context
+            .put_invisible(at::StateLog { room, point }, &StateLogRow { name });
         if (kind, key) == (HISTORY_VISIBILITY, "") {
             visibility::change(&mut self.row, point, content);
             self.store(Touched::Timeline { room });
@@ -201,7 +223,12 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
     }
 
     /// Sets a user's member event. The native rows must already show this membership.
-    pub(super) fn put_member(&mut self, user: UserId, membership: Membership, mut content: Value) -> Result<Point, Fatal> {
+    pub(super) fn put_member(
+        &mut self,
+        user: UserId,
+        membership: Membership,
+        mut content: Value,
+    ) -> Result<Point, Fatal> {
         let room = self.room;
         content["membership"] = membership.word().into();
         let event = self.put_state(MEMBER, &user.to_string(), &content)?;
@@ -214,7 +241,11 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
         let (is_joined, mut stay) = (membership == Membership::Join, before.and_then(|before| before.stay));
         if is_joined && !was(Membership::Join) {
             let invitation = before.filter(|_| was(Membership::Invite) && self.row.shows_since_invitation);
-            let first = self.row.shared_from.or(invitation.map(|row| row.event)).unwrap_or(event);
+            let first = self
+                .row
+                .shared_from
+                .or(invitation.map(|row| row.event))
+                .unwrap_or(event);
             stay = Some(Stay {
                 joined: event,
                 left: None,
@@ -263,7 +294,12 @@ pub(super) fn redacted_content(event: &TimelineRow) -> Value {
 
 pub(super) fn related_key(room: RoomId, seq: Seq, relation: Relation, point: Point) -> at::Related {
     let relation = relation as u32;
-    at::Related { room, seq, relation, point }
+    at::Related {
+        room,
+        seq,
+        relation,
+        point,
+    }
 }
 
 /// Joins a type and a state key. Neither contains NUL.
@@ -288,5 +324,7 @@ pub(super) fn state_event<V: View + ?Sized>(
 /// Returns the content of the current state event with an empty key, or an empty object.
 pub(super) fn state_content<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, kind: &str) -> Result<Value, Fatal> {
     let event = state_event(read, room, kind, "")?;
-    Ok(content::parse(event.as_ref().map_or("{}", |(_, event)| event.inline_content())))
+    Ok(content::parse(
+        event.as_ref().map_or("{}", |(_, event)| event.inline_content()),
+    ))
 }

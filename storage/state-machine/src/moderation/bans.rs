@@ -5,7 +5,6 @@
 
 use bincode::{Decode, Encode};
 
-use crate::matrix::mirror;
 use crate::chat::{invitations, members};
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
 use crate::engine::codec::Since;
@@ -22,6 +21,7 @@ use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, RoomId, UserId};
+use crate::matrix::mirror;
 use crate::moderation::former_accounts;
 use crate::{fields, names};
 

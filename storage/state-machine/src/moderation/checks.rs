@@ -5,7 +5,6 @@
 
 use bincode::{Decode, Encode};
 
-use crate::matrix::SendEvent;
 use crate::accounts::blocks;
 use crate::bus::hooks::Endpoint;
 use crate::chat::{messages, posting};
@@ -23,6 +22,7 @@ use crate::engine::view::View;
 use crate::event::Topic;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, SpaceId, UserId};
+use crate::matrix::SendEvent;
 use crate::moderation::refusal::ModerationRefusal;
 use crate::names;
 use crate::policy::quota::{self, Quota};
@@ -258,7 +258,9 @@ impl TypedQuery for PlanChecks {
     }
 
     fn check(&self) -> Result<(), Rejection> {
-        self.event.as_ref().map_or_else(|| names::check("room", &self.room), |_| Ok(()))
+        self.event
+            .as_ref()
+            .map_or_else(|| names::check("room", &self.room), |_| Ok(()))
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Option<CheckPlan>, Stop> {
@@ -268,13 +270,19 @@ impl TypedQuery for PlanChecks {
             None => None,
         };
         // An admin is a plain user of the Matrix API.
-        let plain = self.event.as_ref().map(|_| crate::matrix::caller(read, who)).transpose()?;
+        let plain = self
+            .event
+            .as_ref()
+            .map(|_| crate::matrix::caller(read, who))
+            .transpose()?;
         let who = plain.as_ref().unwrap_or(who);
         if who.may_use_bus() || record.is_some_and(|record| record.expires_ms > now_ms + RECORD_MARGIN_MS) {
             return Ok(None);
         }
         if let Some(event) = &self.event {
-            let Some(room) = event.room_to_check(read, who)? else { return Ok(None) };
+            let Some(room) = event.room_to_check(read, who)? else {
+                return Ok(None);
+            };
             self.room = room;
         }
         let found = read.require_room(who, &self.room)?;

@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 
 use bincode::{Decode, Encode};
 
-use crate::matrix::mirror;
 use crate::accounts::users::patch;
 use crate::chat::history::search;
 use crate::chat::uncounted::Uncounted;
@@ -26,6 +25,7 @@ use crate::entity::Retention;
 use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, SpaceId};
+use crate::matrix::mirror;
 
 const HOUR_MS: u64 = 3_600_000;
 /// The largest age limit that a room may have: a hundred years.

@@ -13,6 +13,7 @@ pub(crate) mod consumers;
 mod engine;
 mod erasure;
 mod feeds;
+mod matrix;
 mod moderation;
 mod push;
 mod runner;
@@ -86,6 +87,7 @@ scripts! {
     lock_replays
     locks
     look_alikes
+    matrix_enable matrix_erasure matrix_rooms
     members
     names
     news

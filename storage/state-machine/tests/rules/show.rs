@@ -79,6 +79,7 @@ pub(crate) fn response(response: &Response) -> String {
             consumers::response(response)
         }
         Response::Call(call) => crate::scripts::calls::line(call),
+        Response::MatrixEvent(event) => event.to_string(),
         Response::File(added) => file(added),
         Response::Changed(Changed) => "changed".to_owned(),
         Response::Swept(Swept { more }) => if *more { "swept …" } else { "swept" }.to_owned(),

@@ -411,7 +411,9 @@ impl Index {
             | Touched::Invitation { .. }
             | Touched::Files
             | Touched::DiskErasure
-| Touched::Timeline { .. } | Touched::MatrixMember { .. } | Touched::AccountData { .. }
+            | Touched::Timeline { .. }
+            | Touched::MatrixMember { .. }
+            | Touched::AccountData { .. }
             | Touched::Report { .. }
             | Touched::Named { .. }
             | Touched::Queues

@@ -130,7 +130,12 @@ async fn build_response(call: &Call, taken: &Taken, at: Position) -> Result<(Res
         .optional("lost", taken.lost.map(render_lost));
     let response = reply::json_bytes(StatusCode::OK, body.finish()).with_position(at);
     Ok((
-        response_budget::count_response(&call.app, || credentials::claimed(&call.app, &call.parts.headers), response).await?,
+        response_budget::count_response(
+            &call.app,
+            || credentials::claimed(&call.app, &call.parts.headers),
+            response,
+        )
+        .await?,
         count,
     ))
 }

@@ -5,7 +5,6 @@
 use blake2::{Blake2b256, Digest};
 
 use super::{ERASED_NAME, ErasedCounts, ErasureRow, Proof};
-use crate::matrix::erasure::ErasedIds;
 use crate::bus::consumers::{self, Queue, QueueRow};
 use crate::bus::incoming::IncomingRow;
 use crate::chat::files::{self, FileRow};
@@ -29,6 +28,7 @@ use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{PrivateEvent, PrivateEventRow};
 use crate::ids::{RoomId, Seq, UserId};
+use crate::matrix::erasure::ErasedIds;
 use crate::moderation::bans::BanRow;
 use crate::moderation::bulk_redactions::PurgeRow;
 use crate::moderation::reports::{self, ReportRow};
@@ -59,7 +59,11 @@ impl Targets {
         }
         let proven = users.iter().filter(|(_, row)| row.proof != Proof::Missing);
         let matrix_ids = ErasedIds::read(read, proven.map(|(user, _)| *user))?;
-        Ok(Self { users, names, matrix_ids })
+        Ok(Self {
+            users,
+            names,
+            matrix_ids,
+        })
     }
 
     pub(super) fn store_counts<V: View>(&self, context: &mut Context<'_, V>) {

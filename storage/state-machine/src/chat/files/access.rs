@@ -88,8 +88,13 @@ pub(super) fn may_read<V: View + ?Sized>(
 }
 
 /// Returns whether the file exists, and the caller may send it in a message.
-pub(crate) fn may_attach<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller, file: FileId) -> Result<bool, Fatal> {
-    read.row(at::File { file })?.map_or(Ok(false), |row| may_read_as_user(read, who, &row))
+pub(crate) fn may_attach<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    file: FileId,
+) -> Result<bool, Fatal> {
+    read.row(at::File { file })?
+        .map_or(Ok(false), |row| may_read_as_user(read, who, &row))
 }
 
 /// Returns whether the caller may read the file without admin rights. Reads a few rows per room that refers to the

@@ -5,7 +5,6 @@ use bincode::{Decode, Encode};
 
 use super::access::{may_read, may_read_as_user};
 use super::{FileId, FileRow, UNREFERENCED_TTL_MS, pack, unpack};
-use crate::feeds::journal::Touched;
 use crate::engine::apply::Context;
 use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, at};
@@ -13,6 +12,7 @@ use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::version::{DISK_ERASURE, FILES};
 use crate::engine::view::View;
+use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq};
 
 /// The maximum number of rooms that may refer to one file. It bounds the cost of an access check. Further rooms are
@@ -50,10 +50,19 @@ impl FileRow {
 
 /// Keeps a new upload of the caller until the caller sends it in a message.
 pub(crate) fn keep<V: View>(context: &mut Context<'_, V>, file: FileId) -> Result<(), Stop> {
-    let row = context.read().row(at::File { file })?.filter(|row| row.sender == context.caller.id);
+    let row = context
+        .read()
+        .row(at::File { file })?
+        .filter(|row| row.sender == context.caller.id);
     let row = row.ok_or(Refusal::NoFile { file })?;
     if row.is_unreferenced() {
-        put(context, FileRow { is_kept: Since(true), ..row });
+        put(
+            context,
+            FileRow {
+                is_kept: Since(true),
+                ..row
+            },
+        );
         context.touch(Touched::Files);
     }
     Ok(())

@@ -5,7 +5,6 @@ use std::ops::Range;
 use bincode::{Decode, Encode};
 
 use super::{ReplyRow, ThreadRow, require_thread};
-use crate::matrix::mirror;
 use crate::chat::mentions::{self, MessageLocation};
 use crate::chat::receipts::ReadState;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
@@ -18,6 +17,7 @@ use crate::engine::version::RECEIPTS;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq, UserId};
+use crate::matrix::mirror;
 use crate::moderation::bans;
 use crate::names;
 

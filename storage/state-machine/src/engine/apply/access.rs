@@ -19,9 +19,6 @@
 //!
 //! In a room that a Matrix client created, the power levels replace this table wherever Matrix has a rule.
 
-use crate::matrix::kinds::{JOIN_RULES, NAME, PINNED_EVENTS, POWER_LEVELS};
-use crate::matrix::levels::Power;
-use crate::matrix::refusal::MatrixRefusal;
 use crate::accounts::blocks;
 use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
 use crate::engine::refusal::{Refusal, RoomAction};
@@ -30,6 +27,9 @@ use crate::engine::rows::RoomNameRow;
 use crate::engine::version::DIRECT_ROOM_RIGHTS;
 use crate::engine::view::View;
 use crate::entity::{Role, RoomKind};
+use crate::matrix::kinds::{JOIN_RULES, NAME, PINNED_EVENTS, POWER_LEVELS};
+use crate::matrix::levels::Power;
+use crate::matrix::refusal::MatrixRefusal;
 use crate::moderation::bans;
 
 /// The caller's rights in one room.
@@ -87,7 +87,9 @@ impl<'a> RoomAccess<'a> {
 
     /// Names the user whom the caller acts on, whose level matters in a Matrix room.
     pub(crate) fn about<V: View + ?Sized>(mut self, read: &Reader<'_, V>, user: &ResolvedUser) -> Result<Self, Fatal> {
-        self.power.iter_mut().try_for_each(|power| power.set_target(read, user))?;
+        self.power
+            .iter_mut()
+            .try_for_each(|power| power.set_target(read, user))?;
         Ok(self)
     }
 
@@ -99,16 +101,27 @@ impl<'a> RoomAccess<'a> {
     pub(crate) fn check_update(&self, fields: &RoomFields) -> Result<(), Stop> {
         let is_matrix = self.power.is_some();
         let needs_moderator = fields.others || fields.senders || !is_matrix;
-        self.check(self.is_moderator() || (self.role.is_some() && !needs_moderator), RoomAction::Change)?;
+        self.check(
+            self.is_moderator() || (self.role.is_some() && !needs_moderator),
+            RoomAction::Change,
+        )?;
         let needs_owner = fields.retention || (fields.join && !is_matrix);
         self.check(self.role == Some(Role::Owner) || !needs_owner, RoomAction::Settings)?;
-        let states = [(fields.title, NAME), (fields.join, JOIN_RULES), (fields.senders, POWER_LEVELS)];
+        let states = [
+            (fields.title, NAME),
+            (fields.join, JOIN_RULES),
+            (fields.senders, POWER_LEVELS),
+        ];
         let may_set = |power: &Power| states.iter().all(|(is_set, kind)| !is_set || power.may_set_state(kind));
         self.check_by(may_set, true, RoomAction::Change)
     }
 
     pub(crate) fn check_pin(&self) -> Result<(), Stop> {
-        self.check_by(|power| power.may_set_state(PINNED_EVENTS), self.is_moderator(), RoomAction::Change)
+        self.check_by(
+            |power| power.may_set_state(PINNED_EVENTS),
+            self.is_moderator(),
+            RoomAction::Change,
+        )
     }
 
     pub(crate) fn check_delete(&self) -> Result<(), Stop> {
@@ -129,9 +142,13 @@ impl<'a> RoomAccess<'a> {
         }
         let keeps_level = wanted == now.unwrap_or(self.first_role());
         if self.power.is_some() && self.role.is_none() {
-            return self.check(is_self && (self.is_open || is_invited) && keeps_level, RoomAction::Members);
+            return self.check(
+                is_self && (self.is_open || is_invited) && keeps_level,
+                RoomAction::Members,
+            );
         }
-        let may_set = |power: &Power| (now.is_some() || power.may_invite()) && (keeps_level || power.may_give(wanted, is_self));
+        let may_set =
+            |power: &Power| (now.is_some() || power.may_invite()) && (keeps_level || power.may_give(wanted, is_self));
         let allowed = match (self.role, now) {
             (Some(Role::Owner), _) => true,
             // Members may lower their own role.
@@ -184,7 +201,11 @@ impl<'a> RoomAccess<'a> {
 
     /// Checks that the caller may remove a reaction. `own` is true if it is the caller's.
     pub(crate) fn check_remove_reaction(&self, own: bool) -> Result<(), Stop> {
-        self.check_by(|power| power.may_redact(own), self.may_remove(own), RoomAction::RemoveReaction)
+        self.check_by(
+            |power| power.may_redact(own),
+            self.may_remove(own),
+            RoomAction::RemoveReaction,
+        )
     }
 
     fn may_remove(&self, own: bool) -> bool {

@@ -2,7 +2,6 @@
 
 use bincode::{Decode, Encode};
 
-use crate::matrix::EventId;
 use crate::bus::consumers::{Late, QueueInfo, Requeued, Taken};
 use crate::bus::elections::Election;
 use crate::bus::incoming::Incoming;
@@ -18,6 +17,7 @@ use crate::event::{Event, Topic};
 use crate::feeds::changes;
 use crate::feeds::journal::Touched;
 use crate::ids::{Epoch, FencingToken, LockId, Revision, Seq};
+use crate::matrix::EventId;
 use crate::moderation::checks::Check;
 use crate::policy::Policy;
 

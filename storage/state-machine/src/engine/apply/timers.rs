@@ -9,7 +9,6 @@ use bincode::{Decode, Encode};
 use super::context::{Applied, Context};
 use super::outcome::Swept;
 use super::rules::{CommandProperties, Rules};
-use crate::matrix::mirror;
 use crate::accounts::sessions;
 use crate::bus::{elections, locks, records, services};
 use crate::chat::{calls, streaming};
@@ -20,6 +19,7 @@ use crate::engine::rows::{ExpiryRow, TimersRow};
 use crate::engine::version::{BUS, LOCKS_SESSIONS_EDITS};
 use crate::engine::view::View;
 use crate::limits::TICK_SWEPT_MAX;
+use crate::matrix::mirror;
 
 /// Adds an item to the expiry queue.
 pub(crate) fn set<V: View>(context: &mut Context<'_, V>, at_ms: u64, what: Expiring) -> Result<(), Stop> {

@@ -266,6 +266,7 @@ fn rows() {
             has_bans: Since(false),
             join: Since(None),
             has_hidden: Since::default(),
+            is_matrix: Since::default(),
         },
         "1401030204",
     );

@@ -357,10 +357,19 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
                 [room(&it.room)].into_iter().chain(sender).collect(),
             )
         }
-        Command::EnableMatrix(it) => (AuditAction::EnableMatrix, vec![AuditDetail::Name(it.server_name.clone())]),
+        Command::EnableMatrix(it) => (
+            AuditAction::EnableMatrix,
+            vec![AuditDetail::Name(it.server_name.clone())],
+        ),
         // The native commands that these run get their own records.
-        Command::CreateMatrixRoom(_) | Command::SendEvent(_) | Command::PutReadMarkers(_) | Command::PutAccountData(_)
-        | Command::ForgetRoom(_) | Command::PutAlias(_) | Command::PublishRoom(_) | Command::KeepUpload(_) => return None,
+        Command::CreateMatrixRoom(_)
+        | Command::SendEvent(_)
+        | Command::PutReadMarkers(_)
+        | Command::PutAccountData(_)
+        | Command::ForgetRoom(_)
+        | Command::PutAlias(_)
+        | Command::PublishRoom(_)
+        | Command::KeepUpload(_) => return None,
         Command::EraseDisks(_) => (AuditAction::EraseDisks, vec![]),
         Command::SetFileLocation(it) => {
             let store = it.bucket.as_ref().map_or("nodes", |bucket| &bucket.url);

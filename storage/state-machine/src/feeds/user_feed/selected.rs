@@ -34,7 +34,9 @@ pub fn may_concern(touched: Touched, user: UserId, rooms: &[RoomId]) -> bool {
         | Touched::Named { .. }
         | Touched::Queues
         | Touched::Policy
-| Touched::Timeline { .. } | Touched::MatrixMember { .. } | Touched::AccountData { .. }
+        | Touched::Timeline { .. }
+        | Touched::MatrixMember { .. }
+        | Touched::AccountData { .. }
         | Touched::DiskErasure => false,
     }
 }

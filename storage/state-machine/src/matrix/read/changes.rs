@@ -53,9 +53,14 @@ fn changes_after<V: View + ?Sized>(read: &Reader<'_, V>, after: Position) -> Res
         return Ok(None);
     };
     let last = entries.last().map_or(after.revision, |entry| entry.rev);
-    let items = entries.iter().flat_map(|entry| entry.touched.iter().map(|touched| (entry.rev, *touched)));
+    let items = entries
+        .iter()
+        .flat_map(|entry| entry.touched.iter().map(|touched| (entry.rev, *touched)));
     let changes = items.filter_map(|(rev, touched)| Some((rev, Change::of(touched)?)));
-    Ok(Some((changes.collect(), Position::after(after.epoch, after.space, last))))
+    Ok(Some((
+        changes.collect(),
+        Position::after(after.epoch, after.space, last),
+    )))
 }
 
 /// Reads the next changes from the journal. The answer is `None` if the journal does not reach back that far. Root only:
@@ -109,7 +114,13 @@ impl Snapshot<'_> {
     pub fn changed_rooms(&self, since: Revision, hint: Option<&Hint>) -> Result<BTreeSet<RoomId>, Fatal> {
         let (read, me) = (&self.read, self.who.id);
         if let Some(Hint { rooms, through }) = hint
-            && let Some((changes, end)) = changes_after(read, Position { revision: since.max(*through), ..self.position })?
+            && let Some((changes, end)) = changes_after(
+                read,
+                Position {
+                    revision: since.max(*through),
+                    ..self.position
+                },
+            )?
             && end == self.position
         {
             let mut rooms = rooms.clone();
@@ -118,13 +129,16 @@ impl Snapshot<'_> {
                     Change::Room(room) | Change::RoomDeleted(room) if !rooms.contains(&room) => {
                         rooms.extend(read.row(at::MatrixMember { user: me, room })?.map(|_| room));
                     }
-                    Change::Private(user, room) | Change::Membership(user, room, _) if user == me => drop(rooms.insert(room)),
+                    Change::Private(user, room) | Change::Membership(user, room, _) if user == me => {
+                        drop(rooms.insert(room))
+                    }
                     _ => {}
                 }
             }
             return Ok(rooms);
         }
-        let changed = |key: &[u8], row: AccountDataRow| Ok((row.rev > since).then_some(at::AccountData::decode(key)?.room));
+        let changed =
+            |key: &[u8], row: AccountDataRow| Ok((row.rev > since).then_some(at::AccountData::decode(key)?.room));
         let with_data = scan_group(read, &KeyGroup::of::<at::AccountData>(me), usize::MAX, changed)?;
         let mut rooms: BTreeSet<RoomId> = with_data.into_iter().flatten().collect();
         for (room, _) in self.member_rows()? {

@@ -71,15 +71,24 @@ impl Snapshot<'_> {
     }
 
     fn own_transaction(&self, sender: UserId, transaction: Option<Transaction>) -> Option<String> {
-        transaction.filter(|it| sender == self.who.id && it.device == self.device_id).map(|it| it.id)
+        transaction
+            .filter(|it| sender == self.who.id && it.device == self.device_id)
+            .map(|it| it.id)
     }
 
     /// Converts a row without looking for its content elsewhere.
     pub(super) fn inline_event(&self, room: RoomId, point: Point, row: TimelineRow) -> Result<Event, Fatal> {
-        let member = row.state_key.as_deref().filter(|_| row.kind == MEMBER).and_then(|key| key.parse().ok());
+        let member = row
+            .state_key
+            .as_deref()
+            .filter(|_| row.kind == MEMBER)
+            .and_then(|key| key.parse().ok());
         Ok(Event {
             content: row.inline_content().to_owned(),
-            state_key: member.map(|user| self.user_id(UserId(user))).transpose()?.or(row.state_key),
+            state_key: member
+                .map(|user| self.user_id(UserId(user)))
+                .transpose()?
+                .or(row.state_key),
             redacts: row.redacts.map(|target| EventId::new(room, target)),
             transaction_id: self.own_transaction(row.sender, row.transaction),
             previous: row.previous,
@@ -97,8 +106,14 @@ impl RoomView<'_> {
             Some((seq, row)) => Some(Stored::Message(seq, Box::new(row))),
             None => read.row(at::Timeline { room, point })?.map(Box::new).map(Stored::Other),
         };
-        let events = stored.filter(|_| self.visible.contains(&point)).map(|stored| self.render(point, stored));
-        Ok(events.transpose()?.into_iter().flatten().find(|event| event.id.point == point))
+        let events = stored
+            .filter(|_| self.visible.contains(&point))
+            .map(|stored| self.render(point, stored));
+        Ok(events
+            .transpose()?
+            .into_iter()
+            .flatten()
+            .find(|event| event.id.point == point))
     }
 
     /// Returns the first `limit` events in the range that `is_wanted` accepts, from its end if `backwards`.
@@ -119,15 +134,23 @@ impl RoomView<'_> {
             let is_last = rows.len() < wanted;
             for (point, stored) in rows {
                 let (mut parts, count) = (self.render(point, stored)?, events.len());
-                let row_end = point.seq().map_or(point.next(), |seq| Point::of_message(point.rev, Seq(seq.0 + 1), 0));
+                let row_end = point
+                    .seq()
+                    .map_or(point.next(), |seq| Point::of_message(point.rev, Seq(seq.0 + 1), 0));
                 if backwards {
                     parts.reverse();
                 }
-                for event in parts.into_iter().filter(|event| range.contains(&event.id.point) && is_wanted(event)) {
+                for event in parts
+                    .into_iter()
+                    .filter(|event| range.contains(&event.id.point) && is_wanted(event))
+                {
                     if events.len() == limit {
                         let last = events.last().map(|last| last.id.point);
                         let next = last.map(|last| if backwards { last } else { last.next() });
-                        return Ok(EventPage { events, next: next.or(Some(bound(&range))) });
+                        return Ok(EventPage {
+                            events,
+                            next: next.or(Some(bound(&range))),
+                        });
                     }
                     events.push(event);
                 }
@@ -138,7 +161,10 @@ impl RoomView<'_> {
                 }
             }
             if is_last || skipped >= SKIPPED_MAX {
-                return Ok(EventPage { events, next: (!is_last).then(|| bound(&range)) });
+                return Ok(EventPage {
+                    events,
+                    next: (!is_last).then(|| bound(&range)),
+                });
             }
         }
     }
@@ -153,7 +179,12 @@ impl RoomView<'_> {
         if first <= self.tail.last_seq {
             // The range may end among the parts of a message.
             let end = Seq(messages::first_seq_from(read, room, &self.tail, range.end)?.0 + 1);
-            for (key, row) in scan(read, at::Message { room, seq: first }..at::Message { room, seq: end }, backwards, limit)? {
+            for (key, row) in scan(
+                read,
+                at::Message { room, seq: first }..at::Message { room, seq: end },
+                backwards,
+                limit,
+            )? {
                 let point = Point::of_message(row.head.created_rev, key.seq, 0);
                 rows.push((point, Stored::Message(key.seq, Box::new(row))));
             }
@@ -212,8 +243,15 @@ impl RoomView<'_> {
             }
             original => {
                 event.may_have_edits = original.is_some();
-                let text = if let Some(OriginalRow::Text(first)) = &original { first } else { text };
-                messages::native_contents(read, room, &row, text)?.iter().map(ToString::to_string).collect()
+                let text = if let Some(OriginalRow::Text(first)) = &original {
+                    first
+                } else {
+                    text
+                };
+                messages::native_contents(read, room, &row, text)?
+                    .iter()
+                    .map(ToString::to_string)
+                    .collect()
             }
         };
         let part = |(part, content)| Event {
@@ -227,7 +265,9 @@ impl RoomView<'_> {
 
     /// Returns the redaction of an event, or `None` if the event is not redacted.
     pub fn redaction_of(&self, event: &Event) -> Result<Option<Event>, Fatal> {
-        let Some(point) = event.redacted_by else { return Ok(None) };
+        let Some(point) = event.redacted_by else {
+            return Ok(None);
+        };
         let (snapshot, room) = (self.snapshot, self.id);
         let row = snapshot.read.row(at::Timeline { room, point })?;
         let redaction = match row.filter(|row| row.kind == REDACTION && point < self.visible.end) {
@@ -235,7 +275,10 @@ impl RoomView<'_> {
             // Clients need a redaction even if it is from before Matrix was enabled, or they may not read it.
             None => snapshot.new_event(EventId::new(room, point), event.sender_number, event.at_ms, REDACTION)?,
         };
-        Ok(Some(Event { redacts: Some(event.id), ..redaction }))
+        Ok(Some(Event {
+            redacts: Some(event.id),
+            ..redaction
+        }))
     }
 
     /// Returns the state event that this one replaced.

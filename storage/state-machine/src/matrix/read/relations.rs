@@ -24,13 +24,23 @@ impl RoomView<'_> {
         limit: usize,
     ) -> Result<EventPage, Fatal> {
         let (read, room) = (&self.snapshot.read, self.id);
-        let Some(seq) = message.id.point.seq() else { return Ok(EventPage::default()) };
+        let Some(seq) = message.id.point.seq() else {
+            return Ok(EventPage::default());
+        };
         let range = range.start.max(self.visible.start)..range.end.min(self.visible.end);
         let mut points = Vec::new();
-        for (relation, name) in [(Relation::Edit, "m.replace"), (Relation::Annotation, "m.annotation"), (Relation::Other, "")] {
+        for (relation, name) in [
+            (Relation::Edit, "m.replace"),
+            (Relation::Annotation, "m.annotation"),
+            (Relation::Other, ""),
+        ] {
             if rel_type.is_none_or(|wanted| wanted == name || relation == Relation::Other) {
                 let [from, to] = [range.start, range.end].map(|point| related_key(room, seq, relation, point));
-                points.extend(scan(read, from..to, backwards, limit + 1)?.into_iter().map(|(key, _)| key.point));
+                points.extend(
+                    scan(read, from..to, backwards, limit + 1)?
+                        .into_iter()
+                        .map(|(key, _)| key.point),
+                );
             }
         }
         if rel_type.is_none_or(|wanted| wanted == "m.thread") {
@@ -42,14 +52,26 @@ impl RoomView<'_> {
         }
         let last = points.get(limit.saturating_sub(1)).filter(|_| points.len() > limit);
         let next = last.map(|last| if backwards { *last } else { last.next() });
-        let events = points.into_iter().take(limit).filter_map(|point| self.event(point).transpose());
-        Ok(EventPage { events: events.collect::<Result<_, _>>()?, next })
+        let events = points
+            .into_iter()
+            .take(limit)
+            .filter_map(|point| self.event(point).transpose());
+        Ok(EventPage {
+            events: events.collect::<Result<_, _>>()?,
+            next,
+        })
     }
 
     /// Returns the points of the first `limit` replies in the range.
     fn replies(&self, thread: Seq, range: &Range<Point>, backwards: bool, limit: usize) -> Result<Vec<Point>, Fatal> {
         let (read, room) = (&self.snapshot.read, self.id);
-        let key_of = |point| Ok::<_, Fatal>(at::Answer { room, thread, seq: messages::first_seq_from(read, room, &self.tail, point)? });
+        let key_of = |point| {
+            Ok::<_, Fatal>(at::Answer {
+                room,
+                thread,
+                seq: messages::first_seq_from(read, room, &self.tail, point)?,
+            })
+        };
         let mut points = Vec::new();
         // The first message may begin before the range.
         for (key, _) in scan(read, key_of(range.start)?..key_of(range.end)?, backwards, limit + 1)? {
@@ -63,7 +85,8 @@ impl RoomView<'_> {
         let Some(seq) = message.id.point.seq().filter(|_| message.may_have_edits) else {
             return Ok(None);
         };
-        let [from, to] = [self.visible.start, self.visible.end].map(|point| related_key(self.id, seq, Relation::Edit, point));
+        let [from, to] =
+            [self.visible.start, self.visible.end].map(|point| related_key(self.id, seq, Relation::Edit, point));
         let last = scan(&self.snapshot.read, from..to, true, 1)?.pop();
         last.map_or(Ok(None), |(key, _)| self.event(key.point))
     }
@@ -72,20 +95,41 @@ impl RoomView<'_> {
     pub fn thread_of(&self, message: &Event) -> Result<Option<(u64, Event, bool)>, Fatal> {
         let (read, room, user) = (&self.snapshot.read, self.id, self.snapshot.who.id);
         let point = message.id.point;
-        let Some(thread) = point.seq().filter(|seq| *seq < self.tail.last_seq && Point::of_message(point.rev, *seq, 0) == point) else {
+        let Some(thread) = point
+            .seq()
+            .filter(|seq| *seq < self.tail.last_seq && Point::of_message(point.rev, *seq, 0) == point)
+        else {
             return Ok(None);
         };
-        let Some(row) = read.row(at::Thread { room, seq: thread })? else { return Ok(None) };
-        let last = self.replies(thread, &self.visible, true, 1)?.first().map(|point| self.event(*point));
+        let Some(row) = read.row(at::Thread { room, seq: thread })? else {
+            return Ok(None);
+        };
+        let last = self
+            .replies(thread, &self.visible, true, 1)?
+            .first()
+            .map(|point| self.event(*point));
         let is_followed = read.row(at::Follow { room, user, thread })?.is_some();
-        Ok(last.transpose()?.flatten().map(|last| (row.reply_count(), last, is_followed)))
+        Ok(last
+            .transpose()?
+            .flatten()
+            .map(|last| (row.reply_count(), last, is_followed)))
     }
 
     /// Returns the roots of the threads whose last reply is before the point, starting with the newest reply.
     pub fn threads(&self, before: Point, limit: usize) -> Result<EventPage, Fatal> {
         let (read, room) = (&self.snapshot.read, self.id);
-        let key_of = |point| Ok::<_, Fatal>(at::LastAnswer { room, seq: messages::first_seq_from(read, room, &self.tail, point)? });
-        let rows = scan(read, key_of(self.visible.start)?..key_of(before.min(self.visible.end))?, true, limit + 1)?;
+        let key_of = |point| {
+            Ok::<_, Fatal>(at::LastAnswer {
+                room,
+                seq: messages::first_seq_from(read, room, &self.tail, point)?,
+            })
+        };
+        let rows = scan(
+            read,
+            key_of(self.visible.start)?..key_of(before.min(self.visible.end))?,
+            true,
+            limit + 1,
+        )?;
         let mut page = EventPage::default();
         for (key, LastReplyRow { thread }) in rows.iter().take(limit) {
             if let Some(root) = messages::point_of(read, room, *thread)? {

@@ -49,7 +49,11 @@ pub struct OwnMembership {
 
 impl Snapshot<'_> {
     pub fn membership(&self, room: RoomId) -> Result<Option<OwnMembership>, Fatal> {
-        let Some(row) = self.read.row(at::MatrixMember { user: self.who.id, room })? else {
+        let Some(row) = self.read.row(at::MatrixMember {
+            user: self.who.id,
+            room,
+        })?
+        else {
             return Ok(None);
         };
         let is_present = matches!(row.membership, Membership::Join | Membership::Invite);
@@ -114,7 +118,9 @@ impl Snapshot<'_> {
         let Some(row) = row.filter(|row| row.deleted.is_none() && !who.is_root()) else {
             return Ok(None);
         };
-        let stay = read.row(at::MatrixMember { user: who.id, room: id })?.and_then(|own| own.stay);
+        let stay = read
+            .row(at::MatrixMember { user: who.id, room: id })?
+            .and_then(|own| own.stay);
         let now = Point::after(self.position.revision);
         let visible = match stay {
             Some(stay) if stay.left.is_none() => stay.first..now,
@@ -123,7 +129,9 @@ impl Snapshot<'_> {
                     return Ok(None);
                 };
                 let is_welcome = who.rights.public_rooms && split_fatal(bans::check(read, who, &name, &found))?.is_ok();
-                let own = stay.filter(|_| found.is_matrix.0).and_then(|stay| Some(stay.first..stay.left?.next()));
+                let own = stay
+                    .filter(|_| found.is_matrix.0)
+                    .and_then(|stay| Some(stay.first..stay.left?.next()));
                 match (row.world_readable_from.filter(|_| is_welcome), own) {
                     (Some(_), _) if !found.is_matrix.0 => Point::START..now,
                     (Some(from), Some(own)) if own.end >= from => own.start.min(from)..now,
@@ -134,7 +142,13 @@ impl Snapshot<'_> {
             }
         };
         let (snapshot, tail) = (self, read.tail(id)?);
-        Ok(Some(RoomView { snapshot, id, visible, row, tail }))
+        Ok(Some(RoomView {
+            snapshot,
+            id,
+            visible,
+            row,
+            tail,
+        }))
     }
 }
 

@@ -38,7 +38,10 @@ impl RoomView<'_> {
             StateScope::All => (current(all, usize::MAX)?, Point::START),
             StateScope::Members(limit) => (current(members..after_members, limit)?, Point::START),
             StateScope::WithoutMembers => {
-                let parts = [current(all.start..members, usize::MAX)?, current(after_members..all.end, usize::MAX)?];
+                let parts = [
+                    current(all.start..members, usize::MAX)?,
+                    current(after_members..all.end, usize::MAX)?,
+                ];
                 (parts.concat(), Point::START)
             }
             StateScope::ChangedFrom(from) => (self.changed_from(from)?, from),
@@ -57,8 +60,14 @@ impl RoomView<'_> {
             return Ok(Vec::new());
         }
         let [from, to] = [from, self.visible.end].map(|point| at::StateLog { room, point });
-        let names: BTreeSet<String> = scan(read, from..to, false, usize::MAX)?.into_iter().map(|(_, row)| row.name).collect();
-        names.iter().map(|name| Ok(read.require(at::RoomState { room, name })?.event)).collect()
+        let names: BTreeSet<String> = scan(read, from..to, false, usize::MAX)?
+            .into_iter()
+            .map(|(_, row)| row.name)
+            .collect();
+        names
+            .iter()
+            .map(|name| Ok(read.require(at::RoomState { room, name })?.event))
+            .collect()
     }
 
     /// Returns whether a state event may have been sent at this point or later.

@@ -35,7 +35,10 @@ impl RoomView<'_> {
         let with_user = |key: &[u8], row: MatrixReceiptsRow| Ok((at::MatrixReceipts::decode(key)?.user, row.0));
         let mut shown = Vec::new();
         for (user, receipts) in scan_group(read, &group, usize::MAX, with_user)? {
-            for receipt in receipts.into_iter().filter(|it| it.rev > since && (!it.is_private || user == me)) {
+            for receipt in receipts
+                .into_iter()
+                .filter(|it| it.rev > since && (!it.is_private || user == me))
+            {
                 shown.push((self.snapshot.user_id(user)?, receipt));
             }
         }
@@ -49,8 +52,13 @@ impl RoomView<'_> {
             return Ok(Vec::new());
         };
         // A private receipt has not moved the native position, but the user has read that far.
-        let own = read.row(at::MatrixReceipts { room, user: who.id })?.unwrap_or_default().0;
-        let private = own.iter().filter(|it| it.is_private && it.thread.as_ref().is_none_or(|thread| thread == MAIN));
+        let own = read
+            .row(at::MatrixReceipts { room, user: who.id })?
+            .unwrap_or_default()
+            .0;
+        let private = own
+            .iter()
+            .filter(|it| it.is_private && it.thread.as_ref().is_none_or(|thread| thread == MAIN));
         if let Some(point) = private.map(|receipt| receipt.event).max()
             && let seq = last_seq_through(read, room, point)?
             && seq > member.read.0
@@ -60,17 +68,28 @@ impl RoomView<'_> {
         }
         let count = |thread, messages: u64, mentions| UnreadCount {
             thread,
-            messages: if member.muted.0 { mentions } else { messages.max(mentions) },
+            messages: if member.muted.0 {
+                mentions
+            } else {
+                messages.max(mentions)
+            },
             mentions,
         };
-        let without_threads = crate::engine::rows::RoomTailRow { has_threads: Since(false), ..self.tail };
+        let without_threads = crate::engine::rows::RoomTailRow {
+            has_threads: Since(false),
+            ..self.tail
+        };
         let unread = receipts::unread(read, room, &without_threads, &member)?;
         let mut counts = vec![count(None, unread.unread, unread.mentions)];
         if with_threads && self.tail.has_threads.0 {
             let mentions = threads::unread_mentions(read, room, &member)?;
             for (thread, replies) in threads::unread_replies(read, room, &member)? {
                 if let Some(root) = messages::point_of(read, room, thread)?.filter(|root| self.visible.contains(root)) {
-                    counts.push(count(Some(EventId::new(room, root)), replies, mentions.get(&thread).copied().unwrap_or(0)));
+                    counts.push(count(
+                        Some(EventId::new(room, root)),
+                        replies,
+                        mentions.get(&thread).copied().unwrap_or(0),
+                    ));
                 }
             }
         }

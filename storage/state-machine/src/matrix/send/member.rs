@@ -40,7 +40,10 @@ pub(super) fn put<V: View>(
         false => NativeRoom::joined(&read, who, room)?,
     };
     // The policy may hide the user, who then seems not to exist.
-    let target = target.map(|(_, name)| read.visible_user(who, &name)).transpose()?.flatten();
+    let target = target
+        .map(|(_, name)| read.visible_user(who, &name))
+        .transpose()?
+        .flatten();
     let (id, user) = match target {
         Some(target) => (target.id, target.name),
         None if wanted == Leave => return Err(MatrixRefusal::WrongMembership.into()),
@@ -56,20 +59,50 @@ pub(super) fn put<V: View>(
         (_, Join, true) => join(context, name, user)?,
         (Join, Leave, _) if found.kind == RoomKind::Direct => return Err(MatrixRefusal::FixedInNativeRoom.into()),
         (Join, Leave, _) => drop(run_native(context, RemoveMember { room: name, user })?),
-        (Membership::Invite, Leave, _) => drop(run_native(context, Invite { room: name, user, invited: false })?),
+        (Membership::Invite, Leave, _) => drop(run_native(
+            context,
+            Invite {
+                room: name,
+                user,
+                invited: false,
+            },
+        )?),
         (Leave | Ban, Leave, true) => return Ok(before.ok_or(MatrixRefusal::NotInRoom)?.event),
-        (Ban, Leave, false) => drop(run_native(context, BanUser { room: name, user, ban: None })?),
+        (Ban, Leave, false) => drop(run_native(
+            context,
+            BanUser {
+                room: name,
+                user,
+                ban: None,
+            },
+        )?),
         (Leave | Ban | Membership::Invite, Membership::Invite, false) => {
-            run_native(context, Invite { room: name, user, invited: true })?;
+            run_native(
+                context,
+                Invite {
+                    room: name,
+                    user,
+                    invited: true,
+                },
+            )?;
             // A repeated invitation is free, so it must not write another event.
             if let Some(before) = before.filter(|_| was == wanted) {
                 return Ok(before.event);
             }
         }
         (_, Ban, false) => {
-            let reason = content["reason"].as_str().filter(|reason| fields::reason(reason).is_ok());
+            let reason = content["reason"]
+                .as_str()
+                .filter(|reason| fields::reason(reason).is_ok());
             let (until_ms, reason) = (None, reason.map(str::to_owned));
-            run_native(context, BanUser { room: name, user, ban: Some(NewBan { until_ms, reason }) })?;
+            run_native(
+                context,
+                BanUser {
+                    room: name,
+                    user,
+                    ban: Some(NewBan { until_ms, reason }),
+                },
+            )?;
         }
         (Join, _, _) | (_, _, false) => return Err(MatrixRefusal::WrongMembership.into()),
         _ => return Err(MatrixRefusal::NotInRoom.into()),
@@ -89,7 +122,12 @@ fn join<V: View>(context: &mut Context<'_, V>, room: String, user: String) -> Re
 }
 
 /// Adds the user's profile to the content. Users whom the policy lets change their profile may choose another for a room.
-fn set_profile<V: View>(context: &Context<'_, V>, user: UserId, wanted: Membership, content: &mut Value) -> Result<(), Stop> {
+fn set_profile<V: View>(
+    context: &Context<'_, V>,
+    user: UserId,
+    wanted: Membership,
+    content: &mut Value,
+) -> Result<(), Stop> {
     let (read, who) = (context.read(), &context.caller);
     let profile = users::profile(&read, user)?;
     if wanted != Join || !who.rights.profile {
@@ -104,7 +142,10 @@ fn set_profile<V: View>(context: &Context<'_, V>, user: UserId, wanted: Membersh
             None => {}
         }
     }
-    if let Some(name) = content["displayname"].as_str().filter(|name| profile["displayname"] != *name) {
+    if let Some(name) = content["displayname"]
+        .as_str()
+        .filter(|name| profile["displayname"] != *name)
+    {
         MatrixRefusal::InvalidValue.unless(fields::display_name(name).is_ok())?;
         if !who.rights.look_alike_names {
             look_alikes::check(&read, Some(user), None, Some(name))?;

@@ -32,11 +32,16 @@ const NEW_CONTENT: &str = "m.new_content";
 
 fn relation_of(content: &Value) -> Option<Relation> {
     let relation = &content["m.relates_to"];
-    Some(match relation["rel_type"].as_str().filter(|_| relation["event_id"].is_string())? {
-        "m.replace" => Relation::Edit,
-        "m.annotation" => Relation::Annotation,
-        _ => Relation::Other,
-    })
+    Some(
+        match relation["rel_type"]
+            .as_str()
+            .filter(|_| relation["event_id"].is_string())?
+        {
+            "m.replace" => Relation::Edit,
+            "m.annotation" => Relation::Annotation,
+            _ => Relation::Other,
+        },
+    )
 }
 
 /// Returns whether the content is an edit whose new text the server can read.
@@ -46,8 +51,14 @@ fn is_plain_edit(content: &Value) -> bool {
 
 /// Returns the text that checks see: that of every event which a client shows as a message or an edit.
 pub(super) fn checked_text<'a>(kind: &str, content: &'a Value) -> Option<&'a str> {
-    let shown = if is_plain_edit(content) { &content[NEW_CONTENT] } else { content };
-    MESSAGES.contains(&kind).then(|| shown["body"].as_str().unwrap_or_default())
+    let shown = if is_plain_edit(content) {
+        &content[NEW_CONTENT]
+    } else {
+        content
+    };
+    MESSAGES
+        .contains(&kind)
+        .then(|| shown["body"].as_str().unwrap_or_default())
 }
 
 /// Returns the native text of a content: without the quote that older clients put before a reply, and empty for a file
@@ -59,7 +70,9 @@ fn native_text(content: &Value) -> &str {
         return "";
     }
     let is_reply = content["m.relates_to"]["m.in_reply_to"].is_object() && body.starts_with("> ");
-    body.split_once("\n\n").filter(|_| is_reply).map_or(body, |(_, reply)| reply)
+    body.split_once("\n\n")
+        .filter(|_| is_reply)
+        .map_or(body, |(_, reply)| reply)
 }
 
 pub(super) fn send<V: View>(
@@ -73,13 +86,20 @@ pub(super) fn send<V: View>(
     let power = Power::of(&read, &context.caller, &room.found)?;
     MatrixRefusal::LevelTooLow.unless(power.may_send(kind))?;
     blocks::check_direct(&read, &context.caller, &room.found)?;
-    if let Some(text) = event.text.as_deref().filter(|text| checked_text(kind, &content) != Some(text)) {
+    if let Some(text) = event
+        .text
+        .as_deref()
+        .filter(|text| checked_text(kind, &content) != Some(text))
+    {
         if is_plain_edit(&content) {
             messages::set_text(&mut content[NEW_CONTENT], text);
         }
         messages::set_text(&mut content, text);
     }
-    let (relation, target) = (relation_of(&content), find_message(context, room, &content["m.relates_to"]["event_id"])?);
+    let (relation, target) = (
+        relation_of(&content),
+        find_message(context, room, &content["m.relates_to"]["event_id"])?,
+    );
     let target = target.filter(|(_, row)| row.text.is_some());
     let is_own = target.as_ref().is_some_and(|(_, row)| row.sender == context.caller.id);
     match (kind, relation, &target) {
@@ -88,7 +108,15 @@ pub(super) fn send<V: View>(
                 mirror::keep_original_text(context, id, *seq, row.clone());
             }
             let (room, text) = (room.name.clone(), native_text(&content[NEW_CONTENT]).to_owned());
-            run_native(context, EditMessage { room, seq: *seq, text, mentions: Since(None) })?;
+            run_native(
+                context,
+                EditMessage {
+                    room,
+                    seq: *seq,
+                    text,
+                    mentions: Since(None),
+                },
+            )?;
         }
         (REACTION, Some(Relation::Annotation), Some((seq, _))) => react(context, room, *seq, &content)?,
         (ENCRYPTED, Some(_), _) if content["m.relates_to"]["rel_type"] != "m.thread" => {}
@@ -99,14 +127,20 @@ pub(super) fn send<V: View>(
     let mut timeline = Timeline::require(context, id)?.with_transaction(transaction);
     Ok(match (relation, target) {
         // Only a plain edit by the author has changed the message.
-        (Some(Relation::Edit), Some((seq, _))) if kind != MESSAGE => timeline.add_related(kind, seq, Relation::Other, &content)?,
+        (Some(Relation::Edit), Some((seq, _))) if kind != MESSAGE => {
+            timeline.add_related(kind, seq, Relation::Other, &content)?
+        }
         (Some(relation), Some((seq, _))) => timeline.add_related(kind, seq, relation, &content)?,
         _ => timeline.add(kind, &content)?,
     })
 }
 
 /// Returns the message with this event id, if it is in the room and the caller may read it.
-fn find_message<V: View>(context: &Context<'_, V>, room: &NativeRoom, id: &Value) -> Result<Option<(Seq, MessageRow)>, Fatal> {
+fn find_message<V: View>(
+    context: &Context<'_, V>,
+    room: &NativeRoom,
+    id: &Value,
+) -> Result<Option<(Seq, MessageRow)>, Fatal> {
     let Some(point) = id.as_str().and_then(|id| EventId::parse_in(room.found.room, id)) else {
         return Ok(None);
     };
@@ -115,14 +149,28 @@ fn find_message<V: View>(context: &Context<'_, V>, room: &NativeRoom, id: &Value
 }
 
 fn react<V: View>(context: &mut Context<'_, V>, room: &NativeRoom, seq: Seq, content: &Value) -> Result<(), Stop> {
-    let key = content["m.relates_to"]["key"].as_str().filter(|key| key.len() <= ID_BYTES_MAX);
+    let key = content["m.relates_to"]["key"]
+        .as_str()
+        .filter(|key| key.len() <= ID_BYTES_MAX);
     let key = key.ok_or(MatrixRefusal::InvalidValue)?.to_owned();
-    let own = at::Annotations { room: room.found.room, seq, user: context.caller.id };
+    let own = at::Annotations {
+        room: room.found.room,
+        seq,
+        user: context.caller.id,
+    };
     let own = context.read().row(own)?.unwrap_or_default().0;
     MatrixRefusal::DuplicateReaction.unless(!own.iter().any(|(other, _)| reactions::is_same(other, &key)))?;
     MatrixRefusal::TooManyReactions.unless(own.len() < reactions::KEYS_MAX)?;
     if reactions::check_key(&key).is_ok() {
-        run_native(context, React { room: room.name.clone(), seq, key, there: true })?;
+        run_native(
+            context,
+            React {
+                room: room.name.clone(),
+                seq,
+                key,
+                there: true,
+            },
+        )?;
     }
     Ok(())
 }
@@ -151,28 +199,53 @@ fn send_message<V: View>(
     let message = NewMessage {
         text: text.to_owned(),
         kind: (kind != MESSAGE).then(|| kind.to_owned()),
-        reply_to: target.filter(|_| relation["is_falling_back"] != true).map(|(seq, _)| seq),
+        reply_to: target
+            .filter(|_| relation["is_falling_back"] != true)
+            .map(|(seq, _)| seq),
         thread: Since(thread.map(|(seq, _)| seq)),
         mentions: Since(mentions),
         files: Since(file.into_iter().collect()),
         ..NewMessage::default()
     };
     let (text_bytes, messages) = (message.text.len(), vec![message]);
-    let Response::Sent(sent) = run_native(context, SendMessages { room: room.name.clone(), messages, batch: false })? else {
+    let Response::Sent(sent) = run_native(
+        context,
+        SendMessages {
+            room: room.name.clone(),
+            messages,
+            batch: false,
+        },
+    )?
+    else {
         unreachable!("a send that is no batch answers with one message");
     };
     let (kind, content) = (kind.to_owned(), content.to_string());
     quota::charge_messages(context, 0, content.len().saturating_sub(text_bytes))?;
-    let original = OriginalRow::Event(SentEvent { kind, content, transaction });
-    context.put(at::Original { room: id, seq: sent.seq }, &original);
+    let original = OriginalRow::Event(SentEvent {
+        kind,
+        content,
+        transaction,
+    });
+    context.put(
+        at::Original {
+            room: id,
+            seq: sent.seq,
+        },
+        &original,
+    );
     Ok(Point::of_message(sent.rev, sent.seq, 0))
 }
 
 /// Returns the upload that a message names. A sticker's picture is used again and again, so it is not attached.
 fn readable_file<V: View>(context: &Context<'_, V>, content: &Value) -> Result<Option<FileId>, Fatal> {
-    let (read, url) = (context.read(), content["url"].as_str().filter(|_| content["msgtype"].is_string()));
+    let (read, url) = (
+        context.read(),
+        content["url"].as_str().filter(|_| content["msgtype"].is_string()),
+    );
     let Some(url) = url else { return Ok(None) };
-    let Some(file) = parse_media_uri(url, &server_name(&read)?) else { return Ok(None) };
+    let Some(file) = parse_media_uri(url, &server_name(&read)?) else {
+        return Ok(None);
+    };
     Ok(files::may_attach(&read, &context.caller, file)?.then_some(file))
 }
 
@@ -185,5 +258,9 @@ fn mentioned_members<V: View>(context: &Context<'_, V>, room: RoomId, content: &
             names.push(name);
         }
     }
-    Ok(if names.is_empty() { Mentions::Nobody } else { Mentions::Users(names) })
+    Ok(if names.is_empty() {
+        Mentions::Nobody
+    } else {
+        Mentions::Users(names)
+    })
 }

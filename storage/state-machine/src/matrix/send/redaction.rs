@@ -39,18 +39,32 @@ pub(super) fn send<V: View>(
         access.check_redact(row.sender == who.id)?;
         let parts = messages::part_count(&row, read.row(at::Original { room: id, seq })?.as_ref())?;
         match row.text {
-            Some(_) => drop(run_native(context, RedactMessage { room: room.name.clone(), seq })?),
+            Some(_) => drop(run_native(
+                context,
+                RedactMessage {
+                    room: room.name.clone(),
+                    seq,
+                },
+            )?),
             None => quota::charge_messages(context, 1, 0)?,
         }
         let mut timeline = Timeline::require(context, id)?.with_transaction(transaction);
         let redaction = timeline.add_redaction(target, content)?;
-        for part in (0..parts).map(|part| Point::of_message(target.rev, seq, part)).filter(|part| *part != target) {
+        for part in (0..parts)
+            .map(|part| Point::of_message(target.rev, seq, part))
+            .filter(|part| *part != target)
+        {
             timeline.add_redaction(part, &json!({}))?;
         }
         return Ok(redaction);
     }
 
-    let event = read.row(at::Timeline { room: id, point: target })?.ok_or(MatrixRefusal::NoEvent)?;
+    let event = read
+        .row(at::Timeline {
+            room: id,
+            point: target,
+        })?
+        .ok_or(MatrixRefusal::NoEvent)?;
     access.check_redact(event.sender == who.id)?;
     MatrixRefusal::FixedState.unless(event.state_key.is_none() || !RULES.contains(&event.kind.as_str()))?;
     match event.content {
@@ -84,7 +98,12 @@ fn undo_edit<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq, edit
     }
     let next = edits.get(1).map(|(key, _)| key.point.rev);
     let text_key = |rev| at::MessageRevision { room, seq, rev };
-    let texts = scan(&read, text_key(edit.rev)..text_key(next.unwrap_or(Revision(u64::MAX))), false, usize::MAX)?;
+    let texts = scan(
+        &read,
+        text_key(edit.rev)..text_key(next.unwrap_or(Revision(u64::MAX))),
+        false,
+        usize::MAX,
+    )?;
     let earlier = scan(&read, text_key(Revision(0))..text_key(edit.rev), true, 1)?.pop();
     let mut message = read.require(at::Message { room, seq })?;
     // A streaming message and a call have no earlier texts.

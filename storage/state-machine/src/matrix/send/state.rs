@@ -71,7 +71,11 @@ pub(super) fn put<V: View>(
 }
 
 /// Sets the native title. A name that is no valid title leaves the room without one.
-pub(super) fn set_title<V: View>(context: &mut Context<'_, V>, room: &NativeRoom, name: Option<&str>) -> Result<(), Stop> {
+pub(super) fn set_title<V: View>(
+    context: &mut Context<'_, V>,
+    room: &NativeRoom,
+    name: Option<&str>,
+) -> Result<(), Stop> {
     let title = name.filter(|name| !name.is_empty() && fields::title(name).is_ok());
     let update = UpdateRoom {
         room: room.name.clone(),
@@ -96,13 +100,20 @@ fn set_join_rule<V: View>(context: &mut Context<'_, V>, room: &NativeRoom, conte
 fn set_pins<V: View>(context: &mut Context<'_, V>, room: &NativeRoom, content: &Value) -> Result<(), Stop> {
     let (read, id) = (context.read(), room.found.room);
     let floor = Floor::of(&read, &context.caller, &room.found)?.seq;
-    let (hidden, before): (BTreeSet<Seq>, _) = pins::pins(&read, id)?.iter().map(|(seq, _)| *seq).partition(|seq| *seq < floor);
+    let (hidden, before): (BTreeSet<Seq>, _) = pins::pins(&read, id)?
+        .iter()
+        .map(|(seq, _)| *seq)
+        .partition(|seq| *seq < floor);
     let points = content::strings(&content["pinned"]).filter_map(|event| EventId::parse_in(id, event));
     let mut after = BTreeSet::new();
     for point in points.take(pins::PINS_MAX) {
         let message = messages::at_point(&read, id, point)?;
         let has_space = hidden.len() + after.len() < pins::PINS_MAX;
-        after.extend(message.filter(|(seq, row)| *seq >= floor && row.text.is_some() && has_space).map(|(seq, _)| seq));
+        after.extend(
+            message
+                .filter(|(seq, row)| *seq >= floor && row.text.is_some() && has_space)
+                .map(|(seq, _)| seq),
+        );
     }
     for &seq in before.difference(&after).chain(after.difference(&before)) {
         let (room, pinned) = (room.name.clone(), after.contains(&seq));
@@ -112,7 +123,12 @@ fn set_pins<V: View>(context: &mut Context<'_, V>, room: &NativeRoom, content: &
 }
 
 /// Gives the members whose levels have changed their new roles. In a native room, nothing else may change.
-fn set_roles<V: View>(context: &mut Context<'_, V>, room: &NativeRoom, before: &Value, after: &Value) -> Result<(), Stop> {
+fn set_roles<V: View>(
+    context: &mut Context<'_, V>,
+    room: &NativeRoom,
+    before: &Value,
+    after: &Value,
+) -> Result<(), Stop> {
     let (read, id, is_matrix) = (context.read(), room.found.room, room.found.is_matrix.0);
     let fields = levels::changed_keys(before, after);
     MatrixRefusal::FixedInNativeRoom.unless(is_matrix || fields.iter().all(|field| *field == "users"))?;
@@ -128,7 +144,11 @@ fn set_roles<V: View>(context: &mut Context<'_, V>, room: &NativeRoom, before: &
         let is_native_level = entry.is_null() || *entry == levels::level_of(role);
         MatrixRefusal::FixedInNativeRoom.unless(is_matrix || (is_native_level && member.is_some()))?;
         if let Some((user, name)) = member {
-            let role = if is_matrix && read.user(user)?.is_guest.0 { Role::Member } else { role };
+            let role = if is_matrix && read.user(user)?.is_guest.0 {
+                Role::Member
+            } else {
+                role
+            };
             changes.push((user, name, role));
         }
     }
@@ -139,7 +159,14 @@ fn set_roles<V: View>(context: &mut Context<'_, V>, room: &NativeRoom, before: &
             context.next_revision();
             members::set_role(context, id, &user, role)?;
         } else {
-            run_native(context, PutMember { room: room.name.clone(), user, role: Some(role) })?;
+            run_native(
+                context,
+                PutMember {
+                    room: room.name.clone(),
+                    user,
+                    role: Some(role),
+                },
+            )?;
         }
     }
     Ok(())

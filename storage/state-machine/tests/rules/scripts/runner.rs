@@ -15,8 +15,8 @@ use quorate_state_machine::{
 };
 
 use super::{
-    accounts, bucket_files, bus, calls, chat, consumers, engine, erasure, feeds, moderation, push, sign_in, streaming,
-    word,
+    accounts, bucket_files, bus, calls, chat, consumers, engine, erasure, feeds, matrix, moderation, push, sign_in,
+    streaming, word,
 };
 use crate::line::{Line, Part};
 use crate::moderation::{erasure_step, leader_step};
@@ -38,6 +38,7 @@ const COMMAND_VERBS: &[ParseCommand] = &[
     engine::command,
     erasure::command,
     feeds::command,
+    matrix::command,
     moderation::command,
     push::command,
     sign_in::command,
@@ -53,6 +54,7 @@ const QUERY_VERBS: &[RunQuery] = &[
     engine::query,
     erasure::query,
     feeds::query,
+    matrix::query,
     moderation::query,
     push::query,
     sign_in::query,
@@ -281,6 +283,9 @@ impl Runner {
                     | Command::EraseUser(_)
                     | Command::ContinueErasure(_)
                     | Command::DeleteFile(_)
+                    | Command::CreateMatrixRoom(_)
+                    | Command::SendEvent(_)
+                    | Command::PutReadMarkers(_)
             );
             assert!(named.len() == 1 || may_take_more, "{envelope:?}");
             assert!(outcome.response.is_ok() && !outcome.replayed, "{envelope:?}");
