@@ -478,6 +478,8 @@ fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
         ("POST", "/v1/cluster/snapshot", Some(json!({})), 202),
         ("GET", "/v1/cluster/verify", None, 200),
         ("GET", "/v1/cluster/doctor", None, 200),
+        ("POST", "/v1/matrix", Some(json!({"server_name": "example.com"})), 202),
+        ("GET", "/v1/matrix", None, 200),
         ("POST", "/v1/cluster/erase", Some(json!({})), 202),
         ("GET", "/v1/cluster/erase", None, 200),
         ("PUT", "/v1/cluster/files", Some(json!({"store": "nodes"})), 202),
