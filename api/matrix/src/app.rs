@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use http::StatusCode;
 use quorate_service::Service;
+use quorate_service::admission::concurrency::Class;
 use quorate_service::replica::Level;
 use quorate_state_machine::Caller;
 use quorate_state_machine::matrix::GetMatrix;
@@ -39,6 +40,7 @@ impl App {
                 "this node serves no Matrix clients, because it runs without `--auth on`",
             ));
         }
+        let _permit = self.service.acquire_permit(Class::Read, || None).await?;
         let (deadline, mut is_enabled) = (Instant::now() + self.service.limits.request_timeout, false);
         // This node may not have applied the command yet.
         for level in [Level::Present, Level::Linearizable] {

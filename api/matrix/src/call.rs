@@ -307,11 +307,11 @@ pub(crate) fn terms() -> WriteTerms {
     }
 }
 
-/// Parses a JSON object.
+/// Parses a JSON object. The text is made canonical first, because `serde_json` alone can be made to recurse without a
+/// limit.
 pub(crate) fn parse_json<T: DeserializeOwned>(text: &str) -> Result<T, Error> {
-    match serde_json::from_str(text) {
-        Err(error) if !error.is_data() => Err(Error::bad_request("M_NOT_JSON", error)),
-        _ if !text.trim_start().starts_with('{') => Err(Error::bad_request("M_BAD_JSON", "expected a JSON object")),
-        parsed => parsed.map_err(|error| Error::bad_request("M_BAD_JSON", error)),
-    }
+    let text = Command::canonical_json(text, usize::MAX).map_err(|why| Error::bad_request("M_NOT_JSON", why))?;
+    let object = text.filter(|text| text.starts_with('{'));
+    let object = object.ok_or_else(|| Error::bad_request("M_BAD_JSON", "expected a JSON object"))?;
+    serde_json::from_str(&object).map_err(|error| Error::bad_request("M_BAD_JSON", error))
 }

@@ -15,6 +15,7 @@ pub(crate) struct Error {
     pub(crate) code: &'static str,
     text: String,
     retry_after_s: Option<u64>,
+    closes_connection: bool,
     /// The code of the rules' refusal, for routes that report it in their own way.
     pub(crate) refusal: Option<Code>,
 }
@@ -26,6 +27,7 @@ impl Error {
             code,
             text: truncate_detail(text),
             retry_after_s: None,
+            closes_connection: false,
             refusal: None,
         }
     }
@@ -87,6 +89,7 @@ impl From<ServiceError> for Error {
         };
         Self {
             retry_after_s: error.retry_after_s,
+            closes_connection: error.closes_connection,
             refusal: error.refusal_code(),
             ..Self::new(status, code, error.detail)
         }
@@ -111,9 +114,11 @@ impl IntoResponse for Error {
             body["retry_after_ms"] = wait_s.saturating_mul(1000).into();
         }
         let mut response = (self.status, Json(body)).into_response();
-        response
-            .headers_mut()
-            .extend(wait_s.map(|wait_s| (header::RETRY_AFTER, HeaderValue::from(wait_s))));
+        let headers = response.headers_mut();
+        headers.extend(wait_s.map(|wait_s| (header::RETRY_AFTER, HeaderValue::from(wait_s))));
+        if self.closes_connection {
+            headers.insert(header::CONNECTION, HeaderValue::from_static("close"));
+        }
         response
     }
 }

@@ -14,7 +14,7 @@ use http::request::Parts;
 use http::{HeaderValue, Method, StatusCode, header};
 use quorate_service::admission::body::{self, BodyRules, Received};
 use quorate_service::admission::budget::LARGE_BYTES;
-use quorate_service::admission::concurrency::Class;
+use quorate_service::admission::concurrency::{Class, ReservedConnection};
 use quorate_service::admission::offload::{self, Offload};
 use quorate_service::admission::response_budget;
 use quorate_service::auth::token;
@@ -138,7 +138,12 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
     }
     let mut permit = service.acquire_permit(class, claimed).await?;
     if class == Class::Wait {
-        body::count_waiting(service, &parts, &claimed, 0, &mut permit.memory).await?;
+        ReservedConnection::refuse(&parts)?;
+        // A poll keeps its query twice, and its filter parsed.
+        let bytes = received.bytes.len() + parts.uri.query().map_or(0, str::len);
+        if bytes >= body::WAITING_BYTES_MIN && received.bytes.len() <= LARGE_BYTES {
+            body::count_waiting(service, &parts, &claimed, received.bytes.len(), &mut permit.memory).await?;
+        }
     }
     let call = Call {
         app,

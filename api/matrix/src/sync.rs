@@ -10,6 +10,7 @@ mod typing;
 
 use std::time::Duration;
 
+use http::StatusCode;
 use quorate_state_machine::engine::rejection::Stop;
 use quorate_state_machine::matrix::Snapshot;
 use quorate_state_machine::{Position, UserId};
@@ -25,6 +26,7 @@ use crate::tokens::SyncToken;
 
 /// The longest wait. A longer time-out counts as this one, so that proxies do not end the request.
 const TIMEOUT_MS_MAX: u64 = 60_000;
+const TOO_LARGE: &str = "the state of your rooms is too large for one sync: load members lazily, or leave rooms";
 
 pub(crate) async fn sync(call: &Call<'_>) -> Reply {
     let (filter, full_state) = (
@@ -132,7 +134,9 @@ async fn wait(
                 full_state,
             };
             let read = |state: &Snapshot<'_>| Ok((response::build(state, &query)?, state.position));
-            let (mut response, Position { epoch, revision, .. }) = call.read_local(query.is_long(), read).await?;
+            let (response, Position { epoch, revision, .. }) = call.read_local(query.is_long(), read).await?;
+            let mut response =
+                response.ok_or_else(|| Error::new(StatusCode::PAYLOAD_TOO_LARGE, "M_TOO_LARGE", TOO_LARGE))?;
             let token = SyncToken {
                 epoch,
                 revision,
@@ -148,6 +152,7 @@ async fn wait(
             _ = known.woken.changed() => is_woken = true,
             () = tokio::time::sleep_until(ends_at) => {}
             () = call.service.closing.cancelled() => {}
+            () = call.service.cut_off() => return Err(Error::unavailable("this replica has lost contact with the cluster")),
         }
     }
 }

@@ -10,7 +10,7 @@ use http::header;
 use http::request::Parts;
 use quorate_service::admission::body;
 use quorate_service::admission::budget::LARGE_BYTES;
-use quorate_service::admission::concurrency::{Class, Permit};
+use quorate_service::admission::concurrency::{Class, Permit, ReservedConnection};
 use quorate_service::admission::offload::Offload;
 use quorate_service::auth::token;
 use quorate_service::context::Context;
@@ -25,8 +25,6 @@ use crate::http::params::{Params, number};
 use crate::http::problem::Problem;
 use crate::http::txn_step::Step;
 use crate::http::{checks, credentials, fingerprint, headers, json, percent};
-use crate::server::ReservedConnection;
-use quorate_service::error::{Error, Kind};
 
 /// The maximum time reserved for sending the response. A tenth of the request's time-out is reserved, up to this limit.
 const RESPONSE_MARGIN: Duration = Duration::from_millis(50);
@@ -95,12 +93,7 @@ impl Call {
 
     /// Refuses a stream, a WebSocket or a long poll that would occupy one of the node's last connections.
     pub(crate) fn check_connection_may_stay(&self) -> Result<(), Problem> {
-        if self.parts.extensions.get::<ReservedConnection>().is_none() {
-            return Ok(());
-        }
-        let mut error = Error::new(Kind::Overloaded, "too many connections on this node");
-        error.closes_connection = true;
-        Err(error.into())
+        Ok(ReservedConnection::refuse(&self.parts)?)
     }
 
     pub(crate) fn json<T: DeserializeOwned>(&self) -> Result<T, Problem> {

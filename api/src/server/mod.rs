@@ -23,6 +23,7 @@ use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
 use quorate_service::Service;
 use quorate_service::admission::client_address::RemoteAddr;
+use quorate_service::admission::concurrency::ReservedConnection;
 use quorate_service::config::{ApiConfig, Limits};
 use quorate_service::metrics::GaugeGuard;
 use quorate_service::replica::SharedReplica;
@@ -280,7 +281,7 @@ impl Server {
                 request.extensions_mut().insert(RemoteAddr(peer));
                 request.extensions_mut().insert(upgrade.clone());
                 if request.version() < Version::HTTP_2 && server.permits.available_permits() < reserved {
-                    request.extensions_mut().insert(ReservedConnection);
+                    request.extensions_mut().insert(ReservedConnection::default());
                 }
                 let socket = (request.version() == Version::HTTP_11).then(|| socket.clone());
                 // A router is always ready, so there is no need to call `poll_ready`.
@@ -328,11 +329,6 @@ impl Server {
         }
     }
 }
-
-/// Marks a request that occupies one of the last free connections. It may not become a stream, a WebSocket or a long
-/// poll, so that other requests still get through.
-#[derive(Clone)]
-pub(crate) struct ReservedConnection;
 
 /// A slot in which a request that upgrades to a WebSocket leaves the future that serves the connection afterwards.
 #[derive(Clone, Default)]

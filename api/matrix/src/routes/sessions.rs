@@ -5,11 +5,13 @@ use axum::response::IntoResponse;
 use http::StatusCode;
 use quorate_service::auth::sign_in::{self, Typed};
 use quorate_service::auth::{password, token};
-use quorate_service::context::Request;
+use quorate_service::context::{Context, Request};
 use quorate_service::replica::Level;
 use quorate_state_machine::matrix::{SendEvent, ids};
 use quorate_state_machine::policy::look_alikes::CheckSignUpNames;
-use quorate_state_machine::{Code, CreateSession, CreateUser, EndOneSession, EndSession, ListSessions, fields, names};
+use quorate_state_machine::{
+    Caller, Code, CreateSession, CreateUser, EndOneSession, EndSession, ListSessions, fields, names,
+};
 use rand::distr::{Alphabetic, SampleString};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -19,6 +21,8 @@ use crate::error::{Error, UNKNOWN_TOKEN};
 
 const PASSWORD_LOGIN: &str = "m.login.password";
 const DUMMY_STAGE: &str = "m.login.dummy";
+/// No id or name of a user is longer than this.
+const TYPED_BYTES_MAX: usize = 512;
 
 #[derive(Deserialize)]
 struct Login {
@@ -59,10 +63,13 @@ pub(super) async fn login(call: &Call<'_>) -> Reply {
             "sign in with `m.login.password`, a user and a password",
         ));
     };
-    let (device_id, user) = (device_id(body.device_id)?, native_name(call, typed.trim()).await?);
-    if password::check(&password).is_err() || names::valid_name(&user).is_err() {
-        return Err(Error::forbidden("the user or the password is wrong"));
+    let wrong = || Error::forbidden("the user or the password is wrong");
+    if password::check(&password).is_err() || typed.len() > TYPED_BYTES_MAX {
+        return Err(wrong());
     }
+    let is_known_device = body.device_id.is_some();
+    let (device_id, user) = (device_id(body.device_id)?, native_name(call, typed.trim()).await?);
+    names::valid_name(&user).map_err(|_| wrong())?;
     let attempt = |context| {
         let typed = Typed {
             user: user.clone(),
@@ -75,6 +82,10 @@ pub(super) async fn login(call: &Call<'_>) -> Reply {
     let signed_in = call.retry(call.anonymous(), attempt).await;
     let (token, session) =
         signed_in.map_err(|error| error.on(Code::Unauthenticated, StatusCode::FORBIDDEN, "M_FORBIDDEN"))?;
+    if is_known_device {
+        let label = Some(SendEvent::device_label(&device_id));
+        end_other_sessions(call, Caller::Session(token::hash(&token)), |device| *device == label).await?;
+    }
     reply_session(call, &session.result.user, Some((token, device_id))).await
 }
 
@@ -120,6 +131,9 @@ pub(super) async fn register(call: &Call<'_>) -> Reply {
         .unwrap_or_else(|| Alphabetic.sample_string(&mut rand::rng(), 12))
         .to_ascii_lowercase();
     check_name(call, &user)?;
+    let service = call.service;
+    let from = service.sign_ins.check(call.address(), &user)?;
+    check_available(call, &user).await?;
     if body.auth["type"] != DUMMY_STAGE {
         let flows = json!({ "flows": [{ "stages": [DUMMY_STAGE] }], "params": {}, "session": call.id });
         return Ok((StatusCode::UNAUTHORIZED, Json(flows)).into_response());
@@ -128,9 +142,7 @@ pub(super) async fn register(call: &Call<'_>) -> Reply {
         .password
         .ok_or_else(|| Error::bad_request("M_MISSING_PARAM", "a password is required"))?;
     password::check(&password)?;
-    let (service, device_id) = (call.service, device_id(body.device_id)?);
-    let from = service.sign_ins.check(call.address(), &user)?;
-    check_available(call, &user).await?;
+    let device_id = device_id(body.device_id)?;
     let is_strong = call.retry(call.anonymous(), |context| {
         service.check_new_password(call, &password, context.deadline)
     });
@@ -230,20 +242,34 @@ pub(super) async fn logout(call: &Call<'_>) -> Reply {
 }
 
 pub(super) async fn logout_all(call: &Call<'_>) -> Reply {
-    let sessions = call
-        .query(call.context()?, Level::Linearizable, || ListSessions { user: None })
+    end_other_sessions(call, call.context()?.caller, |_| true).await?;
+    logout(call).await
+}
+
+/// Ends the caller's other sessions whose device label `is_ended` accepts.
+async fn end_other_sessions(
+    call: &Call<'_>,
+    caller: Caller,
+    is_ended: impl Fn(&Option<String>) -> bool,
+) -> Result<(), Error> {
+    let context = || Context {
+        caller: caller.clone(),
+        is_anonymous: false,
+        ..call.anonymous()
+    };
+    let mut sessions = call
+        .query(context(), Level::Linearizable, || ListSessions { user: None })
         .await?;
-    for session in sessions.into_iter().filter(|session| !session.current) {
-        match call
-            .write(EndOneSession {
-                user: None,
-                session: session.session,
-            })
-            .await
-        {
+    sessions.retain(|session| !session.current && is_ended(&session.device));
+    for session in sessions {
+        let end = EndOneSession {
+            user: None,
+            session: session.session,
+        };
+        match call.write_in(context(), end).await {
             Err(error) if error.refusal != Some(Code::NotFound) => return Err(error),
             _ => {}
         }
     }
-    logout(call).await
+    Ok(())
 }

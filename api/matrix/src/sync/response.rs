@@ -1,6 +1,7 @@
 //! Builds a sync's response from one state: which rooms appear in which section, and the global account data.
 
 use std::collections::BTreeMap;
+use std::io;
 
 use quorate_state_machine::matrix::{Event, Hint, Membership, Point, PutAccountData, Snapshot, ids};
 use quorate_state_machine::{Fatal, Revision, RoomId};
@@ -9,10 +10,14 @@ use serde::Serialize;
 use super::account_data::{self, DIRECT, PUSH_RULES};
 use super::room::{Events, RoomReader, RoomSection};
 use crate::events::{Ignored, PlainEvent, Raw, raw};
-use crate::filter::Filter;
+use crate::filter::{EVENTS_MAX, Filter};
 
 /// A sync for more rooms than this counts as a long read.
 const QUICK_ROOMS_MAX: usize = 4;
+/// Once a response has this size, each further room gets only its last event. The client pages for the others.
+const FULL_TIMELINES_BYTES_MAX: usize = 16 << 20;
+/// A response that grows beyond this size is abandoned.
+const RESPONSE_BYTES_MAX: usize = 64 << 20;
 
 pub(super) struct Query<'a> {
     pub(super) server_name: &'a str,
@@ -82,7 +87,30 @@ impl SyncResponse {
     }
 }
 
-pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<SyncResponse, Fatal> {
+/// Counts the bytes that values have as JSON.
+#[derive(Default)]
+struct Size(usize);
+
+impl Size {
+    fn count<T: Serialize>(&mut self, value: T) -> T {
+        serde_json::to_writer(&mut *self, &value).expect("a section has only strings as keys");
+        value
+    }
+}
+
+impl io::Write for Size {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0 += bytes.len();
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// Returns `None` if the response is too large.
+pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<Option<SyncResponse>, Fatal> {
     let (since, start, filter) = (query.since.unwrap_or_default(), query.start(), query.filter);
     let is_complete = query.since.is_none() || query.full_state;
     let mut rooms = match is_complete {
@@ -92,28 +120,34 @@ pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<SyncRespo
     rooms.extend(query.typists.keys());
     let has_global_data = rooms.remove(&PutAccountData::GLOBAL);
     let (mut response, ignored) = (SyncResponse::default(), Ignored::read(state)?);
-    let mut has_new_direct_room = false;
+    let (mut has_new_direct_room, mut size) = (false, Size::default());
     for room in rooms {
+        if size.0 > RESPONSE_BYTES_MAX {
+            return Ok(None);
+        }
         let id = ids::room_id(room, query.server_name);
         let Some(own) = state.membership(room)? else { continue };
         has_new_direct_room |= own.is_direct && own.joined >= Some(start);
-        let (is_new, reader) = (
-            own.event >= start,
-            RoomReader {
-                state,
-                query,
-                ignored: &ignored,
-                room,
-                id: &id,
-                own,
+        let is_new = own.event >= start;
+        let reader = RoomReader {
+            state,
+            query,
+            ignored: &ignored,
+            room,
+            id: &id,
+            own,
+            events_max: if size.0 > FULL_TIMELINES_BYTES_MAX {
+                1
+            } else {
+                EVENTS_MAX
             },
-        );
+        };
         match own.membership {
             _ if !filter.room.wants_room(&id) => {}
             Membership::Join => response
                 .rooms
                 .join
-                .extend(reader.joined()?.map(|section| (id, section))),
+                .extend(reader.joined()?.map(|section| (id, size.count(section)))),
             Membership::Invite if is_new || is_complete => {
                 let events = state.invite_state(room, &own)?;
                 if events.last().is_some_and(|invitation| !ignored.has(&invitation.sender)) {
@@ -121,7 +155,7 @@ pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<SyncRespo
                     response.rooms.invite.insert(
                         id,
                         InvitedRoom {
-                            invite_state: Events { events },
+                            invite_state: size.count(Events { events }),
                         },
                     );
                 }
@@ -130,7 +164,7 @@ pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<SyncRespo
             _ if (is_new && query.since.is_some())
                 || (is_complete && filter.room.include_leave && !own.is_forgotten) =>
             {
-                let section = reader.left()?;
+                let section = size.count(reader.left()?);
                 response.rooms.leave.insert(id, section);
             }
             _ => {}
@@ -155,5 +189,5 @@ pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<SyncRespo
     {
         response.account_data.events.push(PlainEvent::new(&kind, content)?);
     }
-    Ok(response)
+    Ok(Some(response))
 }

@@ -10,7 +10,6 @@ use serde_json::{Value, json};
 
 use super::response::Query;
 use crate::events::{ClientEvent, Ignored, PlainEvent, content_of, members_of_senders};
-use crate::filter::EVENTS_MAX;
 use crate::tokens::PageToken;
 
 const TIMELINE_EVENTS_DEFAULT: usize = 10;
@@ -55,6 +54,7 @@ pub(super) struct RoomReader<'a> {
     pub(super) room: RoomId,
     pub(super) id: &'a str,
     pub(super) own: OwnMembership,
+    pub(super) events_max: usize,
 }
 
 impl RoomReader<'_> {
@@ -135,7 +135,11 @@ impl RoomReader<'_> {
         } else {
             self.query.start()
         };
-        let limit = filter.timeline.limit.unwrap_or(TIMELINE_EVENTS_DEFAULT).min(EVENTS_MAX);
+        let limit = filter
+            .timeline
+            .limit
+            .unwrap_or(TIMELINE_EVENTS_DEFAULT)
+            .min(self.events_max);
         let is_wanted = |event: &Event| filter.timeline.wants(event) && !self.ignored.hides(event);
         let mut page = match filter.timeline.wants_room(self.id) {
             true => room.events(from..end, true, limit, &is_wanted)?,

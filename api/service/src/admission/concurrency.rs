@@ -234,6 +234,24 @@ fn full(class: Class) -> Error {
     Error::new(Kind::Overloaded, format!("too many {} on this node", class.plural()))
 }
 
+/// Marks a request that occupies one of the last free connections. It may not become a stream, a WebSocket or a long
+/// poll, so that other requests still get through.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct ReservedConnection;
+
+impl ReservedConnection {
+    /// Refuses a request that has this mark.
+    pub fn refuse(request: &http::request::Parts) -> Result<(), Error> {
+        if request.extensions.get::<Self>().is_none() {
+            return Ok(());
+        }
+        let mut error = Error::new(Kind::Overloaded, "too many connections on this node");
+        error.closes_connection = true;
+        Err(error)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use prometheus::Registry;

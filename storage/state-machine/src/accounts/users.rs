@@ -584,7 +584,7 @@ pub(super) fn update<V: View>(
         context.put(at::User { user: id }, &row);
         context.touch(Touched::User { user: id });
     }
-    if (&row.display_name, &row.avatar) != (&before.display_name, &before.avatar) {
+    if (&row.name, &row.display_name, &row.avatar) != (&before.name, &before.display_name, &before.avatar) {
         mirror::profile_changed(context, id)?;
     }
     if locked_out || row.password_hash != before.password_hash {

@@ -3,7 +3,7 @@
 
 use serde_json::json;
 
-use super::kinds::{MEMBER, REDACTION};
+use super::kinds::{AVATAR, NAME, REDACTION, TOPIC};
 use super::rows::{AccountDataRow, OriginalRow, RelatedRow, StoredContent, TimelineRow};
 use super::timeline::{Timeline, redacted_content};
 use super::users;
@@ -13,6 +13,7 @@ use crate::engine::read::Reader;
 use crate::engine::rejection::Fatal;
 use crate::engine::rows::Row;
 use crate::engine::view::View;
+use crate::entity::RoomKind;
 use crate::ids::UserId;
 
 /// The erased users who have a Matrix id, each with that id and the one that replaces it.
@@ -37,8 +38,7 @@ impl ErasedIds {
     }
 
     fn is_subject_of(&self, event: &TimelineRow) -> bool {
-        let user = event.state_key.as_deref().and_then(|key| key.parse().ok());
-        event.kind == MEMBER && user.is_some_and(|user| self.has(UserId(user)))
+        event.subject().is_some_and(|user| self.has(user))
     }
 
     pub(crate) fn is_trace(&self, key: Key<'_>, value: &[u8]) -> Result<bool, Fatal> {
@@ -102,7 +102,11 @@ impl ErasedIds {
         let is_own = self.has(event.sender);
         event.transaction.take_if(|_| is_own);
         let is_redaction = event.kind == REDACTION && event.state_key.is_none();
-        if self.is_subject_of(&event) || (is_own && is_redaction) {
+        let is_description =
+            is_own && [NAME, TOPIC, AVATAR].contains(&event.kind.as_str()) && event.state_key.is_some();
+        let room = context.read().row(at::Room { room: key.room })?;
+        let is_private = is_description && room.is_some_and(|room| room.kind == RoomKind::Direct);
+        if self.is_subject_of(&event) || (is_own && is_redaction) || is_private {
             event.content = StoredContent::Inline(redacted_content(&event).to_string());
         } else if is_own && event.state_key.is_none() && event.redacted_by.is_none() {
             return Timeline::require(context, key.room)?

@@ -23,8 +23,9 @@ use crate::ids::{Revision, RoomId, Seq, UserId};
 const PROFILE_ROOMS_MAX: usize = 1000;
 /// The maximum number of owners and moderators that a native room's power levels list. Further ones keep their rights.
 const LISTED_USERS_MAX: usize = 1000;
-/// The maximum number of events that one step of retention reads. The next step goes on from there.
-const TRIMMED_EVENTS_MAX: usize = 10_000;
+/// One step of retention reads this many bytes of events, each counted as at least 1 KiB. The next step goes on there.
+const TRIMMED_BYTES_MAX: usize = 16 << 20;
+const TRIMMED_AT_ONCE: usize = 64;
 
 /// Returns the room's timeline, unless a Matrix command is running or the room has none.
 pub(super) fn open<'c, 'a, V: View>(
@@ -116,7 +117,7 @@ pub(crate) fn ban_expired<V: View>(
     open(context, room)?.map_or(Ok(()), |mut timeline| timeline.mirror_member(user))
 }
 
-/// Call it after a change of the user's display name or avatar.
+/// Call it after a change of the user's name, display name or avatar.
 pub(crate) fn profile_changed<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     let read = context.read();
     if read.row(at::Matrix {})?.is_none() {
@@ -223,11 +224,19 @@ pub(crate) fn trim<V: View>(context: &mut Context<'_, V>, room: RoomId, before: 
     let Some(mut timeline) = Timeline::open(context, room)? else {
         return Ok(());
     };
-    let [from, to] = [timeline.row.trimmed_to, Point::before(before)].map(|point| at::Timeline { room, point });
-    for (key, event) in scan(&timeline.context.read(), from..to, false, TRIMMED_EVENTS_MAX)? {
-        timeline.row.trimmed_to = key.point.next();
-        if event.state_key.is_none() {
-            timeline.context.delete_invisible(key);
+    let (to, mut bytes_left) = (Point::before(before), TRIMMED_BYTES_MAX);
+    while bytes_left > 0 {
+        let [from, to] = [timeline.row.trimmed_to, to].map(|point| at::Timeline { room, point });
+        let events = scan(&timeline.context.read(), from..to, false, TRIMMED_AT_ONCE)?;
+        if events.is_empty() {
+            break;
+        }
+        for (key, event) in events {
+            timeline.row.trimmed_to = key.point.next();
+            bytes_left = bytes_left.saturating_sub(event.inline_content().len().max(1 << 10));
+            if event.state_key.is_none() {
+                timeline.context.delete_invisible(key);
+            }
         }
     }
     timeline.context.put_invisible(at::MatrixRoom { room }, &timeline.row);
@@ -298,10 +307,11 @@ impl<V: View> Timeline<'_, '_, V> {
         let ban = ban.filter(|ban| ban.expires_ms.is_none_or(|end| end > self.context.now_ms()));
         let (membership, content) = match (role, &ban, read.row(at::Invitation { room, user })?) {
             (Some(_), _, _) => (Membership::Join, users::profile(&read, user)?),
-            (_, Some(ban), _) => (
-                Membership::Ban,
-                ban.reason.as_ref().map_or(json!({}), |it| json!({ "reason": it })),
-            ),
+            // In a native room, only moderators and the banned user may read the reason.
+            (_, Some(ban), _) => match ban.reason.as_ref().filter(|_| is_matrix) {
+                Some(reason) => (Membership::Ban, json!({ "reason": reason })),
+                None => (Membership::Ban, json!({})),
+            },
             (_, _, Some(_)) => (Membership::Invite, users::profile(&read, user)?),
             _ => (Membership::Leave, json!({})),
         };

@@ -275,6 +275,17 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
 }
 
 impl TimelineRow {
+    /// Returns the user whom the state key names: by number for a member event, and by `@` and number for others.
+    pub(super) fn subject(&self) -> Option<UserId> {
+        let key = self.state_key.as_deref()?;
+        let number = if self.kind == MEMBER {
+            key
+        } else {
+            key.strip_prefix('@')?
+        };
+        number.parse().ok().map(UserId)
+    }
+
     /// Returns the content, unless it is in a `Related` row.
     pub(super) fn inline_content(&self) -> &str {
         match &self.content {

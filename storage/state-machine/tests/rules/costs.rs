@@ -182,8 +182,8 @@ fn an_edit_costs_the_same_in_a_long_room_and_after_many_edits() {
                 .response
                 .is_ok()
         );
-        // The edit reads six rows: the store's counters, the cluster version, whether the audit log is on, the room,
-        // the room's counters and the message. A scan also reads the newest earlier text, if there is one.
+        // The edit reads seven rows: the store's counters, the cluster version, whether the audit log is on, the room,
+        // its counters, its Matrix timeline and the message. A scan also reads the newest earlier text, if any.
         assert_eq!((counting.gets.get(), counting.pairs.get()), (6, edits.min(1) as usize));
         // The edit writes five rows: the store's counters, the message, its earlier text, a room event and the room's
         // counters.

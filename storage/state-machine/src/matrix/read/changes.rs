@@ -130,7 +130,7 @@ impl Snapshot<'_> {
                         rooms.extend(read.row(at::MatrixMember { user: me, room })?.map(|_| room));
                     }
                     Change::Private(user, room) | Change::Membership(user, room, _) if user == me => {
-                        drop(rooms.insert(room))
+                        rooms.insert(room);
                     }
                     _ => {}
                 }

@@ -8,7 +8,7 @@ use crate::engine::rejection::Fatal;
 use crate::engine::rows::MessageRow;
 use crate::ids::{RoomId, Seq, UserId};
 use crate::matrix::ids::{EventId, Point};
-use crate::matrix::kinds::{MEMBER, MESSAGE, MESSAGES, REDACTION};
+use crate::matrix::kinds::{MESSAGE, MESSAGES, REDACTION};
 use crate::matrix::messages;
 use crate::matrix::rows::{OriginalRow, StoredContent, TimelineRow, Transaction, scan};
 use crate::matrix::timeline::related_key;
@@ -78,17 +78,10 @@ impl Snapshot<'_> {
 
     /// Converts a row without looking for its content elsewhere.
     pub(super) fn inline_event(&self, room: RoomId, point: Point, row: TimelineRow) -> Result<Event, Fatal> {
-        let member = row
-            .state_key
-            .as_deref()
-            .filter(|_| row.kind == MEMBER)
-            .and_then(|key| key.parse().ok());
+        let member = row.subject();
         Ok(Event {
             content: row.inline_content().to_owned(),
-            state_key: member
-                .map(|user| self.user_id(UserId(user)))
-                .transpose()?
-                .or(row.state_key),
+            state_key: member.map(|user| self.user_id(user)).transpose()?.or(row.state_key),
             redacts: row.redacts.map(|target| EventId::new(room, target)),
             transaction_id: self.own_transaction(row.sender, row.transaction),
             previous: row.previous,

@@ -79,6 +79,10 @@ impl RoomView<'_> {
     pub fn state_event(&self, kind: &str, key: &str, before: Point) -> Result<Option<Event>, Fatal> {
         match kind {
             MEMBER => users::find(&self.snapshot.read, key)?.map_or(Ok(None), |user| self.member_event(user, before)),
+            _ if key.starts_with('@') => match users::find(&self.snapshot.read, key)? {
+                Some(user) => self.named_event(&state_name(kind, &format!("@{user}")), before),
+                None => Ok(None),
+            },
             _ => self.named_event(&state_name(kind, key), before),
         }
     }

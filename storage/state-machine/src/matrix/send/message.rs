@@ -120,7 +120,13 @@ pub(super) fn send<V: View>(
         }
         (REACTION, Some(Relation::Annotation), Some((seq, _))) => react(context, room, *seq, &content)?,
         (ENCRYPTED, Some(_), _) if content["m.relates_to"]["rel_type"] != "m.thread" => {}
-        _ if MESSAGES.contains(&kind) => return send_message(context, room, kind, &power, content, transaction),
+        _ if MESSAGES.contains(&kind) => {
+            // An edit that changes no message is a new message. Checks have seen only its new text.
+            if let Some(text) = event.text.as_deref().filter(|_| is_plain_edit(&content)) {
+                messages::set_text(&mut content, text);
+            }
+            return send_message(context, room, kind, &power, content, transaction);
+        }
         _ => {}
     }
     quota::charge_messages(context, u64::from(!context.has_changed()), event.content.len())?;

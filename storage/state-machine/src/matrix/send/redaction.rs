@@ -111,7 +111,8 @@ fn undo_edit<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq, edit
     for (key, _) in texts {
         context.delete_invisible(key);
     }
-    if next.is_none() {
+    // An edit of the formatting alone has not changed the native text.
+    if next.is_none() && message.rev >= edit.rev {
         message.text = Some(earlier.text);
         edits::store_amended(context, room, seq, message)?;
     }

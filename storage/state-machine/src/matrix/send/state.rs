@@ -41,6 +41,12 @@ pub(super) fn put<V: View>(
     MatrixRefusal::LevelTooLow.unless(power.may_set_state(kind))?;
     MatrixRefusal::StateOfOtherUser.unless(!key.starts_with('@') || key == own_id)?;
     blocks::check_direct(&read, who, &room.found)?;
+    // A user's id is stored as their number, so that erasure need not rewrite keys.
+    let key: &str = &if key == own_id {
+        format!("@{}", who.id)
+    } else {
+        key.to_owned()
+    };
     let (text, current) = (content.to_string(), state_event(&read, id, kind, key)?);
     if let Some((point, _)) = current.as_ref().filter(|(_, event)| event.inline_content() == text) {
         return Ok(*point);

@@ -33,7 +33,10 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
             send.transaction_id = part.take("txn");
             send.into()
         }
-        "state" => SendEvent::state(room(part), &word(part), "", &content(part)).into(),
+        "state" => {
+            let key = part.take("state_key").unwrap_or_default();
+            SendEvent::state(room(part), &word(part), &key, &content(part)).into()
+        }
         "member" => SendEvent::state(
             room(part),
             "m.room.member",
