@@ -10,7 +10,7 @@ from pathlib import Path
 import httpx
 from quorate._http.connections import Connections
 
-REPOSITORY = Path(__file__).parents[4]
+REPOSITORY = Path(__file__).resolve().parents[4]
 ROOT_TOKEN = os.environ["QUORATE_ROOT_TOKEN"]
 URLS = [f"http://127.0.0.1:{int(os.environ['TEST_CLIENT_PORT']) + node}" for node in (1, 2, 3)]
 # Only a broken client waits this long.
