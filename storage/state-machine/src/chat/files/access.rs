@@ -1,16 +1,18 @@
 //! Access to files. A file is readable by its sender, by anyone who may read a message that refers to it, and by all
 //! users if it is an avatar or a Matrix upload that its sender has put into no message.
 
-use super::references::FILE_ROOMS_MAX;
+use super::references::{FILE_ROOMS_MAX, FileRoomRow};
 use super::{File, FileId, FileRow, LinkKey};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop, split_fatal};
+use crate::engine::rows::Row;
 use crate::engine::view::View;
 use crate::entity::UserRole;
 use crate::ids::UserId;
+use crate::matrix::visibility::Floor;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetFile {
@@ -112,7 +114,7 @@ pub(super) fn may_read_as_user<V: View + ?Sized>(
         ..who.clone()
     };
     let range = KeyGroup::of::<at::FileRoom>(row.file.id).range(read.space);
-    for (key, _) in read
+    for (key, value) in read
         .view
         .scan(&range.start, &range.end, false, FILE_ROOMS_MAX as usize)?
     {
@@ -122,6 +124,15 @@ pub(super) fn may_read_as_user<V: View + ?Sized>(
             continue;
         };
         let found = read.require(at::RoomName { name: &room.name })?;
+        // A member of a Matrix room may be barred from the messages before they joined.
+        let floor = Floor::of(read, &plain, &found)?.seq;
+        if FileRoomRow::from_bytes(&value)?
+            .last_seq
+            .0
+            .is_some_and(|seq| seq < floor)
+        {
+            continue;
+        }
         if split_fatal(read.check_room_access(&plain, &room.name, &found))?.is_ok() && !plain.used_admin_access.take() {
             return Ok(true);
         }

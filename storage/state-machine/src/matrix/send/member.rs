@@ -52,6 +52,7 @@ pub(super) fn put<V: View>(
     let before = read.row(at::MatrixMember { user: id, room })?;
     let was = before.map_or(Leave, |row| row.membership);
     MatrixRefusal::WrongMembership.unless(expects_ban.is_none_or(|expected| expected == (was == Ban)))?;
+    MatrixRefusal::LevelTooLow.unless(!is_self || expects_ban != Some(true))?;
     set_profile(context, id, wanted, &mut content)?;
 
     match (was, wanted, is_self) {

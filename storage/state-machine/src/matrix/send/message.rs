@@ -102,8 +102,9 @@ pub(super) fn send<V: View>(
     );
     let target = target.filter(|(_, row)| row.text.is_some());
     let is_own = target.as_ref().is_some_and(|(_, row)| row.sender == context.caller.id);
+    let edits_message = kind == MESSAGE && is_own && is_plain_edit(&content);
     match (kind, relation, &target) {
-        (MESSAGE, Some(Relation::Edit), Some((seq, row))) if is_own && is_plain_edit(&content) => {
+        (_, _, Some((seq, row))) if edits_message => {
             if read.row(at::Original { room: id, seq: *seq })?.is_none() {
                 mirror::keep_original_text(context, id, *seq, row.clone());
             }
@@ -120,20 +121,21 @@ pub(super) fn send<V: View>(
         }
         (REACTION, Some(Relation::Annotation), Some((seq, _))) => react(context, room, *seq, &content)?,
         (ENCRYPTED, Some(_), _) if content["m.relates_to"]["rel_type"] != "m.thread" => {}
-        _ if MESSAGES.contains(&kind) => {
-            // An edit that changes no message is a new message. Checks have seen only its new text.
+        // An edit that changes no message is no message either, because clients hide it. Checks have seen only its new
+        // text, so that also replaces its body.
+        (_, Some(Relation::Edit), _) => {
             if let Some(text) = event.text.as_deref().filter(|_| is_plain_edit(&content)) {
                 messages::set_text(&mut content, text);
             }
-            return send_message(context, room, kind, &power, content, transaction);
         }
+        _ if MESSAGES.contains(&kind) => return send_message(context, room, kind, &power, content, transaction),
         _ => {}
     }
     quota::charge_messages(context, u64::from(!context.has_changed()), event.content.len())?;
     let mut timeline = Timeline::require(context, id)?.with_transaction(transaction);
     Ok(match (relation, target) {
         // Only a plain edit by the author has changed the message.
-        (Some(Relation::Edit), Some((seq, _))) if kind != MESSAGE => {
+        (Some(Relation::Edit), Some((seq, _))) if !edits_message => {
             timeline.add_related(kind, seq, Relation::Other, &content)?
         }
         (Some(relation), Some((seq, _))) => timeline.add_related(kind, seq, relation, &content)?,

@@ -38,6 +38,7 @@ pub(super) fn put<V: View>(
     let (read, who, id) = (context.read(), &context.caller, room.found.room);
     let (power, own_id) = (Power::of(&read, who, &room.found)?, users::id_of(&read, who.id)?);
     MatrixRefusal::FixedState.unless(kind != CREATE)?;
+    MatrixRefusal::FixedInNativeRoom.unless(room.found.is_matrix.0 || kind != ENCRYPTION)?;
     MatrixRefusal::LevelTooLow.unless(power.may_set_state(kind))?;
     MatrixRefusal::StateOfOtherUser.unless(!key.starts_with('@') || key == own_id)?;
     blocks::check_direct(&read, who, &room.found)?;
