@@ -51,6 +51,13 @@ async function signIn(t, node, user, initialSyncLimit = 20) {
   return client;
 }
 
+/**
+ * Returns a client of the same session that does not sync, for events that involve a thread. If the sync brings such
+ * an event before the send is answered, the SDK may not find its local echo, and then fails the send.
+ */
+const withoutSync = (client) =>
+  createClient({ baseUrl: client.baseUrl, accessToken: client.getAccessToken(), userId: client.getUserId() });
+
 /** Returns Ada, Bob and their private room, in which Bob has received Ada's first message. */
 async function conversation(t) {
   const [ada, bob] = await Promise.all([1, 2].map(async (node) => signIn(t, node, await signUp(node))));
@@ -100,11 +107,12 @@ test("a message is edited, gets a reaction and a thread, and is redacted", async
     ["👍"],
   );
 
-  const { event_id: reply } = await bob.sendMessage(room, first, { ...text("Yes."), ...related("m.thread", first) });
+  const content = { ...text("Yes."), ...related("m.thread", first) };
+  const { event_id: reply } = await withoutSync(bob).sendMessage(room, first, content);
   await eventually(() => ada.getRoom(room).getThread(first)?.findEventById(reply), "the reply in its thread");
   await eventually(() => ada.getRoom(room).getThread(first).length === 1, "the thread's count");
 
-  await ada.redactEvent(room, first);
+  await withoutSync(ada).redactEvent(room, first);
   await eventually(() => message().isRedacted(), "the redaction");
   assert.deepEqual((await bob.fetchRoomEvent(room, first)).content, {});
 });
