@@ -1,5 +1,5 @@
 """Tests each of our proxy configurations for what apps need: streams, WebSockets, long polls, the caller's address, hooks,
-backups, and that no write is sent twice. The nodes must be listening on the given ports.
+backups, and that no write is sent twice or logged with its token. The nodes must be listening on the given ports.
 
     fronts.py FOLDER CERTIFICATE PORT PORT PORT
 """
@@ -21,6 +21,18 @@ import web
 
 # Writes that are sent without an idempotency key. Locks are included because nginx has a separate location for them.
 WRITES = [("POST", "/write"), ("PUT", "/write"), ("PUT", "/v1/locks/nightly"), ("PATCH", "/write"), ("DELETE", "/write")]
+MATRIX_ROOM = "/_matrix/client/v3/rooms/%211%3Alocalhost"
+# Matrix writes with a transaction id.
+MATRIX_TRANSACTIONS = [f"{MATRIX_ROOM}/send/m.room.message/7", "/_matrix/client/r0/rooms/!1:localhost/redact/$event/7"]
+# Matrix writes without one. The state key looks like the end of a path that has one.
+MATRIX_WRITES = [
+    ("POST", f"{MATRIX_ROOM}/send/m.room.message"),
+    ("PUT", f"{MATRIX_ROOM}/state/org.example/send/m.room.message/7"),
+    ("DELETE", "/_matrix/client/v3/directory/room/%23tea%3Alocalhost"),
+    ("POST", "/_matrix/media/v3/upload"),
+]
+MATRIX_TYPING = f"{MATRIX_ROOM}/typing/%40ada%3Alocalhost"
+TOKEN = "secret-of-ada"
 # The delay before sending a message, so that the long poll is already waiting.
 LATER_S = 0.3
 
@@ -97,13 +109,14 @@ def closed(client):
 
 
 class Dying(http.server.BaseHTTPRequestHandler):
-    """A fake node that reads a request and hangs up. It answers only the probes, /who, and /leader (as a follower)."""
+    """A fake node that reads a request and hangs up. It answers only the probes, /who, typing, and /leader (as a follower)."""
 
     protocol_version = "HTTP/1.1"
 
     def handle_request(self):
-        self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        if self.path in ("/readyz", "/livez", "/who", "/leader"):
+        length = int(self.headers.get("Content-Length", 0))
+        is_whole = len(self.rfile.read(length)) == length
+        if self.path in ("/readyz", "/livez", "/who", "/leader", MATRIX_TYPING):
             said = {name: self.headers.get_all(name) for name in ("X-Forwarded-For", "Forwarded")}
             text = json.dumps(said).encode()
             self.send_response(503 if self.path == "/leader" else 200)
@@ -111,7 +124,8 @@ class Dying(http.server.BaseHTTPRequestHandler):
             self.end_headers()
             self.wfile.write(text)
             return
-        self.server.taken.append(self.path)
+        if is_whole:
+            self.server.taken.append(self.path)
         self.close_connection = True
 
     do_GET = do_POST = do_PUT = do_DELETE = do_PATCH = handle_request
@@ -128,12 +142,12 @@ class Node(http.server.ThreadingHTTPServer):
 
 @contextlib.contextmanager
 def dying_nodes():
-    """Starts three fake nodes. Yields their ports, and a list of the requests that they left unanswered."""
+    """Starts three fake nodes. Yields them, and a list of the requests that they left unanswered."""
     servers, taken = [Node(("127.0.0.1", 0), Dying) for _ in range(3)], []
     for server in servers:
         server.taken = taken
         threading.Thread(target=server.serve_forever, daemon=True).start()
-    yield [server.server_port for server in servers], taken
+    yield servers, taken
     for server in servers:
         server.shutdown()
         server.server_close()
@@ -164,8 +178,29 @@ def repetitions(proxy, times_sent):
         assert times_sent(method, "/write", Idempotency_Key="7f3a") > 1, f"{method} with a key was not tried at another node"
 
 
+def matrix_repetitions(proxy, times_sent):
+    """Checks that a Matrix write that may have reached a node is retried only if it has a transaction id."""
+    for method, path in MATRIX_WRITES:
+        # The Matrix API ignores the key.
+        count = times_sent(method, f"{path}?access_token={TOKEN}", Idempotency_Key="7f3a")
+        assert count == 1, f"{proxy.name}: {method} {path} was sent {count} times"
+    for path in MATRIX_TRANSACTIONS:
+        count = times_sent("PUT", f"{path}?access_token={TOKEN}")
+        assert count > 1 if proxy.repeats_body else count == 1, f"{proxy.name}: PUT {path} was sent {count} times"
+
+
+def refused_connection(port, certificate, server):
+    """Checks that a Matrix write without a transaction id goes to another node if the first one does not listen."""
+    server.shutdown()
+    server.server_close()
+    client = web.Client(port, certificate)
+    statuses = [client.ask("PUT", MATRIX_TYPING, {"typing": True})[0] for _ in range(3)]
+    assert statuses == [200] * 3, statuses
+
+
 def with_dying_nodes(proxy, folder, certificate):
-    with dying_nodes() as (nodes, taken):
+    with dying_nodes() as (servers, taken):
+        nodes = [server.server_port for server in servers]
         with proxy.run(folder / f"{proxy.name}-dying", certificate, nodes) as port:
             address(port, certificate)
             refusals(port, certificate)
@@ -174,13 +209,20 @@ def with_dying_nodes(proxy, folder, certificate):
         def times_sent(method, path, **headers):
             """Returns how often one request reaches a node. Uses a new proxy, as the last one marked some nodes as down."""
             taken.clear()
-            with proxy.run(folder / f"{proxy.name}-dying-{next(runs)}", certificate, nodes) as port:
+            log = folder / f"{proxy.name}-dying-{next(runs)}" / "log"
+            with proxy.run(log.parent, certificate, nodes) as port:
                 body = None if method == "GET" else {"text": "once"}
                 status, _ = web.Client(port, certificate).ask(method, path, body, **headers)
+                web.wait_for(f"{proxy.name} logs {path}", lambda: TOKEN not in path or path.split("?")[0] in log.read_text())
             assert status in (502, 503, 504), f"{method}: {status}"
+            assert TOKEN not in log.read_text(), f"{proxy.name} logged an access token:\n{log.read_text()}"
             return taken.count(path)
 
         repetitions(proxy, times_sent)
+        matrix_repetitions(proxy, times_sent)
+        if proxy.repeats_body:
+            with proxy.run(folder / f"{proxy.name}-refused", certificate, nodes) as port:
+                refused_connection(port, certificate, servers[1])
 
 
 def with_nodes(proxy, folder, certificate, nodes):

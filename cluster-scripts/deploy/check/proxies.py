@@ -1,6 +1,7 @@
 """Starts HAProxy, nginx and Caddy with the configurations of this folder. Only names, ports and certificates are replaced."""
 
 import contextlib
+import functools
 import pathlib
 import re
 import subprocess
@@ -16,6 +17,8 @@ class Proxy:
 
     # The write methods that the proxy retries on another node if the request has an Idempotency-Key.
     repeats_with_key = ()
+    # Whether the proxy retries a Matrix request that has a body.
+    repeats_body = True
 
     @contextlib.contextmanager
     def run(self, folder, certificate, nodes, replica=None):
@@ -31,7 +34,7 @@ class Proxy:
         if replica:
             text = re.sub(r"# (.*)10\.0\.0\.4:7101", rf"\g<1>127.0.0.1:{replica}", text)
         (folder / self.file).write_text(self.around(folder, text))
-        with open(folder / "log", "wb") as log:
+        with open(folder / "log", "ab") as log:
             process = subprocess.Popen(self.command(folder), stdout=log, stderr=log, cwd=folder, env=self.environment(folder))
         try:
             web.wait_for(f"{self.name} answers", lambda: self.answers(process, folder, port, certificate))
@@ -62,6 +65,9 @@ class HAProxy(Proxy):
     def replaced(self, port, certificate):
         return {r"^ *bind :80$": "", r":443 ssl crt \S+": f"127.0.0.1:{port} ssl crt {certificate}"}
 
+    def around(self, folder, text):
+        return f"global\n    log stdout format raw local0\n{text}"
+
 
 class Nginx(Proxy):
     name, file = "nginx", "nginx.conf"
@@ -75,16 +81,22 @@ class Nginx(Proxy):
             r"listen 80;": f"listen 127.0.0.1:{web.free_port()};",
             r"listen 443": f"listen 127.0.0.1:{port}",
             r"/etc/nginx/quorate\.\w+": str(certificate),
+            r"/var/log/nginx/access\.log": "log",
         }
 
     def around(self, folder, text):
         places = "".join(f"{kind}_temp_path {folder};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-        http = f"access_log off; {places}\n{text}"
+        http = f"access_log log; {places}\n{text}"
         return f"daemon off; pid {folder}/pid; error_log stderr;\nevents {{}}\nhttp {{ {http} }}\n"
 
 
 class Caddy(Proxy):
     name, file = "Caddy", "Caddyfile"
+
+    @functools.cached_property
+    def repeats_body(self):
+        version = subprocess.check_output(["caddy", "version"], env=self.environment("/"), text=True)
+        return tuple(map(int, re.findall(r"\d+", version)[:2])) >= (2, 11)
 
     def command(self, folder):
         return ["caddy", "run", "--config", self.file, "--adapter", "caddyfile"]
@@ -94,7 +106,9 @@ class Caddy(Proxy):
         return {r"^chat\.example\.org \{": f"https://127.0.0.1:{port} {{\n\ttls {certificate} {certificate}"}
 
     def around(self, folder, text):
-        return f"{{\n\tadmin off\n\tauto_https off\n}}\n{text}"
+        if self.repeats_body:
+            text = re.sub(r"\t# @transaction .*?\n\n", lambda block: block[0].replace("# ", ""), text, flags=re.DOTALL)
+        return text.replace("\n{\n", "\n{\n\tadmin off\n\tauto_https off\n", 1)
 
 
 ALL = [HAProxy(), Nginx(), Caddy()]
