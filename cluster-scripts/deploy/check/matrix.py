@@ -129,7 +129,7 @@ def send_while_leader_is_killed(pool, user, fronts, cluster):
 
 def main(folder, certificate, cluster, length, *nodes):
     folder, nodes = pathlib.Path(folder), [int(node) for node in nodes]
-    # Ada sends. Bob polls, and is not in her room, so his polls keep waiting.
+    # Ada sends and Bob polls. They share no room, so the polls keep waiting.
     ada, bob = (User(name, nodes[0], certificate) for name in ("ada", "bob"))
     with ThreadPoolExecutor(64) as pool, contextlib.ExitStack() as running:
         fronts = {proxy: running.enter_context(proxy.run(folder / proxy.name, certificate, nodes)) for proxy in proxies.ALL}
