@@ -808,6 +808,27 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/matrix": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Show whether the API for Matrix clients is enabled */
+        get: operations["getMatrix"];
+        put?: never;
+        /**
+         * Enable the API for Matrix clients
+         * @description For admins and root. This cannot be undone. The existing rooms are prepared in the background, and `getMatrix` shows the progress.
+         */
+        post: operations["enableMatrix"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/me": {
         parameters: {
             query?: never;
@@ -3756,6 +3777,16 @@ export interface components {
             from: components["schemas"]["Position"];
             to: components["schemas"]["Position"];
         };
+        MatrixStatus: {
+            /** @description Whether the answering node runs with `--auth on`. Otherwise it serves no Matrix clients. */
+            auth: boolean;
+            /** @description The id of the room that is being prepared. */
+            preparing_room?: number;
+            /** @description Whether Matrix clients are served. It is false while the existing rooms are prepared. */
+            ready: boolean;
+            /** @description The part of every Matrix id after the colon. It is absent until the Matrix API is enabled. */
+            server_name?: string;
+        };
         /** @description The identity of the caller. */
         Me: {
             /** @description Whether the policy's rights of guests apply. It is absent if they do not. */
@@ -3966,6 +3997,13 @@ export interface components {
         };
         NewLeader: {
             leader: number;
+        };
+        NewMatrix: {
+            /**
+             * @description A domain in lower case, with an optional port. It cannot be changed later.
+             * @example example.com
+             */
+            server_name: string;
         };
         /** @description A message to send, with an optional thread, mentions and files. It may gain fields, so create it with [`Post::new`]. */
         NewMessage: {
@@ -6950,6 +6988,54 @@ export interface operations {
                 content: {
                     "text/event-stream": string;
                 };
+            };
+        };
+    };
+    getMatrix: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["MatrixStatus"];
+                };
+            };
+        };
+    };
+    enableMatrix: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewMatrix"];
+            };
+        };
+        responses: {
+            /** @description Accepted. The work continues in the background. */
+            202: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
             };
         };
     };

@@ -1908,6 +1908,13 @@ class LockList(TypedDict):
     next_cursor: NotRequired[str]
 
 
+class MatrixStatus(TypedDict):
+    auth: bool
+    preparing_room: NotRequired[int]
+    ready: bool
+    server_name: NotRequired[str]
+
+
 class Me(TypedDict):
     guest: NotRequired[bool]
     id: int
@@ -2011,6 +2018,10 @@ class NewKey(TypedDict):
 
 class NewLeader(TypedDict):
     leader: int
+
+
+class NewMatrix(TypedDict):
+    server_name: str
 
 
 class NewMessage(TypedDict):
