@@ -48,7 +48,7 @@ enum Command {
     Run(RunArgs),
     /// Check the history of requests and responses that an earlier run recorded
     Check(CheckArgs),
-    /// Convert a run's history.jsonl to the input format of an external checker (see "Histories" in docs/TESTING.md)
+    /// Convert a run's history.jsonl to the input format of an external checker (see docs/testing/histories.md)
     Export(ExportArgs),
     /// List the available workloads, faults and checkers
     List(ListArgs),
@@ -85,7 +85,8 @@ struct RunArgs {
     /// Encrypt all connections, between nodes and with clients
     #[arg(long)]
     tls: bool,
-    /// Start the nodes with `--auth on`, so that every request needs a token
+    /// Start the nodes with `--auth on`, so that every request needs a token. Naming the workload matrix implies this,
+    /// and `--workload all` includes matrix only with this flag
     #[arg(long)]
     accounts: bool,
     /// Directory for history.jsonl, report.html, result.json and the nodes' logs; by default a new directory in
@@ -190,7 +191,10 @@ fn run_command(args: RunArgs) -> Result<u8> {
         reexec_with_binary(binary)?;
     }
     let seed = args.seed.unwrap_or_else(|| u64::from(rand::random::<u32>()));
-    let workloads = chosen_workloads(&args.workload)?;
+    let mut workloads = chosen_workloads(&args.workload)?;
+    if args.workload == [ALL] && !args.accounts {
+        workloads.retain(|workload| !workload.needs_accounts());
+    }
     let faults = chosen(&args.nemesis, nemesis::all(), |fault| fault.kind(), "nemesis")?;
     if workloads.is_empty() {
         bail!(Usage("a run without a workload has nothing to check".to_owned()));
@@ -209,7 +213,7 @@ fn run_command(args: RunArgs) -> Result<u8> {
         faults_at_once: args.faults_at_once,
         every_ms: args.every_ms,
         tls: args.tls,
-        accounts: args.accounts,
+        accounts: args.accounts || workloads.iter().any(|workload| workload.needs_accounts()),
         binary: args.binary,
         out,
     };

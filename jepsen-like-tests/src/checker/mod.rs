@@ -9,6 +9,7 @@ pub mod consumers;
 pub mod feeds;
 pub mod files;
 pub mod locks;
+pub mod matrix;
 pub mod moderation;
 pub mod operation;
 pub mod pairs;
@@ -176,6 +177,7 @@ pub fn all() -> Vec<Box<dyn Checker>> {
         Box::new(bank::Bank),
         Box::new(consumers::Consumers),
         Box::new(moderation::Moderation),
+        Box::new(matrix::Matrix),
     ]
 }
 

@@ -1,4 +1,4 @@
-//! Exports histories in the formats of other checkers. docs/TESTING.md describes both formats.
+//! Exports histories in the formats of other checkers. docs/testing/histories.md describes both formats.
 
 pub mod edn;
 pub mod porcupine;

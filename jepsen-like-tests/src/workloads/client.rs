@@ -50,6 +50,8 @@ pub(super) fn classify(answer: Result<Response, NoResponse>) -> Result<Reply> {
     };
     let json = answer.json().unwrap_or_default();
     let outcome = json.get("outcome").and_then(Value::as_str);
+    // An error of the Matrix API has no outcome. Its status says whether a write may have been applied.
+    let outcome = outcome.or(json.get("errcode").map(|_| "not_applied"));
     match (answer.status, outcome) {
         (200 | 201 | 202 | 204, _) | (403 | 404 | 409 | 410 | 412 | 422, Some("not_applied")) => {
             Ok(Reply::Decided(answer))

@@ -9,6 +9,7 @@ pub mod consumers;
 pub mod feeds;
 pub mod files;
 pub mod locks;
+pub mod matrix;
 pub mod moderation;
 pub mod register;
 mod rooms;
@@ -84,6 +85,11 @@ pub trait Workload: Send + Sync {
         false
     }
 
+    /// Returns whether the nodes must run with `--auth on`: [`crate::cluster::Options::accounts`].
+    fn needs_accounts(&self) -> bool {
+        false
+    }
+
     /// Creates the rooms, users and locks that the clients use. Runs before the first fault.
     async fn prepare(&self, stage: &Arc<RunContext>) -> Result<()>;
 
@@ -118,5 +124,6 @@ pub fn all() -> Vec<Box<dyn Workload>> {
         Box::new(bank::Bank),
         Box::new(consumers::Consumers::default()),
         Box::new(moderation::Moderation),
+        Box::new(matrix::Matrix::default()),
     ]
 }

@@ -11,6 +11,7 @@ use quorate_torture::checker::consumers::{self, Consumers as ConsumerChecker};
 use quorate_torture::checker::feeds::{self, Feeds as FeedChecker};
 use quorate_torture::checker::files::{self, Files as FileChecker};
 use quorate_torture::checker::locks::{ACQUIRE, LockChecker, READ, RENEW};
+use quorate_torture::checker::matrix::{self, Matrix as MatrixChecker};
 use quorate_torture::checker::register::{self, RegisterChecker};
 use quorate_torture::checker::sessions::{self, Sessions as SessionChecker};
 use quorate_torture::checker::streams::{self, Streams as StreamChecker};
@@ -25,6 +26,7 @@ use quorate_torture::workloads::consumers::Consumers;
 use quorate_torture::workloads::feeds::Feeds;
 use quorate_torture::workloads::files::Files;
 use quorate_torture::workloads::locks::{Locks, UnfencedLocks};
+use quorate_torture::workloads::matrix::Matrix;
 use quorate_torture::workloads::register::Registers;
 use quorate_torture::workloads::sessions::Sessions;
 use quorate_torture::workloads::streams::Streams;
@@ -73,7 +75,8 @@ impl Run {
 
 /// Runs the workload while leaders are killed and paused. Continues until `enough` accepts the history.
 async fn run(workload: &dyn Workload, enough: impl Fn(&[Event]) -> bool) -> Result<Run> {
-    let cluster = Arc::new(Cluster::options().receiver(workload.needs_receiver()).start().await?);
+    let options = Cluster::options().receiver(workload.needs_receiver());
+    let cluster = Arc::new(options.accounts(workload.needs_accounts()).start().await?);
     let history = Arc::new(History::to_file(&cluster.folder().join("history.jsonl"))?);
     let stage = RunContext::new(cluster.clone(), history.clone(), 1);
     workload.prepare(&stage).await?;
@@ -297,6 +300,28 @@ async fn a_group_and_hooks_get_every_message_while_members_and_leaders_die() {
                 let end = events[at + 1..].iter_mut().find(|event| event.process == process);
                 end.unwrap().kind = Kind::Fail;
             }
+        }
+    });
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn matrix_clients_get_each_event_once_and_in_one_order_while_leaders_die() {
+    let enough = |events: &[Event]| {
+        let syncs = events.iter().filter(|event| is_done(event, matrix::SYNC));
+        let gaps = syncs.filter(|sync| sync.value.as_ref().is_some_and(|delivery| delivery["paged"] != 0));
+        count(events, matrix::SEND) >= 100 && gaps.count() >= 5
+    };
+    let run = run(&Matrix::default(), enough).await.unwrap();
+    run.assert_no_violations();
+    let judgement = run.judgement("matrix");
+    for what in MatrixChecker.required_counts() {
+        assert!(judgement.counts[what] > 0, "{what}: {judgement:?}");
+    }
+    // Reverse the rooms of the last client, which has read all their events at once.
+    run.assert_found(&[&MatrixChecker], |events| {
+        let delivery = done(events, matrix::DRAIN).last().unwrap().value.as_mut().unwrap();
+        for timeline in delivery["rooms"].as_object_mut().unwrap().values_mut() {
+            timeline.as_array_mut().unwrap().reverse();
         }
     });
 }
