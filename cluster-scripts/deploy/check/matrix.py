@@ -51,6 +51,12 @@ class User:
     def poll(self, port, since):
         return self.must(port, "GET", f"{CLIENT}/sync?since={since}&timeout={POLL_S * 1000}")
 
+    def next_events(self, port, since):
+        """Polls until the room has new events, and returns their ids."""
+        while not (room := self.poll(port, since)["rooms"]["join"].get(self.room)):
+            pass
+        return [event["event_id"] for event in room["timeline"]["events"]]
+
     def send(self, proxy, port):
         path, body = f"{self.room_path}/send/m.room.message/{uuid.uuid4()}", {"msgtype": "m.text", "body": "?"}
         deadline = time.monotonic() + web.TIMEOUT_S
@@ -102,7 +108,7 @@ def start_polls(pool, user, port, since, nodes):
     before, polls = [polls_at(node) for node in nodes], []
     while any(polls_at(node) == count for node, count in zip(nodes, before, strict=True)):
         assert len(polls) < 2 * len(nodes), "the proxy sends no poll to one of the nodes"
-        polls.append(pool.submit(user.poll, port, since))
+        polls.append(pool.submit(user.next_events, port, since))
         web.wait_for("the poll waits", lambda: sum(map(polls_at, nodes)) == sum(before) + len(polls))
     return polls
 
@@ -138,9 +144,9 @@ def main(folder, certificate, cluster, length, *nodes):
         if length == "long":
             list(pool.map(lambda port: longest_poll(bob, port, since), ports))
 
-        polls = [poll for port in ports for poll in start_polls(pool, bob, port, since, nodes)]
-        are_old_at = time.monotonic() + POLL_AGE_S
         try:
+            polls = [poll for port in ports for poll in start_polls(pool, bob, port, since, nodes)]
+            are_old_at = time.monotonic() + POLL_AGE_S
             for port in ports:
                 discovery(port, certificate)
                 large_file(ada, port)
@@ -150,7 +156,7 @@ def main(folder, certificate, cluster, length, *nodes):
             # This message ends the polls. A proxy that is asked to stop waits for them.
             last = bob.send(first, fronts[first])
         for poll in polls:
-            assert [event["event_id"] for event in poll.result()["rooms"]["join"][bob.room]["timeline"]["events"]] == [last]
+            assert poll.result() == [last]
         assert sorted(ada.messages(fronts[first])) == sorted(sent), "a message was lost or stored twice"
 
     for proxy in proxies.ALL:
