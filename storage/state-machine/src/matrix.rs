@@ -30,6 +30,7 @@ pub(crate) mod visibility;
 pub use self::account_data::{ForgetRoom, PutAccountData};
 pub use self::content::EVENT_BYTES_MAX;
 pub use self::create::CreateMatrixRoom;
+pub(crate) use self::create::check_native_name;
 pub use self::directory::{PublishRoom, PutAlias};
 pub(crate) use self::enable::continue_backfill;
 pub use self::enable::{EnableMatrix, GetMatrix, MatrixStatus};

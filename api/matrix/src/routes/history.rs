@@ -163,6 +163,8 @@ struct Chunk {
     chunk: Vec<ClientEvent>,
     #[serde(skip_serializing_if = "Option::is_none")]
     next_batch: Option<PageToken>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    recursion_depth: Option<u8>,
 }
 
 impl Chunk {
@@ -170,6 +172,7 @@ impl Chunk {
         Ok(Self {
             chunk: ClientEvent::all(room, page.events, Some(call.segment("room")))?,
             next_batch: page.next.map(PageToken),
+            recursion_depth: None,
         })
     }
 }
@@ -184,12 +187,17 @@ pub(super) async fn relations(call: &Call<'_>) -> Reply {
         },
     ) = (call.event_in_path()?, Paging::parse(call, "b")?);
     let [rel_type, kind] = ["rel_type", "type"].map(|name| Some(call.segment(name)).filter(|text| !text.is_empty()));
+    let recurse: Option<bool> = call.parsed("recurse")?;
+    let recurses = recurse == Some(true) && rel_type.is_none();
     let read = call.read(true, |state| {
         let (room, ignored) = (state.room(room)?, Ignored::read(state)?);
         let Some(target) = room.event(point)? else {
             return Ok(None);
         };
         let mut page = room.related(&target, rel_type, range.clone(), backwards, limit.max(1))?;
+        if recurses {
+            add_indirect(&room, &mut page.events, backwards)?;
+        }
         page.events.retain(|event| {
             let content = content_of(event);
             // A redacted event has lost its relation.
@@ -199,9 +207,28 @@ pub(super) async fn relations(call: &Call<'_>) -> Reply {
                 && kind.is_none_or(|kind| kind == event.kind)
                 && !ignored.hides(event)
         });
-        Ok(Some(Chunk::new(call, &room, page)?))
+        let recursion_depth = recurse.map(|_| 1 + u8::from(recurses));
+        Ok(Some(Chunk {
+            recursion_depth,
+            ..Chunk::new(call, &room, page)?
+        }))
     });
     reply(read.await?.ok_or_else(no_event)?)
+}
+
+/// Adds the reactions and edits of a page's replies, as far as the largest page has space for them.
+fn add_indirect(room: &RoomView<'_>, events: &mut Vec<Event>, backwards: bool) -> Result<(), Fatal> {
+    for at in 0..events.len() {
+        if let space @ 1.. = EVENTS_MAX.saturating_sub(events.len()) {
+            let related = room.related(&events[at], None, Point::START..Point::END, true, space)?;
+            events.extend(related.events);
+        }
+    }
+    events.sort_by_key(|event| event.id.point);
+    if backwards {
+        events.reverse();
+    }
+    Ok(())
 }
 
 pub(super) async fn threads(call: &Call<'_>) -> Reply {
@@ -209,11 +236,12 @@ pub(super) async fn threads(call: &Call<'_>) -> Reply {
     let read = call.read(true, |state| {
         let room = state.room(room)?;
         let mut page = room.threads(range.end, limit.max(1))?;
-        if call.param("include") == Some("participated") {
-            for root in std::mem::take(&mut page.events) {
-                let is_followed = room.thread_of(&root)?.is_some_and(|(.., is_followed)| is_followed);
-                page.events.extend(is_followed.then_some(root));
-            }
+        let wants_all = call.param("include") != Some("participated");
+        for root in std::mem::take(&mut page.events) {
+            let is_wanted = room
+                .thread_of(&root)?
+                .is_some_and(|(.., is_followed)| is_followed || wants_all);
+            page.events.extend(is_wanted.then_some(root));
         }
         Ok(Chunk::new(call, &room, page)?)
     });

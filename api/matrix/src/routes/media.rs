@@ -48,13 +48,24 @@ pub(super) async fn download(call: &Call<'_>) -> Reply {
     serve(call, None).await
 }
 
-/// Scales a picture down to fit the size. It is never cropped, which the specification allows.
+/// Scales a picture down to fit the size. For `crop` it is made larger instead, so that the client can crop it.
 pub(super) async fn thumbnail(call: &Call<'_>) -> Reply {
     let side = |name| match call.parsed::<u32>(name)? {
         Some(side @ 1..) => Ok(side.min(SIDE_MAX)),
         _ => Err(Error::invalid("`width` and `height` must be positive")),
     };
-    serve(call, Some((side("width")?, side("height")?))).await
+    let (width, height) = (side("width")?, side("height")?);
+    let covering = (2 * width.max(height)).min(SIDE_MAX);
+    let is_cropped = call.param("method") == Some("crop");
+    serve(
+        call,
+        Some(if is_cropped {
+            (covering, covering)
+        } else {
+            (width, height)
+        }),
+    )
+    .await
 }
 
 async fn serve(call: &Call<'_>, size_max: Option<Size>) -> Reply {

@@ -74,7 +74,10 @@ pub(super) async fn joined_members(call: &Call<'_>) -> Reply {
     });
     let profile = |event: Event| {
         let content = content_of(&event);
-        let profile = json!({ "display_name": content["displayname"], "avatar_url": content["avatar_url"] });
+        let fields = [("display_name", "displayname"), ("avatar_url", "avatar_url")].into_iter();
+        let profile: Value = fields
+            .filter_map(|(name, source)| Some((name, content[source].as_str()?)))
+            .collect();
         Some((event.state_key?, profile)).filter(|_| content["membership"] == "join")
     };
     reply(json!({ "joined": read.await?.into_iter().filter_map(profile).collect::<Map<String, Value>>() }))

@@ -161,6 +161,9 @@ pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<Option<Sy
                 }
             }
             Membership::Invite => {}
+            // Otherwise anybody could write into the user's sync, by banning them from a room with a reason.
+            _ if own.departed < Some(start) && (own.joined.is_none() || own.is_forgotten) && !is_complete => {}
+            _ if own.departed.is_none() => {}
             _ if (is_new && query.since.is_some())
                 || (is_complete && filter.room.include_leave && !own.is_forgotten) =>
             {

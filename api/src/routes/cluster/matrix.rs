@@ -3,8 +3,8 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_state_machine::Code;
 use quorate_state_machine::matrix::{EnableMatrix, GetMatrix};
+use quorate_state_machine::{Code, Command};
 use serde_json::json;
 
 use crate::http::operation::Operation;
@@ -38,7 +38,9 @@ pub(super) fn routes(table: Table) -> Table {
 
 async fn post(call: Call) -> Result<Response, Problem> {
     let wire::NewMatrix { server_name, .. } = call.json()?;
-    let committed = call.write(call.write_intent()?, EnableMatrix::new(server_name)).await?;
+    let (intent, command) = (call.write_intent()?, EnableMatrix::new(server_name));
+    Command::from(command.clone()).check().map_err(Problem::refused)?;
+    let committed = call.write(intent, command).await?;
     Ok(reply::empty(StatusCode::ACCEPTED).with_commit(&committed))
 }
 

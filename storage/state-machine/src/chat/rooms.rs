@@ -309,6 +309,7 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateRoom) -> Result<
     if existing.is_some() {
         return Err(Refusal::RoomExists { room: name }.into());
     }
+    crate::matrix::check_native_name(context, &name)?;
     if context.version >= MODERATION && direct::is_reserved(&name) {
         return Err(Refusal::ReservedName { name }.into());
     }

@@ -19,10 +19,18 @@ use crate::engine::rejection::{Code, Rejection, Stop};
 use crate::engine::rows::{RoomNameRow, StoredResult};
 use crate::engine::view::View;
 use crate::entity::RoomKind;
-use crate::policy::enforce;
+use crate::policy::{enforce, quota};
 
 /// The maximum number of state events and invitations of a new room.
 const FIRST_EVENTS_MAX: usize = 200;
+/// Begins the native name of a Matrix room. The room's number follows.
+const NAME_PREFIX: &str = "matrix:";
+
+/// Refuses a user's native room that would look like a Matrix room.
+pub(crate) fn check_native_name<V: View>(context: &Context<'_, V>, name: &str) -> Result<(), Stop> {
+    let is_reserved = name.starts_with(NAME_PREFIX) && context.mirrors_to_matrix && !context.caller.is_admin();
+    MatrixRefusal::ReservedName.unless(!is_reserved || context.read().row(at::Matrix {})?.is_none())
+}
 
 /// Creates a room with the caller as its member. The answer is the room's create event.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -76,12 +84,14 @@ impl Rules for CreateMatrixRoom {
         let invitations = self.events.iter().filter(|event| event.kind == MEMBER);
         enforce::check_lookups(&context.caller, invitations.count())?;
 
-        let mut name = format!("matrix:{room}");
+        quota::charge_messages(context, 0, self.create.len() + self.power_levels.len())?;
+
+        let mut name = format!("{NAME_PREFIX}{room}");
         for number in 2.. {
             if context.read().room_named(&name)?.is_none() {
                 break;
             }
-            name = format!("matrix:{room}:{number}");
+            name = format!("{NAME_PREFIX}{room}:{number}");
         }
         let native = CreateRoom {
             room: name.clone(),

@@ -25,7 +25,7 @@ use crate::policy::quota;
 /// The maximum number of a room's aliases, which are deleted with it in one step. Further ones are refused.
 pub(super) const ROOM_ALIASES_MAX: usize = 100;
 
-/// Creates an alias for a room that the caller is in, or deletes one.
+/// Creates an alias for a room that the caller is in, or deletes one. In a native room, only moderators create one.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
 pub struct PutAlias {
@@ -52,7 +52,10 @@ impl Rules for PutAlias {
         super::begin(context)?;
         match self.room {
             Some(room) => {
-                NativeRoom::joined(&context.read(), &context.caller, room)?;
+                let (read, who) = (context.read(), &context.caller);
+                let found = NativeRoom::joined(&read, who, room)?.found;
+                let may_add = found.is_matrix.0 || Power::of(&read, who, &found)?.may_set_state(CANONICAL_ALIAS);
+                MatrixRefusal::LevelTooLow.unless(may_add)?;
                 add_alias(context, room, &self.alias)?;
             }
             None => delete_alias(context, &self.alias)?,

@@ -34,6 +34,7 @@ pub enum MatrixRefusal {
     NoAlias,
     AliasOfOtherRoom,
     AliasTaken,
+    ReservedName,
     TooManyAliases,
     AccountDataTooLarge,
 }
@@ -55,7 +56,11 @@ impl MatrixRefusal {
             | Self::StateOfOtherUser
             | Self::WrongMembership => Code::Forbidden,
             Self::Disabled | Self::OtherServerName => Code::Conflict,
-            Self::InvalidValue | Self::StillInRoom | Self::TooManyReactions | Self::TooManyAliases => Code::Invalid,
+            Self::InvalidValue
+            | Self::ReservedName
+            | Self::StillInRoom
+            | Self::TooManyReactions
+            | Self::TooManyAliases => Code::Invalid,
             Self::InvalidLevels => Code::BadRequest,
             Self::StateTooLarge | Self::AccountDataTooLarge => Code::TooLarge,
             Self::NoUser | Self::NoEvent | Self::NoAlias | Self::AliasOfOtherRoom => Code::NotFound,
@@ -88,6 +93,7 @@ impl MatrixRefusal {
             Self::TooManyReactions => return format!("you may react to a message with at most {KEYS_MAX} keys"),
             Self::NoAlias => "there is no such alias on this server",
             Self::AliasOfOtherRoom => "an alias does not point to this room",
+            Self::ReservedName => "names that begin with `matrix:` are reserved for the rooms of Matrix clients",
             Self::AliasTaken => "the alias is taken",
             Self::TooManyAliases => return format!("a room may have at most {ROOM_ALIASES_MAX} aliases"),
             Self::AccountDataTooLarge => {

@@ -175,6 +175,8 @@ pub(crate) struct MatrixMemberRow {
     pub(super) event: Point,
     /// The user's last time as a member.
     pub(super) stay: Option<Stay>,
+    /// The event that last ended a membership or an invitation.
+    pub(super) departed: Option<Point>,
     pub(super) is_forgotten: bool,
     /// Whether this is a native direct room.
     pub(super) is_direct: bool,

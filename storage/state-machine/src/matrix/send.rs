@@ -11,7 +11,7 @@ use serde_json::Value;
 pub(super) use self::state::STATE_BYTES_MAX;
 use super::content::{self, EVENT_BYTES_MAX};
 use super::ids::{EventId, Point};
-use super::kinds::{MEMBER, MESSAGE, REDACTION};
+use super::kinds::{CREATE, MEMBER, MESSAGE, REDACTION};
 use super::refusal::MatrixRefusal;
 use super::rows::{SentTransactionRow, Transaction};
 use super::{NativeRoom, users};
@@ -185,7 +185,7 @@ pub(super) fn store<V: View>(
         (Some(key), _) => state::put(context, &room, &event.kind, key, &content),
         (None, Some(target)) => redaction::send(context, &room, target, &content, transaction),
         (None, None) => {
-            MatrixRefusal::InvalidValue.unless(event.kind != REDACTION && event.kind != MEMBER)?;
+            MatrixRefusal::InvalidValue.unless(!["", CREATE, MEMBER, REDACTION].contains(&event.kind.as_str()))?;
             message::send(context, &room, &event, content, transaction)
         }
     }

@@ -260,6 +260,10 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
                 left: stay.left.or((!is_joined).then_some(event)),
                 ..stay
             }),
+            departed: match (was(Membership::Join) || was(Membership::Invite), membership) {
+                (true, Membership::Leave | Membership::Ban) => Some(event),
+                _ => before.and_then(|before| before.departed),
+            },
             is_forgotten: !is_joined && membership != Membership::Invite && before.is_some_and(|row| row.is_forgotten),
             is_direct: read.room(room)?.kind == RoomKind::Direct,
         };

@@ -12,6 +12,9 @@ use crate::matrix::messages;
 use crate::matrix::rows::{Relation, scan};
 use crate::matrix::timeline::related_key;
 
+/// A thread whose newest replies are all redacted, more than this many, has no summary.
+const REDACTED_REPLIES_MAX: usize = 32;
+
 impl RoomView<'_> {
     /// Returns a page of the events in the range that refer to the message. `rel_type` narrows the search, but the page
     /// may still have events of other types.
@@ -92,6 +95,7 @@ impl RoomView<'_> {
     }
 
     /// Returns the number of replies in a message's thread, the last of them, and whether the caller follows the thread.
+    /// Redacted replies at the thread's end are left out. Earlier ones still count.
     pub fn thread_of(&self, message: &Event) -> Result<Option<(u64, Event, bool)>, Fatal> {
         let (read, room, user) = (&self.snapshot.read, self.id, self.snapshot.who.id);
         let point = message.id.point;
@@ -104,15 +108,21 @@ impl RoomView<'_> {
         let Some(row) = read.row(at::Thread { room, seq: thread })? else {
             return Ok(None);
         };
-        let last = self
-            .replies(thread, &self.visible, true, 1)?
-            .first()
-            .map(|point| self.event(*point));
-        let is_followed = read.row(at::Follow { room, user, thread })?.is_some();
-        Ok(last
-            .transpose()?
-            .flatten()
-            .map(|last| (row.reply_count(), last, is_followed)))
+        let (mut count, is_followed) = (
+            row.reply_count(),
+            read.row(at::Follow { room, user, thread })?.is_some(),
+        );
+        let mut range = self.visible.clone();
+        for _ in 0..=REDACTED_REPLIES_MAX {
+            let Some(&point) = self.replies(thread, &range, true, 1)?.first() else {
+                break;
+            };
+            if let Some(last) = self.event(point)?.filter(|reply| reply.redacted_by.is_none()) {
+                return Ok(Some((count, last, is_followed)));
+            }
+            (count, range.end) = (count.saturating_sub(1), point);
+        }
+        Ok(None)
     }
 
     /// Returns the roots of the threads whose last reply is before the point, starting with the newest reply.

@@ -42,6 +42,8 @@ pub struct OwnMembership {
     pub event: Point,
     /// The caller's last join.
     pub joined: Option<Point>,
+    /// The event that last ended the caller's membership or invitation. A ban of an outsider is no such event.
+    pub departed: Option<Point>,
     pub is_forgotten: bool,
     /// Whether this is a native direct room.
     pub is_direct: bool,
@@ -64,6 +66,11 @@ impl Snapshot<'_> {
         Ok(Some(OwnMembership {
             membership,
             event,
+            departed: if membership == row.membership {
+                row.departed
+            } else {
+                Some(event)
+            },
             joined: row.stay.map(|stay| stay.joined),
             is_forgotten: row.is_forgotten,
             is_direct: row.is_direct,

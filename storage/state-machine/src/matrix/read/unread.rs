@@ -93,6 +93,9 @@ impl RoomView<'_> {
                 }
             }
         }
+        // The native count of a room includes the mentions in its threads.
+        let in_threads: u64 = counts.iter().map(|count| count.mentions).skip(1).sum();
+        counts[0] = count(None, unread.unread, unread.mentions.saturating_sub(in_threads));
         Ok(counts)
     }
 }

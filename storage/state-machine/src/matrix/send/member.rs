@@ -1,12 +1,12 @@
 //! Member events: joining, inviting, leaving, kicking and banning, and a member's profile in one room.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::chat::invitations::Invite;
 use crate::chat::members::{PutMember, RemoveMember};
 use crate::engine::apply::Context;
 use crate::engine::keys::at;
-use crate::engine::rejection::{Code, Stop};
+use crate::engine::rejection::{Code, Fatal, Stop, split_fatal};
 use crate::engine::view::View;
 use crate::entity::RoomKind;
 use crate::fields;
@@ -53,7 +53,13 @@ pub(super) fn put<V: View>(
     let was = before.map_or(Leave, |row| row.membership);
     MatrixRefusal::WrongMembership.unless(expects_ban.is_none_or(|expected| expected == (was == Ban)))?;
     MatrixRefusal::LevelTooLow.unless(!is_self || expects_ban != Some(true))?;
+    // A native room has no place for a member's own words here, and its rules for posting would not cover them.
+    if is_self && !found.is_matrix.0 {
+        MatrixRefusal::FixedInNativeRoom.unless((was, wanted) != (Join, Join) || content["displayname"].is_null())?;
+        content = json!({});
+    }
     set_profile(context, id, wanted, &mut content)?;
+    charge_additions(context, &mut content)?;
 
     match (was, wanted, is_self) {
         (Join, Join, true) => quota::charge_messages(context, 1, 0)?,
@@ -114,6 +120,21 @@ pub(super) fn put<V: View>(
     Ok(point)
 }
 
+/// Counts a reason or another added field as a message. Beyond the quota it is dropped, so that the change still works.
+fn charge_additions<V: View>(context: &mut Context<'_, V>, content: &mut Value) -> Result<(), Fatal> {
+    let is_usual = |key: &str, value: &Value| {
+        ["membership", "displayname", "avatar_url"].contains(&key) || (key == "is_direct" && value.is_boolean())
+    };
+    let bytes = content.to_string().len();
+    if let Some(fields) = content.as_object_mut()
+        && !fields.iter().all(|(key, value)| is_usual(key, value))
+        && split_fatal(quota::charge_messages(context, 1, bytes))?.is_err()
+    {
+        fields.retain(|key, value| is_usual(key, value));
+    }
+    Ok(())
+}
+
 /// Joins a room. A caller who may not do so learns nothing about the room, unless they are banned from it.
 fn join<V: View>(context: &mut Context<'_, V>, room: String, user: String) -> Result<(), Stop> {
     match run_native(context, PutMember { room, user, role: None }) {
@@ -143,6 +164,8 @@ fn set_profile<V: View>(
             None => {}
         }
     }
+    let avatar = content["avatar_url"].as_str().unwrap_or_default();
+    MatrixRefusal::InvalidValue.unless(avatar.is_empty() || avatar.starts_with("mxc://"))?;
     if let Some(name) = content["displayname"]
         .as_str()
         .filter(|name| profile["displayname"] != *name)
