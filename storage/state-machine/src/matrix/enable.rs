@@ -116,7 +116,7 @@ pub(crate) fn continue_backfill<V: View>(context: &mut Context<'_, V>) -> Result
 }
 
 /// Returns the next rows of the task's room, or the next users.
-fn next_rows<V: View>(context: &Context<'_, V>, task: &MatrixBackfillRow) -> Result<Vec<(Vec<u8>, Vec<u8>)>, Fatal> {
+fn next_rows<V: View>(context: &Context<'_, V>, task: &MatrixBackfillRow) -> Result<Vec<Pair>, Fatal> {
     // The groups are in the order of their keys.
     let groups = match task.room {
         RoomId(0) => vec![KeyGroup::all::<at::User>()],
