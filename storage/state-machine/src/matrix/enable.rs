@@ -16,7 +16,7 @@ use crate::engine::keys::{Key, KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, Row};
-use crate::engine::view::{View, successor};
+use crate::engine::view::{Pair, View, successor};
 use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, UserId};
 
