@@ -16,7 +16,7 @@ use crate::engine::keys::{Key, KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, Row};
-use crate::engine::view::{View, successor};
+use crate::engine::view::{Pair, View, successor};
 use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, UserId};
 
@@ -116,7 +116,7 @@ pub(crate) fn continue_backfill<V: View>(context: &mut Context<'_, V>) -> Result
 }
 
 /// Returns the next rows of the task's room, or the next users.
-fn next_rows<V: View>(context: &Context<'_, V>, task: &MatrixBackfillRow) -> Result<Vec<(Vec<u8>, Vec<u8>)>, Fatal> {
+fn next_rows<V: View>(context: &Context<'_, V>, task: &MatrixBackfillRow) -> Result<Vec<Pair>, Fatal> {
     // The groups are in the order of their keys.
     let groups = match task.room {
         RoomId(0) => vec![KeyGroup::all::<at::User>()],
