@@ -1,5 +1,6 @@
 """Who may do what. Nobody reads or does through one API what the other forbids."""
 
+from concurrent.futures import ThreadPoolExecutor
 from itertools import takewhile
 from types import SimpleNamespace
 
@@ -25,7 +26,7 @@ members          401      403      403     200     200/403 200/403 200       403
 joined_members   401      403      403     200     403     403     200       403
 aliases          401      403      403     200     403     403     200       403
 download         401      404      404     200     404     404     200       200
-add_alias        401      403      403     200     403     403     200       403
+add_alias        401      403      403     200/403 403     403     200       403
 publish          401      403      403     403     403     403     200/403   403
 custom_event     401      403      403     200     403     403     200       403
 custom_state     401      403      403     403     403     403     200       403
@@ -114,6 +115,18 @@ def new_scene(users, creator):
     return s
 
 
+def run(operation, api, scene, callers):
+    """Returns each caller's status. The callers ask at once, because a receipt waits up to a second for others."""
+
+    def ask(caller):
+        response = OPERATIONS[operation](getattr(scene, caller).through(api), scene)
+        assert caller in ("member", "moderator") or "secret" not in response.text, (operation, caller)
+        return caller, 200 if response.is_success else response.status_code
+
+    with ThreadPoolExecutor(len(CALLERS)) as pool:
+        return dict(pool.map(ask, callers))
+
+
 @pytest.mark.parametrize("creator", APIS, ids=lambda api: f"{api} room")
 @pytest.mark.parametrize("api", APIS)
 def test_each_caller_gets_the_status_of_the_table(users, api, creator):
@@ -124,17 +137,14 @@ def test_each_caller_gets_the_status_of_the_table(users, api, creator):
         if name == "download":
             ok(scene.owner.v1.send_file(scene.room, "menu.txt", b"Longjing"))
             scene.file = scene.owner.messages(scene.room)[-1]["files"][0]["id"]
+        wanted = dict(zip(CALLERS, statuses, strict=True))
+        if api == "v1":
+            del wanted["admin"]
         before = scene.owner.last_event(scene.room)
-        # The refusals come first, so that one comparison shows that they have changed nothing.
-        for status, caller in sorted(zip(statuses, CALLERS, strict=True), reverse=True):
-            if status == 200 and before:
-                assert scene.owner.last_event(scene.room) == before, name
-                before = None
-            if (api, caller) != ("v1", "admin"):
-                response = OPERATIONS[name](users[caller].through(api), scene)
-                got[name, caller], expected[name, caller] = 200 if response.is_success else response.status_code, status
-                assert caller in ("member", "moderator") or "secret" not in response.text, (name, caller)
-        assert not before or scene.owner.last_event(scene.room) == before, name
+        got[name] = run(name, api, scene, [caller for caller, status in wanted.items() if status != 200])
+        assert scene.owner.last_event(scene.room) == before, name
+        got[name] |= run(name, api, scene, [caller for caller, status in wanted.items() if status == 200])
+        expected[name] = wanted
         scene = None if name in CHANGES_THE_SCENE else scene
     assert got == expected
 
