@@ -118,7 +118,7 @@ pub(super) async fn public_rooms(call: &Call<'_>) -> Reply {
         .since
         .as_deref()
         .or(call.param("since"))
-        .map(str::parse::<usize>)
+        .map(|token| token.trim_start_matches('p').parse::<usize>())
         .transpose();
     let offset = since.map_err(|_| Error::invalid("`since` is malformed"))?.unwrap_or(0);
     let SearchFilter {
@@ -161,11 +161,12 @@ pub(super) async fn public_rooms(call: &Call<'_>) -> Reply {
     });
     let (chunk, has_more, total) = read.await?;
     let mut body = json!({ "chunk": chunk, "total_room_count_estimate": total });
+    // Some clients would send a token of only digits back as a number.
     if has_more {
-        body["next_batch"] = (offset + limit).to_string().into();
+        body["next_batch"] = format!("p{}", offset + limit).into();
     }
     if offset > 0 {
-        body["prev_batch"] = offset.saturating_sub(limit).to_string().into();
+        body["prev_batch"] = format!("p{}", offset.saturating_sub(limit)).into();
     }
     reply(body)
 }
