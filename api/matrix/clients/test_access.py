@@ -149,16 +149,6 @@ def test_each_caller_gets_the_status_of_the_table(users, api, creator):
     assert got == expected
 
 
-@pytest.fixture
-def ada():
-    return User.create("ada", node=0)
-
-
-@pytest.fixture
-def bob():
-    return User.create("bob", node=1)
-
-
 @pytest.mark.parametrize("api", APIS)
 def test_power_levels_bind_both_apis(api, ada, bob):
     """The levels differ from what the roles would allow: a plain member may do more, and then a moderator less."""

@@ -9,16 +9,6 @@ from support import WAIT_S, until
 pytestmark = pytest.mark.parametrize("api", APIS)
 
 
-@pytest.fixture
-def ada():
-    return User.create("ada", node=0)
-
-
-@pytest.fixture
-def bob():
-    return User.create("bob", node=1)
-
-
 @pytest.fixture(params=APIS, ids=lambda api: f"{api} room")
 def room(request, ada, bob):
     room = ada.through(request.param).create_room()

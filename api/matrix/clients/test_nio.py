@@ -7,6 +7,8 @@ from contextlib import AsyncExitStack
 import nio
 import pytest
 
+from people import related, text
+
 from support import URLS, WAIT_S, Cluster, unique
 
 pytestmark = pytest.mark.anyio
@@ -23,14 +25,6 @@ async def ok(call):
     answer = await call
     assert not isinstance(answer, nio.ErrorResponse), answer
     return answer
-
-
-def text(body):
-    return {"msgtype": "m.text", "body": body}
-
-
-def related(rel_type, event_id, **more):
-    return {"m.relates_to": {"rel_type": rel_type, "event_id": event_id, **more}}
 
 
 def message_ids(events):
