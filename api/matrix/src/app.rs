@@ -10,12 +10,16 @@ use quorate_service::replica::Level;
 use quorate_state_machine::Caller;
 use quorate_state_machine::matrix::GetMatrix;
 
+use crate::app_services::AppServices;
 use crate::error::Error;
+use crate::sync::devices::SyncNotes;
 use crate::sync::notifier::Notifier;
 
 pub(crate) struct App {
     pub(crate) service: Arc<Service>,
     pub(crate) notifier: Arc<Notifier>,
+    pub(crate) sync_notes: SyncNotes,
+    pub(crate) app_services: AppServices,
     /// Set once this node has seen that the API is ready. It never changes.
     server_name: OnceLock<String>,
 }
@@ -25,6 +29,8 @@ impl App {
         Self {
             service,
             notifier: Arc::default(),
+            sync_notes: SyncNotes::default(),
+            app_services: AppServices::default(),
             server_name: OnceLock::new(),
         }
     }

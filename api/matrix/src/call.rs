@@ -5,7 +5,7 @@
 //! key, or only sets a value.
 
 use std::net::IpAddr;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use axum::Json;
@@ -13,7 +13,6 @@ use axum::body::Body;
 use axum::extract::RawPathParams;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
-use http::StatusCode;
 use http::request::Parts;
 use quorate_service::Service;
 use quorate_service::admission::client_address;
@@ -29,7 +28,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::app::App;
-use crate::error::{Error, UNKNOWN_TOKEN};
+use crate::app_services::AppService;
+use crate::error::Error;
 
 /// How long a request waits for a leader. It then fails with 503, or with 504 if a write may have been applied.
 const OUTAGE_WAIT_MAX: Duration = Duration::from_secs(20);
@@ -50,8 +50,9 @@ pub(crate) struct Call<'a> {
     pub(crate) service: &'a Service,
     pub(crate) server_name: &'a str,
     pub(crate) id: String,
-    /// `None` without a token, and `Some(None)` if the token is malformed.
-    pub(crate) caller: Option<Option<Caller>>,
+    /// The caller whom the token claims to be, or the error for an endpoint that needs one.
+    pub(crate) caller: Result<Caller, Error>,
+    pub(crate) app_service: Option<Arc<AppService>>,
     pub(crate) parts: Parts,
     pub(crate) path: RawPathParams,
     pub(crate) query: Vec<(String, String)>,
@@ -153,9 +154,13 @@ impl Call<'_> {
         ))
     }
 
+    pub(crate) async fn own_id(&self) -> Result<String, Error> {
+        self.read_local(false, |state| Ok(state.user_id(state.me())?)).await
+    }
+
     /// Refuses a path that names another user than the caller.
     pub(crate) async fn check_own_path(&self) -> Result<(), Error> {
-        match self.read_local(false, |state| Ok(state.user_id(state.me())?)).await? == self.segment("user") {
+        match self.own_id().await? == self.segment("user") {
             true => Ok(()),
             false => Err(Error::forbidden("you may do this only for yourself")),
         }
@@ -163,16 +168,14 @@ impl Call<'_> {
 
     /// Returns a context for one attempt as the signed-in caller.
     pub(crate) fn context(&self) -> Result<Context<'_>, Error> {
-        let unauthorized = |code, text| Err(Error::new(StatusCode::UNAUTHORIZED, code, text));
-        match &self.caller {
-            None => unauthorized("M_MISSING_TOKEN", "this request needs an access token"),
-            Some(None) => unauthorized(UNKNOWN_TOKEN, "the token is invalid or has expired"),
-            Some(Some(Caller::Root)) => Err(Error::forbidden("root cannot use the Matrix API: sign in as a user")),
-            Some(Some(caller)) => Ok(Context {
-                caller: caller.clone(),
-                is_anonymous: false,
-                ..self.anonymous()
-            }),
+        Ok(self.context_of(self.caller.clone()?))
+    }
+
+    pub(crate) fn context_of(&self, caller: Caller) -> Context<'_> {
+        Context {
+            caller,
+            is_anonymous: false,
+            ..self.anonymous()
         }
     }
 

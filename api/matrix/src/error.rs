@@ -5,11 +5,11 @@ use axum::response::{IntoResponse, Response};
 use http::{HeaderValue, StatusCode, header};
 use quorate_service::error::{Cause, Error as ServiceError, Kind, truncate_detail};
 use quorate_state_machine::{Code, Rejection};
-use serde_json::json;
+use serde_json::{Value, json};
 
 pub(crate) const UNKNOWN_TOKEN: &str = "M_UNKNOWN_TOKEN";
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Error {
     status: StatusCode,
     pub(crate) code: &'static str,
@@ -18,6 +18,9 @@ pub(crate) struct Error {
     closes_connection: bool,
     /// The code of the rules' refusal, for routes that report it in their own way.
     pub(crate) refusal: Option<Code>,
+    pub(crate) cause: Option<Cause>,
+    /// Further fields of the body.
+    fields: Vec<(&'static str, Value)>,
 }
 
 impl Error {
@@ -29,6 +32,8 @@ impl Error {
             retry_after_s: None,
             closes_connection: false,
             refusal: None,
+            cause: None,
+            fields: Vec::new(),
         }
     }
 
@@ -50,6 +55,17 @@ impl Error {
 
     pub(crate) fn unavailable(text: &str) -> Self {
         Self::new(StatusCode::SERVICE_UNAVAILABLE, "M_UNKNOWN", text)
+    }
+
+    pub(crate) fn with(mut self, name: &'static str, value: impl Into<Value>) -> Self {
+        self.fields.push((name, value.into()));
+        self
+    }
+
+    /// Adds advice to the text.
+    pub(crate) fn with_hint(self, hint: &str) -> Self {
+        let text = format!("{}; {hint}", self.text);
+        Self { text, ..self }
     }
 
     /// Gives a refusal with this code another status and error code.
@@ -91,6 +107,7 @@ impl From<ServiceError> for Error {
             retry_after_s: error.retry_after_s,
             closes_connection: error.closes_connection,
             refusal: error.refusal_code(),
+            cause: error.cause,
             ..Self::new(status, code, error.detail)
         }
     }
@@ -105,6 +122,9 @@ impl From<Rejection> for Error {
 impl IntoResponse for Error {
     fn into_response(self) -> Response {
         let mut body = json!({ "errcode": self.code, "error": self.text });
+        for (name, value) in self.fields {
+            body[name] = value;
+        }
         let is_temporary = matches!(
             self.status,
             StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE

@@ -66,6 +66,32 @@ struct Thread {
     current_user_participated: bool,
 }
 
+/// A state event of a room that the user is not in.
+#[derive(Debug, Serialize)]
+pub(crate) struct StrippedEvent {
+    #[serde(rename = "type")]
+    kind: String,
+    state_key: String,
+    sender: String,
+    origin_server_ts: u64,
+    content: Raw,
+}
+
+impl StrippedEvent {
+    pub(crate) fn all(events: Vec<Event>) -> Result<Vec<Self>, Fatal> {
+        let strip = |event: Event| {
+            Ok(Self {
+                kind: event.kind,
+                state_key: event.state_key.unwrap_or_default(),
+                sender: event.sender,
+                origin_server_ts: event.at_ms,
+                content: raw(event.content)?,
+            })
+        };
+        events.into_iter().map(strip).collect()
+    }
+}
+
 /// An event outside the timeline, such as account data or typing.
 #[derive(Debug, Serialize)]
 pub(crate) struct PlainEvent {

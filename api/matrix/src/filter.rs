@@ -18,6 +18,7 @@ pub(crate) const EVENTS_MAX: usize = 500;
 #[serde(default)]
 pub(crate) struct Filter {
     pub(crate) account_data: EventFilter,
+    pub(crate) presence: EventFilter,
     pub(crate) room: RoomFilter,
 }
 

@@ -2,7 +2,7 @@
 
 use std::panic::AssertUnwindSafe;
 use std::pin::pin;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use axum::body::Body;
@@ -20,13 +20,17 @@ use quorate_service::admission::response_budget;
 use quorate_service::auth::token;
 use quorate_service::config::Limits;
 use quorate_service::error::{Error as ServiceError, Kind};
+use quorate_state_machine::Caller;
 
 use crate::app::App;
+use crate::app_services::AppService;
 use crate::call::{Call, Reply};
-use crate::error::Error;
+use crate::error::{Error, UNKNOWN_TOKEN};
 
 /// The maximum size of a JSON body. An event is smaller, but account data and a new room may need this much.
-const BODY_BYTES_MAX: usize = 256 << 10;
+pub(crate) const BODY_BYTES_MAX: usize = 256 << 10;
+/// The same for the endpoints that take keys for hundreds of devices or rooms at once.
+pub(crate) const BULK_BYTES_MAX: usize = 2 << 20;
 /// Parsed JSON takes up to this many times the memory of its text.
 const PARSED_FACTOR: usize = 16;
 
@@ -38,6 +42,7 @@ pub(crate) struct Endpoint {
     pub(crate) method: Method,
     pub(crate) class: Class,
     pub(crate) handler: Handler,
+    pub(crate) body_bytes_max: usize,
 }
 
 /// Handles a request for the path `route`, which has these endpoints.
@@ -116,11 +121,14 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
         .map_err(Error::invalid)?;
     let Query(query) = Query::<Vec<(String, String)>>::try_from_uri(&parts.uri).map_err(Error::invalid)?;
     let token = access_token(&parts, &query);
-    let caller = token.map(|token| service.accounts.caller_of_token(token));
+    let (caller, app_service) = identify(app, server_name, token, &query).await?;
     let key = token.filter(|token| token::is_key(token)).map(token::hash);
-    let claimed = || caller.clone().flatten();
+    let claimed = || caller.as_ref().ok().cloned();
     // Sign-ins have their own limit, and the other requests without a token read nothing.
-    if service.user_rate.limiter.is_some() && caller.is_some() {
+    let is_limited = app_service
+        .as_ref()
+        .map_or(token.is_some(), |it| it.stored.registration.is_rate_limited);
+    if service.user_rate.limiter.is_some() && is_limited {
         service.user_rate.check(service.rate_key(claimed()).await.as_ref())?;
     }
     service.concurrency.check_capacity(class)?;
@@ -131,7 +139,7 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
         *body = Body::empty();
     } else {
         let rules = BodyRules {
-            bytes_max: BODY_BYTES_MAX.min(service.limits.body_bytes_max),
+            bytes_max: endpoint.body_bytes_max.min(service.limits.body_bytes_max),
             expanded_bytes: |body, limits: &Limits| (PARSED_FACTOR * body.len()).min(limits.bodies_bytes_max / 4),
         };
         received = body::read(body, declared_bytes(&parts), service, &parts, &claimed, rules).await?;
@@ -151,6 +159,7 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
         server_name,
         id,
         caller: caller.clone(),
+        app_service,
         parts,
         path,
         query,
@@ -162,11 +171,47 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
     if let Some(rest) = call.take_upload() {
         *body = rest;
     }
-    let response = answered?;
+    let response = match (answered, &caller) {
+        // A client whose device still exists must keep its keys, and only sign in again.
+        (Err(error), Ok(Caller::Session(token))) if error.code == UNKNOWN_TOKEN => {
+            let has_device = call.read_as_root(|state| Ok(state.has_device_with(*token)?));
+            return Err(error.with("soft_logout", has_device.await?));
+        }
+        (answered, _) => answered?,
+    };
     if let Some(key) = key {
         service.note_key_use(key);
     }
     Ok(response_budget::count_response(service, claimed, response).await?)
+}
+
+/// Returns the caller whom the token claims to be, and the application service that has the token.
+async fn identify(
+    app: &App,
+    server_name: &str,
+    token: Option<&str>,
+    query: &[(String, String)],
+) -> Result<(Result<Caller, Error>, Option<Arc<AppService>>), Error> {
+    let unauthorized = |code, text| Ok((Err(Error::new(StatusCode::UNAUTHORIZED, code, text)), None));
+    let Some(token) = token else {
+        return unauthorized("M_MISSING_TOKEN", "this request needs an access token");
+    };
+    match app.service.accounts.caller_of_token(token) {
+        Some(Caller::Root) => {
+            return Ok((
+                Err(Error::forbidden("root cannot use the Matrix API: sign in as a user")),
+                None,
+            ));
+        }
+        Some(caller) => return Ok((Ok(caller), None)),
+        None => {}
+    }
+    let Some(found) = app.app_services.with_token(&app.service, token).await? else {
+        return unauthorized(UNKNOWN_TOKEN, "the token is invalid or has expired");
+    };
+    let named = query.iter().find(|(name, _)| name == "user_id");
+    let user_id = named.map_or_else(|| found.sender_id(server_name), |(_, id)| id.clone());
+    Ok((found.caller(&app.service, &user_id).await, Some(found)))
 }
 
 pub(crate) fn declared_bytes(parts: &Parts) -> Option<u64> {

@@ -1,16 +1,27 @@
 //! The table of endpoints. Every other path under `/_matrix` gets 404 `M_UNRECOGNIZED`.
 
 mod account_data;
+mod app_services;
 mod create_room;
+mod devices;
 mod directory;
 mod ephemeral;
 mod history;
+mod key_backup;
+mod keys;
 mod media;
 mod members;
+mod passwords;
 mod profiles;
+mod push_rules;
+mod pushers;
+mod search;
 mod send;
 mod server;
-mod sessions;
+pub(crate) mod sessions;
+mod signatures;
+mod spaces;
+mod sso;
 mod state;
 
 use std::collections::BTreeMap;
@@ -24,33 +35,41 @@ use quorate_service::Service;
 use quorate_service::admission::concurrency::Class;
 
 use crate::app::App;
-use crate::middleware::{self, Endpoint};
-use crate::sync;
+use crate::middleware::{self, BODY_BYTES_MAX, BULK_BYTES_MAX, Endpoint};
+use crate::{leader, sync};
 
 /// The prefixes of each group of paths. Older clients use `r0`.
 const ROOT: &[&str] = &[""];
 const CLIENT: &[&str] = &["/_matrix/client/v3", "/_matrix/client/r0"];
 const CLIENT_V1: &[&str] = &["/_matrix/client/v1"];
+const UNSTABLE: &[&str] = &["/_matrix/client/unstable"];
 const MEDIA: &[&str] = &["/_matrix/client/v1/media", "/_matrix/media/v3", "/_matrix/media/r0"];
 
-/// Lists endpoints, each as its prefixes, method, paths, class of concurrency and handler.
+/// Lists endpoints, each as its prefixes, method, paths, class of concurrency and handler. A limit for the body may
+/// follow.
 macro_rules! endpoints {
-    ($($prefixes:ident $method:ident $($path:literal)|+ $class:ident $handler:path;)*) => {
+    ($($prefixes:ident $method:ident $($path:literal)|+ $class:ident $handler:path $(, $bytes_max:ident)?;)*) => {
         [$(($prefixes, &[$($path),+][..], Endpoint {
             method: Method::$method,
             class: Class::$class,
             handler: |call| Box::pin($handler(call)),
+            body_bytes_max: [$($bytes_max,)? BODY_BYTES_MAX][0],
         })),*]
     };
 }
 
 /// Builds the routes of the Matrix API, for `quorate_api::serve_with`. They answer 404 until that API is enabled.
+///
+/// # Panics
+/// Panics outside a Tokio runtime.
 pub fn router(service: Arc<Service>) -> Router {
     let table = endpoints! {
         ROOT GET "/.well-known/matrix/client" Read server::well_known;
         ROOT GET "/_matrix/client/versions" Read server::versions;
         CLIENT GET "/capabilities" Read server::capabilities;
-        CLIENT GET "/pushrules/" | "/pushrules" Read server::push_rules;
+        CLIENT GET "/voip/turnServer" Read server::turn_server;
+        CLIENT GET "/thirdparty/protocols" Read server::protocols;
+        CLIENT GET "/account/3pid" Read server::third_party_ids;
         CLIENT POST "/user/{user}/filter" Read server::create_filter;
         CLIENT GET "/user/{user}/filter/{filter}" Read server::get_filter;
 
@@ -61,8 +80,50 @@ pub fn router(service: Arc<Service>) -> Router {
         CLIENT POST "/register" Write sessions::register;
         CLIENT GET "/register/available" Read sessions::is_available;
         CLIENT GET "/account/whoami" Read sessions::whoami;
+        CLIENT POST "/account/password" Write passwords::change;
+        CLIENT POST "/account/deactivate" Write passwords::deactivate;
+        CLIENT GET "/login/sso/redirect" | "/login/sso/redirect/{issuer}" Read sso::redirect;
+        CLIENT GET "/login/sso/done" Read sso::signed_in;
+        CLIENT GET "/auth/m.login.sso/fallback/web" Read sso::begin_confirmation;
+        CLIENT GET "/auth/m.login.sso/done" Read sso::ask_confirmation;
+        CLIENT POST "/auth/m.login.sso/done" Write sso::confirm;
+        CLIENT_V1 POST "/appservice/{service}/ping" Wait app_services::ping;
+
+        CLIENT GET "/devices" | "/devices/{device}" Read devices::get;
+        CLIENT PUT "/devices/{device}" Write devices::rename;
+        CLIENT DELETE "/devices/{device}" Write devices::delete_one;
+        CLIENT POST "/delete_devices" Write devices::delete_many;
+        CLIENT PUT "/sendToDevice/{type}/{transaction}" Write devices::send, BULK_BYTES_MAX;
+        CLIENT POST "/keys/upload" Write keys::upload;
+        CLIENT POST "/keys/query" Read keys::query;
+        CLIENT POST "/keys/claim" Write keys::claim;
+        CLIENT GET "/keys/changes" Read keys::changes;
+        CLIENT POST "/keys/device_signing/upload" Write signatures::upload_keys;
+        CLIENT POST "/keys/signatures/upload" Write signatures::upload;
+        UNSTABLE POST "/keys/device_signing/upload" Write signatures::upload_keys;
+        UNSTABLE POST "/keys/signatures/upload" Write signatures::upload;
+        CLIENT GET "/room_keys/version" | "/room_keys/version/{version}" Read key_backup::get_version;
+        CLIENT POST "/room_keys/version" Write key_backup::create_version;
+        CLIENT PUT "/room_keys/version/{version}" Write key_backup::put_version;
+        CLIENT DELETE "/room_keys/version/{version}" Write key_backup::delete_version;
+        CLIENT GET "/room_keys/keys" | "/room_keys/keys/{room}" | "/room_keys/keys/{room}/{session}" Read key_backup::get_keys;
+        CLIENT PUT "/room_keys/keys" | "/room_keys/keys/{room}" | "/room_keys/keys/{room}/{session}"
+            Write key_backup::put_keys, BULK_BYTES_MAX;
+        CLIENT DELETE "/room_keys/keys" | "/room_keys/keys/{room}" | "/room_keys/keys/{room}/{session}"
+            Write key_backup::delete_keys;
+
+        CLIENT GET "/pushrules/" | "/pushrules" Read push_rules::all;
+        CLIENT GET "/pushrules/global/" | "/pushrules/global/{kind}/" | "/pushrules/global/{kind}/{rule}"
+            | "/pushrules/global/{kind}/{rule}/{field}" Read push_rules::get;
+        CLIENT PUT "/pushrules/global/{kind}/{rule}" Write push_rules::put;
+        CLIENT PUT "/pushrules/global/{kind}/{rule}/{field}" Write push_rules::put_field;
+        CLIENT DELETE "/pushrules/global/{kind}/{rule}" Write push_rules::delete;
+        CLIENT GET "/pushers" Read pushers::list;
+        CLIENT POST "/pushers/set" Write pushers::set;
+        CLIENT GET "/notifications" Read pushers::notifications;
 
         CLIENT GET "/sync" Wait sync::sync;
+        UNSTABLE POST "/org.matrix.simplified_msc3575/sync" Wait sync::sliding::sync;
         CLIENT GET "/events" Wait sync::events;
         CLIENT GET "/rooms/{room}/messages" Read history::messages;
         CLIENT GET "/rooms/{room}/event/{event}" Read history::event;
@@ -70,6 +131,11 @@ pub fn router(service: Arc<Service>) -> Router {
         CLIENT_V1 GET "/rooms/{room}/relations/{event}" | "/rooms/{room}/relations/{event}/{rel_type}"
             | "/rooms/{room}/relations/{event}/{rel_type}/{type}" Read history::relations;
         CLIENT_V1 GET "/rooms/{room}/threads" Read history::threads;
+        CLIENT GET "/rooms/{room}/initialSync" Read history::preview;
+        CLIENT POST "/search" Read search::search;
+        CLIENT_V1 GET "/rooms/{room}/hierarchy" Read spaces::hierarchy;
+        CLIENT_V1 GET "/room_summary/{room}" Read spaces::summary;
+        UNSTABLE GET "/im.nheko.summary/summary/{room}" | "/im.nheko.summary/rooms/{room}/summary" Read spaces::summary;
         CLIENT GET "/rooms/{room}/state" Read state::all;
         CLIENT GET "/rooms/{room}/state/{type}" | "/rooms/{room}/state/{type}/" | "/rooms/{room}/state/{type}/{*key}"
             Read state::one;
@@ -83,6 +149,7 @@ pub fn router(service: Arc<Service>) -> Router {
         CLIENT PUT "/rooms/{room}/redact/{event}/{transaction}" Write send::redact;
         CLIENT PUT "/rooms/{room}/state/{type}" | "/rooms/{room}/state/{type}/" | "/rooms/{room}/state/{type}/{*key}"
             Write send::state;
+        CLIENT POST "/rooms/{room}/report/{event}" Write send::report;
         CLIENT POST "/join/{room}" | "/rooms/{room}/join" Write members::join;
         CLIENT POST "/rooms/{room}/leave" Write members::leave;
         CLIENT POST "/rooms/{room}/forget" Write members::forget;
@@ -131,6 +198,7 @@ pub fn router(service: Arc<Service>) -> Router {
         }
     }
     let app = Arc::new(App::new(service));
+    tokio::spawn(leader::run(Arc::downgrade(&app)));
     routes.into_iter().fold(Router::new(), |router, (path, endpoints)| {
         let route = Arc::new((Arc::clone(&app), path.clone(), endpoints));
         router.route(

@@ -5,7 +5,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use quorate_state_machine::matrix::Point;
-use quorate_state_machine::{Epoch, Revision, RoomId};
+use quorate_state_machine::{Epoch, Position, Revision, RoomId, SpaceId};
 
 /// The maximum number of rooms in which a sync shows typing. It keeps the token short.
 pub(crate) const TYPING_ROOMS_MAX: usize = 16;
@@ -14,13 +14,43 @@ pub(crate) const TYPING_ROOMS_MAX: usize = 16;
 pub(crate) struct SyncToken {
     pub(crate) epoch: Epoch,
     pub(crate) revision: Revision,
+    /// The revision up to which the device has its to-device messages, if further ones did not fit into the response.
+    pub(crate) received: Option<Revision>,
+    pub(crate) presence: PresenceMark,
     /// The rooms in which the client shows typing, each with a hash of the typists. Nodes share no counter for that.
     pub(crate) typing: BTreeMap<RoomId, u32>,
+}
+
+/// When a sync last looked at the presence, and a hash of what it found.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct PresenceMark {
+    pub(crate) at_s: u64,
+    pub(crate) hash: u32,
+}
+
+impl SyncToken {
+    pub(crate) fn new(Position { epoch, revision, .. }: Position) -> Self {
+        Self {
+            epoch,
+            revision,
+            received: None,
+            presence: PresenceMark::default(),
+            typing: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) fn received(&self) -> Revision {
+        self.received.map_or(self.revision, |rev| rev.min(self.revision))
+    }
 }
 
 impl fmt::Display for SyncToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "s{}_{}", self.epoch, self.revision)?;
+        self.received.iter().try_for_each(|rev| write!(f, "_d{rev}"))?;
+        if self.presence != PresenceMark::default() {
+            write!(f, "_p{}-{}", self.presence.at_s, self.presence.hash)?;
+        }
         self.typing
             .iter()
             .try_for_each(|(room, hash)| write!(f, "_{room}-{hash}"))
@@ -31,17 +61,27 @@ impl FromStr for SyncToken {
     type Err = ();
 
     fn from_str(text: &str) -> Result<Self, ()> {
-        let typing = |part: &str| {
-            let (room, hash) = part.split_once('-')?;
-            Some((RoomId(room.parse().ok()?), hash.parse().ok()?))
+        let pair = |part: &str| {
+            let (number, hash) = part.split_once('-')?;
+            Some((number.parse().ok()?, hash.parse().ok()?))
         };
         let parse = || {
-            let mut parts = text.strip_prefix('s')?.splitn(2 + TYPING_ROOMS_MAX, '_');
-            Some(Self {
-                epoch: Epoch(parts.next()?.parse().ok()?),
-                revision: Revision(parts.next()?.parse().ok()?),
-                typing: parts.map(typing).collect::<Option<_>>()?,
-            })
+            let mut parts = text.strip_prefix('s')?.split('_');
+            let (epoch, revision) = (
+                Epoch(parts.next()?.parse().ok()?),
+                Revision(parts.next()?.parse().ok()?),
+            );
+            let mut token = Self::new(Position::after(epoch, SpaceId::MAIN, revision));
+            for part in parts {
+                match part.split_at_checked(1)? {
+                    ("d", rev) => token.received = Some(Revision(rev.parse().ok()?)),
+                    ("p", mark) => (token.presence.at_s, token.presence.hash) = pair(mark)?,
+                    _ => token
+                        .typing
+                        .extend([pair(part).map(|(room, hash)| (RoomId(room), hash))?]),
+                }
+            }
+            (token.typing.len() <= TYPING_ROOMS_MAX).then_some(token)
         };
         parse().ok_or(())
     }
@@ -79,12 +119,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_sync_token_keeps_its_typing_and_is_a_page_token() {
-        let token: SyncToken = "s1_40_7-123_9-5".parse().unwrap();
+    fn a_sync_token_keeps_its_parts_and_is_a_page_token() {
+        let token: SyncToken = "s1_40_d38_p60-4_7-123_9-5".parse().unwrap();
         assert_eq!(token.typing, BTreeMap::from([(RoomId(7), 123), (RoomId(9), 5)]));
-        assert_eq!(token.to_string(), "s1_40_7-123_9-5");
+        assert_eq!(token.received(), Revision(38));
+        assert_eq!(token.to_string(), "s1_40_d38_p60-4_7-123_9-5");
         assert_eq!("s1_40_7-123".parse(), Ok(PageToken(Point::before(Revision(41)))));
-        let too_many = format!("s1_40{}", "_7-1".repeat(TYPING_ROOMS_MAX + 1));
+        let too_many = (0..=TYPING_ROOMS_MAX).fold("s1_40".to_owned(), |token, room| format!("{token}_{room}-1"));
         for malformed in ["", "s1", "s1_x", "s1_40_7", "t40-m1", &too_many] {
             assert_eq!(malformed.parse::<SyncToken>(), Err(()), "{malformed}");
         }

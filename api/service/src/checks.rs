@@ -3,6 +3,7 @@
 use std::sync::RwLock;
 use std::time::{Duration, Instant};
 
+use http::Method;
 use prometheus::{IntCounterVec, Opts, Registry};
 use quorate_client::wire::{CheckAnswer, CheckEvent, CheckRequest, CheckedMessage};
 use quorate_state_machine::chat::edits::UpdateMessage;
@@ -225,7 +226,9 @@ async fn ask(service: &Service, check: &PutCheck, key: &str, request: &CheckRequ
     // time, and a write that has no time left fails.
     let asked = tokio::time::timeout(
         timeout,
-        service.outgoing.ask(&check.endpoint.url, headers, body, bytes_max),
+        service
+            .outgoing
+            .request(Method::POST, &check.endpoint.url, headers, body, bytes_max),
     )
     .await;
     let (head, body) = asked

@@ -30,6 +30,7 @@ pub struct Metrics {
     pub messages_reused: IntCounter,
     /// Bytes in the message cache.
     pub message_cache_bytes: IntGauge,
+    matrix_losses: IntCounterVec,
 }
 
 /// Latency buckets in seconds. A write takes an fsync (about 1 ms) and a round trip. A time-out can take up to 60 s.
@@ -77,6 +78,13 @@ impl Metrics {
             ),
             &["bound"],
         );
+        let matrix_losses = IntCounterVec::new(
+            Opts::new(
+                "quorate_matrix_losses_total",
+                "To-device messages that met a full inbox, and times that an application service missed events.",
+            ),
+            &["what"],
+        );
         let gauge = |name: &str, help: &str| IntGauge::new(name, help).expect("the name and help are valid");
         let counter = |name: &str, help: &str| IntCounter::new(name, help).expect("the name and help are valid");
         let metrics = Self {
@@ -112,9 +120,10 @@ impl Metrics {
                 "Messages in history pages that were served from the message cache.",
             ),
             message_cache_bytes: gauge("quorate_http_page_kept_bytes", "Bytes in the message cache."),
+            matrix_losses: matrix_losses.expect("the names are valid"),
             registry,
         };
-        let collectors: [Box<dyn prometheus::core::Collector>; 14] = [
+        let collectors: [Box<dyn prometheus::core::Collector>; 15] = [
             Box::new(metrics.requests.clone()),
             Box::new(metrics.seconds.clone()),
             Box::new(metrics.in_flight.clone()),
@@ -129,6 +138,7 @@ impl Metrics {
             Box::new(metrics.messages_encoded.clone()),
             Box::new(metrics.messages_reused.clone()),
             Box::new(metrics.message_cache_bytes.clone()),
+            Box::new(metrics.matrix_losses.clone()),
         ];
         for collector in collectors {
             metrics
@@ -137,6 +147,10 @@ impl Metrics {
                 .expect("each router has its own registry");
         }
         metrics
+    }
+
+    pub fn count_matrix_loss(&self, what: &str, count: u64) {
+        self.matrix_losses.with_label_values(&[what]).inc_by(count);
     }
 
     pub fn record_response(&self, route: &str, method: &str, status: u16, took: Duration) {

@@ -12,7 +12,7 @@ use quorate_state_machine::UserId;
 use reqwest::Url;
 
 /// How long credentials can open a relay. A relay that is open outlives them.
-const CREDENTIALS_TTL_S: i64 = 600;
+pub const CREDENTIALS_TTL_S: i64 = 600;
 /// Each participant knows a text and its signature, and could guess a shorter secret from them.
 pub const SECRET_BYTES_MIN: usize = 16;
 

@@ -4,44 +4,66 @@
 //! nothing for Matrix. The other native commands add their events through `mirror`. A Matrix command runs the native
 //! commands that correspond to it, so the policy, bans, blocks and quotas apply to both APIs in one place.
 //!
-//! Nothing here is written before [`EnableMatrix`]. Start reading at `timeline`, then `send`, then `read`.
+//! Nothing here is written before [`EnableMatrix`]. Start reading at `timeline`, then `send`, then `read`. For
+//! end-to-end encryption, start at `devices`.
 
 mod account_data;
+pub(crate) mod app_services;
 mod content;
 mod create;
+pub(crate) mod cross_signing;
+pub(crate) mod devices;
 mod directory;
 mod enable;
 pub(crate) mod erasure;
 pub mod ids;
+pub(crate) mod key_backup;
+pub(crate) mod key_changes;
+pub(crate) mod keys;
 pub mod kinds;
 pub(crate) mod levels;
 mod messages;
 pub(crate) mod mirror;
+pub mod push_rules;
+pub(crate) mod pushers;
 mod read;
 mod receipts;
 pub(crate) mod refusal;
 pub(crate) mod rows;
 mod send;
 mod timeline;
+pub(crate) mod to_device;
 mod uploads;
 pub(crate) mod users;
 pub(crate) mod visibility;
 
 pub use self::account_data::{ForgetRoom, PutAccountData};
+pub use self::app_services::{
+    AddServiceUser, AdvanceAppService, AppService, EventCursor, EventRange, ListAppServices, Namespace, PutAppService,
+    Registration, ServiceProgress,
+};
 pub use self::content::EVENT_BYTES_MAX;
 pub use self::create::CreateMatrixRoom;
 pub(crate) use self::create::check_native_name;
+pub use self::cross_signing::{AddSignatures, PutSigningKeys, SIGNED_KEYS_MAX, SigningKeys};
+pub use self::devices::{EditDevices, NoteSync, session_label};
 pub use self::directory::{PublishRoom, PutAlias};
 pub(crate) use self::enable::continue_backfill;
 pub use self::enable::{EnableMatrix, GetMatrix, MatrixStatus};
 pub use self::ids::{EventId, Point};
+pub use self::key_backup::{BackupKey, BackupScope, BackupVersion, EditKeyBackup, KeyBackupState};
+pub use self::keys::{ClaimKeys, ClaimedKeys, PublicKey, UploadKeys, signed_part};
+pub use self::push_rules::EditPushRule;
+pub use self::pushers::{EditPusher, Pusher};
 pub use self::read::{
-    Change, Event, EventPage, FollowChanges, Hint, OwnMembership, Profile, PublicRoom, ReadMatrix, RoomView, Snapshot,
-    StateScope, UnreadCount,
+    Activity, ActivityPage, Change, Device, DeviceLists, DeviceState, Event, EventPage, FollowChanges, Hint, Inbox,
+    OwnMembership, Profile, PublicRoom, ReadMatrix, RoomView, SignInMethods, Snapshot, StateScope, ToDeviceMessage,
+    UnreadCount, UserKeys,
 };
 pub use self::receipts::PutReadMarkers;
 pub use self::rows::{Membership, Receipt};
 pub use self::send::SendEvent;
+pub use self::to_device::{SendToDevices, SentToDevices};
 pub use self::uploads::KeepUpload;
 
 use self::refusal::MatrixRefusal;
@@ -68,14 +90,17 @@ fn server_name<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<String, Fatal> 
     Ok(read.require(at::Matrix {})?.server_name)
 }
 
+/// Returns whether the API is enabled, and its backfill has ended.
+fn is_ready<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<bool, Fatal> {
+    Ok(read.row(at::Matrix {})?.is_some() && read.row(at::MatrixBackfill {})?.is_none())
+}
+
 /// Returns the caller as the Matrix API sees them: an admin is a plain user, and root is refused.
 pub(crate) fn caller<V: View + ?Sized>(
     read: &Reader<'_, V>,
     who: &AuthenticatedCaller,
 ) -> Result<AuthenticatedCaller, Stop> {
-    if read.row(at::Matrix {})?.is_none() || read.row(at::MatrixBackfill {})?.is_some() {
-        return Err(MatrixRefusal::Disabled.into());
-    }
+    MatrixRefusal::Disabled.unless(is_ready(read)?)?;
     MatrixRefusal::Root.unless(!who.is_root())?;
     let role = if who.is_admin() { UserRole::User } else { who.role };
     Ok(AuthenticatedCaller { role, ..who.clone() })

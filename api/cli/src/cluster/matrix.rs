@@ -5,6 +5,7 @@ use std::time::Duration;
 use quorate_client::wire::MatrixStatus;
 use quorate_client::{Client, Error};
 
+use super::app_services::AppServices;
 use crate::terminal::exit::Failure;
 use crate::terminal::output::{Output, escape_text};
 use crate::terminal::status_line::StatusLine;
@@ -31,14 +32,26 @@ pub enum Matrix {
     },
     /// Show whether Matrix clients are served
     Status,
+    /// Register and list application services, such as bridges
+    #[command(subcommand)]
+    Service(AppServices),
 }
 
 impl Matrix {
     pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        if let Self::Service(command) = self {
+            return command.run(client, output).await;
+        }
         let is_enabling = matches!(self, Self::Enable { .. });
         if let Self::Enable { server_name } = &self {
-            if !client.matrix_status().await?.auth {
+            let before = client.matrix_status().await?;
+            if !before.auth {
                 return Err(Failure::conflict(NEEDS_AUTH.to_owned()));
+            }
+            if let Some(name) = before.server_name.filter(|name| name != server_name) {
+                return Err(Failure::conflict(format!(
+                    "the Matrix API is enabled with another server name, {name}, which cannot be changed"
+                )));
             }
             client.enable_matrix(server_name).await?;
         }

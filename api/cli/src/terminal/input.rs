@@ -1,5 +1,6 @@
-//! Reads JSON from a file or standard input, accepting the encodings and line endings of Windows too.
+//! Reads JSON or YAML from a file or standard input, accepting the encodings and line endings of Windows too.
 
+use std::borrow::Cow;
 use std::io::Read;
 use std::path::Path;
 
@@ -13,6 +14,19 @@ const BYTES_MAX: u64 = 32 << 20;
 
 /// Reads and parses the JSON in `path`, or in standard input if `path` is `-`.
 pub(crate) fn json<T: DeserializeOwned>(path: &Path) -> Result<T, Failure> {
+    read(path, parse)
+}
+
+/// Like [`json`], for YAML, of which JSON is a part.
+pub(crate) fn yaml<T: DeserializeOwned>(path: &Path) -> Result<T, Failure> {
+    // The parser's own message would quote the lines around the error, which may hold a token.
+    let options = serde_saphyr::options! { with_snippet: false };
+    read(path, |bytes| {
+        serde_saphyr::from_str_with_options(&decode(bytes, "YAML")?, options).map_err(|error| error.to_string())
+    })
+}
+
+fn read<T>(path: &Path, parse: impl FnOnce(&[u8]) -> Result<T, String>) -> Result<T, Failure> {
     let (name, source): (String, std::io::Result<Box<dyn Read>>) = match path.to_str() {
         Some("-") => ("standard input".to_owned(), Ok(Box::new(std::io::stdin()))),
         _ => (
@@ -28,9 +42,13 @@ pub(crate) fn json<T: DeserializeOwned>(path: &Path) -> Result<T, Failure> {
         .map_err(|why| Failure::Usage(format!("{name}: {why}")))
 }
 
-/// Parses JSON, using a byte order mark to detect the encoding, because Windows PowerShell writes UTF-16. CRLF needs no
-/// handling: JSON treats it as white space.
 fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
+    serde_json::from_str(&decode(bytes, "JSON")?).map_err(|error| error.to_string())
+}
+
+/// Decodes text, using a byte order mark to detect the encoding, because Windows PowerShell writes UTF-16. CRLF needs no
+/// handling: both formats accept it.
+fn decode<'a>(bytes: &'a [u8], format: &str) -> Result<Cow<'a, str>, String> {
     if bytes.len() as u64 > BYTES_MAX {
         return Err(format!("it is larger than {} MiB", BYTES_MAX >> 20));
     }
@@ -39,9 +57,9 @@ fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
         .decode_without_bom_handling_and_without_replacement(&bytes[mark..])
         .ok_or_else(|| format!("it is not valid {}", encoding.name()))?;
     if text.trim().is_empty() {
-        return Err("it is empty; expected JSON".to_owned());
+        return Err(format!("it is empty; expected {format}"));
     }
-    serde_json::from_str(&text).map_err(|error| error.to_string())
+    Ok(text)
 }
 
 #[cfg(test)]

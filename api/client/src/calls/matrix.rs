@@ -1,4 +1,4 @@
-//! Enabling the Matrix API.
+//! Enabling the Matrix API, and registering its application services.
 
 use reqwest::Method;
 use schemars::JsonSchema;
@@ -8,6 +8,7 @@ use super::json;
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::path;
+use crate::wire::{present, schema};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
@@ -37,6 +38,73 @@ pub struct NewMatrix {
     pub server_name: String,
 }
 
+/// The fields of an application service's registration file, without its `id`.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct NewAppService {
+    /// Where every node reaches the service. Without it, the service gets no events.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::HookUrl")]
+    pub url: Option<String>,
+    /// The token with which the service calls the nodes.
+    #[schemars(regex(pattern = r"^[!-~]{16,256}$"), example = &"a-long-random-text")]
+    pub as_token: String,
+    /// The token with which the nodes call the service.
+    #[schemars(regex(pattern = r"^[!-~]{16,256}$"), example = &"another-long-random-text")]
+    pub hs_token: String,
+    /// The service's own user, who is created if necessary.
+    #[schemars(regex(pattern = r"^[!-9;-~]{1,128}$"), example = &"bridge")]
+    pub sender_localpart: String,
+    #[serde(default)]
+    pub namespaces: Namespaces,
+    /// Whether `--user-rate` applies to the service's requests. The default is true.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "bool")]
+    pub rate_limited: Option<bool>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Namespaces {
+    pub users: Vec<Namespace>,
+    pub aliases: Vec<Namespace>,
+    pub rooms: Vec<Namespace>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Namespace {
+    /// A regular expression that matches at the beginning of an id.
+    #[schemars(length(max = 255), example = &"@irc_.*")]
+    pub regex: String,
+    /// Whether only the service may create these users or aliases.
+    pub exclusive: bool,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct AppService {
+    #[schemars(with = "schema::Name")]
+    pub service: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub url: Option<String>,
+    pub sender_localpart: String,
+    /// Whether the service gets no events, because the cluster was restored. Registering it again resumes it.
+    pub paused: bool,
+    /// When the leader first sent the events that the service has not accepted yet, as an RFC 3339 time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waiting_since: Option<String>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct AppServiceList {
+    pub services: Vec<AppService>,
+}
+
 impl Client {
     /// Enables the Matrix API. The leader then prepares the existing rooms in the background. Admins only.
     pub async fn enable_matrix(&self, server_name: &str) -> Result<(), Error> {
@@ -47,5 +115,22 @@ impl Client {
 
     pub async fn matrix_status(&self) -> Result<MatrixStatus, Error> {
         self.read(path(&["matrix"])?).await
+    }
+
+    /// Registers an application service, or replaces its registration. Admins only.
+    pub async fn put_app_service(&self, id: &str, service: &NewAppService) -> Result<(), Error> {
+        self.write_body_no_content(Method::PUT, path(&["matrix", "services", id])?, json(service))
+            .await
+    }
+
+    /// Removes an application service. Its users and rooms stay. Admins only.
+    pub async fn delete_app_service(&self, id: &str) -> Result<(), Error> {
+        self.write_no_content(Method::DELETE, path(&["matrix", "services", id])?)
+            .await
+    }
+
+    /// Returns the application services. Admins only.
+    pub async fn app_services(&self) -> Result<AppServiceList, Error> {
+        self.read(path(&["matrix", "services"])?).await
     }
 }

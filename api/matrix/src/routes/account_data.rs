@@ -3,12 +3,12 @@
 use http::StatusCode;
 use quorate_state_machine::RoomId;
 use quorate_state_machine::matrix::PutAccountData;
-use quorate_state_machine::matrix::kinds::{FULLY_READ, TAG};
+use quorate_state_machine::matrix::kinds::{FULLY_READ, PUSH_RULES, TAG};
 
 use crate::call::{Call, Reply, reply, reply_empty};
 use crate::error::Error;
 use crate::events::{Raw, raw};
-use crate::sync::account_data::{self, PUSH_RULES};
+use crate::sync::account_data;
 
 /// Returns the room of the path, after checking that the path names the caller.
 async fn own_room(call: &Call<'_>) -> Result<RoomId, Error> {

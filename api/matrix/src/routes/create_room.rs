@@ -49,8 +49,16 @@ struct StateEvent {
 }
 
 pub(super) async fn create(call: &Call<'_>) -> Reply {
-    let creator = call.read_local(false, |state| Ok(state.user_id(state.me())?)).await?;
-    let created = call.write(command_of(call.json()?, &creator, call.server_name)?).await;
+    let (creator, body) = (call.own_id().await?, call.json::<Body>()?);
+    if let Some(alias) = &body.room_alias_name {
+        call.check_not_reserved(&format!("#{alias}:{}", call.server_name))
+            .await?;
+    }
+    // A direct chat may be with a user whom a bridge has yet to create.
+    if let Some([user_id]) = body.invite.as_deref() {
+        call.ask_services_for(user_id).await?;
+    }
+    let created = call.write(command_of(body, &creator, call.server_name)?).await;
     let created = created.map_err(|error| error.on(Code::AlreadyExists, StatusCode::BAD_REQUEST, "M_ROOM_IN_USE"))?;
     reply(json!({ "room_id": call.room_id(created.room) }))
 }

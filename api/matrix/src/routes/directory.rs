@@ -1,9 +1,10 @@
 //! Aliases, and the directory of published rooms.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use http::StatusCode;
-use quorate_state_machine::matrix::{PublishRoom, PutAlias, ids};
+use quorate_state_machine::matrix::{PublicRoom, PublishRoom, PutAlias, ids};
 use quorate_state_machine::{Code, RoomId};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -30,9 +31,17 @@ fn local_alias<'a>(call: &Call<'_>, alias: &'a str) -> Result<&'a str, Error> {
     ids::local_part('#', alias, call.server_name).ok_or_else(foreign)
 }
 
-pub(super) async fn resolve(call: &Call<'_>, alias: &str) -> Result<RoomId, Error> {
-    let alias = local_alias(call, alias)?;
+async fn resolve(call: &Call<'_>, id: &str) -> Result<RoomId, Error> {
+    let alias = local_alias(call, id)?;
+    call.ask_services_for(id).await?;
     call.read(false, |state| state.resolve_alias(alias)).await
+}
+
+pub(super) async fn room_or_alias_in_path(call: &Call<'_>) -> Result<RoomId, Error> {
+    match call.segment("room") {
+        alias if alias.starts_with('#') => resolve(call, alias).await,
+        _ => call.room_in_path(),
+    }
 }
 
 pub(super) async fn resolve_alias(call: &Call<'_>) -> Reply {
@@ -49,6 +58,7 @@ pub(super) async fn put_alias(call: &Call<'_>) -> Reply {
         local_alias(call, call.segment("alias"))?,
         call.parse_room(&call.json::<Body>()?.room_id)?,
     );
+    call.check_not_reserved(call.segment("alias")).await?;
     let written = call.write(PutAlias::new(alias.to_owned(), Some(room))).await;
     written.map_err(|error| error.on(Code::AlreadyExists, StatusCode::CONFLICT, "M_UNKNOWN"))?;
     reply_empty()
@@ -100,6 +110,15 @@ struct SearchFilter {
     room_types: Option<Vec<Option<String>>>,
 }
 
+/// Describes a room to a user who need not be in it. `fields` is the result of `Snapshot::describe`.
+pub(super) fn entry(call: &Call<'_>, room: &PublicRoom, mut fields: BTreeMap<&str, String>) -> Value {
+    let guest_can_join = fields.remove("guest_access").is_some_and(|access| access == "can_join");
+    let mut entry = json!(fields);
+    (entry["room_id"], entry["num_joined_members"]) = (call.room_id(room.room).into(), room.members.into());
+    (entry["world_readable"], entry["guest_can_join"]) = (room.is_world_readable.into(), guest_can_join.into());
+    entry
+}
+
 /// Lists the published rooms, the largest first. A token is an offset into that list.
 pub(super) async fn public_rooms(call: &Call<'_>) -> Reply {
     if call.param("server").is_some_and(|server| server != call.server_name) {
@@ -131,7 +150,7 @@ pub(super) async fn public_rooms(call: &Call<'_>) -> Reply {
         rooms.sort_by_key(|room| Reverse(room.members));
         let (mut skipped, mut chunk) = (0, Vec::new());
         for room in &rooms {
-            let mut fields = state.describe(room)?;
+            let fields = state.describe(room)?;
             let mut texts = ["name", "topic", "canonical_alias"]
                 .into_iter()
                 .filter_map(|name| fields.get(name));
@@ -150,12 +169,7 @@ pub(super) async fn public_rooms(call: &Call<'_>) -> Reply {
             if chunk.len() == limit {
                 return Ok((chunk, true, rooms.len()));
             }
-            let guest_can_join = fields.remove("guest_access").is_some_and(|access| access == "can_join");
-            let mut entry = json!(fields);
-            entry["room_id"] = call.room_id(room.room).into();
-            entry["num_joined_members"] = room.members.into();
-            (entry["world_readable"], entry["guest_can_join"]) = (room.is_world_readable.into(), guest_can_join.into());
-            chunk.push(entry);
+            chunk.push(entry(call, room, fields));
         }
         Ok((chunk, false, rooms.len()))
     });

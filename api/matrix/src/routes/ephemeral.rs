@@ -2,17 +2,16 @@
 
 use quorate_client::wire::PresenceState;
 use quorate_service::replica::Level;
-use quorate_service::sync::presence;
 use quorate_state_machine::chat::members::CheckTyping;
 use quorate_state_machine::chat::signals::BROADCAST_MEMBERS_MAX;
 use quorate_state_machine::fields;
 use quorate_state_machine::matrix::kinds::FULLY_READ;
 use quorate_state_machine::matrix::{EventId, PutReadMarkers};
 use serde::Deserialize;
-use serde_json::json;
 
 use crate::call::{Call, Reply, reply, reply_empty};
 use crate::error::Error;
+use crate::sync::presence;
 
 /// How long a user counts as typing if the client names no time, and at most.
 const TYPING_MS_DEFAULT: u64 = 30_000;
@@ -123,24 +122,10 @@ pub(super) async fn put_presence(call: &Call<'_>) -> Reply {
 }
 
 pub(super) async fn get_presence(call: &Call<'_>) -> Reply {
-    let profile = call
-        .read_local(false, |state| Ok(state.profile(call.segment("user"))?))
-        .await?;
-    let (name, context) = (
-        profile.ok_or_else(|| Error::not_found("there is no such user"))?.name,
-        call.context()?,
-    );
-    let found = presence::find(call.service, &context.caller, vec![name], context.deadline).await?;
-    let (state, status) = found.first().map_or((PresenceState::Offline, None), |(user, _)| {
-        call.service.presence.get(*user)
-    });
-    let mut body = match state {
-        PresenceState::Online => json!({ "presence": "online" }),
-        PresenceState::Away => json!({ "presence": "unavailable" }),
-        PresenceState::Offline => json!({ "presence": "offline" }),
-    };
-    if let Some(status) = status {
-        body["status_msg"] = status.into();
+    let id = call.segment("user");
+    let read = call.read_local(false, |state| Ok((state.find_user(id)?, state.find_watchable(id)?)));
+    match read.await? {
+        (None, _) => Err(Error::not_found("there is no such user")),
+        (_, watchable) => reply(presence::content(call.service, watchable)),
     }
-    reply(body)
 }

@@ -10,7 +10,7 @@ use crate::call::{Call, Reply, reply};
 use crate::error::Error;
 use crate::events::{ClientEvent, Ignored, content_of, members_of_senders};
 use crate::filter::{self, EVENTS_MAX, EventFilter};
-use crate::tokens::PageToken;
+use crate::tokens::{PageToken, SyncToken};
 
 const EVENTS_DEFAULT: usize = 10;
 
@@ -93,6 +93,49 @@ pub(super) async fn messages(call: &Call<'_>) -> Reply {
             end: next.or(last).map(PageToken),
             state: ClientEvent::all(&room, members.unwrap_or_default(), id)?,
             chunk: ClientEvent::all(&room, events, id)?,
+        })
+    });
+    reply(read.await?)
+}
+
+/// `/initialSync` of one room, with which clients show a room before the user joins it.
+pub(super) async fn preview(call: &Call<'_>) -> Reply {
+    #[derive(Serialize)]
+    struct Messages {
+        start: PageToken,
+        end: String,
+        chunk: Vec<ClientEvent>,
+    }
+    #[derive(Serialize)]
+    struct Body<'a> {
+        room_id: &'a str,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        membership: Option<&'static str>,
+        messages: Messages,
+        state: Vec<ClientEvent>,
+        presence: [(); 0],
+    }
+    let (room, room_id, limit) = (
+        call.room_in_path()?,
+        call.segment("room"),
+        Paging::parse(call, "b")?.limit,
+    );
+    let read = call.read(true, |state| {
+        let (view, ignored) = (state.room(room)?, Ignored::read(state)?);
+        let mut events = view
+            .events(Point::START..Point::END, true, limit, &|it| !ignored.hides(it))?
+            .events;
+        events.reverse();
+        Ok(Body {
+            room_id,
+            membership: state.membership(room)?.map(|own| own.membership.word()),
+            messages: Messages {
+                start: PageToken(events.first().map_or(view.visible.end, |first| first.id.point)),
+                end: SyncToken::new(state.position).to_string(),
+                chunk: ClientEvent::all(&view, events, Some(room_id))?,
+            },
+            state: ClientEvent::all(&view, view.state(StateScope::All, Point::END)?, Some(room_id))?,
+            presence: [],
         })
     });
     reply(read.await?)

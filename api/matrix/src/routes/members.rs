@@ -17,10 +17,7 @@ struct Body {
 }
 
 pub(super) async fn join(call: &Call<'_>) -> Reply {
-    let room = match call.segment("room") {
-        alias if alias.starts_with('#') => directory::resolve(call, alias).await?,
-        _ => call.room_in_path()?,
-    };
+    let room = directory::room_or_alias_in_path(call).await?;
     let mut content = call.content()?;
     content["membership"] = Membership::Join.word().into();
     put_own(call, room, content).await?;
@@ -67,7 +64,7 @@ fn content_of(membership: Membership, reason: Option<String>) -> Value {
 }
 
 async fn put_own(call: &Call<'_>, room: RoomId, content: Value) -> Result<(), Error> {
-    let user_id = call.read_local(false, |state| Ok(state.user_id(state.me())?)).await?;
+    let user_id = call.own_id().await?;
     call.write(SendEvent::state(room, MEMBER, &user_id, &content))
         .await
         .map(drop)
@@ -76,6 +73,9 @@ async fn put_own(call: &Call<'_>, room: RoomId, content: Value) -> Result<(), Er
 async fn put_other(call: &Call<'_>, membership: Membership, expects_ban: Option<bool>) -> Reply {
     let Body { user_id, reason } = call.json()?;
     let user_id = user_id.ok_or_else(|| Error::bad_request("M_MISSING_PARAM", "`user_id` is required"))?;
+    if membership == Membership::Invite {
+        call.ask_services_for(&user_id).await?;
+    }
     let mut event = SendEvent::state(call.room_in_path()?, MEMBER, &user_id, &content_of(membership, reason));
     event.expects_ban = expects_ban;
     call.write(event).await?;

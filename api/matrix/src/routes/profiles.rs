@@ -22,6 +22,7 @@ const RESULTS_MAX: u32 = 100;
 const TERM_CHARS_MAX: usize = 256;
 
 pub(super) async fn get(call: &Call<'_>) -> Reply {
+    call.ask_services_for(call.segment("user")).await?;
     let profile = call
         .read(false, |state| Ok(state.profile(call.segment("user"))?))
         .await?;

@@ -1,12 +1,13 @@
-//! Sending messages, state events and redactions.
+//! Sending messages, state events and redactions, and reporting messages.
 
 use http::StatusCode;
+use quorate_state_machine::limits::TITLE_BYTES_MAX;
 use quorate_state_machine::matrix::kinds::{CANONICAL_ALIAS, REDACTION};
 use quorate_state_machine::matrix::{EventId, SendEvent};
-use quorate_state_machine::{Code, RoomId};
+use quorate_state_machine::{Code, ReportMessage, RoomId};
 use serde_json::{Value, json};
 
-use crate::call::{Call, Reply, reply};
+use crate::call::{Call, Reply, reply, reply_empty};
 use crate::error::Error;
 
 pub(super) async fn send(call: &Call<'_>) -> Reply {
@@ -52,5 +53,30 @@ async fn write(call: &Call<'_>, mut event: SendEvent) -> Reply {
     event.transaction_id = Some(call.segment("transaction"))
         .filter(|id| !id.is_empty())
         .map(str::to_owned);
+    if call.app_service.is_some() {
+        event.sent_at_ms = call.parsed("ts")?;
+    }
     reply(json!({ "event_id": call.write(event).await?.to_string() }))
+}
+
+/// Makes a native report, which the admins and the room's moderators see.
+pub(super) async fn report(call: &Call<'_>) -> Reply {
+    let ((room, point), body) = (call.event_in_path()?, call.content()?);
+    let read = call.read(false, |state| match state.find_room(room)? {
+        Some(room) if room.event(point)?.is_some() => Ok(Some(room.native_name()?)),
+        _ => Ok(None),
+    });
+    let room = read
+        .await?
+        .ok_or_else(|| Error::not_found("there is no such event, or you may not read it"))?;
+    let seq = point
+        .seq()
+        .ok_or_else(|| Error::invalid("only messages can be reported"))?;
+    let reason = body["reason"]
+        .as_str()
+        .unwrap_or_default()
+        .replace(char::is_control, " ");
+    let reason = reason[..reason.floor_char_boundary(TITLE_BYTES_MAX)].to_owned();
+    call.write(ReportMessage { room, seq, reason }).await?;
+    reply_empty()
 }

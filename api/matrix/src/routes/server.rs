@@ -1,11 +1,12 @@
-//! What a client asks when it starts: versions, capabilities, push rules and filters.
+//! What a client asks when it starts: versions, capabilities, TURN servers and filters.
 
+use quorate_service::turn::CREDENTIALS_TTL_S;
 use quorate_state_machine::matrix::kinds::ROOM_VERSION;
 use serde_json::{Value, json};
 
-use crate::call::{Call, Reply, reply};
+use crate::call::{Call, Reply, reply, reply_empty};
 use crate::error::Error;
-use crate::{filter, push_rules};
+use crate::filter;
 
 /// The newest minor version of the specification that is served.
 const MINOR_VERSION: u32 = 11;
@@ -20,22 +21,47 @@ pub(super) async fn well_known(call: &Call<'_>) -> Reply {
 pub(super) async fn versions(_: &Call<'_>) -> Reply {
     let current = (1..=MINOR_VERSION).map(|minor| format!("v1.{minor}"));
     let versions: Vec<String> = ["r0.6.1".to_owned()].into_iter().chain(current).collect();
-    reply(json!({ "versions": versions, "unstable_features": {} }))
+    reply(json!({ "versions": versions, "unstable_features": {
+        "org.matrix.e2e_cross_signing": true,
+        "org.matrix.simplified_msc3575": true,
+    }}))
 }
 
 pub(super) async fn capabilities(call: &Call<'_>) -> Reply {
-    call.read_local(false, |_| Ok(())).await?;
+    let methods = call.read_local(false, |state| Ok(state.sign_in_methods()?)).await?;
     reply(json!({ "capabilities": {
         "m.room_versions": { "default": ROOM_VERSION, "available": { ROOM_VERSION: "stable" } },
-        "m.change_password": { "enabled": false },
+        "m.change_password": { "enabled": methods.has_password },
         "m.3pid_changes": { "enabled": false },
     }}))
 }
 
-pub(super) async fn push_rules(call: &Call<'_>) -> Reply {
-    reply(push_rules::defaults(
-        &call.read_local(false, |state| Ok(state.user_id(state.me())?)).await?,
-    ))
+/// Gives the nodes' STUN and TURN servers, with credentials for the caller.
+pub(super) async fn turn_server(call: &Call<'_>) -> Reply {
+    let (user, service) = (call.read_local(false, |state| Ok(state.me())).await?, call.service);
+    let servers = service.turn.ice(user, service.replica.now()).ice_servers;
+    let Some(last) = servers.last() else {
+        return reply_empty();
+    };
+    reply(json!({
+        "uris": servers.iter().flat_map(|server| &server.urls).collect::<Vec<_>>(),
+        "username": last.username.as_deref().unwrap_or_default(),
+        "password": last.credential.as_deref().unwrap_or_default(),
+        // Clients ask again after this time, so their credentials are never about to expire.
+        "ttl": CREDENTIALS_TTL_S / 2,
+    }))
+}
+
+/// No application service is asked for its protocols.
+pub(super) async fn protocols(call: &Call<'_>) -> Reply {
+    call.read_local(false, |_| Ok(())).await?;
+    reply_empty()
+}
+
+/// No user has a verified e-mail address or phone number.
+pub(super) async fn third_party_ids(call: &Call<'_>) -> Reply {
+    call.read_local(false, |_| Ok(())).await?;
+    reply(json!({ "threepids": [] }))
 }
 
 pub(super) async fn create_filter(call: &Call<'_>) -> Reply {

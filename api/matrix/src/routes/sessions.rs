@@ -1,25 +1,29 @@
-//! Signing up, in and out. A Matrix device is a native session, whose label holds the device's id.
+//! Signing up, in and out. A sign-in begins a native session, whose label makes it the session of a device.
 
 use axum::Json;
 use axum::response::IntoResponse;
 use http::StatusCode;
-use quorate_service::auth::sign_in::{self, Typed};
-use quorate_service::auth::{password, token};
-use quorate_service::context::{Context, Request};
+use quorate_service::auth::issuers::OpenIdClient;
+use quorate_service::auth::{oidc, password, sign_in, token};
+use quorate_service::context::Request;
+use quorate_service::error::Cause;
 use quorate_service::replica::Level;
-use quorate_state_machine::matrix::{SendEvent, ids};
+use quorate_state_machine::matrix::{EditDevices, ReadMatrix, Snapshot, ids, session_label};
 use quorate_state_machine::policy::look_alikes::CheckSignUpNames;
 use quorate_state_machine::{
-    Caller, Code, CreateSession, CreateUser, EndOneSession, EndSession, ListSessions, fields, names,
+    Caller, Code, CreateSession, CreateUser, EndOneSession, EndSession, ListSessions, Session, fields, names,
 };
 use rand::distr::{Alphabetic, SampleString};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::{app_services, passwords};
 use crate::call::{Call, Reply, reply, reply_empty, terms};
 use crate::error::{Error, UNKNOWN_TOKEN};
+use crate::interactive_auth::{CODE_HINT, PASSWORD_STAGE, SSO_STAGE};
 
-const PASSWORD_LOGIN: &str = "m.login.password";
+const TOKEN_LOGIN: &str = "m.login.token";
+const SERVICE_LOGIN: &str = "m.login.application_service";
 const DUMMY_STAGE: &str = "m.login.dummy";
 /// No id or name of a user is longer than this.
 const TYPED_BYTES_MAX: usize = 512;
@@ -31,7 +35,15 @@ struct Login {
     identifier: Option<Identifier>,
     user: Option<String>,
     password: Option<String>,
+    token: Option<String>,
+    #[serde(flatten)]
+    device: NewDevice,
+}
+
+#[derive(Deserialize)]
+struct NewDevice {
     device_id: Option<String>,
+    initial_device_display_name: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -41,90 +53,147 @@ struct Identifier {
 
 #[derive(Deserialize)]
 struct Registration {
+    #[serde(rename = "type")]
+    kind: Option<String>,
     username: Option<String>,
     password: Option<String>,
-    device_id: Option<String>,
+    #[serde(flatten)]
+    device: NewDevice,
     inhibit_login: Option<bool>,
     #[serde(default)]
     auth: Value,
 }
 
-pub(super) async fn login_flows(_: &Call<'_>) -> Reply {
-    reply(json!({ "flows": [{ "type": PASSWORD_LOGIN }] }))
+pub(super) async fn login_flows(call: &Call<'_>) -> Reply {
+    let provider = |client: &OpenIdClient| json!({ "id": client.name, "name": client.label });
+    let providers: Vec<Value> = call.service.issuers.clients().map(provider).collect();
+    let mut flows = vec![json!({ "type": PASSWORD_STAGE }), json!({ "type": SERVICE_LOGIN })];
+    if !providers.is_empty() {
+        flows.push(json!({ "type": SSO_STAGE, "identity_providers": providers }));
+        flows.push(json!({ "type": TOKEN_LOGIN }));
+    }
+    reply(json!({ "flows": flows }))
 }
 
-/// Signs in with a password. A user who has a second factor is refused, because Matrix clients cannot ask for it.
 pub(super) async fn login(call: &Call<'_>) -> Reply {
     let body: Login = call.json()?;
     let typed = body.identifier.and_then(|identifier| identifier.user).or(body.user);
-    let (PASSWORD_LOGIN, Some(typed), Some(password)) = (body.kind.as_str(), typed, body.password) else {
-        return Err(Error::bad_request(
-            "M_UNKNOWN",
-            "sign in with `m.login.password`, a user and a password",
-        ));
+    let device_id = body.device.id()?;
+    let label = session_label(&device_id);
+    let signed_in = match (body.kind.as_str(), typed, body.password, body.token) {
+        (PASSWORD_STAGE, Some(typed), Some(password), _) => with_password(call, typed.trim(), password, label).await,
+        (SERVICE_LOGIN, Some(typed), ..) => Ok(app_services::sign_in(call, &typed, label).await?),
+        (TOKEN_LOGIN, _, _, Some(ticket)) => {
+            let attempt = |context| {
+                let (ticket, label) = (&ticket, Some(label.clone()));
+                async move { oidc::with_ticket(call.service, &context, terms(), (ticket, None), label).await }
+            };
+            let signed_in = call.retry(call.anonymous(), attempt).await;
+            signed_in.map(|(token, session)| (token, session.result.user))
+        }
+        _ => {
+            return Err(Error::bad_request(
+                "M_UNKNOWN",
+                "the type of the sign-in is unknown, or a field is missing",
+            ));
+        }
     };
+    let (token, user) =
+        signed_in.map_err(|error| error.on(Code::Unauthenticated, StatusCode::FORBIDDEN, "M_FORBIDDEN"))?;
+    body.device.reply(call, &user, Some((token, device_id))).await
+}
+
+/// Returns the token and the user's native name.
+async fn with_password(
+    call: &Call<'_>,
+    typed: &str,
+    password: String,
+    label: String,
+) -> Result<(String, String), Error> {
     let wrong = || Error::forbidden("the user or the password is wrong");
     if password::check(&password).is_err() || typed.len() > TYPED_BYTES_MAX {
         return Err(wrong());
     }
-    let is_known_device = body.device_id.is_some();
-    let (device_id, user) = (device_id(body.device_id)?, native_name(call, typed.trim()).await?);
+    let user = native_name(call, typed).await?;
     names::valid_name(&user).map_err(|_| wrong())?;
     let attempt = |context| {
-        let typed = Typed {
-            user: user.clone(),
-            password: password.clone(),
-            code: None,
-        };
-        let label = Some(SendEvent::device_label(&device_id));
-        async move { sign_in::with_password(call.service, &context, terms(), typed, label).await }
+        let (user, password, label) = (user.clone(), password.clone(), Some(label.clone()));
+        async move {
+            let typed = sign_in::split_code(call.service, &context, user, password).await?;
+            sign_in::with_password(call.service, &context, terms(), typed, label).await
+        }
     };
-    let signed_in = call.retry(call.anonymous(), attempt).await;
-    let (token, session) =
-        signed_in.map_err(|error| error.on(Code::Unauthenticated, StatusCode::FORBIDDEN, "M_FORBIDDEN"))?;
-    if is_known_device {
-        let label = Some(SendEvent::device_label(&device_id));
-        end_other_sessions(call, Caller::Session(token::hash(&token)), |device| *device == label).await?;
+    match call.retry(call.anonymous(), attempt).await {
+        Ok((token, session)) => Ok((token, session.result.user)),
+        Err(error) if error.cause == Some(Cause::SecondFactor) => Err(error.with_hint(CODE_HINT)),
+        Err(error) => Err(error),
     }
-    reply_session(call, &session.result.user, Some((token, device_id))).await
 }
 
-/// Returns the native name of the user who typed a Matrix id, its local part, or their native name.
-async fn native_name(call: &Call<'_>, typed: &str) -> Result<String, Error> {
+/// Returns the native name of the user who typed a Matrix id, its local part, or their native name. It needs no leader,
+/// because no limit has counted the request yet.
+pub(crate) async fn native_name(call: &Call<'_>, typed: &str) -> Result<String, Error> {
     let local = ids::local_part('@', typed, call.server_name).unwrap_or(typed);
     let id_of = |local: &str| format!("@{local}:{}", call.server_name);
-    let read = call.read_as_root(|state| {
+    let read = |state: &Snapshot<'_>| {
         let is_name = local == typed && state.user_id_of_name(typed)?.is_some();
         let profile = match state.profile(&id_of(local))? {
             None if !is_name => state.profile(&id_of(&local.to_ascii_lowercase()))?,
             found => found,
         };
-        Ok(profile.map_or_else(|| typed.to_owned(), |profile| profile.name))
-    });
-    read.await
+        Ok(profile.map_or_else(|| local.to_owned(), |profile| profile.name))
+    };
+    call.query(call.anonymous(), Level::Local, || ReadMatrix::new(false, &read))
+        .await
 }
 
-fn device_id(given: Option<String>) -> Result<String, Error> {
-    let id = given.filter(|id| !id.is_empty());
-    let id = id.unwrap_or_else(|| Alphabetic.sample_string(&mut rand::rng(), 10).to_ascii_uppercase());
-    fields::device(&SendEvent::device_label(&id))
-        .map_err(|_| Error::invalid("`device_id` is malformed or too long"))?;
-    Ok(id)
-}
-
-async fn reply_session(call: &Call<'_>, name: &str, session: Option<(String, String)>) -> Reply {
-    let user_id = call.read_as_root(|state| Ok(state.user_id_of_name(name)?)).await?;
-    let mut body = json!({ "user_id": user_id, "home_server": call.server_name });
-    if let Some((token, device_id)) = session {
-        (body["access_token"], body["device_id"]) = (token.into(), device_id.into());
+impl NewDevice {
+    fn id(&self) -> Result<String, Error> {
+        let id = self.device_id.clone().filter(|id| !id.is_empty());
+        let id = id.unwrap_or_else(|| Alphabetic.sample_string(&mut rand::rng(), 10).to_ascii_uppercase());
+        match fields::device(&session_label(&id)).is_ok() && id != "*" {
+            true => Ok(id),
+            false => Err(Error::invalid("`device_id` is malformed or too long")),
+        }
     }
-    reply(body)
+
+    /// Names the device, and answers with the user's id and the session's token and device.
+    async fn reply(self, call: &Call<'_>, name: &str, session: Option<(String, String)>) -> Reply {
+        let user_id = call.read_as_root(|state| Ok(state.user_id_of_name(name)?)).await?;
+        let mut body = json!({ "user_id": user_id, "home_server": call.server_name });
+        if let Some((token, device_id)) = session {
+            if let Some(name) = self
+                .initial_device_display_name
+                .filter(|name| fields::display_name(name).is_ok())
+            {
+                // The client has signed in, even if its device gets no name.
+                let context = call.context_of(Caller::Session(token::hash(&token)));
+                let _ = call.write_in(context, EditDevices::NameOwn(name)).await;
+            }
+            (body["access_token"], body["device_id"]) = (token.into(), device_id.into());
+        }
+        reply(body)
+    }
 }
 
 pub(super) async fn register(call: &Call<'_>) -> Reply {
     let body: Registration = call.json()?;
     if call.param("kind").is_some_and(|kind| kind != "user") {
         return Err(Error::forbidden("this server has no guests of Matrix's kind"));
+    }
+    let (device_id, wants_session) = (body.device.id()?, body.inhibit_login != Some(true));
+    if body.kind.as_deref() == Some(SERVICE_LOGIN) || call.app_service.is_some() {
+        let localpart = body.username.unwrap_or_default();
+        let (name, mut session) = (app_services::register(call, &localpart).await?, None);
+        if wants_session {
+            session = Some((
+                app_services::sign_in(call, &localpart, session_label(&device_id))
+                    .await?
+                    .0,
+                device_id,
+            ));
+        }
+        return body.device.reply(call, &name, session).await;
     }
     let user = body
         .username
@@ -141,14 +210,7 @@ pub(super) async fn register(call: &Call<'_>) -> Reply {
     let password = body
         .password
         .ok_or_else(|| Error::bad_request("M_MISSING_PARAM", "a password is required"))?;
-    password::check(&password)?;
-    let device_id = device_id(body.device_id)?;
-    let is_strong = call.retry(call.anonymous(), |context| {
-        service.check_new_password(call, &password, context.deadline)
-    });
-    is_strong
-        .await
-        .map_err(|error| error.on(Code::Invalid, StatusCode::BAD_REQUEST, "M_WEAK_PASSWORD"))?;
+    passwords::check_new(call, &password).await?;
     let password_hash = service.hasher.hash(password, Some(from)).await?;
     let account = CreateUser {
         user: user.clone(),
@@ -159,8 +221,8 @@ pub(super) async fn register(call: &Call<'_>) -> Reply {
     };
     let created = call.write_in(call.anonymous(), account).await;
     created.map_err(|error| error.on(Code::AlreadyExists, StatusCode::BAD_REQUEST, "M_USER_IN_USE"))?;
-    if body.inhibit_login == Some(true) {
-        return reply_session(call, &user, None).await;
+    if !wants_session {
+        return body.device.reply(call, &user, None).await;
     }
     // Each attempt needs a new token, because a repeated one is refused.
     let attempt = |context| {
@@ -169,13 +231,13 @@ pub(super) async fn register(call: &Call<'_>) -> Reply {
             user: user.clone(),
             password_hash: password_hash.clone(),
             token: token::hash(&token),
-            device: Some(SendEvent::device_label(&device_id)),
+            device: Some(session_label(&device_id)),
             ttl_ms: service.accounts.session_ttl_ms,
         };
         async move { service.write(&context, terms(), session.into()).await.map(|_| token) }
     };
     let token = call.retry(call.anonymous(), attempt).await?;
-    reply_session(call, &user, Some((token, device_id))).await
+    body.device.reply(call, &user, Some((token, device_id))).await
 }
 
 pub(super) async fn is_available(call: &Call<'_>) -> Reply {
@@ -211,6 +273,7 @@ async fn check_available(call: &Call<'_>, user: &str) -> Result<(), Error> {
     {
         return Err(Error::bad_request("M_USER_IN_USE", "the name is taken"));
     }
+    call.check_not_reserved(&id).await?;
     let allowed = call
         .query(call.anonymous(), Level::Local, || {
             CheckSignUpNames::new(user.to_owned(), None)
@@ -225,7 +288,11 @@ async fn check_available(call: &Call<'_>, user: &str) -> Result<(), Error> {
 pub(super) async fn whoami(call: &Call<'_>) -> Reply {
     let read = call.read(false, |state| Ok((state.user_id(state.me())?, state.device_id.clone())));
     let (user_id, device_id) = read.await?;
-    reply(json!({ "user_id": user_id, "device_id": device_id, "is_guest": false }))
+    let mut body = json!({ "user_id": user_id, "is_guest": false });
+    if !device_id.is_empty() {
+        body["device_id"] = device_id.into();
+    }
+    reply(body)
 }
 
 pub(super) async fn logout(call: &Call<'_>) -> Reply {
@@ -241,35 +308,19 @@ pub(super) async fn logout(call: &Call<'_>) -> Reply {
     }
 }
 
+/// Deletes all of the caller's devices, and ends the sessions of `/v1` too.
 pub(super) async fn logout_all(call: &Call<'_>) -> Reply {
-    end_other_sessions(call, call.context()?.caller, |_| true).await?;
-    logout(call).await
-}
-
-/// Ends the caller's other sessions whose device label `is_ended` accepts.
-async fn end_other_sessions(
-    call: &Call<'_>,
-    caller: Caller,
-    is_ended: impl Fn(&Option<String>) -> bool,
-) -> Result<(), Error> {
-    let context = || Context {
-        caller: caller.clone(),
-        is_anonymous: false,
-        ..call.anonymous()
-    };
-    let mut sessions = call
-        .query(context(), Level::Linearizable, || ListSessions { user: None })
-        .await?;
-    sessions.retain(|session| !session.current && is_ended(&session.device));
-    for session in sessions {
-        let end = EndOneSession {
-            user: None,
-            session: session.session,
-        };
-        match call.write_in(context(), end).await {
+    let others = call.read(false, |state| {
+        let ids = state.devices()?.into_iter().map(|device| device.id);
+        Ok(ids.filter(|id| *id != state.device_id).collect())
+    });
+    call.write(EditDevices::Delete(others.await?)).await?;
+    let sessions = call.query(call.context()?, Level::Linearizable, || ListSessions { user: None });
+    for Session { session, .. } in sessions.await?.into_iter().filter(|session| !session.current) {
+        match call.write(EndOneSession { user: None, session }).await {
             Err(error) if error.refusal != Some(Code::NotFound) => return Err(error),
             _ => {}
         }
     }
-    Ok(())
+    logout(call).await
 }

@@ -1,38 +1,48 @@
 //! Builds a sync's response from one state: which rooms appear in which section, and the global account data.
 
 use std::collections::BTreeMap;
-use std::io;
 
-use quorate_state_machine::matrix::{Event, Hint, Membership, Point, PutAccountData, Snapshot, ids};
-use quorate_state_machine::{Fatal, Revision, RoomId};
+use quorate_service::Service;
+use quorate_state_machine::matrix::{Membership, Point, PutAccountData, Snapshot, ids};
+use quorate_state_machine::{Fatal, Revision};
 use serde::Serialize;
+use serde_json::Value;
 
-use super::account_data::{self, DIRECT, PUSH_RULES};
+use super::devices::{self, Keys, MESSAGES_MAX, ToDeviceEvent};
+use super::long_poll::Changes;
 use super::room::{Events, RoomReader, RoomSection};
-use crate::events::{Ignored, PlainEvent, Raw, raw};
-use crate::filter::{EVENTS_MAX, Filter};
+use super::size::Size;
+use super::{account_data, presence};
+use crate::events::{Ignored, PlainEvent, StrippedEvent};
+use crate::filter::Filter;
+use crate::push::rules::PushRules;
+use crate::tokens::{PresenceMark, SyncToken};
 
 /// A sync for more rooms than this counts as a long read.
 const QUICK_ROOMS_MAX: usize = 4;
-/// Once a response has this size, each further room gets only its last event. The client pages for the others.
-const FULL_TIMELINES_BYTES_MAX: usize = 16 << 20;
-/// A response that grows beyond this size is abandoned.
-const RESPONSE_BYTES_MAX: usize = 64 << 20;
 
 pub(super) struct Query<'a> {
+    pub(super) service: &'a Service,
     pub(super) server_name: &'a str,
     /// `None` for an initial sync.
     pub(super) since: Option<Revision>,
-    pub(super) hint: Option<Hint>,
-    /// The rooms whose typists have changed, with their names.
-    pub(super) typists: BTreeMap<RoomId, Vec<String>>,
+    /// The revision up to which the device has its to-device messages.
+    pub(super) received: Revision,
+    /// The token's mark, and the time if the presence is due.
+    pub(super) presence: (PresenceMark, Option<u64>),
+    pub(super) changes: &'a Changes,
     pub(super) filter: &'a Filter,
     pub(super) full_state: bool,
 }
 
 impl Query<'_> {
     pub(super) fn is_long(&self) -> bool {
-        self.full_state || self.hint.as_ref().is_none_or(|hint| hint.rooms.len() > QUICK_ROOMS_MAX)
+        let has_many_rooms = self
+            .changes
+            .hint
+            .as_ref()
+            .is_none_or(|hint| hint.rooms.len() > QUICK_ROOMS_MAX);
+        self.full_state || has_many_rooms || self.presence.1.is_some()
     }
 
     /// Returns the first point that the client has not seen.
@@ -46,6 +56,10 @@ pub(super) struct SyncResponse {
     pub(super) next_batch: String,
     pub(super) account_data: Events<PlainEvent>,
     pub(super) rooms: Rooms,
+    presence: Events<Value>,
+    to_device: Events<ToDeviceEvent>,
+    #[serde(flatten)]
+    keys: Keys,
 }
 
 #[derive(Default, Serialize)]
@@ -60,69 +74,32 @@ struct InvitedRoom {
     invite_state: Events<StrippedEvent>,
 }
 
-#[derive(Serialize)]
-struct StrippedEvent {
-    #[serde(rename = "type")]
-    kind: String,
-    state_key: String,
-    sender: String,
-    content: Raw,
-}
-
-impl StrippedEvent {
-    fn new(event: Event) -> Result<Self, Fatal> {
-        Ok(Self {
-            kind: event.kind,
-            state_key: event.state_key.unwrap_or_default(),
-            sender: event.sender,
-            content: raw(event.content)?,
-        })
-    }
-}
-
 impl SyncResponse {
     pub(super) fn is_empty(&self) -> bool {
         let Rooms { join, invite, leave } = &self.rooms;
-        self.account_data.events.is_empty() && join.is_empty() && invite.is_empty() && leave.is_empty()
+        let events = self.account_data.events.len() + self.presence.events.len() + self.to_device.events.len();
+        events + join.len() + invite.len() + leave.len() == 0 && self.keys.device_lists.is_empty()
     }
 }
 
-/// Counts the bytes that values have as JSON.
-#[derive(Default)]
-struct Size(usize);
-
-impl Size {
-    fn count<T: Serialize>(&mut self, value: T) -> T {
-        serde_json::to_writer(&mut *self, &value).expect("a section has only strings as keys");
-        value
-    }
-}
-
-impl io::Write for Size {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0 += bytes.len();
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-}
-
-/// Returns `None` if the response is too large.
-pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<Option<SyncResponse>, Fatal> {
+/// Returns the response and its token, or `None` if the response is too large.
+pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<Option<(SyncResponse, SyncToken)>, Fatal> {
     let (since, start, filter) = (query.since.unwrap_or_default(), query.start(), query.filter);
     let is_complete = query.since.is_none() || query.full_state;
     let mut rooms = match is_complete {
         true => state.changed_rooms(Revision(0), None)?,
-        false => state.changed_rooms(since, query.hint.as_ref())?,
+        false => state.changed_rooms(since, query.changes.hint.as_ref())?,
     };
-    rooms.extend(query.typists.keys());
+    let mut response = SyncResponse {
+        keys: Keys::read(state, query.since, &rooms)?,
+        ..SyncResponse::default()
+    };
+    rooms.extend(query.changes.typists.keys());
     let has_global_data = rooms.remove(&PutAccountData::GLOBAL);
-    let (mut response, ignored) = (SyncResponse::default(), Ignored::read(state)?);
+    let (ignored, rules) = (Ignored::read(state)?, PushRules::read(state)?);
     let (mut has_new_direct_room, mut size) = (false, Size::default());
     for room in rooms {
-        if size.0 > RESPONSE_BYTES_MAX {
+        if size.is_exceeded() {
             return Ok(None);
         }
         let id = ids::room_id(room, query.server_name);
@@ -136,11 +113,8 @@ pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<Option<Sy
             room,
             id: &id,
             own,
-            events_max: if size.0 > FULL_TIMELINES_BYTES_MAX {
-                1
-            } else {
-                EVENTS_MAX
-            },
+            rules: &rules,
+            events_max: size.events_max(),
         };
         match own.membership {
             _ if !filter.room.wants_room(&id) => {}
@@ -151,7 +125,7 @@ pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<Option<Sy
             Membership::Invite if is_new || is_complete => {
                 let events = state.invite_state(room, &own)?;
                 if events.last().is_some_and(|invitation| !ignored.has(&invitation.sender)) {
-                    let events = events.into_iter().map(StrippedEvent::new).collect::<Result<_, _>>()?;
+                    let events = StrippedEvent::all(events)?;
                     response.rooms.invite.insert(
                         id,
                         InvitedRoom {
@@ -174,23 +148,22 @@ pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<Option<Sy
         }
     }
 
-    let mut items = BTreeMap::new();
-    if has_global_data {
-        items.extend(state.account_data(PutAccountData::GLOBAL, since)?);
+    if has_global_data || has_new_direct_room {
+        let items = account_data::global(state, query.server_name, query.since, has_new_direct_room)?.into_iter();
+        response.account_data.events = items
+            .filter(|item| filter.account_data.wants_type(&item.kind))
+            .collect();
     }
-    for (kind, is_due) in [
-        (DIRECT, has_new_direct_room || items.contains_key(DIRECT)),
-        (PUSH_RULES, query.since.is_none()),
-    ] {
-        if is_due && let Some(content) = account_data::item(state, query.server_name, PutAccountData::GLOBAL, kind)? {
-            items.insert(kind.to_owned(), content);
-        }
+    let mut token = SyncToken::new(state.position);
+    (token.typing, token.presence) = (query.changes.typing.clone(), query.presence.0);
+    (response.to_device.events, token.received) = devices::messages(state, query.received, MESSAGES_MAX)?;
+    if let (mark, Some(at_s)) = query.presence {
+        (response.presence.events, token.presence) =
+            presence::changes(query.service, state, query.server_name, (mark, at_s))?;
+        response
+            .presence
+            .events
+            .retain(|_| filter.presence.wants_type("m.presence"));
     }
-    for (kind, content) in items
-        .into_iter()
-        .filter(|(kind, _)| filter.account_data.wants_type(kind))
-    {
-        response.account_data.events.push(PlainEvent::new(&kind, content)?);
-    }
-    Ok(Some(response))
+    Ok(Some((response, token)))
 }

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use super::response::Query;
 use crate::events::{ClientEvent, Ignored, PlainEvent, content_of, members_of_senders};
+use crate::push::rules::PushRules;
 use crate::tokens::PageToken;
 
 const TIMELINE_EVENTS_DEFAULT: usize = 10;
@@ -51,6 +52,7 @@ pub(super) struct RoomReader<'a> {
     pub(super) state: &'a Snapshot<'a>,
     pub(super) query: &'a Query<'a>,
     pub(super) ignored: &'a Ignored,
+    pub(super) rules: &'a PushRules,
     pub(super) room: RoomId,
     pub(super) id: &'a str,
     pub(super) own: OwnMembership,
@@ -93,6 +95,7 @@ impl RoomReader<'_> {
         }
         section.counts.insert("summary", summary);
         for count in room.unread(self.query.filter.room.timeline.unread_thread_notifications)? {
+            let count = self.rules.apply_to(self.id, count);
             let numbers = json!({ "notification_count": count.messages, "highlight_count": count.mentions });
             match count.thread {
                 None => *section.counts.entry("unread_notifications").or_default() = numbers,
@@ -219,56 +222,70 @@ impl RoomReader<'_> {
 
     /// Returns the room's summary, and the member events of its heroes.
     fn summary(&self, room: &RoomView<'_>) -> Result<(Value, Vec<Event>), Fatal> {
-        let (joined, invited) = room.member_counts();
+        let ((joined, invited), heroes) = (room.member_counts()?, heroes(self.state, room)?);
         let mut summary = json!({ "m.joined_member_count": joined, "m.invited_member_count": invited });
-        for (kind, field) in [(NAME, "name"), (CANONICAL_ALIAS, "alias")] {
-            let content = room
-                .state_event(kind, "", Point::END)?
-                .map(|event| content_of(&event))
-                .unwrap_or_default();
-            if content[field].as_str().is_some_and(|name| !name.is_empty()) {
-                return Ok((summary, Vec::new()));
-            }
+        if let Some(heroes) = &heroes {
+            summary["m.heroes"] = heroes.iter().filter_map(|event| event.state_key.clone()).collect();
         }
-        let own_id = self.state.user_id(self.state.me())?;
-        let mut others = room.state(StateScope::Members(HERO_CANDIDATES_MAX), Point::END)?;
-        others.retain(|event| event.kind == MEMBER && event.state_key.as_ref() != Some(&own_id));
-        others.sort_by_key(|event| event.id.point);
-        let is_present = |event: &Event| matches!(content_of(event)["membership"].as_str(), Some("join" | "invite"));
-        let (present, former): (Vec<_>, _) = others.into_iter().partition(is_present);
-        let mut heroes = if present.is_empty() { former } else { present };
-        heroes.truncate(HEROES_MAX);
-        summary["m.heroes"] = heroes.iter().filter_map(|event| event.state_key.clone()).collect();
-        Ok((summary, heroes))
+        Ok((summary, heroes.unwrap_or_default()))
     }
 
     fn ephemeral(&self, room: &RoomView<'_>) -> Result<Vec<PlainEvent>, Fatal> {
-        let mut events = Vec::new();
-        if let Some(names) = self.query.typists.get(&self.room) {
-            let ids = names
-                .iter()
-                .filter_map(|name| self.state.user_id_of_name(name).transpose());
-            let ids: Vec<String> = ids.collect::<Result<_, _>>()?;
-            events.push(PlainEvent::new("m.typing", json!({ "user_ids": ids }).to_string())?);
-        }
-        // One event can hold only one receipt of a user for a type and an event, so each thread gets its own.
-        let mut by_thread: BTreeMap<Option<String>, Value> = BTreeMap::new();
-        for (user_id, receipt) in room.receipts(self.since())? {
-            let (event, mut data) = (
-                EventId::new(self.room, receipt.event).to_string(),
-                json!({ "ts": receipt.at_ms }),
-            );
-            if let Some(thread) = &receipt.thread {
-                data["thread_id"] = thread.as_str().into();
-            }
-            let kind = if receipt.is_private { "m.read.private" } else { "m.read" };
-            by_thread.entry(receipt.thread).or_default()[event][kind][user_id] = data;
-        }
-        for content in by_thread.into_values() {
-            events.push(PlainEvent::new("m.receipt", content.to_string())?);
-        }
+        let typists = self.query.changes.typists.get(&self.room);
+        let mut events = Vec::from_iter(typists.map(|names| typing(self.state, names)).transpose()?);
+        events.extend(receipts(room, self.since(), true)?);
         let filter = &self.query.filter.room.ephemeral;
         events.retain(|event| filter.wants_type(&event.kind) && filter.wants_room(self.id));
         Ok(events)
     }
+}
+
+/// Returns the member events by which a client names the room, or `None` if the room has a name.
+pub(super) fn heroes(state: &Snapshot<'_>, room: &RoomView<'_>) -> Result<Option<Vec<Event>>, Fatal> {
+    for (kind, field) in [(NAME, "name"), (CANONICAL_ALIAS, "alias")] {
+        let content = room
+            .state_event(kind, "", Point::END)?
+            .as_ref()
+            .map(content_of)
+            .unwrap_or_default();
+        if content[field].as_str().is_some_and(|name| !name.is_empty()) {
+            return Ok(None);
+        }
+    }
+    let own_id = state.user_id(state.me())?;
+    let mut others = room.state(StateScope::Members(HERO_CANDIDATES_MAX), Point::END)?;
+    others.retain(|event| event.kind == MEMBER && event.state_key.as_ref() != Some(&own_id));
+    others.sort_by_key(|event| event.id.point);
+    let is_present = |event: &Event| matches!(content_of(event)["membership"].as_str(), Some("join" | "invite"));
+    let (present, former): (Vec<_>, _) = others.into_iter().partition(is_present);
+    let mut heroes = if present.is_empty() { former } else { present };
+    heroes.truncate(HEROES_MAX);
+    Ok(Some(heroes))
+}
+
+pub(super) fn typing(state: &Snapshot<'_>, names: &[String]) -> Result<PlainEvent, Fatal> {
+    let ids = names.iter().filter_map(|name| state.user_id_of_name(name).transpose());
+    let ids: Vec<String> = ids.collect::<Result<_, _>>()?;
+    PlainEvent::new("m.typing", json!({ "user_ids": ids }).to_string())
+}
+
+/// Returns the receipts after `since`. An event can hold only one receipt of a user for a type and an event. So each thread
+/// gets its own event, unless the client takes only one.
+pub(super) fn receipts(room: &RoomView<'_>, since: Revision, by_thread: bool) -> Result<Vec<PlainEvent>, Fatal> {
+    let mut contents: BTreeMap<Option<String>, Value> = BTreeMap::new();
+    for (user_id, receipt) in room.receipts(since)? {
+        let (event, mut data) = (
+            EventId::new(room.id, receipt.event).to_string(),
+            json!({ "ts": receipt.at_ms }),
+        );
+        if let Some(thread) = &receipt.thread {
+            data["thread_id"] = thread.as_str().into();
+        }
+        let kind = if receipt.is_private { "m.read.private" } else { "m.read" };
+        contents.entry(receipt.thread.filter(|_| by_thread)).or_default()[event][kind][user_id] = data;
+    }
+    contents
+        .into_values()
+        .map(|content| PlainEvent::new("m.receipt", content.to_string()))
+        .collect()
 }

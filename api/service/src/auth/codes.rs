@@ -89,6 +89,19 @@ pub async fn add(
     Ok(service.write(context, terms, command.into()).await?.with(codes))
 }
 
+/// Splits what a user with a second factor has typed into one field: the password, a space, and a code.
+pub(super) fn split<'a>(typed: &'a str, credentials: Option<&Credentials>) -> (&'a str, Option<&'a str>) {
+    let is_code = |code: String| match code.len() {
+        DIGITS => code.bytes().all(|byte| byte.is_ascii_digit()),
+        length => length == 2 * RECOVERY_BYTES && code.bytes().all(|byte| byte.is_ascii_hexdigit()),
+    };
+    let has_factor = credentials.is_some_and(|credentials| credentials.factors.is_some());
+    match typed.rsplit_once(' ') {
+        Some((password, code)) if has_factor && is_code(normalize(code)) => (password, Some(code)),
+        _ => (typed, None),
+    }
+}
+
 /// Turns a typed code into a proof, which the state machine still has to accept. The caller has shown the user's password
 /// or has the user's session.
 pub(super) async fn verify(

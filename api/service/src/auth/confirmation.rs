@@ -46,6 +46,27 @@ pub async fn confirm(
     confirmed.await.map_err(as_forbidden)
 }
 
+/// Like [`confirm`], for a client that has only a field for the password. A user with a second factor adds a space and a
+/// code. Returns the hash that the password matched.
+pub async fn confirm_typed(
+    service: &Service,
+    context: &Context<'_>,
+    terms: WriteTerms,
+    typed: &str,
+) -> Result<String, Error> {
+    let (action, own) = (AuditAction::ConfirmSession, own_credentials(service, context).await?);
+    let (password, code) = codes::split(typed, Some(&own));
+    let confirmed = async {
+        let (_, hash) = sign_in::check_password(service, context, action, &own.user, password.to_owned()).await?;
+        let command = match code {
+            Some(code) => ConfirmSession::Factor(codes::verify(service, context, action, &own, code).await?),
+            None => ConfirmSession::Password(hash.clone()),
+        };
+        service.write(context, terms, command.into()).await.map(|_| hash)
+    };
+    confirmed.await.map_err(as_forbidden)
+}
+
 /// Changes the caller's password if the old one is right.
 pub async fn change_password(
     service: &Service,

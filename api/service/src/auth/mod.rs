@@ -6,6 +6,7 @@ pub mod codes;
 pub mod confirmation;
 pub mod issuers;
 pub(crate) mod key_use;
+pub mod namespaces;
 pub mod oidc;
 pub mod origins;
 pub mod passkeys;

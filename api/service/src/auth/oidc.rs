@@ -22,9 +22,9 @@ use oauth2::{
     EndpointSet, ExtraTokenFields, HttpRequest, HttpResponse, PkceCodeChallenge, PkceCodeVerifier, RedirectUrl,
     RequestTokenError, Scope, StandardRevocableToken, StandardTokenResponse, TokenResponse, TokenUrl,
 };
-use quorate_state_machine::Code;
-use quorate_state_machine::accounts::issuers::SignInWithIssuer;
+use quorate_state_machine::accounts::issuers::{ConfirmWithIssuer, SignInWithIssuer};
 use quorate_state_machine::feeds::audit::AuditAction;
+use quorate_state_machine::{Code, Revision};
 use reqwest::Url;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -218,6 +218,20 @@ pub async fn with_ticket(
     (command.device, command.flow) = (device, Some(token::hash(&nonce)));
     let committed = service.write(context, terms, command.into()).await?;
     Ok((token, committed.into_typed::<SignInWithIssuer>()?))
+}
+
+/// Confirms the session with this number, if it belongs to the ticket's person.
+pub async fn confirm(
+    service: &Service,
+    context: &Context<'_>,
+    terms: WriteTerms,
+    ticket: &str,
+    session: Revision,
+) -> Result<(), Error> {
+    let opened = Sealer::of(service, context).await?.open(ticket, SystemTime::now());
+    let (nonce, person) = accept(&service.issuers, opened, None).map_err(Error::unauthenticated)?;
+    let command = ConfirmWithIssuer::new(person.identity(), session, token::hash(&nonce));
+    service.write(context, terms, command.into()).await.map(drop)
 }
 
 /// Returns a ticket's nonce and person.

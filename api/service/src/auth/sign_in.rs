@@ -32,6 +32,17 @@ pub struct Typed {
     pub code: Option<String>,
 }
 
+/// Splits what a user has typed into a client that has no field for the code of a second factor.
+pub async fn split_code(service: &Service, context: &Context<'_>, user: String, typed: String) -> Result<Typed, Error> {
+    // If this node has not learnt of a new factor yet, the sign-in is refused.
+    let credentials = service
+        .query_as_root(context, GetCredentials::Name(user.clone()), Level::Present)
+        .await?;
+    let (password, code) = codes::split(&typed, credentials.as_ref());
+    let (password, code) = (password.to_owned(), code.map(str::to_owned));
+    Ok(Typed { user, password, code })
+}
+
 /// Starts a session.
 pub async fn with_password(
     service: &Service,

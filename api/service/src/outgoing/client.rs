@@ -77,8 +77,9 @@ impl Client {
         Self::Tunnelled(Box::new(client))
     }
 
-    pub(super) async fn post(
+    pub(super) async fn send(
         &self,
+        method: Method,
         url: Url,
         mut headers: HeaderMap,
         body: Vec<u8>,
@@ -95,12 +96,12 @@ impl Client {
         headers.insert(header::USER_AGENT, HeaderValue::from_static(USER_AGENT));
         let response = match self {
             Self::Direct(client) | Self::Proxied(client) => {
-                let sent = client.post(url).headers(headers).body(body).send().await;
+                let sent = client.request(method, url).headers(headers).body(body).send().await;
                 sent.map_err(send_error)
             }
             Self::Tunnelled(client) => {
                 let mut request = Request::new(Body::from(body));
-                *request.method_mut() = Method::POST;
+                *request.method_mut() = method;
                 *request.uri_mut() = url.as_str().parse().map_err(not_sent)?;
                 *request.headers_mut() = headers;
                 match timeout(TIMEOUT, client.request(request)).await {

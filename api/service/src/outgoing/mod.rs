@@ -14,7 +14,7 @@ pub mod signature;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use http::{HeaderMap, StatusCode, header};
+use http::{HeaderMap, Method, StatusCode, header};
 use ipnet::IpNet;
 use jiff::Timestamp;
 use jiff::fmt::rfc2822::DateTimeParser;
@@ -117,7 +117,8 @@ impl Outgoing {
         let reserved = tokio::time::timeout(PERMIT_TIMEOUT, self.reserve(url)).await;
         let reserved = reserved
             .map_err(|_| SendError::NotSent("the node has too many outgoing requests in progress".to_owned()))?;
-        self.exchange(reserved?, headers, body, Read::Refusal).await
+        self.exchange(reserved?, Method::POST, headers, body, Read::Refusal)
+            .await
     }
 
     /// Waits for a connection permit, without a time limit.
@@ -134,25 +135,30 @@ impl Outgoing {
         headers: HeaderMap,
         body: Vec<u8>,
     ) -> Result<ResponseHead, SendError> {
-        Ok(self.exchange(reserved, headers, body, Read::Nothing).await?.0)
+        Ok(self
+            .exchange(reserved, Method::POST, headers, body, Read::Nothing)
+            .await?
+            .0)
     }
 
-    /// Sends a `POST` request once, and also returns the response's body, which may have `bytes_max` bytes. The caller
-    /// must apply a time-out.
-    pub(crate) async fn ask(
+    /// Sends a request once, and also returns the response's body, which may have `bytes_max` bytes. It waits for a
+    /// connection permit without a time limit.
+    pub async fn request(
         &self,
+        method: Method,
         url: &str,
         headers: HeaderMap,
         body: Vec<u8>,
         bytes_max: usize,
     ) -> Result<(ResponseHead, Vec<u8>), SendError> {
-        self.exchange(self.reserve(url).await?, headers, body, Read::All { bytes_max })
+        self.exchange(self.reserve(url).await?, method, headers, body, Read::All { bytes_max })
             .await
     }
 
     async fn exchange(
         &self,
         Reserved { url, permit }: Reserved<'_>,
+        method: Method,
         headers: HeaderMap,
         body: Vec<u8>,
         read: Read,
@@ -163,7 +169,7 @@ impl Outgoing {
             None => Client::new(&url, self.proxy.as_ref(), &self.resolver, tls_config(trust))?,
         };
         // The future is boxed, so that those of the many requests that wait for a permit stay small.
-        let mut answer = Box::pin(client.post(url, headers, body, &self.resolver)).await?;
+        let mut answer = Box::pin(client.send(method, url, headers, body, &self.resolver)).await?;
         let mut body = Vec::new();
         match read {
             Read::All { bytes_max } => read_body(&mut answer, &mut body, bytes_max).await?,

@@ -24,16 +24,16 @@ use crate::replica::Level;
 
 /// The time limit for starting an attempt to deliver a notification that is not in the outbox. It counts from when this
 /// node claimed the notification, that is, reserved it so that no other node sends it.
-const GIVE_UP_AFTER: Duration = Duration::from_secs(300);
+pub(super) const GIVE_UP_AFTER: Duration = Duration::from_secs(300);
 /// The delay before the second attempt. It doubles with each further attempt, up to `BACKOFF_MAX`.
-const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
-const BACKOFF_MAX: Duration = Duration::from_secs(128);
+pub(super) const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
+pub(super) const BACKOFF_MAX: Duration = Duration::from_secs(128);
 /// After this many attempts with an unknown outcome, a notification lets its device's later ones pass. Otherwise
 /// one notification on which the endpoint always fails would hold up all later ones until they expire.
 const UNKNOWN_IN_ORDER_MAX: u32 = 3;
 /// The age after which a notification is read from the state again before it is sent. In the meantime the user may have
 /// read the message, the message may have been redacted, or the device may have signed out.
-const FRESH_FOR: Duration = Duration::from_millis(500);
+pub(super) const FRESH_FOR: Duration = Duration::from_millis(500);
 /// If a push notification has been queued for this long, the sender asks all nodes again whether the user has already
 /// received the message through an open event feed. The sender also asks before each retry.
 const LATE_AFTER: Duration = Duration::from_secs(10);

@@ -8,6 +8,7 @@ mod answer;
 mod delivery;
 mod failures;
 pub mod feeds;
+pub mod gateway;
 pub(crate) mod outbox;
 mod queues;
 pub mod quiet;

@@ -1,5 +1,6 @@
 //! Routes for operators: the cluster, its nodes, backups, health checks and metrics.
 
+mod app_services;
 mod backup;
 mod disk_erasure;
 mod file_store;
@@ -13,6 +14,7 @@ use super::Table;
 
 pub(super) fn routes(mut table: Table) -> Table {
     table = matrix::routes(table);
+    table = app_services::routes(table);
     table = status::routes(table);
     table = nodes::routes(table);
     table = disk_erasure::routes(table);

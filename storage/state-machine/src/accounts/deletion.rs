@@ -23,6 +23,7 @@ use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::ids::UserId;
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
+use crate::matrix::devices;
 use crate::moderation::{former_accounts, suspensions};
 use crate::names;
 use crate::policy::look_alikes;
@@ -151,6 +152,7 @@ pub(super) fn remove_account<V: View>(context: &mut Context<'_, V>, user: UserId
     }
     push::remove_of_user(context, user)?;
     sessions::end_all(context, user, KeepSession::None)?;
+    devices::user_deleted(context, user)?;
     files::change_avatar(context, row.avatar.0.as_deref(), None)?;
     invitations::delete_for_user(context, user)?;
     identities::delete_for_user(context, user)?;

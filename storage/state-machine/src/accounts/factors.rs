@@ -326,7 +326,7 @@ pub(super) fn after_new_password<V: View>(
     Ok(())
 }
 
-pub(super) fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Option<FactorsRow>, Fatal> {
+pub(crate) fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Option<FactorsRow>, Fatal> {
     read.row(at::Factors { user })
 }
 

@@ -5,11 +5,12 @@
 
 use bincode::{Decode, Encode};
 
+use crate::accounts::confirmation::CONFIRMED_MS;
 use crate::accounts::identities::{self, Identity};
 use crate::accounts::one_time::{self, check_root};
 use crate::accounts::sessions::{self, NewSession, SessionTerms};
 use crate::accounts::users::{self, NewUser, UpdateUser};
-use crate::engine::apply::{Applied, CommandProperties, Context, Rules, SessionCreated};
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules, SessionCreated};
 use crate::engine::codec::Since;
 use crate::engine::command::Patch;
 use crate::engine::keys::at;
@@ -20,7 +21,7 @@ use crate::engine::version::SIGN_IN_METHODS;
 use crate::engine::view::View;
 use crate::entity::UserRole;
 use crate::fields;
-use crate::ids::TokenHash;
+use crate::ids::{Revision, TokenHash};
 use crate::limits::USER_IDENTITIES_MAX;
 use crate::moderation::suspensions;
 use crate::policy::{self, look_alikes};
@@ -165,6 +166,53 @@ impl Rules for SignInWithIssuer {
         let mut session = NewSession::new(self.token, self.device, self.ttl_ms);
         set_terms(&mut session.terms);
         sessions::begin(context, user, session)
+    }
+}
+
+/// Confirms a session of the user who has an identity (see [`crate::accounts::confirmation`]). Root only: the node
+/// proposes it after the user has signed in at the issuer again.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct ConfirmWithIssuer {
+    pub identity: Identity,
+    pub session: Revision,
+    /// The hash of the flow, which works once.
+    pub flow: TokenHash,
+}
+
+impl ConfirmWithIssuer {
+    pub fn new(identity: Identity, session: Revision, flow: TokenHash) -> Self {
+        Self {
+            identity,
+            session,
+            flow,
+        }
+    }
+}
+
+impl Rules for ConfirmWithIssuer {
+    const PROPERTIES: CommandProperties = SignInWithIssuer::PROPERTIES;
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        self.identity.check()
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        check_root(&context.caller)?;
+        one_time::use_once(context, self.flow)?;
+        let user = identities::owner(context, &self.identity)?
+            .ok_or(Refusal::OtherIdentity)?
+            .id;
+        let session = context.read().row(at::UserSession {
+            user,
+            began: self.session,
+        })?;
+        let (token, until_ms) = (
+            session.ok_or(Refusal::OtherIdentity)?.token,
+            context.now_ms() + CONFIRMED_MS,
+        );
+        sessions::change(context, token, |terms| terms.confirmed_until_ms = until_ms)?;
+        Ok(Applied::new(Changed))
     }
 }
 

@@ -100,7 +100,7 @@ impl Rules for SignInWithFactor {
         };
         accept(context, user.id, &self.proof, self.password_hash.is_none())?;
         let mut session = NewSession::new(self.token, self.device, self.ttl_ms);
-        session.terms.is_verified = true;
+        (session.terms.is_verified, session.is_renewable) = (true, true);
         sessions::begin(context, user, session)
     }
 }

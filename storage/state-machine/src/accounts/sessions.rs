@@ -14,8 +14,8 @@ use bincode::{Decode, Encode};
 
 use self::lifecycle::end;
 pub(crate) use self::lifecycle::{
-    KeepSession, NEVER, NewSession, SessionTerms, begin, change, end_all, expire, own_terms, prolong, require_valid,
-    rows_of, time_out, wake_all,
+    KeepSession, NEVER, NewSession, SessionTerms, begin, change, end_all, expire, own_terms, prolong, renew,
+    require_valid, rows_of, time_out, wake_all,
 };
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::{confirmation, factors};
@@ -245,7 +245,9 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateSession) -> Resu
     if factors::of_user(&context.read(), user.id)?.is_some() {
         return Err(AccountRefusal::SecondFactorNeeded.into());
     }
-    begin(context, user, NewSession::new(token, device, ttl_ms))
+    let mut session = NewSession::new(token, device, ttl_ms);
+    session.is_renewable = true;
+    begin(context, user, session)
 }
 
 /// Returns the user if `password_hash` is still their current hash.

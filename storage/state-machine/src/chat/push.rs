@@ -20,8 +20,8 @@ pub use self::devices::{
     WebPushKeys,
 };
 pub(crate) use self::devices::{has_device_of_session, remove_of_session, remove_of_user};
-pub(crate) use self::due::mark_imported_reply;
 pub use self::due::{Due, DueRange, FindDue, GetNotices, ImportedReplyRow, Notification, Reason};
+pub(crate) use self::due::{is_notifiable, mark_imported_reply};
 pub use self::key::{GetPushKey, KeepPushKey, PushKey, PushKeyRow};
 pub use self::outbox::{
     ClaimIntoOutbox, ListOutbox, OUTBOX_BATCH_MAX, OUTBOX_TTL_MS, OutboxEntry, OutboxRow, OutboxSizeRow, SettleOutbox,

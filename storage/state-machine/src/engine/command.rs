@@ -10,7 +10,7 @@ use crate::accounts::confirmation::{ChangePassword, ConfirmSession};
 use crate::accounts::erasure::{ContinueErasure, EraseUser};
 use crate::accounts::factors::{AddFactor, RemoveFactor};
 use crate::accounts::identities::{LinkIdentity, ProlongSession, SignInAs, UnlinkIdentity};
-use crate::accounts::issuers::SignInWithIssuer;
+use crate::accounts::issuers::{ConfirmWithIssuer, SignInWithIssuer};
 use crate::accounts::one_time::KeepSignInKey;
 use crate::accounts::password_reset::{AllowPassword, SetPassword};
 use crate::accounts::proofs::{CountGuess, SignInWithFactor};
@@ -65,8 +65,10 @@ use crate::feeds::audit::{KeepAudit, NoteAudit};
 use crate::feeds::journal::{KeepPlace, TrimJournal};
 use crate::ids::{FencingToken, Revision, RunId, SpaceId, TokenHash};
 use crate::matrix::{
-    CreateMatrixRoom, EnableMatrix, EventId, ForgetRoom, KeepUpload, PublishRoom, PutAccountData, PutAlias,
-    PutReadMarkers, SendEvent,
+    AddServiceUser, AddSignatures, AdvanceAppService, ClaimKeys, ClaimedKeys, CreateMatrixRoom, EditDevices,
+    EditKeyBackup, EditPushRule, EditPusher, EnableMatrix, EventId, ForgetRoom, KeepUpload, KeyBackupState, NoteSync,
+    PublishRoom, PutAccountData, PutAlias, PutAppService, PutReadMarkers, PutSigningKeys, SendEvent, SendToDevices,
+    SentToDevices, UploadKeys,
 };
 use crate::moderation::bans::BanUser;
 use crate::moderation::bulk_redactions::{AdvanceRedactions, RedactAllOf};
@@ -140,7 +142,7 @@ pub struct Envelope {
 impl Envelope {
     pub fn encode(&self) -> Vec<u8> {
         let kind = match self.command {
-            Command::PutReceipts(_) | Command::PutReadMarkers(_) => Kind::PATIENT_ENVELOPE,
+            Command::PutReceipts(_) | Command::PutReadMarkers(_) | Command::NoteSync(_) => Kind::PATIENT_ENVELOPE,
             _ => Kind::ENVELOPE,
         };
         codec::encode_formed(kind, self)
@@ -451,4 +453,18 @@ commands! {
     PutAlias -> Changed, keyed;
     PublishRoom -> Changed, once;
     KeepUpload -> Changed, once;
+    EditDevices -> Changed, once;
+    NoteSync -> Changed, once;
+    UploadKeys -> Changed, once;
+    ClaimKeys -> ClaimedKeys, once;
+    PutSigningKeys -> Changed, once;
+    AddSignatures -> Changed, once;
+    SendToDevices -> SentToDevices, once;
+    EditKeyBackup -> KeyBackupState, once;
+    EditPushRule -> Changed, keyed;
+    EditPusher -> Changed, once;
+    PutAppService -> Changed, keyed;
+    AddServiceUser -> Changed, keyed;
+    AdvanceAppService -> Changed, once;
+    ConfirmWithIssuer -> Changed, once;
 }

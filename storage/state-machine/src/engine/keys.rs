@@ -53,7 +53,15 @@ use crate::feeds::changes::index::{KindBlockRow, KindIndexStartRow};
 use crate::feeds::private_events::PrivateEventRow;
 use crate::ids::{FencingToken, LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
 use crate::matrix::Point;
+use crate::matrix::app_services::{AppServicesRow, ServiceProgress as ServiceProgressRow};
+use crate::matrix::cross_signing::{SigningKeys as SigningKeysRow, UserSignatureRow};
+use crate::matrix::devices::{DeviceRow, DeviceTokenRow};
+use crate::matrix::key_backup::{BackupKeyRow, KeyBackupsRow};
+use crate::matrix::key_changes::KeyChangeRow;
+use crate::matrix::keys::{KeyCountsRow, OneTimeKeyRow, UploadedKeysRow};
+use crate::matrix::pushers::{PusherUsersRow, PushersRow};
 use crate::matrix::rows::*;
+use crate::matrix::to_device::{InboxSizeRow, ToDeviceRow};
 use crate::moderation::bans::BanRow;
 use crate::moderation::bulk_redactions::{PendingPurgeRow, PurgeRow};
 use crate::moderation::checks::CheckRow;
@@ -489,6 +497,38 @@ keys! {
     RoomAlias<'a> { room: RoomId, alias: &'a str } = 0xe0, RoomAliasRow = 197, Room;
     /// Marks a room that is in the Matrix directory.
     Published { room: RoomId } = 0xe1, PublishedRow = 198, Room;
+    /// A device of a Matrix client, by its id. The keys below name a device by the revision that created it.
+    MatrixDevice<'a> { user: UserId, device: &'a str } = 0xe2, DeviceRow = 148, User;
+    /// Maps the hash of a token to its device. The row outlives an expired session.
+    DeviceToken { token: TokenHash } = 0xe3, DeviceTokenRow = 149, Nothing;
+    /// A one-time key. `queue` is an index into the device's `KeyCounts`.
+    OneTimeKey { user: UserId, device: Revision, queue: u32, number: u64 } = 0xe4, OneTimeKeyRow = 150, User;
+    /// The numbers of a device's one-time keys.
+    KeyCounts { user: UserId, device: Revision } = 0xe5, KeyCountsRow = 151, User;
+    /// The one-time keys that a device has uploaded last.
+    UploadedKeys { user: UserId, device: Revision } = 0xe6, UploadedKeysRow = 152, User;
+    /// A message that waits for a device.
+    ToDevice { user: UserId, device: Revision, rev: Revision } = 0xe7, ToDeviceRow = 153, User;
+    /// The size of one sender's messages that wait for a device. Root stands for all senders.
+    InboxSize { user: UserId, device: Revision, sender: UserId } = 0xe8, InboxSizeRow = 154, User;
+    /// A user's cross-signing keys.
+    SigningKeys { user: UserId } = 0xe9, SigningKeysRow = 155, User;
+    /// The user's signature of another user's master key.
+    UserSignature { user: UserId, other: UserId } = 0xea, UserSignatureRow = 156, User;
+    /// The last change of a member's devices or keys.
+    KeyChange { room: RoomId, rev: Revision, user: UserId } = 0xeb, KeyChangeRow = 157, Room;
+    /// The versions of a user's key backup.
+    KeyBackups { user: UserId } = 0xec, KeyBackupsRow = 158, User;
+    /// A key in a backup. `name` holds the ids of its room and its session.
+    BackupKey<'a> { user: UserId, version: u64, name: &'a str } = 0xed, BackupKeyRow = 159, User;
+    /// A user's pushers.
+    Pushers { user: UserId } = 0xee, PushersRow = 137, Nothing;
+    /// The users who have a pusher for one phone, keyed by the hash of its app id and push key.
+    PusherUsers { hash: TokenHash } = 0xef, PusherUsersRow = 138, Nothing;
+    /// The application services.
+    AppServices {} = 0xf0, AppServicesRow = 139, Nothing;
+    /// How far an application service has got its events.
+    ServiceProgress<'a> { id: &'a str } = 0xf1, ServiceProgressRow = 199, Nothing;
 
     /// The changes that one log entry made, keyed by the entry's first revision.
     Journal { rev: Revision } = 0x60, JournalRow = 39, Nothing;

@@ -7,6 +7,7 @@
 //! - Sessions, keys and password reset tokens are deleted, because they may have been revoked or used after the backup.
 //!   So is the key of challenges and tickets.
 //! - Devices are deleted with their sessions. So no notification is sent twice, and a test copy notifies nobody.
+//! - Matrix devices stay, but lose their pushers, one-time keys and inboxes, which may have been used after the backup.
 //! - Locks are deleted, and requests that were waiting for one are recorded as refused.
 //! - Elections and services start empty; live programs return with their next heartbeat. Records keep the rest of their
 //!   ttl.
@@ -153,6 +154,12 @@ impl NewEpoch {
             KeyGroup::all::<at::OutboxSize>(),
             KeyGroup::all::<at::Eager>(),
             KeyGroup::all::<at::Notifier>(),
+            KeyGroup::all::<at::OneTimeKey>(),
+            KeyGroup::all::<at::KeyCounts>(),
+            KeyGroup::all::<at::ToDevice>(),
+            KeyGroup::all::<at::InboxSize>(),
+            KeyGroup::all::<at::Pushers>(),
+            KeyGroup::all::<at::PusherUsers>(),
             KeyGroup::all::<at::Lock>(),
             KeyGroup::all::<at::LockName>(),
             KeyGroup::all::<at::HomeWaiter>(),

@@ -14,7 +14,7 @@ use crate::feeds::journal::Touched;
 use crate::ids::RoomId;
 
 /// The maximum size of one item. The list of direct rooms is the largest that clients store.
-const ITEM_BYTES_MAX: usize = 256 << 10;
+pub(super) const ITEM_BYTES_MAX: usize = 256 << 10;
 /// The maximum size of all items of a user, which an initial sync reads at once. A larger write is refused.
 pub(super) const USER_DATA_BYTES_MAX: u64 = 4 << 20;
 /// What an item counts for beside its type and content.
@@ -75,9 +75,7 @@ impl Rules for PutAccountData {
                     Some(content) => tags.insert(tag, content::parse(&content)),
                     None => tags.remove(&tag),
                 };
-                let content = serde_json::json!({ "tags": tags }).to_string();
-                MatrixRefusal::AccountDataTooLarge.unless(content.len() <= ITEM_BYTES_MAX)?;
-                put(context, room, TAG, content)?;
+                put(context, room, TAG, serde_json::json!({ "tags": tags }).to_string())?;
             }
         }
         Ok(Applied::new(Changed))
@@ -101,7 +99,8 @@ pub(super) fn put<V: View>(
     let bytes = |content: &str| (ITEM_OVERHEAD_BYTES + kind.len() + content.len()) as u64;
     let mut account = context.read().require(at::MatrixUser { user })?;
     account.data_bytes = account.data_bytes.saturating_sub(before.as_deref().map_or(0, bytes)) + bytes(&content);
-    MatrixRefusal::AccountDataTooLarge.unless(account.data_bytes <= USER_DATA_BYTES_MAX)?;
+    MatrixRefusal::AccountDataTooLarge
+        .unless(content.len() <= ITEM_BYTES_MAX && account.data_bytes <= USER_DATA_BYTES_MAX)?;
     context.put(at::MatrixUser { user }, &account);
     context.put(at::AccountData { user, room, kind }, &AccountDataRow { content, rev });
     context.touch(Touched::AccountData { user, room });

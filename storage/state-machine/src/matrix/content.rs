@@ -24,12 +24,21 @@ pub(super) fn remove(content: &mut Value, keys: &[&str]) {
     }
 }
 
+/// Returns a field of an object. If it is missing or is no object, it becomes an empty one.
+pub(super) fn object_at<'a>(object: &'a mut Value, key: &str) -> &'a mut Value {
+    let field = &mut object[key];
+    if !field.is_object() {
+        *field = parse("{}");
+    }
+    field
+}
+
 /// Returns the items of a list that are strings.
 pub(super) fn strings(list: &Value) -> impl Iterator<Item = &str> {
     list.as_array().into_iter().flatten().filter_map(Value::as_str)
 }
 
-/// Checks a content's size and form. Only account data may have `fractions`.
+/// Checks a content's size and form. The events of rooms must not have `fractions`.
 pub(super) fn check(text: &str, bytes_max: usize, fractions: bool) -> Result<(), Rejection> {
     let bad = |detail: String| Rejection::new(Code::BadRequest, detail);
     if text.len() > bytes_max {

@@ -24,7 +24,7 @@ use crate::policy::{enforce, quota};
 /// The maximum number of state events and invitations of a new room.
 const FIRST_EVENTS_MAX: usize = 200;
 /// Begins the native name of a Matrix room. The room's number follows.
-const NAME_PREFIX: &str = "matrix:";
+pub(super) const NAME_PREFIX: &str = "matrix:";
 
 /// Refuses a user's native room that would look like a Matrix room.
 pub(crate) fn check_native_name<V: View>(context: &Context<'_, V>, name: &str) -> Result<(), Stop> {

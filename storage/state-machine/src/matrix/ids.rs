@@ -52,8 +52,13 @@ impl Point {
     }
 
     /// Returns the seq if this is the point of a message.
-    pub(super) fn seq(self) -> Option<Seq> {
+    pub fn seq(self) -> Option<Seq> {
         (self.index < OTHER_EVENTS).then_some(Seq(self.index / PARTS))
+    }
+
+    /// Returns whether this point of a message is that of its first event.
+    pub(super) fn is_first_part(self) -> bool {
+        self.index.is_multiple_of(PARTS)
     }
 
     pub fn parse(text: &str) -> Option<Self> {

@@ -67,7 +67,7 @@ pub(crate) fn room_changed<V: View>(
         return Ok(());
     };
     if before.title != after.title {
-        timeline.put_state(NAME, "", &json!({ "name": shown_name(after, is_native) }))?;
+        timeline.put_state(NAME, "", &json!({ "name": matrix_name(after, is_native) }))?;
     }
     if before.join != after.join {
         timeline.put_state(JOIN_RULES, "", &join_rules(after))?;
@@ -244,7 +244,7 @@ pub(crate) fn trim<V: View>(context: &mut Context<'_, V>, room: RoomId, before: 
 }
 
 /// An untitled native room shows its name. A room without a name is shown with the names of its members.
-fn shown_name(room: &RoomRow, is_native: bool) -> &str {
+fn matrix_name(room: &RoomRow, is_native: bool) -> &str {
     let untitled = if is_native && room.kind != RoomKind::Direct {
         &room.name
     } else {
@@ -268,6 +268,7 @@ fn publish_if_open<V: View>(context: &mut Context<'_, V>, room: RoomId, row: &Ro
 impl<V: View> Timeline<'_, '_, V> {
     /// Writes the state of a native room, without its members.
     pub(super) fn begin_native_room(&mut self, row: &RoomRow) -> Result<(), Fatal> {
+        self.row.is_native = true;
         users::assign(self.context, self.sender)?;
         let creator = users::id_of(&self.context.read(), self.sender)?;
         self.put_state(CREATE, "", &json!({ "creator": creator, "room_version": ROOM_VERSION }))?;
@@ -279,8 +280,8 @@ impl<V: View> Timeline<'_, '_, V> {
             "shared"
         };
         self.put_state(HISTORY_VISIBILITY, "", &json!({ "history_visibility": visibility }))?;
-        if !shown_name(row, true).is_empty() {
-            self.put_state(NAME, "", &json!({ "name": shown_name(row, true) }))?;
+        if !matrix_name(row, true).is_empty() {
+            self.put_state(NAME, "", &json!({ "name": matrix_name(row, true) }))?;
         }
         if !pins::pins(&self.context.read(), self.room)?.is_empty() {
             self.mirror_pins()?;
@@ -296,12 +297,7 @@ impl<V: View> Timeline<'_, '_, V> {
         let Some(account) = read.row(at::User { user })? else {
             return Ok(());
         };
-        let is_matrix = read
-            .require(at::RoomName {
-                name: &read.room(room)?.name,
-            })?
-            .is_matrix
-            .0;
+        let is_matrix = !self.row.is_native;
         let role = read.member(room, user, &account.name)?.map(|member| member.role);
         let ban = read.row(at::Ban { room, user })?;
         let ban = ban.filter(|ban| ban.expires_ms.is_none_or(|end| end > self.context.now_ms()));

@@ -1,8 +1,12 @@
 //! Reading for the Matrix API. A request needs many kinds of rows from one state, so there is one query,
 //! [`ReadMatrix`], which passes a [`Snapshot`] to a function. Every method of the snapshot checks the caller's rights.
 
+mod activity;
 mod changes;
+mod device_lists;
+mod devices;
 mod events;
+mod preview;
 mod relations;
 mod room;
 mod state;
@@ -13,16 +17,19 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+pub use self::activity::{Activity, ActivityPage};
 pub use self::changes::{Change, FollowChanges, Hint};
+pub use self::device_lists::DeviceLists;
+pub use self::devices::{Device, DeviceState, Inbox, SignInMethods, ToDeviceMessage, UserKeys};
 pub use self::events::{Event, EventPage};
 pub use self::room::{OwnMembership, RoomView};
 pub use self::state::StateScope;
 pub use self::unread::UnreadCount;
-use super::kinds::{AVATAR, CANONICAL_ALIAS, CREATE, GUEST_ACCESS, JOIN_RULES, NAME, TOPIC};
+use super::kinds::{AVATAR, CANONICAL_ALIAS, CREATE, ENCRYPTION, GUEST_ACCESS, JOIN_RULES, NAME, TOPIC};
 use super::refusal::MatrixRefusal;
 use super::rows::{AccountDataRow, MatrixMemberRow, Membership, PublishedRow, scan_group};
 use super::timeline::state_content;
-use super::{directory, send, users};
+use super::{directory, users};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
@@ -75,7 +82,7 @@ impl<T: Send, F: Fn(&Snapshot<'_>) -> Result<T, Stop> + Send> TypedQuery for Rea
                 space: read.space,
             },
             position: Position::after(system.epoch, read.space, system.revision),
-            device_id: send::device_id(read, &who)?,
+            device_id: super::devices::id_of_caller(read, &who)?,
             who,
             user_ids: RefCell::default(),
         })
@@ -209,6 +216,10 @@ impl Snapshot<'_> {
         Ok(rooms)
     }
 
+    pub fn is_alias_taken(&self, alias: &str) -> Result<bool, Fatal> {
+        Ok(directory::resolve(&self.read, alias)?.is_some())
+    }
+
     /// Returns the room of an alias, given the part between `#` and the server name.
     pub fn resolve_alias(&self, alias: &str) -> Result<RoomId, Stop> {
         match directory::resolve(&self.read, alias)? {
@@ -231,26 +242,28 @@ impl Snapshot<'_> {
             PUBLISHED_ROOMS_MAX,
             room_of,
         )?;
-        let describe = |room| {
-            Ok(PublicRoom {
-                room,
-                members: self.read.tail(room)?.members,
-                is_world_readable: self
-                    .read
-                    .require(at::MatrixRoom { room })?
-                    .world_readable_from
-                    .is_some(),
-            })
-        };
-        rooms.into_iter().map(describe).collect()
+        rooms.into_iter().map(|room| Ok(self.public_room(room)?)).collect()
     }
 
-    /// Returns the fields of a published room's state that the directory shows, by their names in the directory.
+    fn public_room(&self, room: RoomId) -> Result<PublicRoom, Fatal> {
+        Ok(PublicRoom {
+            room,
+            members: self.read.tail(room)?.members,
+            is_world_readable: self
+                .read
+                .require(at::MatrixRoom { room })?
+                .world_readable_from
+                .is_some(),
+        })
+    }
+
+    /// Returns the fields of a room's state that the directory shows, by their names in the directory.
     pub fn describe(&self, PublicRoom { room, .. }: &PublicRoom) -> Result<BTreeMap<&'static str, String>, Fatal> {
-        let mut shown = BTreeMap::new();
+        let mut fields = BTreeMap::new();
         for (name, kind, field) in [
             ("avatar_url", AVATAR, "url"),
             ("canonical_alias", CANONICAL_ALIAS, "alias"),
+            ("encryption", ENCRYPTION, "algorithm"),
             ("guest_access", GUEST_ACCESS, "guest_access"),
             ("join_rule", JOIN_RULES, "join_rule"),
             ("name", NAME, "name"),
@@ -258,13 +271,13 @@ impl Snapshot<'_> {
             ("topic", TOPIC, "topic"),
         ] {
             let content = state_content(&self.read, *room, kind)?;
-            shown.extend(
+            fields.extend(
                 content[field]
                     .as_str()
                     .filter(|text| !text.is_empty())
                     .map(|text| (name, text.to_owned())),
             );
         }
-        Ok(shown)
+        Ok(fields)
     }
 }

@@ -2,9 +2,14 @@
 
 use bincode::{Decode, Encode};
 
-use super::account_data::USER_DATA_BYTES_MAX;
+use super::account_data::{ITEM_BYTES_MAX, USER_DATA_BYTES_MAX};
+use super::app_services::SERVICES_MAX;
 use super::directory::ROOM_ALIASES_MAX;
+use super::key_backup::USER_BACKUP_BYTES_MAX;
+use super::keys::{ALGORITHMS_MAX, ONE_TIME_KEYS_MAX, SIGNED_BYTES_MAX};
+use super::pushers::PUSHERS_MAX;
 use super::send::STATE_BYTES_MAX;
+use super::to_device::REQUEST_BYTES_MAX;
 use crate::chat::reactions::KEYS_MAX;
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Stop};
@@ -37,6 +42,25 @@ pub enum MatrixRefusal {
     ReservedName,
     TooManyAliases,
     AccountDataTooLarge,
+    NoDevice,
+    KeyOfOther,
+    TooManyKeys,
+    TooManySignatures,
+    NoMasterKey,
+    NeedsAuthentication,
+    TooManyCopies,
+    NoBackup,
+    OldBackup,
+    BackupTooLarge,
+    NoPushRule,
+    DefaultPushRule,
+    TooManyPushers,
+    NoService,
+    TooManyServices,
+    ServiceTokenTaken,
+    SenderTaken,
+    ServiceMovedOn,
+    UserIdTaken,
 }
 
 impl MatrixRefusal {
@@ -55,23 +79,45 @@ impl MatrixRefusal {
             | Self::FixedState
             | Self::StateOfOtherUser
             | Self::WrongMembership => Code::Forbidden,
-            Self::Disabled | Self::OtherServerName => Code::Conflict,
+            Self::Disabled
+            | Self::OtherServerName
+            | Self::NeedsAuthentication
+            | Self::OldBackup
+            | Self::TooManyServices
+            | Self::ServiceTokenTaken
+            | Self::SenderTaken
+            | Self::ServiceMovedOn => Code::Conflict,
             Self::InvalidValue
             | Self::ReservedName
             | Self::StillInRoom
             | Self::TooManyReactions
-            | Self::TooManyAliases => Code::Invalid,
+            | Self::TooManyAliases
+            | Self::KeyOfOther
+            | Self::TooManyKeys
+            | Self::TooManySignatures
+            | Self::NoMasterKey
+            | Self::DefaultPushRule
+            | Self::TooManyPushers => Code::Invalid,
             Self::InvalidLevels => Code::BadRequest,
-            Self::StateTooLarge | Self::AccountDataTooLarge => Code::TooLarge,
-            Self::NoUser | Self::NoEvent | Self::NoAlias | Self::AliasOfOtherRoom => Code::NotFound,
-            Self::DuplicateReaction | Self::AliasTaken => Code::AlreadyExists,
+            Self::StateTooLarge | Self::AccountDataTooLarge | Self::TooManyCopies | Self::BackupTooLarge => {
+                Code::TooLarge
+            }
+            Self::NoUser
+            | Self::NoEvent
+            | Self::NoAlias
+            | Self::AliasOfOtherRoom
+            | Self::NoDevice
+            | Self::NoBackup
+            | Self::NoPushRule
+            | Self::NoService => Code::NotFound,
+            Self::DuplicateReaction | Self::AliasTaken | Self::UserIdTaken => Code::AlreadyExists,
         }
     }
 
     pub(crate) fn text(self) -> String {
         let text = match self {
             Self::Disabled => "the Matrix API is not enabled",
-            Self::OnlyAdmins => "only admins and root may enable the Matrix API",
+            Self::OnlyAdmins => "only admins and root may manage the Matrix API",
             Self::OtherServerName => "the Matrix API is enabled with another server name, which cannot be changed",
             Self::Root => "root cannot use the Matrix API: sign in as a user",
             Self::NotInRoom => "there is no such room, or you are not in it",
@@ -97,8 +143,37 @@ impl MatrixRefusal {
             Self::AliasTaken => "the alias is taken",
             Self::TooManyAliases => return format!("a room may have at most {ROOM_ALIASES_MAX} aliases"),
             Self::AccountDataTooLarge => {
-                return format!("your account data may have at most {USER_DATA_BYTES_MAX} bytes");
+                return format!(
+                    "your account data may have at most {USER_DATA_BYTES_MAX} bytes, and an item {ITEM_BYTES_MAX}"
+                );
             }
+            Self::NoDevice => "you have no such device",
+            Self::KeyOfOther => "the key names another user or device than yours",
+            Self::TooManyKeys => {
+                return format!(
+                    "a device may have at most {ONE_TIME_KEYS_MAX} one-time keys of {ALGORITHMS_MAX} algorithms"
+                );
+            }
+            Self::TooManySignatures => {
+                return format!("a key may have at most {SIGNED_BYTES_MAX} bytes with its signatures");
+            }
+            Self::NoMasterKey => "upload a master key first",
+            Self::NeedsAuthentication => "authenticate to replace your signing keys",
+            Self::TooManyCopies => {
+                return format!("all copies of these messages may have at most {REQUEST_BYTES_MAX} bytes");
+            }
+            Self::NoBackup => "you have no such key backup",
+            Self::OldBackup => "only the latest version of the key backup takes keys",
+            Self::BackupTooLarge => return format!("your key backups may have at most {USER_BACKUP_BYTES_MAX} bytes"),
+            Self::NoPushRule => "you have no such push rule",
+            Self::DefaultPushRule => "only the actions of a default rule can be changed, and whether it is enabled",
+            Self::TooManyPushers => return format!("a user or a phone may have at most {PUSHERS_MAX} pushers"),
+            Self::NoService => "there is no such application service",
+            Self::TooManyServices => return format!("there may be at most {SERVICES_MAX} application services"),
+            Self::ServiceTokenTaken => "another application service has this as_token",
+            Self::SenderTaken => "sender_localpart names a person or a deleted user: choose another name",
+            Self::ServiceMovedOn => "another node has sent this service its events",
+            Self::UserIdTaken => "the user id is taken",
         };
         text.to_owned()
     }

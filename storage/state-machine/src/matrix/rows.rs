@@ -29,11 +29,14 @@ pub(crate) struct MatrixBackfillRow {
     pub(super) from: Vec<u8>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub(crate) struct MatrixUserRow {
     pub(super) localpart: String,
     /// The size of the user's account data.
     pub(super) data_bytes: u64,
+    /// The revisions in which the user's keys last changed, and in which the user last signed another user's key.
+    pub(super) keys_rev: Revision,
+    pub(super) signed_rev: Revision,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -43,10 +46,12 @@ pub(crate) struct LocalpartRow {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub(crate) struct MatrixRoomRow {
-    /// The revisions of the last `Timeline` row, of the last state event, and of the last receipt.
+    pub(super) is_native: bool,
+    /// The revisions of the last `Timeline` row, state event, receipt and change of a member's keys.
     pub(super) event_rev: Revision,
     pub(super) state_rev: Revision,
     pub(super) receipt_rev: Revision,
+    pub(super) keys_rev: Revision,
     pub(super) invited: u64,
     /// The size of the current state, without the members.
     pub(super) state_bytes: u64,

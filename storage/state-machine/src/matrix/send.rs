@@ -14,7 +14,7 @@ use super::ids::{EventId, Point};
 use super::kinds::{CREATE, MEMBER, MESSAGE, REDACTION};
 use super::refusal::MatrixRefusal;
 use super::rows::{SentTransactionRow, Transaction};
-use super::{NativeRoom, users};
+use super::{NativeRoom, devices, users};
 use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
 use crate::engine::keys::{KeyGroup, at};
 use crate::engine::read::{AuthenticatedCaller, Reader};
@@ -27,8 +27,6 @@ use crate::ids::{RoomId, TokenHash};
 
 /// A transaction id is remembered for the rest of its day and the next one, on the replicated clock.
 const DAY_MS: u64 = 24 * 3_600_000;
-/// Begins the device label of a session that a Matrix client has opened. The device id follows.
-const DEVICE_LABEL: &str = "Matrix ";
 
 /// Sends an event as the caller. A repeated transaction id of the same device gets the earlier event.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -45,6 +43,8 @@ pub struct SendEvent {
     pub text: Option<String>,
     /// For a member event, whether the user must be banned now or must not. A kick and an unban differ only in this.
     pub expects_ban: Option<bool>,
+    /// When a bridged message was sent on its own network. Only an application service may set it.
+    pub sent_at_ms: Option<u64>,
 }
 
 impl SendEvent {
@@ -59,6 +59,7 @@ impl SendEvent {
             transaction_id: None,
             text: message::checked_text(kind, content).map(str::to_owned),
             expects_ban: None,
+            sent_at_ms: None,
         }
     }
 
@@ -75,11 +76,6 @@ impl SendEvent {
             redacts: Some(target.point),
             ..Self::new(target.room, REDACTION, content)
         }
-    }
-
-    /// Returns the label of the session of a Matrix device.
-    pub fn device_label(device_id: &str) -> String {
-        format!("{DEVICE_LABEL}{device_id}")
     }
 
     /// Returns the native name of the room, or `None` if the event was sent before and so needs no check.
@@ -105,7 +101,7 @@ impl SendEvent {
         let Some(id) = self.transaction_id.clone() else {
             return Ok(None);
         };
-        let (device, target) = (device_id(read, who)?, self.redacts.unwrap_or_default());
+        let (device, target) = (devices::id_of_caller(read, who)?, self.redacts.unwrap_or_default());
         let hash = users::hash(&format!(
             "{}\0{}\0{target}\0{device}\0{}\0{id}",
             who.id, self.room, self.kind
@@ -191,17 +187,7 @@ pub(super) fn store<V: View>(
     }
 }
 
-/// Returns the id of the caller's device. A session that no Matrix client has opened is a device of its own.
-pub(super) fn device_id<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<String, Fatal> {
-    let Some((token, began)) = who.session else {
-        return Ok(String::new());
-    };
-    let label = read.require(at::Session { token })?.device;
-    let id = label.as_deref().and_then(|label| label.strip_prefix(DEVICE_LABEL));
-    Ok(id.map_or_else(|| began.to_string(), str::to_owned))
-}
-
-fn find_transaction<V: View + ?Sized>(
+pub(super) fn find_transaction<V: View + ?Sized>(
     read: &Reader<'_, V>,
     now_ms: u64,
     hash: TokenHash,
@@ -216,7 +202,11 @@ fn find_transaction<V: View + ?Sized>(
 }
 
 /// Stores a transaction. The first one of a day deletes those from before yesterday.
-fn remember_transaction<V: View>(context: &mut Context<'_, V>, hash: TokenHash, event: Point) -> Result<(), Fatal> {
+pub(super) fn remember_transaction<V: View>(
+    context: &mut Context<'_, V>,
+    hash: TokenHash,
+    event: Point,
+) -> Result<(), Fatal> {
     let (day, mut row) = (context.now_ms() / DAY_MS, context.read().require(at::Matrix {})?);
     if row.transaction_day < day {
         let [from, to] =

@@ -3,6 +3,7 @@
 use blake2::{Blake2b256, Digest};
 use serde_json::{Value, json};
 
+use super::app_services;
 use super::ids::{self, is_user_id_byte, local_part, media_uri};
 use super::rows::{LocalpartRow, MatrixUserRow};
 use crate::engine::apply::Context;
@@ -14,7 +15,7 @@ use crate::ids::{TokenHash, UserId};
 use crate::limits::NAME_BYTES_MAX;
 
 /// Begins the local part of a user who was erased, or was deleted before Matrix was enabled. No name has a slash.
-const DELETED: &str = "deleted/";
+pub(super) const DELETED: &str = "deleted/";
 
 pub(super) fn hash(text: &str) -> TokenHash {
     TokenHash(Blake2b256::digest(text).into())
@@ -28,18 +29,21 @@ pub(crate) fn user_created<V: View>(context: &mut Context<'_, V>, user: UserId) 
     }
 }
 
-/// Gives an id to a user who has none. A name that Matrix allows is taken as it is, and others are escaped.
+/// Gives an id to a user who has none. A name that Matrix allows is taken as it is, and others are escaped. So
+/// is the first character of a name that an application service has reserved.
 pub(super) fn assign<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     let read = context.read();
     let (None, Some(name)) = (read.row(at::MatrixUser { user })?, read.name_of(user)?) else {
         return Ok(());
     };
     let mut localpart = escape(&name);
+    if app_services::is_reserved(&read, &localpart)? {
+        localpart = format!("={:02x}{}", localpart.as_bytes()[0], &localpart[1..]);
+    }
     // Leave a local part to the user who has exactly that name, even if that user has no id yet.
     let is_taken = |localpart: &str| -> Result<bool, Fatal> {
         let named = read.row(at::UserName { name: localpart })?;
-        let assigned = read.row(at::Localpart { hash: hash(localpart) })?;
-        Ok(assigned.is_some() || named.is_some_and(|named| named.user != user))
+        Ok(owner_of(&read, localpart)?.is_some() || named.is_some_and(|named| named.user != user))
     };
     let base = localpart.clone();
     for number in user.0.. {
@@ -48,10 +52,23 @@ pub(super) fn assign<V: View>(context: &mut Context<'_, V>, user: UserId) -> Res
         }
         localpart = format!("{base}.{number}");
     }
-    context.put_invisible(at::Localpart { hash: hash(&localpart) }, &LocalpartRow { user });
-    let data_bytes = 0;
-    context.put_invisible(at::MatrixUser { user }, &MatrixUserRow { localpart, data_bytes });
+    give(context, user, localpart);
     Ok(())
+}
+
+/// Gives a free local part to a user who has none.
+pub(super) fn give<V: View>(context: &mut Context<'_, V>, user: UserId, localpart: String) {
+    context.put_invisible(at::Localpart { hash: hash(&localpart) }, &LocalpartRow { user });
+    let row = MatrixUserRow {
+        localpart,
+        ..MatrixUserRow::default()
+    };
+    context.put_invisible(at::MatrixUser { user }, &row);
+}
+
+/// Returns the user who has or had this local part.
+pub(super) fn owner_of<V: View + ?Sized>(read: &Reader<'_, V>, localpart: &str) -> Result<Option<UserId>, Fatal> {
+    Ok(read.row(at::Localpart { hash: hash(localpart) })?.map(|row| row.user))
 }
 
 fn escape(name: &str) -> String {
@@ -88,7 +105,7 @@ pub(super) fn find<V: View + ?Sized>(read: &Reader<'_, V>, id: &str) -> Result<O
         // Numbers must not be a way to find users.
         return Ok(read.row(at::MatrixUser { user })?.is_none().then_some(user));
     }
-    Ok(read.row(at::Localpart { hash: hash(localpart) })?.map(|row| row.user))
+    owner_of(read, localpart)
 }
 
 /// Returns the user who has this id, with the current name. `None` for a deleted user.

@@ -16,7 +16,7 @@ use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{RoomNameRow, Row};
 use crate::engine::version::MODERATION;
 use crate::engine::view::View;
-use crate::entity::{Role, RoomKind};
+use crate::entity::RoomKind;
 use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{self, PrivateEvent};
@@ -225,7 +225,7 @@ impl TypedQuery for ListBans {
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
         let found = read.require_room(who, &self.room)?;
         let room = found.room;
-        RoomAccess::of(read, who, &self.room, &found)?.check_ban(Some(Role::Member), false)?;
+        RoomAccess::of(read, who, &self.room, &found)?.check_list_bans()?;
         let after = self.after.map(|user| at::Ban { room, user }.encode(read.space));
         let ban = |key: &[u8], value: &[u8]| {
             let (id, row) = (at::Ban::decode(key)?.user, BanRow::from_bytes(value)?);

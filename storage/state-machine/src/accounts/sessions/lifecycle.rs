@@ -19,6 +19,7 @@ use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, TokenHash, UserId};
 use crate::limits::USER_SESSIONS_MAX;
+use crate::matrix::devices;
 use crate::moderation::suspensions;
 
 /// The expiry time of a key that does not expire. It has no timer.
@@ -60,6 +61,8 @@ pub(crate) struct NewSession {
     device: Option<String>,
     ttl_ms: u64,
     pub(crate) terms: SessionTerms,
+    /// Whether a Matrix client prolongs the session by using it.
+    pub(crate) is_renewable: bool,
 }
 
 impl NewSession {
@@ -69,6 +72,7 @@ impl NewSession {
             device,
             ttl_ms,
             terms: SessionTerms::default(),
+            is_renewable: false,
         }
     }
 }
@@ -83,6 +87,7 @@ pub(crate) fn begin<V: View>(
         device,
         ttl_ms,
         terms,
+        is_renewable,
     } = new;
     let account = context.read().user(user)?;
     if account.is_deleting.0 {
@@ -127,6 +132,7 @@ pub(crate) fn begin<V: View>(
     let timers = context.timers()?;
     let sessions = timers.sessions + 1;
     context.put(at::Timers {}, &TimersRow { sessions, ..timers });
+    devices::session_began(context, token, &session, is_renewable.then_some(ttl_ms))?;
     Ok(Applied::new(SessionCreated {
         user: name,
         expires_at_ms: context.wall_ms.saturating_add(ttl_ms),
@@ -143,6 +149,17 @@ fn make_room<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), 
     sessions.retain(|(_, row)| !row.terms.0.is_key);
     if sessions.len() < USER_SESSIONS_MAX {
         return Ok(());
+    }
+    // Ending the session of a Matrix device would delete its keys. A user has fewer such devices than sessions.
+    for index in (0..sessions.len()).rev() {
+        if read
+            .row(at::DeviceToken {
+                token: sessions[index].0,
+            })?
+            .is_some()
+        {
+            sessions.remove(index);
+        }
     }
     let mut ended = &sessions[0];
     for session in sessions.iter().filter(|(_, row)| row.terms.0.is_kept_for_push) {
@@ -185,6 +202,20 @@ pub(crate) fn prolong<V: View>(
         user: name,
         expires_at_ms: context.wall_ms.saturating_add(expires_ms - now_ms),
     }))
+}
+
+/// Like [`prolong`], but takes no revision.
+pub(crate) fn renew<V: View>(context: &mut Context<'_, V>, token: TokenHash, ttl_ms: u64) -> Result<(), Stop> {
+    let session = require_valid(context, token)?;
+    let expires_ms = session.expires_ms.max(context.now_ms().saturating_add(ttl_ms));
+    timers::reschedule(
+        context,
+        session.expires_ms,
+        expires_ms,
+        Expiring::Session(session.user, session.began),
+    )?;
+    context.put_invisible(at::Session { token }, &SessionRow { expires_ms, ..session });
+    Ok(())
 }
 
 /// Returns the terms of the caller's session. An earlier operation of a transaction may have ended that session.
@@ -301,6 +332,7 @@ pub(super) fn end<V: View>(
         context.delete(at::GrantedSession { admin, began });
     }
     push::remove_of_session(context, user, began)?;
+    devices::session_ended(context, token, &session)?;
     private_events::record(context, user, PrivateEvent::SessionEnded { session: began })?;
     context.touch(Touched::Session { user });
     let timers = context.timers()?;

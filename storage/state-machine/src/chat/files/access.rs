@@ -124,16 +124,16 @@ pub(super) fn may_read_as_user<V: View + ?Sized>(
             continue;
         };
         let found = read.require(at::RoomName { name: &room.name })?;
+        if split_fatal(read.check_room_access(&plain, &room.name, &found))?.is_err() || plain.used_admin_access.take() {
+            continue;
+        }
         // A member of a Matrix room may be barred from the messages before they joined.
         let floor = Floor::of(read, &plain, &found)?.seq;
         if FileRoomRow::from_bytes(&value)?
             .last_seq
             .0
-            .is_some_and(|seq| seq < floor)
+            .is_none_or(|seq| seq >= floor)
         {
-            continue;
-        }
-        if split_fatal(read.check_room_access(&plain, &room.name, &found))?.is_ok() && !plain.used_admin_access.take() {
             return Ok(true);
         }
     }

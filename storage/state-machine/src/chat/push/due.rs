@@ -196,6 +196,14 @@ pub(crate) fn mark_imported_reply<V: View>(context: &mut Context<'_, V>, room: R
     Ok(())
 }
 
+/// Returns whether the message exists, and is neither redacted, an import nor a system message.
+pub(crate) fn is_notifiable(read: &Read<'_>, room: RoomId, seq: Seq) -> Result<bool, Fatal> {
+    match (Room::find(read, room)?, LiveMessage::find(read, room, seq)?) {
+        (Some(room), Some(message)) => message.is_notifiable(read, &room),
+        _ => Ok(false),
+    }
+}
+
 // ---- Helpers ----
 
 /// Messages that were sent together.

@@ -216,8 +216,13 @@ impl<'a> RoomAccess<'a> {
         self.check(self.is_moderator() && !self.is_peer, RoomAction::Reports)
     }
 
+    /// Matrix shows every member who is invited and who is banned, so in a Matrix room `/v1` does too.
     pub(crate) fn check_list_invited(&self) -> Result<(), Stop> {
-        self.check(self.is_moderator(), RoomAction::ListInvited)
+        self.check_by(|_| true, self.is_moderator(), RoomAction::ListInvited)
+    }
+
+    pub(crate) fn check_list_bans(&self) -> Result<(), Stop> {
+        self.check_by(|_| true, self.is_moderator(), RoomAction::Ban)
     }
 
     /// Checks that the caller may mention the whole room.

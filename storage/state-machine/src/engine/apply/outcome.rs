@@ -17,7 +17,7 @@ use crate::event::{Event, Topic};
 use crate::feeds::changes;
 use crate::feeds::journal::Touched;
 use crate::ids::{Epoch, FencingToken, LockId, Revision, Seq};
-use crate::matrix::EventId;
+use crate::matrix::{ClaimedKeys, EventId, KeyBackupState, SentToDevices};
 use crate::moderation::checks::Check;
 use crate::policy::Policy;
 
@@ -98,6 +98,9 @@ responses! {
     Late(Late),
     Call(Call),
     MatrixEvent(EventId),
+    ClaimedKeys(ClaimedKeys),
+    SentToDevices(SentToDevices),
+    KeyBackup(KeyBackupState),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

@@ -102,6 +102,8 @@ actions! {
     AddKey = "key.add";
     RevokeKey = "key.revoke";
     EnableMatrix = "matrix.enable";
+    PutAppService = "matrix.service_put";
+    DeleteAppService = "matrix.service_delete";
 }
 
 impl AuditAction {
@@ -369,7 +371,33 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
         | Command::ForgetRoom(_)
         | Command::PutAlias(_)
         | Command::PublishRoom(_)
+        | Command::EditDevices(_)
+        | Command::NoteSync(_)
+        | Command::UploadKeys(_)
+        | Command::ClaimKeys(_)
+        | Command::PutSigningKeys(_)
+        | Command::AddSignatures(_)
+        | Command::SendToDevices(_)
+        | Command::EditKeyBackup(_)
+        | Command::EditPushRule(_)
+        | Command::EditPusher(_)
+        | Command::AddServiceUser(_)
+        | Command::AdvanceAppService(_)
         | Command::KeepUpload(_) => return None,
+        Command::PutAppService(it) => {
+            let action = either(
+                it.registration.is_some(),
+                (AuditAction::PutAppService, AuditAction::DeleteAppService),
+            );
+            (action, named(&it.id, None))
+        }
+        Command::ConfirmWithIssuer(it) => (
+            AuditAction::ConfirmSession,
+            vec![
+                AuditDetail::Identity(it.identity.clone()),
+                AuditDetail::Session(it.session),
+            ],
+        ),
         Command::EraseDisks(_) => (AuditAction::EraseDisks, vec![]),
         Command::SetFileLocation(it) => {
             let store = it.bucket.as_ref().map_or("nodes", |bucket| &bucket.url);

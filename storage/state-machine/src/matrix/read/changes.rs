@@ -11,6 +11,7 @@ use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::view::View;
 use crate::feeds::journal::{self, Touched};
 use crate::ids::{Position, Revision, RoomId, UserId};
+use crate::matrix::PutAccountData;
 use crate::matrix::refusal::MatrixRefusal;
 use crate::matrix::rows::{AccountDataRow, scan_group};
 
@@ -24,7 +25,7 @@ pub enum Change {
     /// A change for all members of the room.
     Room(RoomId),
     RoomDeleted(RoomId),
-    /// A change that only this user sees. The room is [`crate::matrix::PutAccountData::GLOBAL`] if it concerns none.
+    /// A change that only this user sees. The room is [`PutAccountData::GLOBAL`] if it concerns none.
     Private(UserId, RoomId),
     /// The user's membership has changed. The flag says whether the user is now a member.
     Membership(UserId, RoomId, bool),
@@ -141,13 +142,15 @@ impl Snapshot<'_> {
             |key: &[u8], row: AccountDataRow| Ok((row.rev > since).then_some(at::AccountData::decode(key)?.room));
         let with_data = scan_group(read, &KeyGroup::of::<at::AccountData>(me), usize::MAX, changed)?;
         let mut rooms: BTreeSet<RoomId> = with_data.into_iter().flatten().collect();
+        // The caller's keys or inbox may have changed.
+        rooms.insert(PutAccountData::GLOBAL);
         for (room, _) in self.member_rows()? {
             let row = read.require(at::MatrixRoom { room })?;
             let last = match row.deleted {
                 Some(deletion) => deletion.rev,
                 None => read.tail(room).map(|tail| tail.rev.max(tail.feed_rev.0))?,
             };
-            rooms.extend((last.max(row.event_rev).max(row.receipt_rev) > since).then_some(room));
+            rooms.extend((last.max(row.event_rev).max(row.receipt_rev).max(row.keys_rev) > since).then_some(room));
         }
         Ok(rooms)
     }

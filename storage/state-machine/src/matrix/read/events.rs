@@ -201,8 +201,14 @@ impl RoomView<'_> {
             Stored::Message(seq, row) => return self.render_message(seq, *row),
             Stored::Other(row) => *row,
         };
-        let StoredContent::Related(seq, relation) = row.content else {
-            return Ok(vec![self.snapshot.inline_event(room, point, row)?]);
+        let (seq, relation) = match row.content {
+            StoredContent::Inline(_) if self.hides(&row)? => return Ok(Vec::new()),
+            StoredContent::Inline(_) => return Ok(vec![self.snapshot.inline_event(room, point, row)?]),
+            // An edit has the whole text of a message that the caller may not read.
+            StoredContent::Related(seq, _) if self.visible.start > Point::START && self.point_of(seq)?.is_none() => {
+                return Ok(Vec::new());
+            }
+            StoredContent::Related(seq, relation) => (seq, relation),
         };
         let mut event = self.snapshot.inline_event(room, point, row)?;
         if let Some(related) = read.row(related_key(room, seq, relation, point))? {
@@ -274,10 +280,9 @@ impl RoomView<'_> {
         }))
     }
 
-    /// Returns the state event that this one replaced.
+    /// Returns the state event that this one replaced, unless that happened before the caller's history begins.
     pub fn replaced_by(&self, event: &Event) -> Result<Option<Event>, Fatal> {
-        let (snapshot, room) = (self.snapshot, self.id);
-        let read = |point| snapshot.inline_event(room, point, snapshot.read.require(at::Timeline { room, point })?);
-        event.previous.map(read).transpose()
+        let previous = event.previous.filter(|_| event.id.point >= self.visible.start);
+        previous.map_or(Ok(None), |point| self.follow_back(point, Point::END))
     }
 }

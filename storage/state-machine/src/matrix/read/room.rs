@@ -6,6 +6,7 @@
 //! | former member | the same, up to their leave, until they forget the room | nothing |
 //! | other user | since the room is `world_readable` | all, if it is `public` |
 
+use std::cmp::Reverse;
 use std::ops::Range;
 
 use serde_json::json;
@@ -14,13 +15,14 @@ use super::{Event, Snapshot};
 use crate::engine::keys::at;
 use crate::engine::rejection::{Fatal, Stop, split_fatal};
 use crate::engine::rows::RoomTailRow;
-use crate::ids::RoomId;
+use crate::entity::Role;
+use crate::ids::{Revision, RoomId, Seq};
 use crate::matrix::ids::{EventId, Point};
 use crate::matrix::kinds::{AVATAR, CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, MEMBER, NAME, TOPIC};
 use crate::matrix::refusal::MatrixRefusal;
-use crate::matrix::rows::{MatrixRoomRow, Membership};
+use crate::matrix::rows::{MatrixRoomRow, Membership, TimelineRow};
 use crate::matrix::timeline::state_event;
-use crate::matrix::{NativeRoom, directory};
+use crate::matrix::{NativeRoom, content, directory, messages};
 use crate::moderation::bans;
 
 /// A room, as far as the caller may read it.
@@ -96,9 +98,9 @@ impl Snapshot<'_> {
         }
         let invitation = self.own_member_event(room, own)?;
         let inviter = invitation.sender_number.to_string();
-        let shown = [CREATE, NAME, AVATAR, TOPIC, JOIN_RULES, CANONICAL_ALIAS, ENCRYPTION].map(|kind| (kind, ""));
+        let kinds = [CREATE, NAME, AVATAR, TOPIC, JOIN_RULES, CANONICAL_ALIAS, ENCRYPTION].map(|kind| (kind, ""));
         let mut events = Vec::new();
-        for (kind, key) in shown.into_iter().chain([(MEMBER, inviter.as_str())]) {
+        for (kind, key) in kinds.into_iter().chain([(MEMBER, inviter.as_str())]) {
             if let Some((point, row)) = state_event(&self.read, room, kind, key)? {
                 events.push(self.inline_event(room, point, row)?);
             }
@@ -148,21 +150,81 @@ impl Snapshot<'_> {
                 }
             }
         };
-        let (snapshot, tail) = (self, read.tail(id)?);
-        Ok(Some(RoomView {
+        RoomView::new(self, id, visible, row).map(Some)
+    }
+
+    /// Returns the rooms that the caller is in or is invited to, the most recently changed first. Each has a revision
+    /// that is not before its last event, and that does not decrease.
+    pub fn rooms_by_recency(&self) -> Result<Vec<(Revision, RoomId)>, Fatal> {
+        let mut rooms = Vec::new();
+        for (room, own) in self.member_rows()? {
+            let row = self.read.require(at::MatrixRoom { room })?;
+            match own.membership {
+                _ if row.deleted.is_some() => {}
+                Membership::Join => rooms.push((self.read.tail(room)?.rev.max(row.event_rev), room)),
+                Membership::Invite => rooms.push((own.event.rev, room)),
+                Membership::Leave | Membership::Ban => {}
+            }
+        }
+        rooms.sort_unstable_by_key(|room| Reverse(*room));
+        Ok(rooms)
+    }
+}
+
+impl<'a> RoomView<'a> {
+    pub(super) fn new(
+        snapshot: &'a Snapshot<'a>,
+        id: RoomId,
+        visible: Range<Point>,
+        row: MatrixRoomRow,
+    ) -> Result<Self, Fatal> {
+        let tail = snapshot.read.tail(id)?;
+        Ok(Self {
             snapshot,
             id,
             visible,
             row,
             tail,
-        }))
+        })
     }
-}
 
-impl RoomView<'_> {
     /// Returns the numbers of joined and of invited users.
-    pub fn member_counts(&self) -> (u64, u64) {
-        (self.tail.members, self.row.invited)
+    pub fn member_counts(&self) -> Result<(u64, u64), Fatal> {
+        let is_hidden = self.row.invited == 0 || self.hides_invitations()?;
+        Ok((self.tail.members, if is_hidden { 0 } else { self.row.invited }))
+    }
+
+    /// Returns whether the caller must not learn whom others have invited. In a native room, only moderators do.
+    fn hides_invitations(&self) -> Result<bool, Fatal> {
+        let Snapshot { read, who, .. } = self.snapshot;
+        Ok(self.row.is_native && read.role(who, self.id)?.is_none_or(|role| role == Role::Member))
+    }
+
+    /// Returns whether the event is an invitation, or the end of one, that the caller must not learn of.
+    pub(super) fn hides(&self, event: &TimelineRow) -> Result<bool, Fatal> {
+        let (read, room) = (&self.snapshot.read, self.id);
+        if !self.row.is_native
+            || event.kind != MEMBER
+            || event.subject().is_none_or(|user| user == self.snapshot.who.id)
+        {
+            return Ok(false);
+        }
+        let has = |event: &TimelineRow, word: &str| content::parse(event.inline_content())["membership"] == word;
+        let is_invitation = match event.previous {
+            Some(point) if has(event, "leave") => has(&read.require(at::Timeline { room, point })?, "invite"),
+            _ => has(event, "invite"),
+        };
+        Ok(is_invitation && self.hides_invitations()?)
+    }
+
+    /// Returns the point of a message's event, or `None` if the caller may not read the message.
+    pub fn point_of(&self, seq: Seq) -> Result<Option<Point>, Fatal> {
+        let point = messages::point_of(&self.snapshot.read, self.id, seq)?;
+        Ok(point.filter(|point| self.visible.contains(point)))
+    }
+
+    pub fn last_message(&self) -> Result<Option<Point>, Fatal> {
+        self.point_of(self.tail.last_seq)
     }
 
     /// Returns the room's name in `/v1`.

@@ -96,12 +96,14 @@ impl RoomView<'_> {
         current.map_or(Ok(None), |row| self.follow_back(row.event, before))
     }
 
-    fn follow_back(&self, mut point: Point, before: Point) -> Result<Option<Event>, Fatal> {
+    pub(super) fn follow_back(&self, mut point: Point, before: Point) -> Result<Option<Event>, Fatal> {
         let (room, before) = (self.id, before.clamp(self.visible.start, self.visible.end));
         loop {
             let row = self.snapshot.read.require(at::Timeline { room, point })?;
             match row.previous {
-                _ if point < before => return self.snapshot.inline_event(room, point, row).map(Some),
+                _ if point < before && !self.hides(&row)? => {
+                    return self.snapshot.inline_event(room, point, row).map(Some);
+                }
                 Some(previous) => point = previous,
                 None => return Ok(None),
             }

@@ -7,7 +7,7 @@ use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::rejection::Fatal;
 use crate::ids::Revision;
-use crate::matrix::ids::EventId;
+use crate::matrix::ids::{EventId, Point};
 use crate::matrix::messages;
 use crate::matrix::receipts::{MAIN, last_seq_through};
 use crate::matrix::rows::{MatrixReceiptsRow, Receipt, scan_group};
@@ -33,16 +33,27 @@ impl RoomView<'_> {
             false => KeyGroup::of::<at::MatrixReceipts>((room, me)),
         };
         let with_user = |key: &[u8], row: MatrixReceiptsRow| Ok((at::MatrixReceipts::decode(key)?.user, row.0));
-        let mut shown = Vec::new();
+        let mut found = Vec::new();
         for (user, receipts) in scan_group(read, &group, usize::MAX, with_user)? {
             for receipt in receipts
                 .into_iter()
                 .filter(|it| it.rev > since && (!it.is_private || user == me))
             {
-                shown.push((self.snapshot.user_id(user)?, receipt));
+                found.push((self.snapshot.user_id(user)?, receipt));
             }
         }
-        Ok(shown)
+        Ok(found)
+    }
+
+    /// Returns whether the caller has a receipt at or after the event, in any thread.
+    pub fn is_read(&self, point: Point) -> Result<bool, Fatal> {
+        let (room, user) = (self.id, self.snapshot.who.id);
+        let own = self
+            .snapshot
+            .read
+            .row(at::MatrixReceipts { room, user })?
+            .unwrap_or_default();
+        Ok(own.0.iter().any(|receipt| receipt.event >= point))
     }
 
     /// Returns the caller's counts: first that of the room, then `with_threads` those of the unread threads.

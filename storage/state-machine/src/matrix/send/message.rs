@@ -51,14 +51,14 @@ fn is_plain_edit(content: &Value) -> bool {
 
 /// Returns the text that checks see: that of every event which a client shows as a message or an edit.
 pub(super) fn checked_text<'a>(kind: &str, content: &'a Value) -> Option<&'a str> {
-    let shown = if is_plain_edit(content) {
+    let checked = if is_plain_edit(content) {
         &content[NEW_CONTENT]
     } else {
         content
     };
     MESSAGES
         .contains(&kind)
-        .then(|| shown["body"].as_str().unwrap_or_default())
+        .then(|| checked["body"].as_str().unwrap_or_default())
 }
 
 /// Returns the native text of a content: without the quote that older clients put before a reply, and empty for a file
@@ -128,7 +128,14 @@ pub(super) fn send<V: View>(
                 messages::set_text(&mut content, text);
             }
         }
-        _ if MESSAGES.contains(&kind) => return send_message(context, room, kind, &power, content, transaction),
+        _ if MESSAGES.contains(&kind) => {
+            // The native form of an earlier time is an import, which would not count as unread.
+            let now_ms = context.wall_ms;
+            context.wall_ms = event.sent_at_ms.map_or(now_ms, |at_ms| at_ms.min(now_ms));
+            let sent = send_message(context, room, kind, &power, content, transaction);
+            context.wall_ms = now_ms;
+            return sent;
+        }
         _ => {}
     }
     quota::charge_messages(context, u64::from(!context.has_changed()), event.content.len())?;

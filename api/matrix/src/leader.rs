@@ -1,0 +1,105 @@
+//! Runs the tasks that only the leader has: one that notifies pushers, and one for each application service.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use quorate_service::Service;
+use quorate_service::push::{PushError, query_at_least};
+use quorate_service::replica::{Level, RaftState};
+use quorate_state_machine::Revision;
+use quorate_state_machine::engine::rejection::Stop;
+use quorate_state_machine::matrix::{GetMatrix, ListAppServices, ReadMatrix, Snapshot};
+use tokio_util::task::AbortOnDropHandle;
+
+use crate::app::App;
+use crate::app_services::transactions;
+use crate::push::sender;
+
+/// How often the node checks whether it leads, and which tasks are needed.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// The pause of a task after the store has failed it.
+pub(crate) const RETRY_PAUSE: Duration = Duration::from_millis(100);
+
+/// What the tasks share.
+pub(crate) struct Leader {
+    pub(crate) service: Arc<Service>,
+    pub(crate) server_name: String,
+}
+
+impl Leader {
+    /// Reads as root. The function runs once.
+    pub(crate) async fn read<T: Send>(
+        &self,
+        level: Level,
+        read: impl Fn(&Snapshot<'_>) -> Result<T, Stop> + Send,
+    ) -> Result<T, PushError> {
+        query_at_least(&self.service.replica, ReadMatrix::new(true, read), level, None).await
+    }
+}
+
+#[derive(Default)]
+struct Tasks {
+    term: u64,
+    leader: Option<Arc<Leader>>,
+    push: Option<AbortOnDropHandle<()>>,
+    /// The last revision at which nobody had a pusher.
+    without_pushers: Revision,
+    /// The task of each service, by the revision of its registration.
+    services: HashMap<Revision, AbortOnDropHandle<()>>,
+}
+
+/// Runs until the node shuts down.
+pub(crate) async fn run(app: Weak<App>) {
+    let mut tasks = Tasks::default();
+    loop {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        let Some(app) = app.upgrade().filter(|app| !app.service.closing.is_cancelled()) else {
+            return;
+        };
+        let status = app.service.replica.status();
+        let (term, leads) = (status.term, status.state == RaftState::Leader);
+        if !leads || term != tasks.term {
+            tasks = Tasks {
+                term,
+                ..Tasks::default()
+            };
+        }
+        if leads && let Err(error) = tasks.update(&app).await {
+            tracing::debug!(%error, "failed to list the Matrix pushers and services");
+        }
+    }
+}
+
+impl Tasks {
+    async fn update(&mut self, app: &App) -> Result<(), PushError> {
+        let replica = &app.service.replica;
+        if self.leader.is_none() {
+            let status = query_at_least(replica, GetMatrix::default(), Level::Present, None).await?;
+            self.leader = status.server_name.map(|server_name| {
+                let service = Arc::clone(&app.service);
+                Arc::new(Leader { service, server_name })
+            });
+        }
+        let Some(leader) = &self.leader else { return Ok(()) };
+        let question = ReadMatrix::new(false, |state| Ok((state.has_pushers()?, state.position)));
+        let (has_pushers, position) = query_at_least(replica, question, Level::Local, None).await?;
+        if !has_pushers {
+            (self.push, self.without_pushers) = (None, position.revision);
+        } else if self.push.is_none() {
+            let task = tokio::spawn(sender::run(Arc::clone(leader), self.without_pushers));
+            self.push = Some(AbortOnDropHandle::new(task));
+        }
+        let listed = query_at_least(replica, ListAppServices::default(), Level::Local, None).await?;
+        let mut services = app.app_services.compile(listed);
+        services.retain(|it| it.stored.epoch == position.epoch && it.stored.registration.url.is_some());
+        self.services
+            .retain(|rev, _| services.iter().any(|it| it.stored.rev == *rev));
+        for service in services {
+            self.services.entry(service.stored.rev).or_insert_with(|| {
+                AbortOnDropHandle::new(tokio::spawn(transactions::run(Arc::clone(leader), service)))
+            });
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,255 @@
+//! The conditions of push rules.
+
+use std::cell::Cell;
+
+use quorate_state_machine::Fatal;
+use quorate_state_machine::matrix::kinds::POWER_LEVELS;
+use quorate_state_machine::matrix::{Event, Point, RoomView, Snapshot};
+use serde_json::{Value, json};
+
+use super::rules::{LOCALPART, USER_ID};
+use crate::events::content_of;
+
+/// A pattern is matched with this many characters at the beginning of a text.
+const TEXT_CHARS_MAX: usize = 2000;
+/// The number of comparisons that one user's patterns may take for one event. Further long ones do not match.
+const COMPARISONS_MAX: usize = 2_000_000;
+const CHEAP_COMPARISONS_MAX: usize = 1000;
+
+/// An event, as the rules of one user see it.
+pub(crate) struct Subject<'a> {
+    pub(super) event: Value,
+    user_id: String,
+    display_name: String,
+    members: u64,
+    power_levels: &'a Value,
+    comparisons_left: Cell<usize>,
+}
+
+/// What the conditions need to know of a room.
+#[derive(Default)]
+pub(crate) struct RoomFacts {
+    members: u64,
+    power_levels: Value,
+}
+
+impl RoomFacts {
+    pub(crate) fn read(room: &RoomView<'_>) -> Result<Self, Fatal> {
+        let levels = room.state_event(POWER_LEVELS, "", Point::END)?;
+        Ok(Self {
+            members: room.member_counts()?.0,
+            power_levels: levels.as_ref().map(content_of).unwrap_or_default(),
+        })
+    }
+}
+
+impl<'a> Subject<'a> {
+    pub(crate) fn new(state: &Snapshot<'_>, event: &Event, room_id: &str, room: &'a RoomFacts) -> Result<Self, Fatal> {
+        let user_id = state.user_id(state.me())?;
+        let profile = state.profile(&user_id)?.map(|it| it.fields).unwrap_or_default();
+        Ok(Self {
+            event: json!({
+                "type": event.kind,
+                "sender": event.sender,
+                "room_id": room_id,
+                "state_key": event.state_key,
+                "content": content_of(event),
+            }),
+            user_id,
+            display_name: profile["displayname"].as_str().unwrap_or_default().to_owned(),
+            members: room.members,
+            power_levels: &room.power_levels,
+            comparisons_left: Cell::new(COMPARISONS_MAX),
+        })
+    }
+
+    /// An unknown kind of condition is never met.
+    pub(super) fn meets(&self, condition: &Value) -> bool {
+        let (key, value) = (condition["key"].as_str().unwrap_or_default(), condition.get("value"));
+        match condition["kind"].as_str().unwrap_or_default() {
+            "event_match" => self.matches(key, &condition["pattern"]),
+            "event_property_is" => value.is_some() && self.property(key) == value,
+            "event_property_contains" => {
+                let mut items = self.property(key).and_then(Value::as_array).into_iter().flatten();
+                items.any(|item| match value {
+                    Some(value) if value == USER_ID => *item == self.user_id,
+                    value => Some(item) == value,
+                })
+            }
+            "contains_display_name" => {
+                let name: Vec<_> = lower(&self.display_name).into_iter().map(Some).collect();
+                !name.is_empty() && self.has_parts("content.body", &[name])
+            }
+            "room_member_count" => compare(self.members, condition["is"].as_str().unwrap_or_default()),
+            "sender_notification_permission" => {
+                let (levels, sender) = (self.power_levels, self.event["sender"].as_str().unwrap_or_default());
+                let own = levels["users"][sender].as_i64().or(levels["users_default"].as_i64());
+                own.unwrap_or(0) >= levels["notifications"][key].as_i64().unwrap_or(50)
+            }
+            _ => false,
+        }
+    }
+
+    /// Matches a pattern in which `*` stands for any text, and `?` for one character.
+    pub(super) fn matches(&self, key: &str, pattern: &Value) -> bool {
+        let pattern = match pattern.as_str() {
+            None => return false,
+            Some(USER_ID) => return self.property(key).is_some_and(|text| *text == self.user_id),
+            Some(LOCALPART) => &self.user_id[1..self.user_id.find(':').unwrap_or(1)],
+            Some(pattern) => pattern,
+        };
+        let part = |part: &str| lower(part).into_iter().map(|c| (c != '?').then_some(c)).collect();
+        self.has_parts(key, &pattern.split('*').map(part).collect::<Vec<_>>())
+    }
+
+    fn has_parts(&self, key: &str, parts: &[Part]) -> bool {
+        let Some(text) = self.property(key).and_then(Value::as_str) else {
+            return false;
+        };
+        let cost = text.len().min(TEXT_CHARS_MAX) * parts.iter().map(|part| part.len() + 1).sum::<usize>();
+        if cost > CHEAP_COMPARISONS_MAX {
+            let Some(left) = self.comparisons_left.get().checked_sub(cost) else {
+                return false;
+            };
+            self.comparisons_left.set(left);
+        }
+        has_parts(&lower(text), parts, key == "content.body")
+    }
+
+    /// Follows a path of keys, which dots separate. A backslash makes a dot or a backslash part of a key.
+    fn property(&self, path: &str) -> Option<&Value> {
+        let (mut value, mut key, mut rest) = (&self.event, String::new(), path.chars().peekable());
+        while let Some(c) = rest.next() {
+            match c {
+                '\\' => key.push(rest.next_if(|next| matches!(next, '.' | '\\')).unwrap_or(c)),
+                '.' => value = value.get(std::mem::take(&mut key))?,
+                c => key.push(c),
+            }
+        }
+        value.get(key)
+    }
+}
+
+/// The characters of a pattern between two stars. `None` stands for any character.
+type Part = Vec<Option<char>>;
+
+fn lower(text: &str) -> Vec<char> {
+    text.chars().take(TEXT_CHARS_MAX).flat_map(char::to_lowercase).collect()
+}
+
+/// Returns whether the parts occur in their order and span the text. If `in_words`, they need only span whole words.
+fn has_parts(text: &[char], parts: &[Part], in_words: bool) -> bool {
+    let is_word = |at: usize| text.get(at).is_some_and(|c| c.is_alphanumeric() || *c == '_');
+    let is_between_words = |at: usize| in_words && (at == 0 || !is_word(at - 1) || !is_word(at));
+    let mut from = 0;
+    for (index, part) in parts.iter().enumerate() {
+        let fits = |&start: &usize| {
+            let end = start + part.len();
+            end <= text.len()
+                && (index > 0 || start == 0 || is_between_words(start))
+                && (index + 1 < parts.len() || end == text.len() || is_between_words(end))
+                && part
+                    .iter()
+                    .zip(&text[start..])
+                    .all(|(own, c)| own.is_none_or(|own| own == *c))
+        };
+        match (from..=text.len()).find(fits) {
+            Some(start) => from = start + part.len(),
+            None => return false,
+        }
+    }
+    true
+}
+
+/// Compares a number with a text such as `2` or `>=10`.
+fn compare(number: u64, with: &str) -> bool {
+    let digits = with.trim_start_matches(['<', '>', '=']);
+    digits
+        .parse()
+        .is_ok_and(|other: u64| match &with[..with.len() - digits.len()] {
+            "" | "==" => number == other,
+            "<" => number < other,
+            ">" => number > other,
+            "<=" => number <= other,
+            ">=" => number >= other,
+            _ => false,
+        })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn subject(content: Value) -> Subject<'static> {
+        Subject {
+            event: json!({ "type": "m.room.message", "sender": "@bob:x", "content": content }),
+            user_id: "@ada:x".to_owned(),
+            display_name: "Ada?".to_owned(),
+            members: 3,
+            power_levels: &Value::Null,
+            comparisons_left: Cell::new(COMPARISONS_MAX),
+        }
+    }
+
+    #[test]
+    fn a_pattern_matches_whole_words_of_a_body_and_the_whole_of_another_field() {
+        let subject = subject(json!({ "body": "Some Green-tea, please", "msgtype": "m.text" }));
+        for (key, pattern, expected) in [
+            ("content.body", "green", true),
+            ("content.body", "TEA", true),
+            ("content.body", "gr*se", true),
+            ("content.body", "t?a", true),
+            ("content.body", "*", true),
+            ("content.body", "gree", false),
+            ("content.body", "ease", false),
+            ("content.body", "tea*green", false),
+            ("content.msgtype", "m.*", true),
+            ("content.msgtype", "text", false),
+            ("content.missing", "*", false),
+        ] {
+            assert_eq!(subject.matches(key, &pattern.into()), expected, "{key} {pattern}");
+        }
+    }
+
+    #[test]
+    fn conditions_read_escaped_keys_counts_and_the_display_name() {
+        let subject = subject(json!({ "body": "Adam!", "m.mentions": { "user_ids": ["@ada:x"], "room": true } }));
+        let property = |kind: &str, key: &str, value: Value| json!({ "kind": kind, "key": key, "value": value });
+        for (condition, expected) in [
+            (
+                property("event_property_is", r"content.m\.mentions.room", true.into()),
+                true,
+            ),
+            (
+                property("event_property_is", "content.m.mentions.room", true.into()),
+                false,
+            ),
+            (
+                property(
+                    "event_property_contains",
+                    r"content.m\.mentions.user_ids",
+                    USER_ID.into(),
+                ),
+                true,
+            ),
+            (json!({ "kind": "room_member_count", "is": ">=3" }), true),
+            (json!({ "kind": "room_member_count", "is": "2" }), false),
+            (json!({ "kind": "contains_display_name" }), false),
+            (
+                json!({ "kind": "sender_notification_permission", "key": "room" }),
+                false,
+            ),
+            (json!({ "kind": "org.example" }), false),
+        ] {
+            assert_eq!(subject.meets(&condition), expected, "{condition}");
+        }
+    }
+
+    #[test]
+    fn the_patterns_of_one_user_take_bounded_work() {
+        let subject = subject(json!({ "body": "a ".repeat(TEXT_CHARS_MAX) }));
+        let matched = (0..COMPARISONS_MAX).take_while(|_| subject.matches("content.body", &"a a a a a".into()));
+        assert_eq!(matched.count(), 100);
+        assert!(subject.matches("type", &"m.room.message".into()));
+    }
+}

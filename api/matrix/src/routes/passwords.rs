@@ -1,0 +1,68 @@
+//! Changing the password, and deleting the account.
+
+use http::StatusCode;
+use quorate_service::auth::password;
+use quorate_service::context::Context;
+use quorate_service::replica::Level;
+use quorate_state_machine::accounts::confirmation::ChangePassword;
+use quorate_state_machine::accounts::proofs::GetCredentials;
+use quorate_state_machine::{Code, DeleteUser};
+use serde::Deserialize;
+use serde_json::json;
+
+use crate::call::{Call, Reply, reply, reply_empty};
+use crate::error::{Error, UNKNOWN_TOKEN};
+use crate::interactive_auth::{self, Authentication};
+
+/// Refuses a new password that the policy finds too weak.
+pub(super) async fn check_new(call: &Call<'_>, password: &str) -> Result<(), Error> {
+    password::check(password)?;
+    let attempt = |context: Context<'_>| call.service.check_new_password(call, password, context.deadline);
+    let checked = call.retry(call.anonymous(), attempt).await;
+    checked.map_err(|error| error.on(Code::Invalid, StatusCode::BAD_REQUEST, "M_WEAK_PASSWORD"))
+}
+
+/// Like a change through `/v1`, this always ends the user's other sessions.
+pub(super) async fn change(call: &Call<'_>) -> Reply {
+    #[derive(Deserialize)]
+    struct Body {
+        new_password: String,
+    }
+    let old_hash = match interactive_auth::check(call).await? {
+        Authentication::Challenge(response) => return Ok(response),
+        Authentication::Passed(hash) => {
+            hash.ok_or_else(|| Error::forbidden("changing a password needs the old one"))?
+        }
+    };
+    let Body { new_password } = call.json()?;
+    check_new(call, &new_password).await?;
+    let user = call.read_local(false, |state| Ok(state.me())).await?;
+    let new_hash = call.service.hasher.hash(new_password, None).await?;
+    if let Err(error) = call.write(ChangePassword::new(old_hash, new_hash.clone())).await {
+        // A repeated attempt finds the old password replaced.
+        let now = call
+            .query(call.anonymous(), Level::Linearizable, || GetCredentials::Id(user))
+            .await?;
+        if now.and_then(|credentials| credentials.password_hash) != Some(new_hash) {
+            return Err(error.on(Code::Unauthenticated, StatusCode::FORBIDDEN, "M_FORBIDDEN"));
+        }
+    }
+    reply_empty()
+}
+
+pub(super) async fn deactivate(call: &Call<'_>) -> Reply {
+    if call.content()?["erase"] == true {
+        return Err(Error::forbidden(
+            "only an admin can erase your messages: ask one, or deactivate without erasing",
+        ));
+    }
+    if let Authentication::Challenge(response) = interactive_auth::check(call).await? {
+        return Ok(response);
+    }
+    let user = call.read_local(false, |state| Ok(state.my_name().to_owned())).await?;
+    match call.write(DeleteUser { user }).await {
+        // A repeated attempt finds the caller deleted.
+        Err(error) if error.code != UNKNOWN_TOKEN => Err(error),
+        _ => reply(json!({ "id_server_unbind_result": "no-support" })),
+    }
+}

@@ -1,0 +1,128 @@
+//! The caller's pushers, and the list of recent notifications.
+
+use std::cmp::Reverse;
+
+use quorate_state_machine::matrix::{EditPusher, Point};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+
+use crate::call::{Call, Reply, reply, reply_empty};
+use crate::error::Error;
+use crate::events::ClientEvent;
+use crate::push::conditions::RoomFacts;
+use crate::push::{rules, sender};
+use crate::tokens::PageToken;
+
+/// The path that the specification gives every gateway. So a user cannot make the nodes call other endpoints.
+const GATEWAY_PATH: &str = "/_matrix/push/v1/notify";
+/// No notification is stored. A page looks at this many events in each of this many recent rooms.
+const SEARCHED_EVENTS_MAX: usize = 50;
+const SEARCHED_ROOMS_MAX: usize = 50;
+
+#[derive(Serialize, Deserialize)]
+struct Pusher {
+    app_id: String,
+    pushkey: String,
+    kind: Option<String>,
+    #[serde(default)]
+    app_display_name: String,
+    #[serde(default)]
+    device_display_name: String,
+    #[serde(default)]
+    lang: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    profile_tag: Option<String>,
+    data: Option<Map<String, Value>>,
+    #[serde(skip_serializing)]
+    append: Option<bool>,
+}
+
+pub(super) async fn list(call: &Call<'_>) -> Reply {
+    let pushers = call.read(false, |state| Ok(state.pushers(false)?)).await?;
+    let fields = pushers
+        .iter()
+        .map(|it| serde_json::from_str::<Value>(&it.json).unwrap_or_default());
+    reply(json!({ "pushers": fields.collect::<Value>() }))
+}
+
+pub(super) async fn set(call: &Call<'_>) -> Reply {
+    call.own_id().await?;
+    let pusher: Pusher = call.json()?;
+    let (fields, is_shared) = (json!(pusher), pusher.append == Some(true));
+    let json = fields.to_string();
+    let command = match pusher.kind.as_deref() {
+        None => EditPusher::Delete { json },
+        Some("http") => {
+            let url = call
+                .service
+                .outgoing
+                .check(fields["data"]["url"].as_str().unwrap_or_default());
+            if url.map_err(|why| Error::invalid(format!("data.url: {why}")))?.path() != GATEWAY_PATH {
+                return Err(Error::invalid(format!("data.url: the path must be {GATEWAY_PATH}")));
+            }
+            EditPusher::Put { json, is_shared }
+        }
+        Some(_) => return Err(Error::invalid("this server has only pushers of the kind `http`")),
+    };
+    call.write(command).await?;
+    reply_empty()
+}
+
+/// Lists the recent events that notify the caller by the present rules, the newest first.
+pub(super) async fn notifications(call: &Call<'_>) -> Reply {
+    #[derive(Serialize)]
+    struct Notification {
+        actions: Value,
+        event: ClientEvent,
+        read: bool,
+        room_id: String,
+        ts: u64,
+        profile_tag: &'static str,
+    }
+    #[derive(Serialize)]
+    struct Body {
+        notifications: Vec<Notification>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        next_token: Option<PageToken>,
+    }
+    let before = call.parsed("from")?.map_or(Point::END, |PageToken(point)| point);
+    let limit = call
+        .parsed("limit")?
+        .unwrap_or(SEARCHED_EVENTS_MAX)
+        .clamp(1, SEARCHED_EVENTS_MAX);
+    let only_highlights = call.param("only") == Some("highlight");
+    let read = call.read(true, |state| {
+        let mut found = Vec::new();
+        for (_, id) in state.rooms_by_recency()?.into_iter().take(SEARCHED_ROOMS_MAX) {
+            let Some(room) = state.find_room(id)? else { continue };
+            let (facts, room_id) = (RoomFacts::read(&room)?, call.room_id(id));
+            for event in room
+                .events(Point::START..before, true, SEARCHED_EVENTS_MAX, &|_| true)?
+                .events
+            {
+                let is_highlight =
+                    |actions: &Value| rules::tweaks(actions).get("highlight").is_some_and(|it| it == true);
+                let actions = sender::actions_for(state, &event, &room_id, &facts)?;
+                if let Some(actions) = actions.filter(|actions| !only_highlights || is_highlight(actions)) {
+                    let point = event.id.point;
+                    let notification = Notification {
+                        actions,
+                        read: room.is_read(point)?,
+                        room_id: room_id.clone(),
+                        ts: event.at_ms,
+                        event: ClientEvent::new(&room, event, Some(&room_id))?,
+                        profile_tag: "",
+                    };
+                    found.push((point, notification));
+                }
+            }
+            found.sort_by_key(|(point, _)| Reverse(*point));
+            found.truncate(limit);
+        }
+        Ok(Body {
+            next_token: found.get(limit - 1).map(|(point, _)| PageToken(*point)),
+            notifications: found.into_iter().map(|(_, notification)| notification).collect(),
+        })
+    });
+    reply(read.await?)
+}

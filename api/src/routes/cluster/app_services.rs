@@ -1,0 +1,123 @@
+//! Routes to register the application services of the Matrix API, such as bridges.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_service::auth::namespaces::Namespaces;
+use quorate_service::auth::token;
+use quorate_state_machine::matrix::{ListAppServices, Namespace, PutAppService, Registration};
+use quorate_state_machine::{Code, Command};
+
+use crate::http::checks;
+use crate::http::operation::Operation;
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::Call;
+use crate::render::time::format_ms;
+use crate::routes::Table;
+
+/// Anybody can try tokens, so a short one could be guessed.
+const TOKEN_CHARS: std::ops::RangeInclusive<usize> = 16..=256;
+
+pub(super) fn routes(table: Table) -> Table {
+    const ONE: &str = "/v1/matrix/services/{service}";
+    let of_service = |operation: Operation| {
+        operation
+            .segment::<wire::schema::Name>("service", "The `id` in the service's registration, percent-encoded.")
+            .no_content()
+    };
+    table
+        .add(
+            of_service(Operation::put(
+                ONE,
+                "putAppService",
+                "Register an application service, such as a bridge",
+            ))
+            .description("For admins. The service can then act as every user in its namespaces.")
+            .json::<wire::NewAppService>()
+            .errors(&[Code::Forbidden, Code::Conflict]),
+            put,
+        )
+        .add(
+            of_service(Operation::delete(
+                ONE,
+                "deleteAppService",
+                "Remove an application service",
+            ))
+            .description("For admins. The service's users and rooms stay.")
+            .errors(&[Code::Forbidden]),
+            async |call: Call| write(call, None).await,
+        )
+        .add(
+            Operation::read(
+                "/v1/matrix/services",
+                "listAppServices",
+                "List the application services",
+            )
+            .errors(&[Code::Forbidden])
+            .responds::<wire::AppServiceList>(200),
+            list,
+        )
+}
+
+async fn put(call: Call) -> Result<Response, Problem> {
+    let body: wire::NewAppService = call.json()?;
+    body.url
+        .iter()
+        .try_for_each(|url| checks::url(&call.app.outgoing, url))?;
+    let is_token = |text: &str| TOKEN_CHARS.contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_graphic());
+    if !is_token(&body.as_token) || !is_token(&body.hs_token) {
+        let (min, max) = TOKEN_CHARS.into_inner();
+        return Err(Problem::bad_request(format!(
+            "as_token and hs_token must have {min} to {max} visible ASCII characters"
+        )));
+    }
+    if call.app.accounts.caller_of_token(&body.as_token).is_some() {
+        return Err(Problem::bad_request(
+            "as_token must be a new random text, not a token of this cluster",
+        ));
+    }
+    let mut registration = Registration::new(token::hash(&body.as_token), body.hs_token, body.sender_localpart);
+    (registration.url, registration.is_rate_limited) = (body.url, body.rate_limited != Some(false));
+    for (sigil, listed) in [
+        ('@', body.namespaces.users),
+        ('#', body.namespaces.aliases),
+        ('!', body.namespaces.rooms),
+    ] {
+        let namespace = |it: wire::Namespace| Namespace::new(sigil, it.regex, it.exclusive);
+        registration.namespaces.extend(listed.into_iter().map(namespace));
+    }
+    write(call, Some(registration)).await
+}
+
+async fn write(call: Call, registration: Option<Registration>) -> Result<Response, Problem> {
+    let (intent, command) = (
+        call.write_intent()?,
+        PutAppService::new(call.name("service")?, registration),
+    );
+    Command::from(command.clone()).check().map_err(Problem::refused)?;
+    if let Some(registration) = &command.registration {
+        // Compiling takes time, so only an admin may cause it.
+        call.read(call.read_intent(&call.params()?)?, ListAppServices::default())
+            .await?;
+        Namespaces::compile(&registration.namespaces).map_err(Problem::bad_request)?;
+    }
+    let committed = call.write(intent, command).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+async fn list(call: Call) -> Result<Response, Problem> {
+    let read = call
+        .read(call.read_intent(&call.params()?)?, ListAppServices::default())
+        .await?;
+    let mut list = wire::AppServiceList::default();
+    for (stored, progress) in read.answer.clone() {
+        let mut service = wire::AppService::default();
+        service.paused = stored.epoch != read.position.epoch;
+        service.waiting_since = (!progress.range.is_empty() && !service.paused).then(|| format_ms(progress.since_ms));
+        (service.service, service.url) = (stored.id, stored.registration.url);
+        service.sender_localpart = stored.registration.sender_localpart;
+        list.services.push(service);
+    }
+    Ok(reply::json(StatusCode::OK, &list)?.with_position(read.position))
+}

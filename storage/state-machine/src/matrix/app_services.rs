@@ -1,0 +1,386 @@
+//! Application services, such as bridges: their registrations, their users, and how far each has got its events.
+//!
+//! The nodes match a service's regular expressions. The rules only keep the plain prefixes of its exclusive ids free.
+
+use std::fmt;
+
+use bincode::{Decode, Encode};
+
+use super::ids::{EventId, Point};
+use super::refusal::MatrixRefusal;
+use super::{content, run_native, users};
+use crate::accounts::users::CreateUser;
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::keys::{KeyGroup, at};
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::Reader;
+use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::view::View;
+use crate::feeds::journal::Touched;
+use crate::ids::{Epoch, Revision, RoomId, TokenHash};
+use crate::limits::NAME_BYTES_MAX;
+use crate::names;
+
+/// The maximum number of services, and of the namespaces of one.
+pub(super) const SERVICES_MAX: usize = 32;
+const NAMESPACES_MAX: usize = 32;
+
+/// What a service's registration file says. `Debug` hides the tokens.
+#[derive(Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct Registration {
+    /// `None` if the service wants no events.
+    pub url: Option<String>,
+    /// The hash of the token with which the service calls the nodes.
+    pub as_token: TokenHash,
+    /// The token with which the nodes call the service.
+    pub hs_token: String,
+    pub sender_localpart: String,
+    pub namespaces: Vec<Namespace>,
+    pub is_rate_limited: bool,
+}
+
+impl Registration {
+    pub fn new(as_token: TokenHash, hs_token: String, sender_localpart: String) -> Self {
+        Self {
+            url: None,
+            as_token,
+            hs_token,
+            sender_localpart,
+            namespaces: Vec::new(),
+            is_rate_limited: true,
+        }
+    }
+}
+
+impl fmt::Debug for Registration {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Registration({})", self.sender_localpart)
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct Namespace {
+    /// `@` for users, `#` for aliases and `!` for rooms.
+    pub sigil: char,
+    pub regex: String,
+    pub is_exclusive: bool,
+}
+
+impl Namespace {
+    pub fn new(sigil: char, regex: String, is_exclusive: bool) -> Self {
+        Self {
+            sigil,
+            regex,
+            is_exclusive,
+        }
+    }
+
+    /// Returns the plain characters with which the expression makes a local part begin.
+    fn prefix(&self) -> &str {
+        let after_sigil = self.regex.trim_start_matches('^').strip_prefix(self.sigil);
+        let text = after_sigil.unwrap_or_default();
+        let end = text.find(|c: char| !c.is_ascii_alphanumeric() && !"_-".contains(c));
+        let (plain, rest) = text.split_at(end.unwrap_or(text.len()));
+        let is_last_optional = rest.starts_with(['?', '*', '{']);
+        &plain[..plain.len().saturating_sub(is_last_optional.into())]
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct AppService {
+    pub id: String,
+    pub registration: Registration,
+    /// The epoch and the revision of the registration. A service of an earlier epoch gets no events, so that a restored
+    /// copy of the cluster does not call it.
+    pub epoch: Epoch,
+    pub rev: Revision,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+pub(crate) struct AppServicesRow(pub(super) Vec<AppService>);
+
+/// A place in the order of the events of all rooms.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[non_exhaustive]
+pub struct EventCursor {
+    pub rev: Revision,
+    pub room: RoomId,
+    pub point: Point,
+}
+
+impl EventCursor {
+    /// Returns the place after all events of the revision.
+    pub fn after(rev: Revision) -> Self {
+        let (room, point) = (RoomId(u64::MAX), Point::END);
+        Self { rev, room, point }
+    }
+
+    pub fn at(EventId { room, point }: EventId) -> Self {
+        let rev = point.rev;
+        Self { rev, room, point }
+    }
+}
+
+/// The events of a service's current transaction. It has acknowledged the earlier ones.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct EventRange {
+    pub after: EventCursor,
+    pub through: EventCursor,
+}
+
+impl EventRange {
+    pub fn new(after: EventCursor, through: EventCursor) -> Self {
+        Self { after, through }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.after == self.through
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct ServiceProgress {
+    pub range: EventRange,
+    /// When the range was set, on the wall clock.
+    pub since_ms: u64,
+}
+
+/// Registers a service, or removes it. Its users and rooms stay. Admins only.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct PutAppService {
+    pub id: String,
+    pub registration: Option<Registration>,
+}
+
+impl PutAppService {
+    pub fn new(id: String, registration: Option<Registration>) -> Self {
+        Self { id, registration }
+    }
+}
+
+impl Rules for PutAppService {
+    const PROPERTIES: CommandProperties = super::PROPERTIES;
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("service", &self.id)?;
+        let Some(registration) = &self.registration else {
+            return Ok(());
+        };
+        if registration.namespaces.len() > NAMESPACES_MAX {
+            let detail = format!("a service may have at most {NAMESPACES_MAX} namespaces");
+            return Err(Rejection::new(Code::BadRequest, detail));
+        }
+        let mut regexes = registration.namespaces.iter().map(|namespace| &namespace.regex);
+        regexes.try_for_each(|regex| content::check_id("a namespace", regex))?;
+        check_localpart(&registration.sender_localpart)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        MatrixRefusal::OnlyAdmins.unless(context.caller.is_admin())?;
+        let (read, id) = (context.read(), self.id.as_str());
+        let mut services = read.row(at::AppServices {})?.unwrap_or_default();
+        let known = services.0.extract_if(.., |service| service.id == id).last();
+        MatrixRefusal::NoService.unless(known.is_some() || self.registration.is_some())?;
+        context.check_conditions(known.as_ref().map(|known| known.rev))?;
+        if let Some(registration) = self.registration {
+            MatrixRefusal::Disabled.unless(super::is_ready(&read)?)?;
+            MatrixRefusal::TooManyServices.unless(services.0.len() < SERVICES_MAX)?;
+            let is_unique = |other: &AppService| other.registration.as_token != registration.as_token;
+            MatrixRefusal::ServiceTokenTaken.unless(services.0.iter().all(is_unique))?;
+            context.drop_conditions();
+            ensure_sender(context, &registration.sender_localpart)?;
+            context.next_revision();
+            let (epoch, rev) = (context.system.epoch, context.rev);
+            if known.is_none_or(|known| known.epoch != epoch || known.registration.url.is_none()) {
+                let now = EventCursor::after(context.system.revision);
+                store_progress(context, id, EventRange::new(now, now));
+            }
+            services.0.push(AppService {
+                id: id.to_owned(),
+                registration,
+                epoch,
+                rev,
+            });
+        } else {
+            context.delete(at::ServiceProgress { id });
+        }
+        context.put(at::AppServices {}, &services);
+        context.touch(Touched::Policy);
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Creates the service's own user. An existing user must not be a person, whose account the service would get.
+fn ensure_sender<V: View>(context: &mut Context<'_, V>, localpart: &str) -> Result<(), Stop> {
+    let read = context.read();
+    let Some(user) = users::owner_of(&read, localpart)? else {
+        return add_user(context, localpart);
+    };
+    let has_identity = read.first(&KeyGroup::of::<at::UserIdentity>(user))?.is_some();
+    let is_free = read
+        .row(at::User { user })?
+        .is_some_and(|row| row.password_hash.is_none());
+    MatrixRefusal::SenderTaken.unless(is_free && !has_identity)
+}
+
+fn check_localpart(localpart: &str) -> Result<(), Rejection> {
+    let is_allowed = |byte: u8| byte.is_ascii_graphic() && byte != b':';
+    let is_valid = (1..=NAME_BYTES_MAX).contains(&localpart.len()) && localpart.bytes().all(is_allowed);
+    if is_valid && !localpart.starts_with(users::DELETED) {
+        return Ok(());
+    }
+    let detail = format!("a user's local part has 1 to {NAME_BYTES_MAX} visible ASCII characters, and no colon");
+    Err(Rejection::new(Code::BadRequest, detail))
+}
+
+/// Creates a user without a password who has exactly this local part. The native name is the same, if it is free.
+fn add_user<V: View>(context: &mut Context<'_, V>, localpart: &str) -> Result<(), Stop> {
+    let (user, base) = (context.system.next_user, localpart.replace('/', "_"));
+    let mut name = base.clone();
+    for number in user.0.. {
+        if name != names::ROOT && context.read().row(at::UserName { name: &name })?.is_none() {
+            break;
+        }
+        name = format!("{}.{number}", &base[..base.len().min(NAME_BYTES_MAX / 2)]);
+    }
+    users::give(context, user, localpart.to_owned());
+    let account = CreateUser {
+        user: name,
+        display_name: None,
+        email: None,
+        password_hash: None,
+        attributes: None,
+    };
+    run_native(context, account).map(drop)
+}
+
+/// Returns whether the local part may belong to an exclusive namespace, and so must not go to another user.
+pub(super) fn is_reserved<V: View + ?Sized>(read: &Reader<'_, V>, localpart: &str) -> Result<bool, Fatal> {
+    let services = read.row(at::AppServices {})?.unwrap_or_default().0;
+    let mut namespaces = services.iter().flat_map(|service| &service.registration.namespaces);
+    Ok(namespaces.any(|namespace| {
+        let is_exclusive = namespace.sigil == '@' && namespace.is_exclusive;
+        is_exclusive && !namespace.prefix().is_empty() && localpart.starts_with(namespace.prefix())
+    }))
+}
+
+/// Creates a user for a service. Root only: the node proposes it after matching the service's namespaces.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct AddServiceUser {
+    pub localpart: String,
+}
+
+impl AddServiceUser {
+    pub fn new(localpart: String) -> Self {
+        Self { localpart }
+    }
+}
+
+impl Rules for AddServiceUser {
+    const PROPERTIES: CommandProperties = super::PROPERTIES;
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        check_localpart(&self.localpart)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        MatrixRefusal::OnlyAdmins.unless(context.caller.is_root())?;
+        MatrixRefusal::Disabled.unless(super::is_ready(&context.read())?)?;
+        MatrixRefusal::UserIdTaken.unless(users::owner_of(&context.read(), &self.localpart)?.is_none())?;
+        add_user(context, &self.localpart)?;
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Sets a service's next transaction, if its current one is still `from`. Root only: the leader proposes it before it
+/// sends the events, so that a later leader repeats exactly these.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct AdvanceAppService {
+    id: String,
+    from: EventRange,
+    to: EventRange,
+}
+
+impl AdvanceAppService {
+    pub fn new(id: String, from: EventRange, to: EventRange) -> Self {
+        Self { id, from, to }
+    }
+}
+
+impl Rules for AdvanceAppService {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        frees_space: true,
+        ..super::PROPERTIES
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        MatrixRefusal::OnlyAdmins.unless(context.caller.is_root())?;
+        let stored = context.read().row(at::ServiceProgress { id: &self.id })?;
+        MatrixRefusal::ServiceMovedOn.unless(stored.is_some_and(|stored| stored.range == self.from))?;
+        store_progress(context, &self.id, self.to);
+        Ok(Applied::new(Changed))
+    }
+}
+
+fn store_progress<V: View>(context: &mut Context<'_, V>, id: &str, range: EventRange) {
+    let since_ms = context.wall_ms;
+    context.put_invisible(at::ServiceProgress { id }, &ServiceProgress { range, since_ms });
+}
+
+/// Lists the services, each with its progress. Admins only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub struct ListAppServices {}
+
+impl TypedQuery for ListAppServices {
+    type Answer = Vec<(AppService, ServiceProgress)>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        MatrixRefusal::OnlyAdmins.unless(who.is_admin())?;
+        let mut listed = Vec::new();
+        for service in read.row(at::AppServices {})?.unwrap_or_default().0 {
+            let progress = read.require(at::ServiceProgress { id: &service.id })?;
+            listed.push((service, progress));
+        }
+        Ok(listed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_prefix_is_what_every_matching_id_begins_with() {
+        for (regex, prefix) in [
+            ("@irc_.*", "irc_"),
+            (r"^@bot:example\.com$", "bot"),
+            ("@irc_?.*", "irc"),
+            ("@a*", ""),
+            ("@.*", ""),
+            (".*bot", ""),
+        ] {
+            assert_eq!(Namespace::new('@', regex.to_owned(), true).prefix(), prefix, "{regex}");
+        }
+    }
+}

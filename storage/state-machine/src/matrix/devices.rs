@@ -1,0 +1,300 @@
+//! The devices of Matrix clients. A device has one session at a time.
+//!
+//! Ending that session deletes the device. If the session only expires, or a restore removes it, the device and its keys
+//! stay, so that the client can sign in again and still decrypt.
+
+use bincode::{Decode, Encode};
+
+use super::refusal::MatrixRefusal;
+use super::rows::scan_group;
+use super::{key_changes, pushers, run_native, to_device};
+use crate::accounts::sessions::{self, EndOneSession};
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::read::{AuthenticatedCaller, Reader};
+use crate::engine::refusal::Refusal;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::SessionRow;
+use crate::engine::view::View;
+use crate::fields;
+use crate::ids::{Revision, TokenHash, UserId};
+use crate::limits::USER_SESSIONS_MAX;
+use crate::policy::quota;
+
+/// The maximum number of a user's devices. A further one replaces the one that was used least recently.
+const DEVICES_MAX: usize = 50;
+const _: () = assert!(DEVICES_MAX < USER_SESSIONS_MAX);
+/// Begins the label of a session that a Matrix client has opened. The device's id follows.
+const LABEL_PREFIX: &str = "Matrix ";
+/// A device's use is recorded at least this often, on the replicated clock.
+const NOTE_INTERVAL_MS_MAX: u64 = 24 * 3_600_000;
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct DeviceRow {
+    /// The revision that created the device. It stands for the device in the keys of other rows.
+    pub(super) number: Revision,
+    pub(super) token: TokenHash,
+    pub(super) display_name: Option<String>,
+    /// The last recorded use, on the wall clock and on the replicated clock.
+    pub(super) seen_at_ms: u64,
+    pub(super) noted_ms: u64,
+    /// How long the session lasts after a use. `None` if a use does not prolong it.
+    pub(super) idle_ttl_ms: Option<u64>,
+    /// The signed identity keys, as JSON.
+    pub(super) keys: Option<String>,
+    pub(super) fallback_keys: Vec<super::keys::FallbackKey>,
+}
+
+impl DeviceRow {
+    /// Returns the time from which the next use should be recorded.
+    pub(super) fn note_due_ms(&self) -> u64 {
+        let interval_ms = self.idle_ttl_ms.map_or(u64::MAX, |ttl_ms| ttl_ms / 4);
+        self.noted_ms + interval_ms.min(NOTE_INTERVAL_MS_MAX)
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct DeviceTokenRow {
+    pub(super) device: String,
+}
+
+/// Returns the label with which a new session becomes the session of this device.
+pub fn session_label(device_id: &str) -> String {
+    format!("{LABEL_PREFIX}{device_id}")
+}
+
+/// Returns the id of the caller's device. Another session or a key has its number as the id.
+pub(super) fn id_of_caller<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<String, Fatal> {
+    let Some((token, began)) = who.session else {
+        return Ok(String::new());
+    };
+    let row = read.row(at::DeviceToken { token })?;
+    Ok(row.map_or_else(|| began.to_string(), |row| row.device))
+}
+
+pub(super) fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<(String, DeviceRow)>, Fatal> {
+    let with_id = |key: &[u8], row| Ok((at::MatrixDevice::decode(key)?.device.to_owned(), row));
+    scan_group(read, &KeyGroup::of::<at::MatrixDevice>(user), DEVICES_MAX, with_id)
+}
+
+/// Returns the caller's device. A session without one, such as the key of a bot, gets one now.
+pub(super) fn of_caller<V: View>(context: &mut Context<'_, V>) -> Result<(String, DeviceRow), Stop> {
+    let (token, _) = context.caller.session.ok_or(Refusal::AskedWithoutSession)?;
+    let (user, id) = (context.caller.id, id_of_caller(&context.read(), &context.caller)?);
+    if context.read().row(at::DeviceToken { token })?.is_none() {
+        attach(context, user, &id, token, None)?;
+    }
+    let row = context.read().require(at::MatrixDevice { user, device: &id })?;
+    Ok((id, row))
+}
+
+/// Call it after a session has begun. A use of the device will prolong the session by `idle_ttl_ms`.
+pub(crate) fn session_began<V: View>(
+    context: &mut Context<'_, V>,
+    token: TokenHash,
+    session: &SessionRow,
+    idle_ttl_ms: Option<u64>,
+) -> Result<(), Stop> {
+    let id = session.device.as_deref().and_then(|it| it.strip_prefix(LABEL_PREFIX));
+    match id.filter(|id| !id.is_empty() && !session.terms.0.is_key) {
+        Some(id) if super::is_ready(&context.read())? => attach(context, session.user, id, token, idle_ttl_ms),
+        _ => Ok(()),
+    }
+}
+
+/// Gives a session to a new or a known device. The earlier session of a known device ends.
+fn attach<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    device: &str,
+    token: TokenHash,
+    idle_ttl_ms: Option<u64>,
+) -> Result<(), Stop> {
+    let (key, seen_at_ms, noted_ms) = (at::MatrixDevice { user, device }, context.wall_ms, context.now_ms());
+    let known = context.read().row(key)?;
+    if let Some(known) = &known {
+        detach(context, known.token)?;
+    } else {
+        let others = of_user(&context.read(), user)?;
+        let oldest = others.iter().min_by_key(|(_, row)| (row.noted_ms, row.number));
+        if let Some((id, row)) = oldest.filter(|_| others.len() >= DEVICES_MAX) {
+            detach(context, row.token)?;
+            delete(context, user, id)?;
+        }
+        key_changes::announce(context, user)?;
+    }
+    let (number, display_name, keys, fallback_keys) = match known {
+        Some(row) => (row.number, row.display_name, row.keys, row.fallback_keys),
+        None => (context.rev, None, None, Vec::new()),
+    };
+    let row = DeviceRow {
+        number,
+        token,
+        display_name,
+        seen_at_ms,
+        noted_ms,
+        idle_ttl_ms,
+        keys,
+        fallback_keys,
+    };
+    context.put_invisible(key, &row);
+    let device = device.to_owned();
+    context.put_invisible(at::DeviceToken { token }, &DeviceTokenRow { device });
+    Ok(())
+}
+
+/// Ends a device's session, and keeps the device.
+fn detach<V: View>(context: &mut Context<'_, V>, token: TokenHash) -> Result<(), Stop> {
+    context.delete_invisible(at::DeviceToken { token });
+    match context.read().row(at::Session { token })? {
+        Some(session) => sessions::expire(context, session.user, session.began),
+        None => Ok(()),
+    }
+}
+
+/// Call it after a session has ended.
+pub(crate) fn session_ended<V: View>(
+    context: &mut Context<'_, V>,
+    token: TokenHash,
+    session: &SessionRow,
+) -> Result<(), Fatal> {
+    match context.read().row(at::DeviceToken { token })? {
+        Some(row) if session.expires_ms > context.now_ms() => delete(context, session.user, &row.device),
+        _ => Ok(()),
+    }
+}
+
+/// Call it after the sessions of a deleted user have ended.
+pub(crate) fn user_deleted<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    let devices = of_user(&context.read(), user)?;
+    devices.iter().try_for_each(|(id, _)| delete(context, user, id))
+}
+
+/// Deletes a device whose session has ended, with its keys, its pushers and the messages that wait for it.
+fn delete<V: View>(context: &mut Context<'_, V>, user: UserId, id: &str) -> Result<(), Fatal> {
+    let key = at::MatrixDevice { user, device: id };
+    let Some(DeviceRow { number, token, .. }) = context.read().row(key)? else {
+        return Ok(());
+    };
+    context.delete_invisible(key);
+    context.delete_invisible(at::DeviceToken { token });
+    for group in [
+        KeyGroup::of::<at::OneTimeKey>((user, number)),
+        KeyGroup::of::<at::KeyCounts>((user, number)),
+        KeyGroup::of::<at::UploadedKeys>((user, number)),
+        KeyGroup::of::<at::ToDevice>((user, number)),
+        KeyGroup::of::<at::InboxSize>((user, number)),
+    ] {
+        context.delete_rows(group.range(context.space))?;
+    }
+    pushers::remove_where(context, user, |pusher| pusher.device == id)?;
+    key_changes::announce(context, user)
+}
+
+/// Changes the caller's devices.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub enum EditDevices {
+    /// Names the caller's own device, unless it has a name.
+    NameOwn(String),
+    Rename {
+        device: String,
+        name: String,
+    },
+    /// Deletes devices and ends their sessions. Unknown ids are ignored.
+    Delete(Vec<String>),
+}
+
+impl Rules for EditDevices {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        long: true,
+        frees_space: true,
+        ..super::PROPERTIES
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        match self {
+            Self::NameOwn(name) | Self::Rename { name, .. } if !name.is_empty() => fields::display_name(name),
+            _ => Ok(()),
+        }
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        super::begin(context)?;
+        let user = context.caller.id;
+        match self {
+            Self::NameOwn(name) => {
+                let (id, mut row) = of_caller(context)?;
+                row.display_name.get_or_insert(name);
+                context.put_invisible(at::MatrixDevice { user, device: &id }, &row);
+            }
+            Self::Rename { device, name } => {
+                let key = at::MatrixDevice { user, device: &device };
+                let mut row = context.read().row(key)?.ok_or(MatrixRefusal::NoDevice)?;
+                if row.display_name.replace(name) != row.display_name {
+                    quota::charge_messages(context, 1, 0)?;
+                    context.put_invisible(key, &row);
+                    key_changes::announce(context, user)?;
+                }
+            }
+            Self::Delete(ids) => delete_listed(context, &ids)?,
+        }
+        Ok(Applied::new(Changed))
+    }
+}
+
+fn delete_listed<V: View>(context: &mut Context<'_, V>, ids: &[String]) -> Result<(), Stop> {
+    let (user, own) = (context.caller.id, context.caller.session.map(|(token, _)| token));
+    let mut devices = of_user(&context.read(), user)?;
+    devices.retain(|(id, _)| ids.contains(id));
+    // The caller's own session ends last, because the other steps need it.
+    devices.sort_by_key(|(_, row)| Some(row.token) == own);
+    devices.iter().try_for_each(|(id, _)| delete(context, user, id))?;
+    for (_, DeviceRow { token, .. }) in devices {
+        if let Some(SessionRow { began: session, .. }) = context.read().row(at::Session { token })? {
+            run_native(context, EndOneSession { user: None, session })?;
+        }
+    }
+    Ok(())
+}
+
+/// Records that the caller's device has synced, prolongs its session, and deletes the messages that it has received.
+/// No sync waits for this command, and losing one is harmless.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct NoteSync {
+    /// The device has its to-device messages up to this revision.
+    pub received: Revision,
+}
+
+impl NoteSync {
+    pub fn new(received: Revision) -> Self {
+        Self { received }
+    }
+}
+
+impl Rules for NoteSync {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        frees_space: true,
+        ..super::PROPERTIES
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        super::begin(context)?;
+        let (user, (id, mut row)) = (context.caller.id, of_caller(context)?);
+        to_device::delete_received(context, user, row.number, self.received)?;
+        if context.now_ms() >= row.note_due_ms() {
+            (row.seen_at_ms, row.noted_ms) = (context.wall_ms, context.now_ms());
+            context.put_invisible(at::MatrixDevice { user, device: &id }, &row);
+            if let Some(ttl_ms) = row.idle_ttl_ms {
+                sessions::renew(context, row.token, ttl_ms)?;
+            }
+        }
+        context.persist_clock();
+        Ok(Applied::new(Changed))
+    }
+}

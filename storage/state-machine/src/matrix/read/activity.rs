@@ -1,0 +1,198 @@
+//! Reading for the leader, which follows the events of all rooms for pushers and application services. Root only.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Event, RoomView, Snapshot};
+use crate::accounts::blocks;
+use crate::chat::push;
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::read::Reader;
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::rows::MemberRow;
+use crate::engine::view::successor;
+use crate::feeds::journal::{self, Touched};
+use crate::ids::{Position, Revision, RoomId, UserId};
+use crate::matrix::ids::Point;
+use crate::matrix::kinds::MEMBER;
+use crate::matrix::pushers::PushersRow;
+use crate::matrix::refusal::MatrixRefusal;
+use crate::matrix::rows::{RoomStateRow, scan_bytes, scan_group};
+use crate::matrix::timeline::state_name;
+use crate::matrix::{content, users};
+
+/// The number of revisions that one query reads from the journal.
+const REVISIONS_MAX: usize = 200;
+/// The number of members that are read at once.
+const MEMBERS_AT_ONCE: usize = 1000;
+
+/// A revision in which a room may have got events.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Activity {
+    pub rev: Revision,
+    pub room: RoomId,
+    /// The users who have got a member event.
+    pub members: Vec<UserId>,
+    /// The time since then, on the replicated clock.
+    pub age_ms: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ActivityPage {
+    /// Ordered by revision, and then by room.
+    pub items: Vec<Activity>,
+    /// The last revision that was read.
+    pub end: Revision,
+    /// Whether the journal no longer has some of the revisions that were asked for.
+    pub has_gap: bool,
+}
+
+impl Snapshot<'_> {
+    fn check_root(&self) -> Result<(), Stop> {
+        MatrixRefusal::OnlyAdmins.unless(self.who.is_root())
+    }
+
+    pub fn activity_after(&self, after: Revision) -> Result<ActivityPage, Stop> {
+        self.check_root()?;
+        let Reader { view, space } = self.read;
+        let revision = after.max(journal::start(view, space)?.unwrap_or_default());
+        let from = Position {
+            revision,
+            ..self.position
+        };
+        let changes = journal::after(view, space, from, REVISIONS_MAX)?.unwrap_or_default();
+        let (end, mut items) = (changes.last().map_or(revision, |last| last.rev), Vec::new());
+        for change in changes {
+            let mut rooms = BTreeMap::<RoomId, Vec<UserId>>::new();
+            for touched in change.touched {
+                match touched {
+                    Touched::Messages { room, .. } | Touched::Timeline { room } => drop(rooms.entry(room).or_default()),
+                    Touched::MatrixMember { room, user, .. } => rooms.entry(room).or_default().push(user),
+                    _ => {}
+                }
+            }
+            let (rev, age_ms) = (change.rev, self.who.now_ms.saturating_sub(change.at_ms));
+            items.extend(rooms.into_iter().map(|(room, members)| Activity {
+                rev,
+                room,
+                members,
+                age_ms,
+            }));
+        }
+        let has_gap = revision > after;
+        Ok(ActivityPage { items, end, has_gap })
+    }
+
+    /// Returns the whole of a room, or `None` if it was deleted.
+    pub fn any_room(&self, id: RoomId) -> Result<Option<RoomView<'_>>, Stop> {
+        self.check_root()?;
+        let row = self.read.row(at::MatrixRoom { room: id })?;
+        let visible = Point::START..Point::after(self.position.revision);
+        let row = row.filter(|row| row.deleted.is_none());
+        Ok(row.map(|row| RoomView::new(self, id, visible, row)).transpose()?)
+    }
+
+    /// Returns this state as the user sees it, or `None` if the user was deleted or is suspended.
+    pub fn as_user(&self, user: UserId) -> Result<Option<Snapshot<'_>>, Stop> {
+        self.check_root()?;
+        let Some(who) = self.read.caller_by_id(user, self.who.now_ms)? else {
+            return Ok(None);
+        };
+        let Reader { view, space } = self.read;
+        Ok(Some(Snapshot {
+            who: crate::matrix::caller(&self.read, &who)?,
+            read: Reader { view, space },
+            position: self.position,
+            device_id: String::new(),
+            user_ids: RefCell::default(),
+        }))
+    }
+
+    pub fn has_pushers(&self) -> Result<bool, Fatal> {
+        Ok(self.read.first(&KeyGroup::all::<at::Pushers>())?.is_some())
+    }
+
+    /// Returns the stored position of a named follower of the journal.
+    pub fn cursor(&self, name: &str) -> Result<Option<Position>, Stop> {
+        self.check_root()?;
+        Ok(journal::cursor(self.read.view, self.read.space, name)?)
+    }
+
+    /// Returns the members of a room who have a pusher. It reads the shorter of the two lists.
+    pub fn members_with_pushers(&self, room: RoomId) -> Result<BTreeSet<UserId>, Stop> {
+        self.check_root()?;
+        let (read, mut found) = (&self.read, BTreeSet::new());
+        let members = read.row(at::RoomTail { room })?.map_or(0, |tail| tail.members as usize);
+        let user_of = |key: &[u8], _: PushersRow| Ok(at::Pushers::decode(key)?.user);
+        let mut users = scan_group(read, &KeyGroup::all::<at::Pushers>(), members, user_of)?;
+        if users.len() == members {
+            users = scan_group(
+                read,
+                &KeyGroup::of::<at::Member>(room),
+                usize::MAX,
+                |_, row: MemberRow| Ok(row.user),
+            )?;
+        }
+        for user in users {
+            if read.row(at::MatrixMember { user, room })?.is_some() && read.row(at::Pushers { user })?.is_some() {
+                found.insert(user);
+            }
+        }
+        Ok(found)
+    }
+}
+
+impl RoomView<'_> {
+    /// Returns whether a user whose id `is_wanted` accepts had joined before the point.
+    pub fn has_member(&self, before: Point, is_wanted: &dyn Fn(&str) -> bool) -> Result<bool, Fatal> {
+        let (read, room) = (&self.snapshot.read, self.id);
+        let [mut from, to] = ["", "a"].map(|key| {
+            let name = &state_name(MEMBER, key);
+            at::RoomState { room, name }.encode(read.space)
+        });
+        loop {
+            let keys = scan_bytes(
+                read,
+                from..to.clone(),
+                false,
+                MEMBERS_AT_ONCE,
+                |key, _: RoomStateRow| Ok(key.to_vec()),
+            )?;
+            for key in &keys {
+                let number = at::RoomState::decode(key)?.name[MEMBER.len() + 1..].parse();
+                let user = number
+                    .map(UserId)
+                    .map_err(|_| Fatal::Corrupt(format!("malformed key: {key:02x?}")))?;
+                if is_wanted(&users::id_of(read, user)?)
+                    && let Some(event) = self.member_event(user, before)?
+                    && content::parse(&event.content)["membership"] == "join"
+                {
+                    return Ok(true);
+                }
+            }
+            match keys.last() {
+                Some(last) => from = successor(last),
+                None => return Ok(false),
+            }
+        }
+    }
+
+    /// Returns whether the native rules let this event notify the caller: it is no import and no system message, its
+    /// sender is not blocked, and the room is not muted.
+    pub fn may_notify(&self, event: &Event) -> Result<bool, Fatal> {
+        let (read, who) = (&self.snapshot.read, &self.snapshot.who);
+        let is_muted = read
+            .member(self.id, who.id, &who.name)?
+            .is_none_or(|member| member.muted.0);
+        if is_muted || event.sender_number == who.id || event.redacted_by.is_some() {
+            return Ok(false);
+        }
+        let is_notifiable = match event.id.point.seq() {
+            Some(seq) => event.id.point.is_first_part() && push::is_notifiable(read, self.id, seq)?,
+            None => true,
+        };
+        Ok(is_notifiable && !blocks::is_blocked(read, event.sender_number, who.id)?)
+    }
+}

@@ -1,0 +1,224 @@
+//! Reads devices, their inboxes and their keys, and the caller's key backup.
+
+use super::Snapshot;
+use crate::accounts::factors;
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::view::successor;
+use crate::ids::{Revision, TokenHash, UserId};
+use crate::matrix::cross_signing::{self, SigningKeys};
+use crate::matrix::devices::{self, DeviceRow};
+use crate::matrix::ids::Point;
+use crate::matrix::key_backup::{BackupKey, BackupKeyRow, BackupScope, BackupVersion};
+use crate::matrix::pushers::Pusher;
+use crate::matrix::refusal::MatrixRefusal;
+use crate::matrix::rows::{scan, scan_bytes};
+use crate::matrix::to_device::ALL_SENDERS;
+use crate::matrix::users;
+use crate::policy::enforce;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Device {
+    pub id: String,
+    pub display_name: Option<String>,
+    pub seen_at_ms: u64,
+}
+
+/// What a sync tells the device that asks.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub struct DeviceState {
+    /// The number of one-time keys of each algorithm.
+    pub key_counts: Vec<(String, u64)>,
+    /// The algorithms whose fallback key has not been claimed.
+    pub unused_fallback_keys: Vec<String>,
+    /// The time on the replicated clock from which [`crate::matrix::NoteSync`] records a use. `None` without a device.
+    pub note_due_ms: Option<u64>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub struct Inbox {
+    pub messages: Vec<ToDeviceMessage>,
+    /// Whether the inbox still holds messages that the device has received.
+    pub has_received: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ToDeviceMessage {
+    pub rev: Revision,
+    pub sender: String,
+    pub kind: String,
+    pub content: String,
+}
+
+/// A user's public keys, as the caller may see them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct UserKeys {
+    /// Each device's id, with its identity keys as JSON.
+    pub devices: Vec<(String, String)>,
+    pub signing: SigningKeys,
+}
+
+/// How the caller can show again who they are.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct SignInMethods {
+    pub has_password: bool,
+    pub has_factor: bool,
+    pub has_identity: bool,
+    /// The number of the caller's session, and the time on the replicated clock until which it is confirmed.
+    pub session: Option<(Revision, u64)>,
+}
+
+impl Snapshot<'_> {
+    /// Returns the user who has this id, unless the policy hides the user from the caller.
+    pub fn find_user(&self, id: &str) -> Result<Option<UserId>, Fatal> {
+        match users::find_named(&self.read, id)? {
+            Some((user, _)) if enforce::may_find(&self.read, &self.who, user)? => Ok(Some(user)),
+            _ => Ok(None),
+        }
+    }
+
+    /// Returns whether a device still has this token, whose session may have expired.
+    pub fn has_device_with(&self, token: TokenHash) -> Result<bool, Fatal> {
+        Ok(self.read.row(at::DeviceToken { token })?.is_some())
+    }
+
+    pub fn sign_in_methods(&self) -> Result<SignInMethods, Fatal> {
+        let (read, user) = (&self.read, self.who.id);
+        let session = self.who.session.map(|(token, _)| read.require(at::Session { token }));
+        Ok(SignInMethods {
+            has_password: read.user(user)?.password_hash.is_some(),
+            has_factor: factors::of_user(read, user)?.is_some(),
+            has_identity: read.first(&KeyGroup::of::<at::UserIdentity>(user))?.is_some(),
+            session: session
+                .transpose()?
+                .map(|row| (row.began, row.terms.0.confirmed_until_ms)),
+        })
+    }
+
+    /// Returns the caller's devices.
+    pub fn devices(&self) -> Result<Vec<Device>, Fatal> {
+        let describe = |(id, row): (String, DeviceRow)| Device {
+            id,
+            display_name: row.display_name,
+            seen_at_ms: row.seen_at_ms,
+        };
+        Ok(devices::of_user(&self.read, self.who.id)?
+            .into_iter()
+            .map(describe)
+            .collect())
+    }
+
+    fn own_device(&self) -> Result<Option<DeviceRow>, Fatal> {
+        let (user, device) = (self.who.id, self.device_id.as_str());
+        let is_own = |row: &DeviceRow| self.who.session.is_some_and(|(token, _)| token == row.token);
+        Ok(self.read.row(at::MatrixDevice { user, device })?.filter(is_own))
+    }
+
+    pub fn device_state(&self) -> Result<DeviceState, Fatal> {
+        let Some(row) = self.own_device()? else {
+            return Ok(DeviceState::default());
+        };
+        let (user, device) = (self.who.id, row.number);
+        let queues = self.read.row(at::KeyCounts { user, device })?.unwrap_or_default().0;
+        let unused = row.fallback_keys.iter().filter(|fallback| !fallback.is_used);
+        Ok(DeviceState {
+            key_counts: queues.into_iter().map(|queue| (queue.algorithm, queue.count)).collect(),
+            unused_fallback_keys: unused.map(|fallback| fallback.key.algorithm().to_owned()).collect(),
+            note_due_ms: Some(row.note_due_ms()),
+        })
+    }
+
+    /// Returns the first `limit` messages for the caller's device that are newer than `received`.
+    pub fn inbox(&self, received: Revision, limit: usize) -> Result<Inbox, Fatal> {
+        let (read, user, sender, mut inbox) = (&self.read, self.who.id, ALL_SENDERS, Inbox::default());
+        let Some(device) = self.own_device()?.map(|row| row.number) else {
+            return Ok(inbox);
+        };
+        if read.row(at::InboxSize { user, device, sender })?.is_none() {
+            return Ok(inbox);
+        }
+        let [first, next, end] = [Point::START, Point::after(received), Point::END]
+            .map(|Point { rev, .. }| at::ToDevice { user, device, rev });
+        inbox.has_received = !scan(read, first..next, false, 1)?.is_empty();
+        for (key, row) in scan(read, next..end, false, limit)? {
+            inbox.messages.push(ToDeviceMessage {
+                rev: key.rev,
+                sender: self.user_id(row.sender)?,
+                kind: row.kind,
+                content: row.content,
+            });
+        }
+        Ok(inbox)
+    }
+
+    /// Returns the keys of a user from [`Self::find_user`]. Only the user sees their user-signing key.
+    pub fn keys_of(&self, user: UserId) -> Result<UserKeys, Fatal> {
+        let (read, me) = (&self.read, self.who.id);
+        let mut signing = read.row(at::SigningKeys { user })?.unwrap_or_default();
+        if user != me {
+            let own = read.row(at::UserSignature { user: me, other: user })?;
+            signing.master = signing.master.map(|master| cross_signing::with_signature(master, own));
+            signing.user_signing = None;
+        }
+        let devices = devices::of_user(read, user)?.into_iter();
+        let devices = devices.filter_map(|(id, row)| Some((id, row.keys?))).collect();
+        Ok(UserKeys { devices, signing })
+    }
+
+    /// Returns the caller's pushers. If `only_signed_in`, leaves out those whose device has lost its session.
+    pub fn pushers(&self, only_signed_in: bool) -> Result<Vec<Pusher>, Fatal> {
+        let (read, user, mut pushers) = (&self.read, self.who.id, Vec::new());
+        for pusher in read.row(at::Pushers { user })?.unwrap_or_default().0 {
+            let device = pusher.device.as_str();
+            let token = read.require(at::MatrixDevice { user, device })?.token;
+            if !only_signed_in
+                || read
+                    .row(at::Session { token })?
+                    .is_some_and(|it| it.ends_ms() > self.who.now_ms)
+            {
+                pushers.push(pusher);
+            }
+        }
+        Ok(pushers)
+    }
+
+    /// Returns a version of the caller's key backup, by default the latest.
+    pub fn backup_version(&self, version: Option<u64>) -> Result<BackupVersion, Stop> {
+        let row = self.read.row(at::KeyBackups { user: self.who.id })?.unwrap_or_default();
+        let is_wanted = |known: &BackupVersion| version.is_none_or(|version| version == known.version);
+        Ok(row
+            .versions
+            .into_iter()
+            .rfind(is_wanted)
+            .ok_or(MatrixRefusal::NoBackup)?)
+    }
+
+    /// Returns the next `limit` keys in the scope, ordered by room.
+    pub fn backup_keys(
+        &self,
+        scope: &BackupScope,
+        after: Option<&BackupKey>,
+        limit: usize,
+    ) -> Result<Vec<BackupKey>, Stop> {
+        let (user, version, space) = (
+            self.who.id,
+            self.backup_version(Some(scope.version))?.version,
+            self.read.space,
+        );
+        let mut range = scope.range(space, user);
+        if let Some(name) = &after.map(BackupKey::name) {
+            range.start = successor(&at::BackupKey { user, version, name }.encode(space));
+        }
+        let key_of = |key: &[u8], BackupKeyRow(json)| {
+            let (room, session) = at::BackupKey::decode(key)?.name.split_once('\0').unwrap_or_default();
+            Ok(BackupKey::new(room.to_owned(), session.to_owned(), json))
+        };
+        Ok(scan_bytes(&self.read, range, false, limit, key_of)?)
+    }
+}
