@@ -1,0 +1,175 @@
+"""Nodes with settings of their own, and the loopback servers that they call: services, gateways and issuers."""
+
+import base64
+import hmac
+import json
+import os
+import secrets
+import socket
+import subprocess
+import threading
+import time
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from email.message import Message
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from urllib.parse import unquote
+
+from people import CLIENT, SERVER, User, ok
+
+from support import REPOSITORY, ROOT_TOKEN, WAIT_S, unique, until
+
+BINARY = os.environ["QUORATE_BIN"]
+# The ports follow those of the shared nodes.
+PORT = int(os.environ["TEST_CLIENT_PORT"]) + 40
+URLS = [f"http://127.0.0.1:{PORT + node}" for node in (1, 2, 3)]
+# The only address in --outgoing-allow.
+ALLOWED = "127.0.0.2"
+PASSWORD = "green tea with milk"
+
+
+def refusal(response):
+    return response.status_code, response.json().get("errcode")
+
+
+@dataclass
+class Request:
+    method: str
+    target: str
+    headers: Message
+    body: bytes
+
+    @property
+    def path(self):
+        return unquote(self.target)
+
+    @property
+    def json(self):
+        return json.loads(self.body)
+
+
+class Recorder(ThreadingHTTPServer):
+    """Records requests. `respond` returns the status, the JSON, and perhaps headers."""
+
+    def __init__(self, host=ALLOWED, port=0):
+        self.address_family = socket.AF_INET6 if ":" in host else socket.AF_INET
+        super().__init__((host, port), Handler)
+        self.url, self.requests = f"http://{host}:{self.server_port}", []
+        self.respond = lambda _: (200, {})
+
+    def __enter__(self):
+        threading.Thread(target=self.serve_forever, args=[0.02], daemon=True).start()
+        return self
+
+    def __exit__(self, *_):
+        self.shutdown()
+        self.server_close()
+
+    @contextmanager
+    def holding_a_response(self, text):
+        """Holds back one response to a request with this text. Gives a function that waits for that request."""
+        respond, held, released = self.respond, [], threading.Event()
+
+        def hold(request):
+            if text not in request.body:
+                return respond(request)
+            self.respond = respond
+            response = respond(request)
+            held.append(request)
+            released.wait(WAIT_S)
+            return response
+
+        self.respond = hold
+        try:
+            yield lambda: until(lambda: held)[0]
+        finally:
+            released.set()
+
+
+class Handler(BaseHTTPRequestHandler):
+    def answer(self):
+        body = self.rfile.read(int(self.headers.get("content-length", 0)))
+        request = Request(self.command, self.path, self.headers, body)
+        respond = self.server.respond
+        self.server.requests.append(request)
+        status, content, *headers = respond(request)
+        self.send_response(status)
+        for name, value in [("content-type", "application/json"), *headers]:
+            self.send_header(name, value)
+        # The node may have been killed.
+        with suppress(ConnectionError):
+            self.end_headers()
+            self.wfile.write(json.dumps(content).encode())
+
+    do_GET = do_POST = do_PUT = answer
+
+    def log_message(self, *_):
+        pass
+
+
+class Nodes:
+    """Three nodes that serve Matrix clients. Each setting is a flag of `quorate serve`."""
+
+    def __init__(self, folder, **settings):
+        settings = {"cluster_dir": folder / "cluster", "outgoing_allow": ALLOWED, "sign_in_rate": 1000} | settings
+        # A new leader may repeat requests, so a busy machine must not cause an election.
+        settings |= {"election_timeout_min_ms": 3000, "election_timeout_max_ms": 4000}
+        self.env = os.environ | {f"QUORATE_{name.upper()}": str(value) for name, value in settings.items()}
+        self.root = User("root", ROOT_TOKEN, URLS[0])
+
+    def __enter__(self):
+        try:
+            self.control("up", "--client-port", PORT, "--peer-port", PORT + 100)
+            assert self.command("matrix", "enable", SERVER).returncode == 0
+            for url in URLS:
+                until(lambda url=url: User("", None, url).request("GET", f"{CLIENT}/login").is_success)
+        except BaseException:
+            self.__exit__()
+            raise
+        return self
+
+    def __exit__(self, *_):
+        self.control("down")
+
+    def control(self, *arguments):
+        command = [REPOSITORY / "cluster-scripts/cluster", *map(str, arguments)]
+        return subprocess.run(command, env=self.env, check=True, stdout=subprocess.PIPE, text=True).stdout
+
+    def command(self, *arguments):
+        """Runs `quorate` as root."""
+        env = os.environ | {"QUORATE_TOKEN": ROOT_TOKEN, "QUORATE_ENDPOINTS": ",".join(URLS)}
+        return subprocess.run([BINARY, *arguments], env=env, capture_output=True, text=True, check=False)
+
+    def leader(self):
+        return int(self.control("leader")) - 1
+
+    @contextmanager
+    def without(self, node):
+        self.control("kill", node + 1)
+        try:
+            yield
+        finally:
+            self.control("restart", node + 1)
+            until(lambda: User("", None, URLS[node]).request("GET", "/readyz").is_success)
+
+    def user(self, prefix, node=0, **fields):
+        name = unique(prefix)
+        ok(self.root.request("POST", "/v1/users", {"user": name} | fields))
+        return User(name, ok(self.root.request("POST", f"/v1/users/{name}/sessions", {}))["token"], URLS[node])
+
+    def catch_up(self):
+        """Returns when every node has applied the writes so far."""
+        for url in URLS:
+            User("root", ROOT_TOKEN, url).get("/v1/matrix/services")
+
+
+def add_second_factor(user):
+    """Adds an authenticator app, and returns the recovery codes."""
+    secret = ok(user.request("POST", "/v1/me/totp/begin", {}))["secret"]
+    digest = hmac.digest(base64.b32decode(secret), int(time.time() // 30).to_bytes(8), "sha1")
+    code = (int.from_bytes(digest[digest[-1] & 15 :][:4]) & 0x7FFFFFFF) % 10**6
+    return ok(user.request("PUT", "/v1/me/totp", {"secret": secret, "code": f"{code:06}"}))["recovery_codes"]
+
+
+def token():
+    return secrets.token_hex(16)
