@@ -101,20 +101,21 @@ impl AppServices {
         known.clone()
     }
 
-    async fn read(&self, service: &Service) -> Result<Vec<Arc<AppService>>, Error> {
+    async fn read(&self, service: &Service, level: Level) -> Result<Vec<Arc<AppService>>, Error> {
         let (question, deadline) = (
             ListAppServices::default(),
             Instant::now() + service.limits.request_timeout,
         );
-        Ok(self.compile(
-            service
-                .query("", &Caller::Root, question, Level::Local, deadline)
-                .await??,
-        ))
+        Ok(self.compile(service.query("", &Caller::Root, question, level, deadline).await??))
     }
 
-    pub(crate) async fn with_token(&self, service: &Service, token: &str) -> Result<Option<Arc<AppService>>, Error> {
-        let (mut all, hash) = (self.read(service).await?.into_iter(), token::hash(token));
+    pub(crate) async fn with_token(
+        &self,
+        service: &Service,
+        token: &str,
+        level: Level,
+    ) -> Result<Option<Arc<AppService>>, Error> {
+        let (mut all, hash) = (self.read(service, level).await?.into_iter(), token::hash(token));
         Ok(all.find(|it| it.stored.registration.as_token == hash))
     }
 }
@@ -122,7 +123,7 @@ impl AppServices {
 impl Call<'_> {
     /// Returns the services other than the one that makes this request.
     async fn other_services(&self) -> Result<Vec<Arc<AppService>>, Error> {
-        let mut all = self.app.app_services.read(self.service).await?;
+        let mut all = self.app.app_services.read(self.service, Level::Local).await?;
         all.retain(|other| {
             self.app_service
                 .as_ref()
@@ -131,8 +132,12 @@ impl Call<'_> {
         Ok(all)
     }
 
-    /// Refuses a new user id or alias that is in another service's exclusive namespaces.
+    /// Refuses a user id or an alias in another service's exclusive namespaces, or outside those of the service that asks.
     pub(crate) async fn check_not_reserved(&self, id: &str) -> Result<(), Error> {
+        if self.app_service.as_ref().is_some_and(|own| !own.owns(id)) {
+            let text = "the name is not in the namespaces of this application service";
+            return Err(Error::bad_request("M_EXCLUSIVE", text));
+        }
         match self
             .other_services()
             .await?

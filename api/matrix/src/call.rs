@@ -281,12 +281,22 @@ impl Call<'_> {
         self.write_in(self.context()?, command).await
     }
 
+    /// Returns the key that a proxy gives to `/createRoom`, so that it can repeat the request at another node.
+    fn proxy_key(&self) -> Option<String> {
+        let key = self.parts.headers.get("idempotency-key")?.to_str().ok()?;
+        let is_valid = (1..=100).contains(&key.len()) && key.bytes().all(|byte| byte.is_ascii_graphic());
+        is_valid.then(|| format!("matrix:{key}"))
+    }
+
     pub(crate) async fn write_in<C: TypedCommand>(&self, context: Context<'_>, command: C) -> Result<C::Answer, Error> {
         let mut command: Command = command.into();
         command.check()?;
         let has_transaction = matches!(&command, Command::SendEvent(event) if event.transaction_id.is_some());
+        let proxy_key = self
+            .proxy_key()
+            .filter(|_| matches!(command, Command::CreateMatrixRoom(_)));
         let idempotency = (command.takes_key() && !has_transaction).then(|| Idempotency {
-            key: format!("{:032x}", rand::random::<u128>()),
+            key: proxy_key.unwrap_or_else(|| format!("{:032x}", rand::random::<u128>())),
             fingerprint: 0,
         });
         let write = |context| {

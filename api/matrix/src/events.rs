@@ -1,6 +1,7 @@
 //! Events as clients get them.
 
 use std::collections::BTreeSet;
+use std::time::{Duration, UNIX_EPOCH};
 
 use quorate_state_machine::Fatal;
 use quorate_state_machine::matrix::{Event, Point, PutAccountData, RoomView, Snapshot};
@@ -34,6 +35,9 @@ pub(crate) struct ClientEvent {
 
 #[derive(Debug, Default, Serialize)]
 struct Unsigned {
+    /// Only the events of a call have it. Without it, a phone whose clock is a minute ahead would not ring.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    age: Option<u128>,
     #[serde(skip_serializing_if = "Option::is_none")]
     transaction_id: Option<String>,
     #[serde(flatten)]
@@ -116,6 +120,11 @@ impl PlainEvent {
 impl ClientEvent {
     /// Converts an event without looking up what refers to it.
     pub(crate) fn bare(event: Event, room_id: Option<&str>) -> Result<Self, Fatal> {
+        let sent_at = UNIX_EPOCH + Duration::from_millis(event.at_ms);
+        let age = event
+            .kind
+            .starts_with("m.call.")
+            .then(|| sent_at.elapsed().unwrap_or_default().as_millis());
         Ok(Self {
             kind: event.kind,
             event_id: event.id.to_string(),
@@ -126,6 +135,7 @@ impl ClientEvent {
             room_id: room_id.map(str::to_owned),
             redacts: event.redacts.map(|target| target.to_string()),
             unsigned: Unsigned {
+                age,
                 transaction_id: event.transaction_id,
                 ..Unsigned::default()
             },

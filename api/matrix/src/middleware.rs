@@ -20,6 +20,7 @@ use quorate_service::admission::response_budget;
 use quorate_service::auth::token;
 use quorate_service::config::Limits;
 use quorate_service::error::{Error as ServiceError, Kind};
+use quorate_service::replica::Level;
 use quorate_state_machine::Caller;
 
 use crate::app::App;
@@ -121,7 +122,7 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
         .map_err(Error::invalid)?;
     let Query(query) = Query::<Vec<(String, String)>>::try_from_uri(&parts.uri).map_err(Error::invalid)?;
     let token = access_token(&parts, &query);
-    let (caller, app_service) = identify(app, server_name, token, &query).await?;
+    let (caller, app_service) = identify(app, server_name, token, &query, Level::Local).await?;
     let key = token.filter(|token| token::is_key(token)).map(token::hash);
     let claimed = || caller.as_ref().ok().cloned();
     // Sign-ins have their own limit, and the other requests without a token read nothing.
@@ -153,6 +154,13 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
             body::count_waiting(service, &parts, &claimed, received.bytes.len(), &mut permit.memory).await?;
         }
     }
+    // This node may lack the latest registration, and a bridge exits if its token is refused.
+    let (caller, app_service) = match &caller {
+        Err(error) if error.code == UNKNOWN_TOKEN => {
+            identify(app, server_name, token, &query, Level::Linearizable).await?
+        }
+        _ => (caller.clone(), app_service),
+    };
     let call = Call {
         app,
         service,
@@ -191,6 +199,7 @@ async fn identify(
     server_name: &str,
     token: Option<&str>,
     query: &[(String, String)],
+    level: Level,
 ) -> Result<(Result<Caller, Error>, Option<Arc<AppService>>), Error> {
     let unauthorized = |code, text| Ok((Err(Error::new(StatusCode::UNAUTHORIZED, code, text)), None));
     let Some(token) = token else {
@@ -206,7 +215,7 @@ async fn identify(
         Some(caller) => return Ok((Ok(caller), None)),
         None => {}
     }
-    let Some(found) = app.app_services.with_token(&app.service, token).await? else {
+    let Some(found) = app.app_services.with_token(&app.service, token, level).await? else {
         return unauthorized(UNKNOWN_TOKEN, "the token is invalid or has expired");
     };
     let named = query.iter().find(|(name, _)| name == "user_id");

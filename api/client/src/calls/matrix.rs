@@ -54,11 +54,11 @@ pub struct NewAppService {
     #[schemars(regex(pattern = r"^[!-~]{16,256}$"), example = &"another-long-random-text")]
     pub hs_token: String,
     /// The service's own user, who is created if necessary.
-    #[schemars(regex(pattern = r"^[!-9;-~]{1,128}$"), example = &"bridge")]
+    #[schemars(regex(pattern = r"^[!-9;-?A-~]{1,128}$"), example = &"bridge")]
     pub sender_localpart: String,
     #[serde(default)]
     pub namespaces: Namespaces,
-    /// Whether `--user-rate` applies to the service's requests. The default is true.
+    /// Whether `--user-rate-limit` applies to the service's requests. The default is true.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "bool")]
     pub rate_limited: Option<bool>,

@@ -4,10 +4,8 @@ use std::time::Instant;
 
 use http::{Method, StatusCode};
 use quorate_service::auth::token;
-use quorate_service::replica::Level;
-use quorate_state_machine::accounts::proofs::GetCredentials;
 use quorate_state_machine::matrix::{AddServiceUser, ids};
-use quorate_state_machine::{Code, GetUser, OpenSession, UserRole};
+use quorate_state_machine::{Code, OpenSession};
 use serde_json::json;
 
 use crate::app_services::{AppService, QUERY_TIMEOUT};
@@ -63,19 +61,14 @@ pub(super) async fn register(call: &Call<'_>, localpart: &str) -> Result<String,
     }
 }
 
-/// Begins a session, and returns its token and the user's native name. The token works in `/v1` too, so the user must have
-/// neither a role nor a second factor.
+/// Begins a session, and returns its token and the user's native name. The token works in `/v1` too, so the user must not
+/// be a person.
 pub(super) async fn sign_in(call: &Call<'_>, typed: &str, label: String) -> Result<(String, String), Error> {
-    let user = native_name(call, &own_user_id(call, typed)?).await?;
-    let account = call
-        .query(call.anonymous(), Level::Local, || GetUser { user: user.clone() })
-        .await?;
-    let credentials = call
-        .query(call.anonymous(), Level::Local, || GetCredentials::Id(account.id))
-        .await?;
-    if account.role.0 != UserRole::User || credentials.is_some_and(|it| it.factors.is_some()) {
+    let id = own_user_id(call, typed)?;
+    let user = native_name(call, &id).await?;
+    if call.read_as_root(|state| Ok(state.is_person(&id)?)).await? {
         return Err(Error::forbidden(
-            "an application service cannot sign in as a user with a role or a second factor",
+            "an application service cannot sign in as a user with a role, a password or another way to sign in",
         ));
     }
     // Each attempt needs a new token, because a repeated one is refused.

@@ -65,6 +65,7 @@ pub(super) async fn put_alias(call: &Call<'_>) -> Reply {
 }
 
 pub(super) async fn delete_alias(call: &Call<'_>) -> Reply {
+    call.check_not_reserved(call.segment("alias")).await?;
     call.write(PutAlias::new(
         local_alias(call, call.segment("alias"))?.to_owned(),
         None,

@@ -310,6 +310,11 @@ pub(super) async fn logout(call: &Call<'_>) -> Reply {
 
 /// Deletes all of the caller's devices, and ends the sessions of `/v1` too.
 pub(super) async fn logout_all(call: &Call<'_>) -> Reply {
+    if call.app_service.is_some() {
+        return Err(Error::forbidden(
+            "an application service must sign in as the user for this",
+        ));
+    }
     let others = call.read(false, |state| {
         let ids = state.devices()?.into_iter().map(|device| device.id);
         Ok(ids.filter(|id| *id != state.device_id).collect())

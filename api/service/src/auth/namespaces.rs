@@ -17,7 +17,14 @@ impl Namespaces {
             let regex = RegexBuilder::new(&namespace.regex)
                 .size_limit(COMPILED_BYTES_MAX)
                 .build();
-            let regex = regex.map_err(|error| format!("namespaces: {error}"))?;
+            let regex = regex.map_err(|error| {
+                let text = error.to_string();
+                format!(
+                    "namespaces: {:?}: {}",
+                    namespace.regex,
+                    text.lines().last().unwrap_or_default()
+                )
+            })?;
             Ok((namespace.clone(), regex))
         };
         namespaces.iter().map(compile).collect::<Result<_, _>>().map(Self)

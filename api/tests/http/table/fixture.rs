@@ -175,6 +175,10 @@ impl Fixture {
         let (ended, _) = sign_in(&Node::with_replica(node.replica.clone(), config)).await;
         node.replica.advance(1000);
 
+        send_ok(&node, "", "POST", "/v1/matrix", json!({"server_name": "example.com"})).await;
+        let bridge = json!({"as_token": "a".repeat(16), "hs_token": "h".repeat(16), "sender_localpart": "bridge"});
+        send_ok(&node, "", "PUT", "/v1/matrix/services/bridge", bridge).await;
+
         for who in ["", "ann", "bob", "eve", "full", "chief", "mallory", "bot"] {
             let mut headers = vec![("idempotency-key", USED_KEY)];
             headers.extend((!who.is_empty()).then_some(("x-quorate-user", who)));

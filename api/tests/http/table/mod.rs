@@ -123,7 +123,7 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
             Some("only below cluster version 5")
         }
         ("POST", "/v1/rooms/{room}/signals", "conflict") => Some("only in a room of more than 1000 members"),
-        ("POST", "/v1/matrix", "conflict") => Some("only after it was enabled; see `matrix_enable.txt`"),
+        ("PUT", "/v1/matrix/services/{service}", "not_found") => Some("a missing service is created"),
         ("GET", "/", "bad_request") => Some("the page ignores its query string"),
         ("PUT", "/v1/me/data/{name}", "not_found") => Some("a missing value is created"),
         ("PUT", "/v1/locks/{lock}", "not_found") => Some("a missing lock is created"),

@@ -5,7 +5,6 @@
 
 use bincode::{Decode, Encode};
 
-use crate::accounts::confirmation::CONFIRMED_MS;
 use crate::accounts::identities::{self, Identity};
 use crate::accounts::one_time::{self, check_root};
 use crate::accounts::sessions::{self, NewSession, SessionTerms};
@@ -23,6 +22,7 @@ use crate::entity::UserRole;
 use crate::fields;
 use crate::ids::{Revision, TokenHash};
 use crate::limits::USER_IDENTITIES_MAX;
+use crate::matrix::devices;
 use crate::moderation::suspensions;
 use crate::policy::{self, look_alikes};
 
@@ -169,7 +169,7 @@ impl Rules for SignInWithIssuer {
     }
 }
 
-/// Confirms a session of the user who has an identity (see [`crate::accounts::confirmation`]). Root only: the node
+/// Completes the interactive authentication of a Matrix device, if its user has the identity. Root only: the node
 /// proposes it after the user has signed in at the issuer again.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
@@ -207,11 +207,7 @@ impl Rules for ConfirmWithIssuer {
             user,
             began: self.session,
         })?;
-        let (token, until_ms) = (
-            session.ok_or(Refusal::OtherIdentity)?.token,
-            context.now_ms() + CONFIRMED_MS,
-        );
-        sessions::change(context, token, |terms| terms.confirmed_until_ms = until_ms)?;
+        devices::confirm(context, user, session.ok_or(Refusal::OtherIdentity)?.token)?;
         Ok(Applied::new(Changed))
     }
 }

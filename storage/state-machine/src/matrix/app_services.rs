@@ -9,6 +9,7 @@ use bincode::{Decode, Encode};
 use super::ids::{EventId, Point};
 use super::refusal::MatrixRefusal;
 use super::{content, run_native, users};
+use crate::accounts::factors;
 use crate::accounts::users::CreateUser;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
 use crate::engine::keys::{KeyGroup, at};
@@ -16,8 +17,9 @@ use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::view::View;
+use crate::entity::UserRole;
 use crate::feeds::journal::Touched;
-use crate::ids::{Epoch, Revision, RoomId, TokenHash};
+use crate::ids::{Epoch, Revision, RoomId, TokenHash, UserId};
 use crate::limits::NAME_BYTES_MAX;
 use crate::names;
 
@@ -77,14 +79,19 @@ impl Namespace {
         }
     }
 
-    /// Returns the plain characters with which the expression makes a local part begin.
-    fn prefix(&self) -> &str {
+    /// Returns whether the expression may match a user with this local part, judging by the plain characters with which
+    /// it begins. It is false if there are none.
+    fn may_match(&self, localpart: &str) -> bool {
         let after_sigil = self.regex.trim_start_matches('^').strip_prefix(self.sigil);
         let text = after_sigil.unwrap_or_default();
         let end = text.find(|c: char| !c.is_ascii_alphanumeric() && !"_-".contains(c));
         let (plain, rest) = text.split_at(end.unwrap_or(text.len()));
         let is_last_optional = rest.starts_with(['?', '*', '{']);
-        &plain[..plain.len().saturating_sub(is_last_optional.into())]
+        let prefix = &plain[..plain.len().saturating_sub(is_last_optional.into())];
+        match rest.starts_with(':') {
+            true => localpart == prefix,
+            false => !prefix.is_empty() && localpart.starts_with(prefix),
+        }
     }
 }
 
@@ -94,7 +101,7 @@ pub struct AppService {
     pub id: String,
     pub registration: Registration,
     /// The epoch and the revision of the registration. A service of an earlier epoch gets no events, so that a restored
-    /// copy of the cluster does not call it.
+    /// copy of the cluster does not call it. Its token is refused, because it may have been revoked after the backup.
     pub epoch: Epoch,
     pub rev: Revision,
 }
@@ -178,7 +185,7 @@ impl Rules for PutAppService {
         }
         let mut regexes = registration.namespaces.iter().map(|namespace| &namespace.regex);
         regexes.try_for_each(|regex| content::check_id("a namespace", regex))?;
-        check_localpart(&registration.sender_localpart)
+        check_localpart("sender_localpart", &registration.sender_localpart)
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
@@ -222,20 +229,26 @@ fn ensure_sender<V: View>(context: &mut Context<'_, V>, localpart: &str) -> Resu
     let Some(user) = users::owner_of(&read, localpart)? else {
         return add_user(context, localpart);
     };
-    let has_identity = read.first(&KeyGroup::of::<at::UserIdentity>(user))?.is_some();
-    let is_free = read
-        .row(at::User { user })?
-        .is_some_and(|row| row.password_hash.is_none());
-    MatrixRefusal::SenderTaken.unless(is_free && !has_identity)
+    MatrixRefusal::SenderTaken.unless(!is_person(&read, user)?)
 }
 
-fn check_localpart(localpart: &str) -> Result<(), Rejection> {
-    let is_allowed = |byte: u8| byte.is_ascii_graphic() && byte != b':';
+/// Returns whether the user has a role or an own way to sign in, or is deleted.
+pub(super) fn is_person<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<bool, Fatal> {
+    let row = read.row(at::User { user })?;
+    Ok(
+        row.is_none_or(|row| row.password_hash.is_some() || row.role.0 != UserRole::User)
+            || read.first(&KeyGroup::of::<at::UserIdentity>(user))?.is_some()
+            || factors::of_user(read, user)?.is_some(),
+    )
+}
+
+fn check_localpart(field: &str, localpart: &str) -> Result<(), Rejection> {
+    let is_allowed = |byte: u8| byte.is_ascii_graphic() && !b":@".contains(&byte);
     let is_valid = (1..=NAME_BYTES_MAX).contains(&localpart.len()) && localpart.bytes().all(is_allowed);
     if is_valid && !localpart.starts_with(users::DELETED) {
         return Ok(());
     }
-    let detail = format!("a user's local part has 1 to {NAME_BYTES_MAX} visible ASCII characters, and no colon");
+    let detail = format!("{field}: must have 1 to {NAME_BYTES_MAX} visible ASCII characters, without `@` and `:`");
     Err(Rejection::new(Code::BadRequest, detail))
 }
 
@@ -264,10 +277,7 @@ fn add_user<V: View>(context: &mut Context<'_, V>, localpart: &str) -> Result<()
 pub(super) fn is_reserved<V: View + ?Sized>(read: &Reader<'_, V>, localpart: &str) -> Result<bool, Fatal> {
     let services = read.row(at::AppServices {})?.unwrap_or_default().0;
     let mut namespaces = services.iter().flat_map(|service| &service.registration.namespaces);
-    Ok(namespaces.any(|namespace| {
-        let is_exclusive = namespace.sigil == '@' && namespace.is_exclusive;
-        is_exclusive && !namespace.prefix().is_empty() && localpart.starts_with(namespace.prefix())
-    }))
+    Ok(namespaces.any(|it| it.sigil == '@' && it.is_exclusive && it.may_match(localpart)))
 }
 
 /// Creates a user for a service. Root only: the node proposes it after matching the service's namespaces.
@@ -287,7 +297,7 @@ impl Rules for AddServiceUser {
     const PROPERTIES: CommandProperties = super::PROPERTIES;
 
     fn check(&mut self) -> Result<(), Rejection> {
-        check_localpart(&self.localpart)
+        check_localpart("username", &self.localpart)
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
@@ -358,7 +368,10 @@ impl TypedQuery for ListAppServices {
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
         MatrixRefusal::OnlyAdmins.unless(who.is_admin())?;
         let mut listed = Vec::new();
-        for service in read.row(at::AppServices {})?.unwrap_or_default().0 {
+        for mut service in read.row(at::AppServices {})?.unwrap_or_default().0 {
+            if service.epoch != read.system()?.epoch {
+                service.registration.as_token = TokenHash([0; 32]);
+            }
             let progress = read.require(at::ServiceProgress { id: &service.id })?;
             listed.push((service, progress));
         }
@@ -371,16 +384,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_prefix_is_what_every_matching_id_begins_with() {
-        for (regex, prefix) in [
-            ("@irc_.*", "irc_"),
-            (r"^@bot:example\.com$", "bot"),
-            ("@irc_?.*", "irc"),
-            ("@a*", ""),
-            ("@.*", ""),
-            (".*bot", ""),
+    fn a_namespace_reserves_what_its_plain_beginning_matches() {
+        for (regex, localpart, expected) in [
+            ("@irc_.*", "irc_bob", true),
+            ("@irc_.*", "irc", false),
+            (r"^@bot:example\.com$", "bot", true),
+            (r"^@bot:example\.com$", "botany", false),
+            ("@irc_?.*", "irc", true),
+            ("@a*", "a", false),
+            ("@.*", "bob", false),
+            (".*bot", "bot", false),
         ] {
-            assert_eq!(Namespace::new('@', regex.to_owned(), true).prefix(), prefix, "{regex}");
+            let namespace = Namespace::new('@', regex.to_owned(), true);
+            assert_eq!(namespace.may_match(localpart), expected, "{regex} {localpart}");
         }
     }
 }

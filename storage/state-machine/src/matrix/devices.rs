@@ -8,6 +8,7 @@ use bincode::{Decode, Encode};
 use super::refusal::MatrixRefusal;
 use super::rows::scan_group;
 use super::{key_changes, pushers, run_native, to_device};
+use crate::accounts::confirmation::CONFIRMED_MS;
 use crate::accounts::sessions::{self, EndOneSession};
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
@@ -40,6 +41,8 @@ pub(crate) struct DeviceRow {
     pub(super) noted_ms: u64,
     /// How long the session lasts after a use. `None` if a use does not prolong it.
     pub(super) idle_ttl_ms: Option<u64>,
+    /// The time on the replicated clock until which a sign-in at an issuer counts as interactive authentication.
+    pub(super) confirmed_until_ms: u64,
     /// The signed identity keys, as JSON.
     pub(super) keys: Option<String>,
     pub(super) fallback_keys: Vec<super::keys::FallbackKey>,
@@ -134,12 +137,25 @@ fn attach<V: View>(
         seen_at_ms,
         noted_ms,
         idle_ttl_ms,
+        confirmed_until_ms: 0,
         keys,
         fallback_keys,
     };
     context.put_invisible(key, &row);
     let device = device.to_owned();
     context.put_invisible(at::DeviceToken { token }, &DeviceTokenRow { device });
+    Ok(())
+}
+
+/// Records that the user of this session has signed in at an issuer again. It confirms nothing in `/v1`, where a user
+/// with a second factor must show that.
+pub(crate) fn confirm<V: View>(context: &mut Context<'_, V>, user: UserId, token: TokenHash) -> Result<(), Stop> {
+    let own = context.read().row(at::DeviceToken { token })?;
+    let device = &own.ok_or(MatrixRefusal::NoDevice)?.device;
+    let mut row = context.read().require(at::MatrixDevice { user, device })?;
+    row.confirmed_until_ms = context.now_ms() + CONFIRMED_MS;
+    context.put_invisible(at::MatrixDevice { user, device }, &row);
+    context.persist_clock();
     Ok(())
 }
 

@@ -6,6 +6,7 @@ use serde_json::json;
 use super::kinds::{AVATAR, NAME, REDACTION, TOPIC};
 use super::rows::{AccountDataRow, OriginalRow, RelatedRow, StoredContent, TimelineRow};
 use super::timeline::{Timeline, redacted_content};
+use super::to_device::{self, ToDeviceRow};
 use super::users;
 use crate::engine::apply::Context;
 use crate::engine::keys::{Key, at};
@@ -52,6 +53,8 @@ impl ErasedIds {
                 has_id || self.has(event.sender) || self.is_subject_of(&event)
             }
             Key::Original(_) | Key::Related(_) | Key::AccountData(_) => has_id,
+            Key::ToDevice(_) => self.has(ToDeviceRow::from_bytes(value)?.sender),
+            Key::UserSignature(key) => self.has(key.other),
             _ => false,
         })
     }
@@ -88,6 +91,8 @@ impl ErasedIds {
                 self.replace_in(&mut row.content);
                 context.put_invisible(key, &row);
             }
+            Key::ToDevice(key) => to_device::delete(context, key, &Row::from_bytes(value)?)?,
+            Key::UserSignature(key) => context.delete_invisible(key),
             _ => {}
         }
         Ok(())

@@ -196,7 +196,7 @@ impl Rules for EditKeyBackup {
                 context.persist_clock();
             }
             Self::DeleteKeys(scope) if scope.room_id.is_some() => more = delete_some(context, backup, &scope)?,
-            Self::Delete { .. } | Self::DeleteKeys(_) => clear(context, backup),
+            Self::Delete { .. } | Self::DeleteKeys(_) => clear(context, backup)?,
         }
         let (version, count, etag) = (backup.version, backup.count, backup.etag);
         if is_deleted {
@@ -223,7 +223,7 @@ fn create<V: View>(
         quota::charge_messages(context, 1, description.len())?;
         context.persist_clock();
         if row.versions.len() >= VERSIONS_MAX {
-            clear(context, &mut row.versions.remove(0));
+            clear(context, &mut row.versions.remove(0))?;
         }
         // Revisions jump after a restore, so no version has the number of one that the restore has undone.
         row.last_version = (row.last_version + 1).max(context.rev.0);
@@ -281,10 +281,11 @@ fn delete_some<V: View>(
     Ok(more)
 }
 
-fn clear<V: View>(context: &mut Context<'_, V>, backup: &mut BackupVersion) {
+fn clear<V: View>(context: &mut Context<'_, V>, backup: &mut BackupVersion) -> Result<(), Fatal> {
     if backup.count > 0 {
         let range = KeyGroup::of::<at::BackupKey>((context.caller.id, backup.version)).range(context.space);
-        context.state.delete_range(range.start, range.end);
         (backup.count, backup.bytes, backup.etag) = (0, 0, backup.etag + 1);
+        context.delete_rows_invisible(range)?;
     }
+    Ok(())
 }

@@ -20,6 +20,8 @@ use crate::policy::quota;
 /// is gone must not make a request fail for the others.
 const INBOX_BYTES_MAX: u64 = 64 << 20;
 const SENDER_BYTES_MAX: u64 = 4 << 20;
+/// Once an inbox is a quarter full, a sender gets only this much. So a few accounts cannot keep out others' keys.
+const CROWDED_SENDER_BYTES_MAX: u64 = 64 << 10;
 /// What a message counts for beside its type and content.
 const OVERHEAD_BYTES: usize = 128;
 /// The maximum number of recipients that a request names, and the maximum size of all copies that it stores.
@@ -133,7 +135,13 @@ fn append<V: View>(
     let keys = [message.sender, ALL_SENDERS].map(|sender| at::InboxSize { user, device, sender });
     let size_after = |key| Ok::<_, Fatal>(context.read().row(key)?.map_or(0, |InboxSizeRow(it)| it) + message.bytes());
     let sizes = [size_after(keys[0])?, size_after(keys[1])?];
-    if sizes[0] > SENDER_BYTES_MAX || sizes[1] > INBOX_BYTES_MAX {
+    let is_crowded = sizes[1] > INBOX_BYTES_MAX / 4;
+    let sender_bytes_max = if is_crowded {
+        CROWDED_SENDER_BYTES_MAX
+    } else {
+        SENDER_BYTES_MAX
+    };
+    if sizes[0] > sender_bytes_max || sizes[1] > INBOX_BYTES_MAX {
         return Ok(false);
     }
     for (key, size) in keys.into_iter().zip(sizes) {
@@ -154,13 +162,23 @@ pub(super) fn delete_received<V: View>(
 ) -> Result<(), Fatal> {
     let [from, to] = [Revision(0), Point::after(through).rev].map(|rev| at::ToDevice { user, device, rev });
     for (key, message) in scan(&context.read(), from..to, false, DELETED_MAX)? {
-        context.delete_invisible(key);
-        for sender in [message.sender, ALL_SENDERS] {
-            let key = at::InboxSize { user, device, sender };
-            match context.read().require(key)?.0 - message.bytes() {
-                0 => context.delete_invisible(key),
-                left => context.put_invisible(key, &InboxSizeRow(left)),
-            }
+        delete(context, key, &message)?;
+    }
+    Ok(())
+}
+
+pub(super) fn delete<V: View>(
+    context: &mut Context<'_, V>,
+    key: at::ToDevice,
+    message: &ToDeviceRow,
+) -> Result<(), Fatal> {
+    context.delete_invisible(key);
+    let at::ToDevice { user, device, .. } = key;
+    for sender in [message.sender, ALL_SENDERS] {
+        let key = at::InboxSize { user, device, sender };
+        match context.read().require(key)?.0 - message.bytes() {
+            0 => context.delete_invisible(key),
+            left => context.put_invisible(key, &InboxSizeRow(left)),
         }
     }
     Ok(())

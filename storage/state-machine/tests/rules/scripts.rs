@@ -14,6 +14,7 @@ mod engine;
 mod erasure;
 mod feeds;
 mod matrix;
+mod matrix_devices;
 mod moderation;
 mod push;
 mod runner;
@@ -87,7 +88,7 @@ scripts! {
     lock_replays
     locks
     look_alikes
-    matrix_enable matrix_erasure matrix_rooms
+    matrix_devices matrix_enable matrix_erasure matrix_rooms matrix_services
     members
     names
     news

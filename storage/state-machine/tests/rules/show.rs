@@ -80,6 +80,12 @@ pub(crate) fn response(response: &Response) -> String {
         }
         Response::Call(call) => crate::scripts::calls::line(call),
         Response::MatrixEvent(event) => event.to_string(),
+        Response::ClaimedKeys(claimed) => {
+            let ids = claimed.keys.iter().map(|key| key.as_ref().map(|key| &key.id));
+            format!("claimed {:?}", ids.collect::<Vec<_>>())
+        }
+        Response::SentToDevices(sent) => format!("sent dropped={}", sent.dropped),
+        Response::KeyBackup(it) => format!("backup {} count={} etag={}", it.version, it.count, it.etag),
         Response::File(added) => file(added),
         Response::Changed(Changed) => "changed".to_owned(),
         Response::Swept(Swept { more }) => if *more { "swept …" } else { "swept" }.to_owned(),

@@ -112,7 +112,7 @@ impl Targets {
 
 /// Returns the groups of rows to scan. Their order is part of the stored position. Messages come before files, so
 /// that few messages are left that name a file.
-pub(super) fn groups() -> [KeyGroup; 20] {
+pub(super) fn groups() -> [KeyGroup; 22] {
     [
         KeyGroup::all::<at::Invitation>(),
         KeyGroup::all::<at::Incoming>(),
@@ -134,6 +134,8 @@ pub(super) fn groups() -> [KeyGroup; 20] {
         KeyGroup::all::<at::Original>(),
         KeyGroup::all::<at::Related>(),
         KeyGroup::all::<at::AccountData>(),
+        KeyGroup::all::<at::ToDevice>(),
+        KeyGroup::all::<at::UserSignature>(),
     ]
 }
 

@@ -273,6 +273,14 @@ impl<'a, V: View> Context<'a, V> {
         Ok(())
     }
 
+    /// Like [`Self::delete_rows`], but takes no revision.
+    pub(crate) fn delete_rows_invisible(&mut self, range: Range<Vec<u8>>) -> Result<(), Fatal> {
+        let changed = self.changed;
+        self.delete_rows(range)?;
+        self.changed = changed;
+        Ok(())
+    }
+
     /// Deletes a group of rows only if it has any. Use it for groups that are usually empty, because every range
     /// deletion slows down later reads.
     pub(crate) fn delete_if_any(&mut self, group: &KeyGroup) -> Result<(), Fatal> {

@@ -14,7 +14,7 @@ use crate::matrix::pushers::Pusher;
 use crate::matrix::refusal::MatrixRefusal;
 use crate::matrix::rows::{scan, scan_bytes};
 use crate::matrix::to_device::ALL_SENDERS;
-use crate::matrix::users;
+use crate::matrix::{app_services, users};
 use crate::policy::enforce;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -70,7 +70,7 @@ pub struct SignInMethods {
     pub has_password: bool,
     pub has_factor: bool,
     pub has_identity: bool,
-    /// The number of the caller's session, and the time on the replicated clock until which it is confirmed.
+    /// The number of the caller's session, and the time on the replicated clock until which an issuer has confirmed it.
     pub session: Option<(Revision, u64)>,
 }
 
@@ -83,6 +83,12 @@ impl Snapshot<'_> {
         }
     }
 
+    /// Returns whether the id is not merely that of an application service's user.
+    pub fn is_person(&self, id: &str) -> Result<bool, Fatal> {
+        let found = users::find_named(&self.read, id)?;
+        found.map_or(Ok(true), |(user, _)| app_services::is_person(&self.read, user))
+    }
+
     /// Returns whether a device still has this token, whose session may have expired.
     pub fn has_device_with(&self, token: TokenHash) -> Result<bool, Fatal> {
         Ok(self.read.row(at::DeviceToken { token })?.is_some())
@@ -90,14 +96,12 @@ impl Snapshot<'_> {
 
     pub fn sign_in_methods(&self) -> Result<SignInMethods, Fatal> {
         let (read, user) = (&self.read, self.who.id);
-        let session = self.who.session.map(|(token, _)| read.require(at::Session { token }));
+        let confirmed_until_ms = self.own_device()?.map_or(0, |row| row.confirmed_until_ms);
         Ok(SignInMethods {
             has_password: read.user(user)?.password_hash.is_some(),
             has_factor: factors::of_user(read, user)?.is_some(),
             has_identity: read.first(&KeyGroup::of::<at::UserIdentity>(user))?.is_some(),
-            session: session
-                .transpose()?
-                .map(|row| (row.began, row.terms.0.confirmed_until_ms)),
+            session: self.who.session.map(|(_, began)| (began, confirmed_until_ms)),
         })
     }
 

@@ -20,7 +20,7 @@ fn point(text: String) -> Point {
     EventId::parse(&text).unwrap().point
 }
 
-fn content(part: &mut Part) -> Value {
+pub(super) fn content(part: &mut Part) -> Value {
     serde_json::from_str(&word(part)).unwrap()
 }
 

@@ -15,8 +15,8 @@ use quorate_state_machine::{
 };
 
 use super::{
-    accounts, bucket_files, bus, calls, chat, consumers, engine, erasure, feeds, matrix, moderation, push, sign_in,
-    streaming, word,
+    accounts, bucket_files, bus, calls, chat, consumers, engine, erasure, feeds, matrix, matrix_devices, moderation,
+    push, sign_in, streaming, word,
 };
 use crate::line::{Line, Part};
 use crate::moderation::{erasure_step, leader_step};
@@ -39,6 +39,7 @@ const COMMAND_VERBS: &[ParseCommand] = &[
     erasure::command,
     feeds::command,
     matrix::command,
+    matrix_devices::command,
     moderation::command,
     push::command,
     sign_in::command,
@@ -55,6 +56,7 @@ const QUERY_VERBS: &[RunQuery] = &[
     erasure::query,
     feeds::query,
     matrix::query,
+    matrix_devices::query,
     moderation::query,
     push::query,
     sign_in::query,

@@ -3,7 +3,7 @@
 use quorate_state_machine::accounts::bot_keys::{AddKey, ListKeys, NoteKeyUse, RevokeKey};
 use quorate_state_machine::accounts::confirmation::{ChangePassword, ConfirmSession};
 use quorate_state_machine::accounts::factors::{AddFactor, Factor, GetFactors, NewFactor, Passkey, RemoveFactor, Totp};
-use quorate_state_machine::accounts::issuers::{SignInWithIssuer, Statement};
+use quorate_state_machine::accounts::issuers::{ConfirmWithIssuer, SignInWithIssuer, Statement};
 use quorate_state_machine::accounts::one_time::{GetSignInKey, KeepSignInKey};
 use quorate_state_machine::accounts::proofs::{CountGuess, Proof, SignInWithFactor};
 use quorate_state_machine::{Caller, Command, Identity, Revision, UserId, WhoAmI};
@@ -56,6 +56,9 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
         "revoke-key" => RevokeKey::new(word(part), Revision(number(part))).into(),
         "use-key" => NoteKeyUse::default().into(),
         "issuer" => with_issuer(part).into(),
+        "confirm-with-issuer" => {
+            ConfirmWithIssuer::new(identity(part), Revision(number(part)), token_hash(&word(part))).into()
+        }
         _ => return None,
     })
 }
