@@ -327,3 +327,12 @@ test("a moderator reaches every member, ban and report of a large room", async (
   await found.first().waitFor();
   assert.deepEqual(await found.allTextContents(), ["hall", "hall-gate"]);
 });
+
+test("a message that a Matrix client has encrypted says so, in the room and in the list", async (t) => {
+  const ida = await fixture.newUser(t, "ida");
+  const room = await ida.create({ room: "sealed", kind: "public" });
+  await room.send({ text: "", kind: "m.room.encrypted" });
+  const page = await fixture.open(t, ida, "#/room/sealed");
+  await message(page, "This message is encrypted.").waitFor();
+  await page.getByRole("link", { name: /This message is encrypted/ }).waitFor();
+});

@@ -2,6 +2,7 @@
 
 import { type FileInfo, QuorateError } from "@quorate/client";
 import type { Locale } from "../context/ui.js";
+import { isEncrypted } from "../messages/encrypted.js";
 import { excerptOf } from "../messages/excerpt.js";
 import { errorText } from "../texts/errors.js";
 
@@ -42,6 +43,9 @@ export function fileFormats(locale: Locale) {
       if (medium !== undefined) {
         const call = medium.toLowerCase() === "voice" ? locale.t.voiceCall : locale.t.videoCall;
         return missed === undefined ? call : `${call} · ${locale.t.callMissed}`;
+      }
+      if (isEncrypted({ kind, text })) {
+        return locale.t.encrypted;
       }
       if (text !== "" || files.length === 0) {
         return excerptOf(text, max);

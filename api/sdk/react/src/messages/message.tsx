@@ -7,6 +7,7 @@ import { MessageFiles } from "../files/message-files.js";
 import { UserAvatar } from "../ui/avatar.js";
 import { Icon } from "../ui/icons.js";
 import { Editor } from "./editor.js";
+import { isEncrypted } from "./encrypted.js";
 import { MessageActions } from "./message-actions.js";
 import { MessageText } from "./message-text.js";
 import { Quote } from "./quote.js";
@@ -81,6 +82,8 @@ export function Message(properties: MessageProps): ReactNode {
         />
       ) : isRedacted ? (
         <p className="qr-text is-redacted">{t.removed}</p>
+      ) : isEncrypted(message) ? (
+        <p className="qr-text is-redacted">{t.encrypted}</p>
       ) : isCallMessage(message) ? (
         <CallMessage room={room} message={message} />
       ) : (

@@ -41,6 +41,7 @@ export const en = {
   editMessage: "Edit the message",
   remove: "Delete",
   removed: "This message was deleted.",
+  encrypted: "This message is encrypted. A Matrix app can show it.",
   removeQuestion: "Delete this message for everybody?",
   react: "Add a reaction",
   reaction: (key: string, count: number) => `${key}, ${count}`,

@@ -42,6 +42,7 @@ export const zh: Texts = {
   editMessage: "编辑消息",
   remove: "删除",
   removed: "此消息已删除。",
+  encrypted: "此消息已加密，请用 Matrix 应用查看。",
   removeQuestion: "要为所有人删除这条消息吗？",
   react: "添加表情回应",
   reaction: (key, count) => `${key}，${count} 人`,
