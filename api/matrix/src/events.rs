@@ -142,6 +142,12 @@ impl ClientEvent {
         })
     }
 
+    /// Returns whether the reader's device has sent the event, and it may be a reply in a thread or its redaction.
+    pub(crate) fn is_own_thread_change(&self) -> bool {
+        self.unsigned.transaction_id.is_some()
+            && (self.redacts.is_some() || self.content.get().contains("\"m.thread\""))
+    }
+
     /// Converts an event with its redaction, the state that it replaced, its last edit and its thread.
     pub(crate) fn new(room: &RoomView<'_>, event: Event, room_id: Option<&str>) -> Result<Self, Fatal> {
         let bare = |event| Self::bare(event, room_id);
@@ -208,6 +214,14 @@ impl Ignored {
 
     pub(crate) fn has(&self, user_id: &str) -> bool {
         !self.0["ignored_users"][user_id].is_null()
+    }
+
+    pub(crate) fn ids(&self) -> BTreeSet<&String> {
+        self.0["ignored_users"]
+            .as_object()
+            .into_iter()
+            .flat_map(|users| users.keys())
+            .collect()
     }
 
     /// State events are never hidden, because the client needs them.

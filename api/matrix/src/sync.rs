@@ -18,6 +18,7 @@ use serde::Serialize;
 
 use self::long_poll::LongPoll;
 use self::response::{Query, SyncResponse};
+use self::room::RoomSection;
 use self::size::Size;
 use crate::call::{Call, Reply, reply};
 use crate::error::Error;
@@ -98,6 +99,10 @@ async fn wait(
         let read = call.read_local(query.is_long(), |state| Ok(response::build(state, &query)?));
         let (mut response, token) = read.await?.ok_or_else(Size::error)?;
         if changes.is_last || full_state || !response.is_empty() {
+            // matrix-js-sdk reports such a send as failed if the sync brings the event first.
+            if response.rooms.join.values().any(RoomSection::has_own_thread_change) {
+                changes.wait_for_own_write().await;
+            }
             response.next_batch = token.to_string();
             return Ok(response);
         }

@@ -13,11 +13,13 @@ use crate::interactive_auth::{self, Authentication};
 
 pub(super) async fn get(call: &Call<'_>) -> Reply {
     let describe = |device: Device| {
-        let mut fields = json!({ "device_id": device.id, "last_seen_ts": device.seen_at_ms });
-        if let Some(name) = device.display_name {
-            fields["display_name"] = name.into();
-        }
-        fields
+        // matrix-nio needs every field, if only as null.
+        json!({
+            "device_id": device.id,
+            "display_name": device.display_name,
+            "last_seen_ip": null,
+            "last_seen_ts": device.seen_at_ms,
+        })
     };
     let mut devices = call.read(false, |state| Ok(state.devices()?)).await?.into_iter();
     match call.segment("device") {

@@ -16,6 +16,8 @@ use crate::tokens::SyncToken;
 
 /// The longest wait. A longer time-out counts as this one, so that proxies do not end the request.
 const TIMEOUT_MS_MAX: u64 = 60_000;
+/// How long a sync holds back a write of its own device, if a client needs the write's answer first.
+const OWN_WRITE_DELAY: Duration = Duration::from_millis(250);
 
 pub(super) struct LongPoll<'a> {
     call: &'a Call<'a>,
@@ -131,5 +133,14 @@ impl<'a> LongPoll<'a> {
         let listener = notifier.add_listener(self.user, position)?;
         let rooms = call.read_local(true, |state| Ok(state.joined_rooms()?)).await?;
         notifier.add_rooms(self.user, &listener, rooms)
+    }
+}
+
+impl Changes {
+    /// Lets the answer of the client's own write arrive before this sync, unless the sync has no time left.
+    pub(super) async fn wait_for_own_write(&self) {
+        if !self.is_last {
+            tokio::time::sleep(OWN_WRITE_DELAY).await;
+        }
     }
 }

@@ -289,3 +289,9 @@ pub(super) fn receipts(room: &RoomView<'_>, since: Revision, by_thread: bool) ->
         .map(|content| PlainEvent::new("m.receipt", content.to_string()))
         .collect()
 }
+
+impl RoomSection {
+    pub(super) fn has_own_thread_change(&self) -> bool {
+        self.timeline.events.iter().any(ClientEvent::is_own_thread_change)
+    }
+}

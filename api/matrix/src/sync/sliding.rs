@@ -34,6 +34,8 @@ struct Response {
     lists: BTreeMap<String, Count>,
     rooms: BTreeMap<String, Room>,
     extensions: Extensions,
+    #[serde(skip)]
+    has_own_join: bool,
 }
 
 #[derive(Serialize)]
@@ -120,6 +122,10 @@ pub(crate) async fn sync(call: &Call<'_>) -> Reply {
             .await?
             .ok_or_else(Size::error)?;
         if changes.is_last || !response.is_empty() {
+            // The Rust SDK marks a direct chat only if `/join` is answered first.
+            if response.has_own_join {
+                changes.wait_for_own_write().await;
+            }
             response.pos = next.to_string();
             return reply(response);
         }
@@ -158,11 +164,11 @@ impl Builder<'_> {
             response.extensions.e2ee = Some(Keys::read(state, since, &changed)?);
         }
 
-        // With another device or other extensions, the client lacks something of every room.
-        let flags = [&wanted.account_data, &wanted.receipts, &wanted.typing].map(|it| it.is_enabled());
-        let connection = hash(&(&state.device_id, flags));
-        let known = self.pos.filter(|pos| pos.connection == connection);
+        // With another device, other extensions or other ignored users, the client lacks something of every room.
         let ignored = Ignored::read(state)?;
+        let flags = [&wanted.account_data, &wanted.receipts, &wanted.typing].map(|it| it.is_enabled());
+        let connection = hash(&(&state.device_id, flags, ignored.ids()));
+        let known = self.pos.filter(|pos| pos.connection == connection);
         let selection = Selection::read(state, self.server_name, request, known, &ignored)?;
         if !self.add_rooms(&mut response, &selection, &changed, &ignored)? {
             return Ok(None);
@@ -175,6 +181,7 @@ impl Builder<'_> {
             let (Some(own), start) = (state.membership(room)?, since.map(Point::after)) else {
                 continue;
             };
+            response.has_own_join |= own.joined >= start;
             has_new_direct_room |= own.is_direct && own.joined >= start;
             let is_gone = matches!(own.membership, Membership::Leave | Membership::Ban) && own.departed >= start;
             if is_gone && request.wants_rooms() {

@@ -829,6 +829,47 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/matrix/services": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the application services */
+        get: operations["listAppServices"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/matrix/services/{service}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Register an application service, such as a bridge
+         * @description For admins. The service can then act as every user in its namespaces.
+         */
+        put: operations["putAppService"];
+        post?: never;
+        /**
+         * Remove an application service
+         * @description For admins. The service's users and rooms stay.
+         */
+        delete: operations["deleteAppService"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/me": {
         parameters: {
             query?: never;
@@ -2822,6 +2863,18 @@ export interface components {
         };
         /** @description Any JSON value whose numbers are between -2^53 and 2^53. */
         AnyValue: unknown;
+        AppService: {
+            /** @description Whether the service gets no events, because the cluster was restored. Registering it again resumes it. */
+            paused: boolean;
+            sender_localpart: string;
+            service: components["schemas"]["Name"];
+            url?: string;
+            /** @description When the leader first sent the events that the service has not accepted yet, as an RFC 3339 time. */
+            waiting_since?: string;
+        };
+        AppServiceList: {
+            services: components["schemas"]["AppService"][];
+        };
         /** @description Text to add to a streaming message. */
         Append: {
             /** @description The number of UTF-8 bytes of the message before `text`. */
@@ -3947,6 +4000,53 @@ export interface components {
          * @example alice
          */
         Name: string;
+        Namespace: {
+            /** @description Whether only the service may create these users or aliases. */
+            exclusive: boolean;
+            /**
+             * @description A regular expression that matches at the beginning of an id.
+             * @example @irc_.*
+             */
+            regex: string;
+        };
+        Namespaces: {
+            /** @default [] */
+            aliases: components["schemas"]["Namespace"][];
+            /** @default [] */
+            rooms: components["schemas"]["Namespace"][];
+            /** @default [] */
+            users: components["schemas"]["Namespace"][];
+        };
+        /** @description The fields of an application service's registration file, without its `id`. */
+        NewAppService: {
+            /**
+             * @description The token with which the service calls the nodes.
+             * @example a-long-random-text
+             */
+            as_token: string;
+            /**
+             * @description The token with which the nodes call the service.
+             * @example another-long-random-text
+             */
+            hs_token: string;
+            /**
+             * @default {
+             *       "aliases": [],
+             *       "rooms": [],
+             *       "users": []
+             *     }
+             */
+            namespaces: components["schemas"]["Namespaces"];
+            /** @description Whether `--user-rate-limit` applies to the service's requests. The default is true. */
+            rate_limited?: boolean;
+            /**
+             * @description The service's own user, who is created if necessary.
+             * @example bridge
+             */
+            sender_localpart: string;
+            /** @description Where every node reaches the service. Without it, the service gets no events. */
+            url?: components["schemas"]["HookUrl"];
+        };
         /** @description The duration and reason of a ban. It may gain fields, so start from the default value. */
         NewBan: {
             /** @description The reason for the ban, which the banned user can read too. */
@@ -5442,6 +5542,10 @@ export interface components {
         "path-seq": components["schemas"]["Seq"];
         /** @description The service's name, percent-encoded. */
         "path-service": components["schemas"]["Name"];
+        /** @description The `id` in the service's registration, percent-encoded. */
+        "path-service-of-deleteAppService": components["schemas"]["Name"];
+        /** @description The `id` in the service's registration, percent-encoded. */
+        "path-service-of-putAppService": components["schemas"]["Name"];
         /** @description The session's number. */
         "path-session": number;
         /** @description The secret part of the hook's URL. */
@@ -7032,6 +7136,81 @@ export interface operations {
         responses: {
             /** @description Accepted. The work continues in the background. */
             202: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    listAppServices: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["AppServiceList"];
+                };
+            };
+        };
+    };
+    putAppService: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The `id` in the service's registration, percent-encoded. */
+                service: components["parameters"]["path-service-of-putAppService"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewAppService"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    deleteAppService: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The `id` in the service's registration, percent-encoded. */
+                service: components["parameters"]["path-service-of-deleteAppService"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
                 headers: {
                     [name: string]: unknown;
                 };

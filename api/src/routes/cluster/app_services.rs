@@ -97,10 +97,15 @@ async fn write(call: Call, registration: Option<Registration>) -> Result<Respons
     );
     Command::from(command.clone()).check().map_err(Problem::refused)?;
     if let Some(registration) = &command.registration {
-        // Compiling takes time, so only an admin may cause it.
-        call.read(call.read_intent(&call.params()?)?, ListAppServices::default())
-            .await?;
-        Namespaces::compile(&registration.namespaces).map_err(Problem::bad_request)?;
+        // Compiling takes time, so only an admin may cause it. The write refuses the others.
+        match call
+            .read(call.read_intent(&call.params()?)?, ListAppServices::default())
+            .await
+        {
+            Ok(_) => drop(Namespaces::compile(&registration.namespaces).map_err(Problem::bad_request)?),
+            Err(problem) if problem.refusal_code() == Some(Code::Forbidden) => {}
+            Err(problem) => return Err(problem),
+        }
     }
     let committed = call.write(intent, command).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))

@@ -176,7 +176,7 @@ impl Fixture {
         node.replica.advance(1000);
 
         send_ok(&node, "", "POST", "/v1/matrix", json!({"server_name": "example.com"})).await;
-        let bridge = json!({"as_token": "a".repeat(16), "hs_token": "h".repeat(16), "sender_localpart": "bridge"});
+        let bridge = json!({"as_token": "a".repeat(16), "hs_token": "h".repeat(16), "sender_localpart": "mallory"});
         send_ok(&node, "", "PUT", "/v1/matrix/services/bridge", bridge).await;
 
         for who in ["", "ann", "bob", "eve", "full", "chief", "mallory", "bot"] {

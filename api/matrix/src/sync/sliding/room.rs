@@ -148,6 +148,10 @@ impl RoomReader<'_> {
                     .map(|text| (name, text.into())),
             );
         }
+        if self.since().is_some() {
+            // A missing field would mean that the avatar is unchanged.
+            fields.entry("avatar").or_default();
+        }
         let hero = |event: &Event| {
             let (content, mut hero) = (content_of(event), json!({ "user_id": event.state_key }));
             for field in ["displayname", "avatar_url"]

@@ -41,6 +41,18 @@ class AllUsers(TypedDict):
     rev: int
 
 
+class AppService(TypedDict):
+    paused: bool
+    sender_localpart: str
+    service: str
+    url: NotRequired[str]
+    waiting_since: NotRequired[str]
+
+
+class AppServiceList(TypedDict):
+    services: list[AppService]
+
+
 class Append(TypedDict):
     offset: int
     text: str
@@ -1976,6 +1988,26 @@ class Nack(TypedDict):
     delay_ms: NotRequired[int]
     ids: list[str]
     reason: NotRequired[str]
+
+
+class Namespace(TypedDict):
+    exclusive: bool
+    regex: str
+
+
+class Namespaces(TypedDict):
+    aliases: NotRequired[list[Namespace]]
+    rooms: NotRequired[list[Namespace]]
+    users: NotRequired[list[Namespace]]
+
+
+class NewAppService(TypedDict):
+    as_token: str
+    hs_token: str
+    namespaces: NotRequired[Namespaces]
+    rate_limited: NotRequired[bool]
+    sender_localpart: str
+    url: NotRequired[str]
 
 
 class NewBan(TypedDict):

@@ -258,6 +258,12 @@ impl Runner {
                     | Command::JoinCall(_)
                     | Command::AckDeliveries(_)
                     | Command::ExtendDeliveries(_)
+                    | Command::NoteSync(_)
+                    | Command::UploadKeys(_)
+                    | Command::ClaimKeys(_)
+                    | Command::EditKeyBackup(_)
+                    | Command::AdvanceAppService(_)
+                    | Command::ConfirmWithIssuer(_)
             );
             assert!(
                 same || envelope.idempotency.is_some() || invisible,
@@ -288,6 +294,8 @@ impl Runner {
                     | Command::CreateMatrixRoom(_)
                     | Command::SendEvent(_)
                     | Command::PutReadMarkers(_)
+                    | Command::EditDevices(_)
+                    | Command::PutAppService(_)
             );
             assert!(named.len() == 1 || may_take_more, "{envelope:?}");
             assert!(outcome.response.is_ok() && !outcome.replayed, "{envelope:?}");
