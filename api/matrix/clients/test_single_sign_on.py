@@ -1,0 +1,227 @@
+"""Single sign-on through an issuer on loopback. The tests do what a browser and the scripts of the pages would do."""
+
+import base64
+import hashlib
+import html
+import json
+import re
+import time
+from urllib.parse import parse_qsl, urlencode
+
+import httpx
+import pytest
+from Crypto.PublicKey import ECC
+from Crypto.Signature import eddsa
+
+from integrations import PASSWORD, URLS, Nodes, Recorder, add_second_factor, refusal, token
+from people import CLIENT, User, ok
+
+from support import TLS, WAIT_S, unique
+
+APP = "https://app.example/?tab=1&theme=dark#/home"
+REDIRECT = f"{CLIENT}/login/sso/redirect"
+FORBIDDEN = (403, "M_FORBIDDEN")
+ANYBODY = User("", None, URLS[1])
+
+
+def encode(data):
+    return base64.urlsafe_b64encode(data).decode().rstrip("=")
+
+
+class Issuer:
+    """Signs in `person` without a form, and refuses if there is none."""
+
+    def __init__(self, url):
+        self.url, self.key, self.codes, self.person = url, ECC.generate(curve="Ed25519"), {}, None
+
+    def respond(self, request):
+        path, _, query = request.target.partition("?")
+        fields = dict(parse_qsl(query or request.body.decode()))
+        if path == "/authorize":
+            code = token()
+            self.codes[code] = fields | {"person": self.person}
+            result = {"state": fields["state"]} | ({"code": code} if self.person else {"error": "access_denied"})
+            return 302, {}, ("location", f"{fields['redirect_uri']}?{urlencode(result)}")
+        if path == "/token":
+            asked = self.codes.pop(fields["code"])
+            assert encode(hashlib.sha256(fields["code_verifier"].encode()).digest()) == asked["code_challenge"]
+            return 200, {"access_token": token(), "token_type": "Bearer", "id_token": self.id_token(asked)}
+        if path == "/keys":
+            public = encode(self.key.public_key().export_key(format="raw"))
+            return 200, {"keys": [{"kty": "OKP", "crv": "Ed25519", "kid": "1", "x": public}]}
+        endpoints = {"authorization_endpoint": "/authorize", "token_endpoint": "/token", "jwks_uri": "/keys"}
+        return 200, {"issuer": self.url} | {name: self.url + path for name, path in endpoints.items()}
+
+    def id_token(self, asked):
+        claims = {"iss": self.url, "aud": "chat", "sub": asked["person"], "nonce": asked["nonce"]}
+        claims |= {"iat": int(time.time()), "exp": int(time.time()) + 600}
+        signed = ".".join(encode(json.dumps(part).encode()) for part in ({"alg": "EdDSA", "kid": "1"}, claims))
+        return f"{signed}.{encode(eddsa.new(self.key, 'rfc8032').sign(signed.encode()))}"
+
+    def browse(self, person, path, **params):
+        """Follows the redirects from a path at a node, and returns the last page."""
+        self.person = person
+        with httpx.Client(verify=TLS, timeout=WAIT_S, trust_env=False, follow_redirects=True) as browser:
+            return browser.get(URLS[2] + path, params=params).raise_for_status()
+
+    def login_token(self, person):
+        return ticket(self.browse(person, REDIRECT, redirectUrl=APP))
+
+    def sign_in(self, person):
+        session = ok(log_in(self.login_token(person)))
+        return User(person, session["access_token"], URLS[2])
+
+    def confirm(self, person, session):
+        page = self.browse(person, f"{CLIENT}/auth/m.login.sso/fallback/web", session=session)
+        return press_confirm(page)
+
+
+def ticket(page):
+    return dict(parse_qsl(page.url.fragment))["quorate_ticket"]
+
+
+def press_confirm(page):
+    return ANYBODY.request("POST", page.url.raw_path.decode(), {"ticket": ticket(page)})
+
+
+def log_in(login_token, at=ANYBODY, **fields):
+    return at.request("POST", f"{CLIENT}/login", {"type": "m.login.token", "token": login_token} | fields)
+
+
+def delete_devices(user, devices=(), **auth):
+    return user.request("POST", f"{CLIENT}/delete_devices", {"devices": devices} | ({"auth": auth} if auth else {}))
+
+
+@pytest.fixture(scope="module")
+def issuer():
+    with Recorder() as server:
+        issuer = Issuer(server.url)
+        server.respond = issuer.respond
+        yield issuer
+
+
+@pytest.fixture(scope="module", autouse=True)
+def nodes(tmp_path_factory, issuer):
+    folder = tmp_path_factory.mktemp("sso")
+    (folder / "secret").write_text(token())
+    settings = {"issuer": issuer.url, "client_id": "chat", "client_secret_file": folder / "secret"}
+    settings |= {"name": "corp", "label": "Example Corp"}
+    (folder / "node.toml").write_text("[[issuer]]\n" + "".join(f'{key} = "{it}"\n' for key, it in settings.items()))
+    with Nodes(folder, config=folder / "node.toml", public_url=URLS[0]) as nodes:
+        yield nodes
+
+
+def test_the_issuer_is_offered():
+    flows = {flow["type"]: flow for flow in ANYBODY.get(f"{CLIENT}/login")["flows"]}
+    assert flows["m.login.sso"]["identity_providers"] == [{"id": "corp", "name": "Example Corp"}]
+    assert "m.login.token" in flows
+    assert refusal(ANYBODY.request("GET", f"{REDIRECT}/other", redirectUrl=APP)) == (404, "M_NOT_FOUND")
+
+
+@pytest.mark.parametrize(
+    ("path", "app", "named"),
+    [
+        (REDIRECT, APP, "https://app.example"),
+        (f"{REDIRECT}/corp", "org.example.app:/callback", "org.example.app:"),
+        (REDIRECT, "https://app.example@other.example/", "https://other.example"),
+    ],
+)
+def test_the_browser_ends_at_a_page_that_names_the_app(issuer, path, app, named):
+    page = issuer.browse(unique("ada"), path, redirectUrl=app)
+    assert page.history[0].status_code == 302
+    assert str(page.url).startswith(URLS[0])
+    assert named in re.search("<strong>(.*?)</strong>", page.text)[1]
+    assert html.unescape(re.search('data-url="(.*?)"', page.text)[1]) == app
+    assert "frame-ancestors 'none'" in page.headers["content-security-policy"]
+    assert page.headers["referrer-policy"] == "no-referrer"
+
+
+@pytest.mark.parametrize("path", [REDIRECT, f"{CLIENT}/login/sso/done"])
+def test_the_app_must_have_a_url_that_runs_no_code(path):
+    assert refusal(ANYBODY.request("GET", path)) == (400, "M_MISSING_PARAM")
+    for url in ("javascript:alert(1)", " JavaScript:alert(1)", "data:text/html,x", "/relative"):
+        assert refusal(ANYBODY.request("GET", path, redirectUrl=url)) == (400, "M_INVALID_PARAM")
+
+
+def test_a_login_token_signs_in_once_in_the_whole_cluster(issuer):
+    person = unique("ada")
+    login_token = issuer.login_token(person)
+    assert refusal(log_in(login_token[:-8])) == FORBIDDEN
+    session = ok(log_in(login_token, device_id="PHONE", initial_device_display_name="Phone"))
+    ada = User(person, session["access_token"], URLS[2])
+    assert session["user_id"] == ada.id
+    assert ada.get(f"{CLIENT}/devices/PHONE")["display_name"] == "Phone"
+    for url in URLS:
+        assert refusal(log_in(login_token, User("", None, url))) == FORBIDDEN
+    assert ANYBODY.request("POST", "/v1/sessions", {"ticket": login_token}).status_code == 401
+    assert issuer.sign_in(person).get(f"{CLIENT}/account/whoami")["user_id"] == ada.id
+
+
+def test_the_app_learns_why_the_issuer_refused(issuer):
+    response = log_in(issuer.login_token(None))
+    assert refusal(response) == FORBIDDEN
+    assert "access_denied" in response.json()["error"]
+
+
+def test_the_fallback_page_confirms_one_session_of_the_same_person(issuer):
+    ada, eve = issuer.sign_in(unique("ada")), issuer.sign_in(unique("eve"))
+    phone = issuer.sign_in(ada.name)
+    devices = [phone.get(f"{CLIENT}/account/whoami")["device_id"]]
+    challenge = delete_devices(ada, devices)
+    assert (challenge.status_code, challenge.json()["flows"]) == (401, [{"stages": ["m.login.sso"]}])
+    session = challenge.json()["session"]
+
+    assert issuer.confirm(eve.name, session).status_code == 403
+    page = issuer.browse(ada.name, f"{CLIENT}/auth/m.login.sso/fallback/web", session=session)
+    assert delete_devices(ada, devices, session=session, type="m.login.sso").status_code == 401
+    ok(press_confirm(page))
+    assert refusal(press_confirm(page)) == FORBIDDEN
+    assert refusal(log_in(ticket(page))) == FORBIDDEN
+
+    assert delete_devices(phone, session=session).status_code == 403
+    assert delete_devices(phone, session=delete_devices(phone).json()["session"]).status_code == 401
+    ok(delete_devices(ada, devices, session=session))
+    assert phone.request("GET", f"{CLIENT}/account/whoami").status_code == 401
+
+
+def test_the_issuer_does_not_stand_in_for_a_second_factor(nodes, issuer):
+    person = unique("ada")
+    add_second_factor(issuer.sign_in(person))
+    ada = issuer.sign_in(person)
+    ok(issuer.confirm(person, delete_devices(ada).json()["session"]))
+    for method, path, body in [
+        ("DELETE", "/v1/me/totp", None),
+        ("POST", "/v1/me/recovery-codes", {}),
+        ("POST", f"/v1/users/{person}/keys", {"name": "lasting"}),
+    ]:
+        response = ada.request(method, path, body)
+        assert (response.status_code, response.json()["cause"]) == (403, "confirmation")
+
+    ok(nodes.root.request("PATCH", f"/v1/users/{person}", {"password": PASSWORD}))
+    ada = issuer.sign_in(person)
+    challenge = delete_devices(ada).json()
+    assert challenge["flows"] == [{"stages": ["m.login.password"]}]
+    issuer.confirm(person, challenge["session"])
+    assert delete_devices(ada, session=challenge["session"], type="m.login.sso").status_code == 401
+
+
+def test_a_password_alone_neither_signs_in_nor_confirms_a_user_with_a_second_factor(nodes):
+    ada = nodes.user("ada", password=PASSWORD)
+    first, second, *_ = add_second_factor(ada)
+    nodes.catch_up()
+
+    def sign_in(password):
+        login = {"type": "m.login.password", "user": ada.name, "password": password}
+        return ANYBODY.request("POST", f"{CLIENT}/login", login)
+
+    assert refusal(sign_in(PASSWORD)) == FORBIDDEN
+    ok(sign_in(f"{PASSWORD} {first}"))
+    assert refusal(sign_in(f"{PASSWORD} {first}")) == FORBIDDEN
+    session = delete_devices(ada).json()["session"]
+    for auth in (
+        {"type": "m.login.password", "password": PASSWORD},
+        {"type": "m.login.sso"},
+        {"type": "m.login.dummy"},
+    ):
+        assert delete_devices(ada, session=session, **auth).status_code == 401
+    ok(delete_devices(ada, session=session, type="m.login.password", password=f"{PASSWORD} {second}"))
