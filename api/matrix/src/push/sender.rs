@@ -85,8 +85,11 @@ async fn follow(leader: &Arc<Leader>, after: &mut Revision) -> Result<std::conve
         }
         let revision = batches.front().map_or(end, |batch| batch.after);
         if revision > stored && stored_at.elapsed() >= if has_sent { STORE_INTERVAL } else { IDLE_STORE_INTERVAL } {
-            let (place, position) = (CURSOR_NAME.to_owned(), Some(Position { revision, ..now }));
-            propose(&leader.service.replica, KeepPlace { place, position }.into()).await?;
+            let cursor = KeepPlace {
+                place: CURSOR_NAME.to_owned(),
+                position: Some(Position { revision, ..now }),
+            };
+            propose(&leader.service.replica, cursor.into()).await?;
             (stored, stored_at, has_sent) = (revision, Instant::now(), false);
         }
         if end == from {

@@ -3,11 +3,17 @@
 //! Ending that session deletes the device. If the session only expires, or a restore removes it, the device and its keys
 //! stay, so that the client can sign in again and still decrypt.
 
+pub(crate) mod cross_signing;
+pub(crate) mod key_backup;
+pub(crate) mod key_changes;
+pub(crate) mod keys;
+pub(crate) mod to_device;
+
 use bincode::{Decode, Encode};
 
 use super::refusal::MatrixRefusal;
 use super::rows::scan_group;
-use super::{key_changes, pushers, run_native, to_device};
+use super::{pushers, run_native};
 use crate::accounts::confirmation::CONFIRMED_MS;
 use crate::accounts::sessions::{self, EndOneSession};
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
@@ -45,7 +51,7 @@ pub(crate) struct DeviceRow {
     pub(super) confirmed_until_ms: u64,
     /// The signed identity keys, as JSON.
     pub(super) keys: Option<String>,
-    pub(super) fallback_keys: Vec<super::keys::FallbackKey>,
+    pub(super) fallback_keys: Vec<keys::FallbackKey>,
 }
 
 impl DeviceRow {

@@ -3,10 +3,10 @@
 
 use serde_json::json;
 
+use super::devices::to_device::{self, ToDeviceRow};
 use super::kinds::{AVATAR, NAME, REDACTION, TOPIC};
 use super::rows::{AccountDataRow, OriginalRow, RelatedRow, StoredContent, TimelineRow};
 use super::timeline::{Timeline, redacted_content};
-use super::to_device::{self, ToDeviceRow};
 use super::users;
 use crate::engine::apply::Context;
 use crate::engine::keys::{Key, at};

@@ -4,8 +4,9 @@ use std::fmt;
 
 use bincode::{Decode, Encode};
 
+use super::devices::{self, key_changes};
 use super::refusal::MatrixRefusal;
-use super::{content, devices, key_changes, users};
+use super::{content, users};
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
 use crate::engine::keys::at;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
@@ -16,7 +17,7 @@ use crate::ids::{Revision, TokenHash, UserId};
 pub(super) const PUSHERS_MAX: usize = 20;
 const PUSHER_BYTES_MAX: usize = 8 << 10;
 
-/// Whoever knows a push key can notify the phone, so `Debug` hides the fields.
+/// A push key is enough to notify the phone, so `Debug` hides the fields.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
 pub struct Pusher {

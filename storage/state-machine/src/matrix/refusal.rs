@@ -4,12 +4,12 @@ use bincode::{Decode, Encode};
 
 use super::account_data::{ITEM_BYTES_MAX, USER_DATA_BYTES_MAX};
 use super::app_services::SERVICES_MAX;
+use super::devices::key_backup::USER_BACKUP_BYTES_MAX;
+use super::devices::keys::{ALGORITHMS_MAX, ONE_TIME_KEYS_MAX, SIGNED_BYTES_MAX};
+use super::devices::to_device::REQUEST_BYTES_MAX;
 use super::directory::ROOM_ALIASES_MAX;
-use super::key_backup::USER_BACKUP_BYTES_MAX;
-use super::keys::{ALGORITHMS_MAX, ONE_TIME_KEYS_MAX, SIGNED_BYTES_MAX};
 use super::pushers::PUSHERS_MAX;
 use super::send::STATE_BYTES_MAX;
-use super::to_device::REQUEST_BYTES_MAX;
 use crate::chat::reactions::KEYS_MAX;
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Stop};

@@ -8,7 +8,7 @@ use crate::engine::rejection::Fatal;
 use crate::ids::{Revision, RoomId, UserId};
 use crate::matrix::PutAccountData;
 use crate::matrix::content;
-use crate::matrix::cross_signing::UserSignatureRow;
+use crate::matrix::devices::cross_signing::UserSignatureRow;
 use crate::matrix::ids::Point;
 use crate::matrix::kinds::{ENCRYPTION, MEMBER};
 use crate::matrix::rows::{Membership, scan, scan_group};

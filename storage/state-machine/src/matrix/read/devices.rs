@@ -6,14 +6,14 @@ use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::view::successor;
 use crate::ids::{Revision, TokenHash, UserId};
-use crate::matrix::cross_signing::{self, SigningKeys};
+use crate::matrix::devices::cross_signing::{self, SigningKeys};
+use crate::matrix::devices::key_backup::{BackupKey, BackupKeyRow, BackupScope, BackupVersion};
+use crate::matrix::devices::to_device::ALL_SENDERS;
 use crate::matrix::devices::{self, DeviceRow};
 use crate::matrix::ids::Point;
-use crate::matrix::key_backup::{BackupKey, BackupKeyRow, BackupScope, BackupVersion};
 use crate::matrix::pushers::Pusher;
 use crate::matrix::refusal::MatrixRefusal;
 use crate::matrix::rows::{scan, scan_bytes};
-use crate::matrix::to_device::ALL_SENDERS;
 use crate::matrix::{app_services, users};
 use crate::policy::enforce;
 

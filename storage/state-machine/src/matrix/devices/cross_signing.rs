@@ -3,14 +3,15 @@
 use bincode::{Decode, Encode};
 use serde_json::Value;
 
+use super::key_changes;
 use super::keys::{SIGNED_BYTES_MAX, add_signatures, keep_signatures, signed_part};
-use super::refusal::MatrixRefusal;
-use super::{content, key_changes, users};
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
 use crate::engine::keys::at;
 use crate::engine::rejection::{Code, Rejection, Stop};
 use crate::engine::view::View;
 use crate::ids::{Revision, UserId};
+use crate::matrix::refusal::MatrixRefusal;
+use crate::matrix::{content, users};
 use crate::policy::quota;
 
 /// The maximum number of keys that one request signs.
@@ -28,8 +29,8 @@ pub struct SigningKeys {
 /// Another user's master key, with the signature of the row's user. Only that user sees it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct UserSignatureRow {
-    pub(super) signed: String,
-    pub(super) rev: Revision,
+    pub(crate) signed: String,
+    pub(crate) rev: Revision,
 }
 
 /// Stores signing keys of the caller. A new master key removes the keys that the old one had signed.
@@ -44,7 +45,7 @@ pub struct PutSigningKeys {
 impl Rules for PutSigningKeys {
     const PROPERTIES: CommandProperties = CommandProperties {
         long: true,
-        ..super::PROPERTIES
+        ..crate::matrix::PROPERTIES
     };
 
     fn check(&mut self) -> Result<(), Rejection> {
@@ -54,7 +55,7 @@ impl Rules for PutSigningKeys {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
-        super::begin(context)?;
+        crate::matrix::begin(context)?;
         let (read, user) = (context.read(), context.caller.id);
         let (before, own_id) = (read.row(at::SigningKeys { user })?, users::id_of(&read, user)?);
         let mut after = before.clone().unwrap_or_default();
@@ -94,7 +95,7 @@ impl Rules for PutSigningKeys {
     }
 }
 
-pub(super) fn is_same_key(stored: Option<&str>, given: &Value) -> bool {
+pub(crate) fn is_same_key(stored: Option<&str>, given: &Value) -> bool {
     stored.is_some_and(|stored| signed_part(&content::parse(stored)) == signed_part(given))
 }
 
@@ -102,7 +103,7 @@ pub(super) fn is_same_key(stored: Option<&str>, given: &Value) -> bool {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
 pub struct AddSignatures {
-    /// Each a user from [`super::Snapshot::find_user`], and that user's master key or a device of the caller, as JSON.
+    /// Each a user from [`crate::matrix::Snapshot::find_user`], and that user's master key or a device of the caller, as JSON.
     pub signed: Vec<(UserId, String)>,
 }
 
@@ -125,7 +126,7 @@ impl Rules for AddSignatures {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
-        super::begin(context)?;
+        crate::matrix::begin(context)?;
         for (user, json) in self.signed {
             match user == context.caller.id {
                 true => sign_own_key(context, content::parse(&json))?,
@@ -176,7 +177,7 @@ fn sign_user<V: View>(context: &mut Context<'_, V>, other: UserId, signed: Strin
 }
 
 /// Returns a master key with the signature of the row, unless that belongs to an earlier key.
-pub(super) fn with_signature(master: String, row: Option<UserSignatureRow>) -> String {
+pub(crate) fn with_signature(master: String, row: Option<UserSignatureRow>) -> String {
     match row.map(|row| content::parse(&row.signed)) {
         Some(signed) if is_same_key(Some(&master), &signed) => {
             let mut master = content::parse(&master);

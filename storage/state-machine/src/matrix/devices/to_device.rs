@@ -4,16 +4,17 @@ use std::collections::BTreeMap;
 
 use bincode::{Decode, Encode};
 
-use super::content::{self, EVENT_BYTES_MAX};
-use super::ids::Point;
-use super::refusal::MatrixRefusal;
-use super::rows::scan;
-use super::{devices, key_changes, send, users};
+use super::key_changes;
 use crate::engine::apply::{Applied, CommandProperties, Context, Rules};
 use crate::engine::keys::at;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::view::View;
 use crate::ids::{Revision, UserId};
+use crate::matrix::content::{self, EVENT_BYTES_MAX};
+use crate::matrix::ids::Point;
+use crate::matrix::refusal::MatrixRefusal;
+use crate::matrix::rows::scan;
+use crate::matrix::{devices, send, users};
 use crate::policy::quota;
 
 /// The maximum size of an inbox, and of one sender's messages in it. A further message is dropped, because a device that
@@ -26,17 +27,17 @@ const CROWDED_SENDER_BYTES_MAX: u64 = 64 << 10;
 const OVERHEAD_BYTES: usize = 128;
 /// The maximum number of recipients that a request names, and the maximum size of all copies that it stores.
 const RECIPIENTS_MAX: usize = 2000;
-pub(super) const REQUEST_BYTES_MAX: u64 = 8 << 20;
+pub(crate) const REQUEST_BYTES_MAX: u64 = 8 << 20;
 /// The maximum number of messages that one command deletes. The next one goes on.
 const DELETED_MAX: usize = 1000;
 /// The sender under which the size of a whole inbox is stored.
-pub(super) const ALL_SENDERS: UserId = UserId::ROOT;
+pub(crate) const ALL_SENDERS: UserId = UserId::ROOT;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ToDeviceRow {
-    pub(super) sender: UserId,
-    pub(super) kind: String,
-    pub(super) content: String,
+    pub(crate) sender: UserId,
+    pub(crate) kind: String,
+    pub(crate) content: String,
 }
 
 impl ToDeviceRow {
@@ -55,7 +56,7 @@ pub(crate) struct InboxSizeRow(u64);
 pub struct SendToDevices {
     pub kind: String,
     pub transaction_id: String,
-    /// For each user from [`super::Snapshot::find_user`], the content for each device's id. `*` stands for all others.
+    /// For each user from [`crate::matrix::Snapshot::find_user`], the content for each device's id. `*` stands for all others.
     pub messages: BTreeMap<UserId, BTreeMap<String, String>>,
 }
 
@@ -80,7 +81,7 @@ pub struct SentToDevices {
 impl Rules for SendToDevices {
     const PROPERTIES: CommandProperties = CommandProperties {
         long: true,
-        ..super::PROPERTIES
+        ..crate::matrix::PROPERTIES
     };
 
     fn check(&mut self) -> Result<(), Rejection> {
@@ -95,7 +96,7 @@ impl Rules for SendToDevices {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SentToDevices>, Stop> {
-        super::begin(context)?;
+        crate::matrix::begin(context)?;
         let (sender, own) = (
             context.caller.id,
             devices::id_of_caller(&context.read(), &context.caller)?,
@@ -154,7 +155,7 @@ fn append<V: View>(
 }
 
 /// Deletes a device's messages up to a revision. It deletes them one by one, because a range deletion empties the caches.
-pub(super) fn delete_received<V: View>(
+pub(crate) fn delete_received<V: View>(
     context: &mut Context<'_, V>,
     user: UserId,
     device: Revision,
@@ -167,7 +168,7 @@ pub(super) fn delete_received<V: View>(
     Ok(())
 }
 
-pub(super) fn delete<V: View>(
+pub(crate) fn delete<V: View>(
     context: &mut Context<'_, V>,
     key: at::ToDevice,
     message: &ToDeviceRow,

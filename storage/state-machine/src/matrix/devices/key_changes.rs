@@ -3,10 +3,6 @@
 
 use bincode::{Decode, Encode};
 
-use super::PutAccountData;
-use super::create::NAME_PREFIX;
-use super::rows::scan_bytes;
-use super::timeline::Timeline;
 use crate::engine::apply::Context;
 use crate::engine::keys::{RowKey, at};
 use crate::engine::rejection::Fatal;
@@ -15,6 +11,10 @@ use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::UserId;
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
+use crate::matrix::PutAccountData;
+use crate::matrix::create::NAME_PREFIX;
+use crate::matrix::rows::scan_bytes;
+use crate::matrix::timeline::Timeline;
 
 /// The maximum number of rooms that are told. Members of the user's further rooms miss the change.
 const ROOMS_MAX: usize = MEMBERSHIPS_ENDED_MAX;
@@ -23,7 +23,7 @@ const ROOMS_MAX: usize = MEMBERSHIPS_ENDED_MAX;
 pub(crate) struct KeyChangeRow {}
 
 /// Tells the user's own devices, and all who share a Matrix room with the user, to ask for the user's keys again.
-pub(super) fn announce<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+pub(crate) fn announce<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     let (read, rev) = (context.read(), context.rev);
     let Some(mut account) = read.row(at::MatrixUser { user })?.filter(|it| it.keys_rev != rev) else {
         return Ok(());
@@ -47,7 +47,7 @@ pub(super) fn announce<V: View>(context: &mut Context<'_, V>, user: UserId) -> R
 }
 
 /// Wakes the user's syncs, after a change that belongs to no room.
-pub(super) fn wake<V: View>(context: &mut Context<'_, V>, user: UserId) {
+pub(crate) fn wake<V: View>(context: &mut Context<'_, V>, user: UserId) {
     let room = PutAccountData::GLOBAL;
     context.touch(Touched::AccountData { user, room });
 }

@@ -3,22 +3,23 @@
 use bincode::{Decode, Encode};
 use serde_json::Value;
 
-use super::refusal::MatrixRefusal;
-use super::{content, devices, key_changes, users};
+use super::key_changes;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
 use crate::engine::keys::at;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::view::View;
 use crate::ids::{Revision, UserId};
+use crate::matrix::refusal::MatrixRefusal;
+use crate::matrix::{content, devices, users};
 use crate::policy::quota;
 
 /// The maximum size of an identity or a cross-signing key, with its signatures.
-pub(super) const SIGNED_BYTES_MAX: usize = 16 << 10;
+pub(crate) const SIGNED_BYTES_MAX: usize = 16 << 10;
 /// The maximum size of a one-time or fallback key.
 const KEY_BYTES_MAX: usize = 1 << 10;
 /// The maximum numbers of a device's one-time keys, and of their algorithms. Further keys are refused.
-pub(super) const ONE_TIME_KEYS_MAX: usize = 1000;
-pub(super) const ALGORITHMS_MAX: usize = 4;
+pub(crate) const ONE_TIME_KEYS_MAX: usize = 1000;
+pub(crate) const ALGORITHMS_MAX: usize = 4;
 /// The maximum number of keys in one claim.
 const CLAIMS_MAX: usize = 2000;
 
@@ -37,7 +38,7 @@ impl PublicKey {
         Self { id, json }
     }
 
-    pub(super) fn algorithm(&self) -> &str {
+    pub(crate) fn algorithm(&self) -> &str {
         self.id.split_once(':').map_or("", |(algorithm, _)| algorithm)
     }
 
@@ -55,8 +56,8 @@ impl PublicKey {
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct FallbackKey {
-    pub(super) key: PublicKey,
-    pub(super) is_used: bool,
+    pub(crate) key: PublicKey,
+    pub(crate) is_used: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -64,14 +65,14 @@ pub(crate) struct OneTimeKeyRow(PublicKey);
 
 /// A device's one-time keys are a queue for each algorithm.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
-pub(crate) struct KeyCountsRow(pub(super) Vec<KeyQueue>);
+pub(crate) struct KeyCountsRow(pub(crate) Vec<KeyQueue>);
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(super) struct KeyQueue {
-    pub(super) algorithm: String,
+pub(crate) struct KeyQueue {
+    pub(crate) algorithm: String,
     /// The number of the oldest key.
     first: u64,
-    pub(super) count: u64,
+    pub(crate) count: u64,
 }
 
 /// Hashes of a device's latest one-time keys. A repeated upload must not bring back a key that was claimed meanwhile.
@@ -91,7 +92,7 @@ pub struct UploadKeys {
 impl Rules for UploadKeys {
     const PROPERTIES: CommandProperties = CommandProperties {
         long: true,
-        ..super::PROPERTIES
+        ..crate::matrix::PROPERTIES
     };
 
     fn check(&mut self) -> Result<(), Rejection> {
@@ -104,7 +105,7 @@ impl Rules for UploadKeys {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
-        super::begin(context)?;
+        crate::matrix::begin(context)?;
         let (user, (id, mut device)) = (context.caller.id, devices::of_caller(context)?);
         let before = device.clone();
         if let Some(identity) = self.identity.as_deref().map(content::parse) {
@@ -192,7 +193,7 @@ pub fn signed_part(object: &Value) -> Value {
 }
 
 /// Copies the signatures of `from` that `object` lacks.
-pub(super) fn add_signatures(object: &mut Value, from: &Value) {
+pub(crate) fn add_signatures(object: &mut Value, from: &Value) {
     for (signer, signatures) in from["signatures"].as_object().into_iter().flatten() {
         for (key_id, signature) in signatures.as_object().into_iter().flatten() {
             let of_signer = content::object_at(content::object_at(object, "signatures"), signer);
@@ -204,7 +205,7 @@ pub(super) fn add_signatures(object: &mut Value, from: &Value) {
 }
 
 /// Returns the text to store for an uploaded key. If only its signatures differ, the stored ones stay.
-pub(super) fn keep_signatures(stored: Option<&str>, mut uploaded: Value) -> Result<String, Stop> {
+pub(crate) fn keep_signatures(stored: Option<&str>, mut uploaded: Value) -> Result<String, Stop> {
     content::remove(&mut uploaded, &["unsigned"]);
     if let Some(stored) = stored
         .map(content::parse)
@@ -221,7 +222,7 @@ pub(super) fn keep_signatures(stored: Option<&str>, mut uploaded: Value) -> Resu
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
 pub struct ClaimKeys {
-    /// Each a user from [`super::Snapshot::find_user`], a device's id and an algorithm.
+    /// Each a user from [`crate::matrix::Snapshot::find_user`], a device's id and an algorithm.
     pub wanted: Vec<(UserId, String, String)>,
 }
 
@@ -242,7 +243,7 @@ impl Rules for ClaimKeys {
     const PROPERTIES: CommandProperties = CommandProperties {
         long: true,
         frees_space: true,
-        ..super::PROPERTIES
+        ..crate::matrix::PROPERTIES
     };
 
     fn check(&mut self) -> Result<(), Rejection> {
@@ -254,7 +255,7 @@ impl Rules for ClaimKeys {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<ClaimedKeys>, Stop> {
-        super::begin(context)?;
+        crate::matrix::begin(context)?;
         let claim = |(user, device, algorithm): &(UserId, String, String)| claim(context, *user, device, algorithm);
         let keys = self.wanted.iter().map(claim).collect::<Result<_, _>>()?;
         Ok(Applied::new(ClaimedKeys { keys }))

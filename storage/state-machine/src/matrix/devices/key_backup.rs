@@ -4,18 +4,18 @@
 
 use bincode::{Decode, Encode};
 
-use super::content;
-use super::refusal::MatrixRefusal;
-use super::rows::scan_bytes;
 use crate::engine::apply::{Applied, CommandProperties, Context, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::view::{View, successor};
 use crate::ids::{SpaceId, UserId};
+use crate::matrix::content;
+use crate::matrix::refusal::MatrixRefusal;
+use crate::matrix::rows::scan_bytes;
 use crate::policy::quota;
 
 /// The maximum size of all keys of a user, in all versions. A key takes about 830 bytes. Further keys are refused.
-pub(super) const USER_BACKUP_BYTES_MAX: u64 = 256 << 20;
+pub(crate) const USER_BACKUP_BYTES_MAX: u64 = 256 << 20;
 /// The maximum number of versions. A further one replaces the oldest.
 const VERSIONS_MAX: usize = 8;
 /// The maximum size of a key, and of the description of a version.
@@ -42,11 +42,11 @@ pub struct BackupVersion {
 pub(crate) struct KeyBackupsRow {
     last_version: u64,
     /// The versions, oldest first.
-    pub(super) versions: Vec<BackupVersion>,
+    pub(crate) versions: Vec<BackupVersion>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct BackupKeyRow(pub(super) String);
+pub(crate) struct BackupKeyRow(pub(crate) String);
 
 /// The key of one session in one room.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -66,7 +66,7 @@ impl BackupKey {
         }
     }
 
-    pub(super) fn name(&self) -> String {
+    pub(crate) fn name(&self) -> String {
         format!("{}\0{}", self.room_id, self.session_id)
     }
 }
@@ -81,7 +81,7 @@ pub struct BackupScope {
 }
 
 impl BackupScope {
-    pub(super) fn range(&self, space: SpaceId, user: UserId) -> std::ops::Range<Vec<u8>> {
+    pub(crate) fn range(&self, space: SpaceId, user: UserId) -> std::ops::Range<Vec<u8>> {
         let version = self.version;
         let key = |name: String| {
             at::BackupKey {
@@ -141,7 +141,7 @@ pub struct KeyBackupState {
 impl Rules for EditKeyBackup {
     const PROPERTIES: CommandProperties = CommandProperties {
         long: true,
-        ..super::PROPERTIES
+        ..crate::matrix::PROPERTIES
     };
 
     fn check(&mut self) -> Result<(), Rejection> {
@@ -163,7 +163,7 @@ impl Rules for EditKeyBackup {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<KeyBackupState>, Stop> {
-        super::begin(context)?;
+        crate::matrix::begin(context)?;
         let user = context.caller.id;
         let mut row = context.read().row(at::KeyBackups { user })?.unwrap_or_default();
         let index = match &self {
