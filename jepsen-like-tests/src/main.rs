@@ -85,8 +85,8 @@ struct RunArgs {
     /// Encrypt all connections, between nodes and with clients
     #[arg(long)]
     tls: bool,
-    /// Start the nodes with `--auth on`, so that every request needs a token. Naming the workload matrix implies this,
-    /// and `--workload all` includes matrix only with this flag
+    /// Start the nodes with `--auth on`, so that every request needs a token. Naming a Matrix workload implies this,
+    /// and `--workload all` includes those workloads only with this flag
     #[arg(long)]
     accounts: bool,
     /// Directory for history.jsonl, report.html, result.json and the nodes' logs; by default a new directory in

@@ -178,6 +178,8 @@ pub fn all() -> Vec<Box<dyn Checker>> {
         Box::new(consumers::Consumers),
         Box::new(moderation::Moderation),
         Box::new(matrix::Matrix),
+        Box::new(matrix::keys::OneTimeKeys),
+        Box::new(matrix::to_device::ToDevice),
     ]
 }
 

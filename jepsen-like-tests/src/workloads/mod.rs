@@ -125,5 +125,7 @@ pub fn all() -> Vec<Box<dyn Workload>> {
         Box::new(consumers::Consumers::default()),
         Box::new(moderation::Moderation),
         Box::new(matrix::Matrix::default()),
+        Box::new(matrix::keys::MatrixKeys::default()),
+        Box::new(matrix::to_device::MatrixToDevice::default()),
     ]
 }

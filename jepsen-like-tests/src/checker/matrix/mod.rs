@@ -2,8 +2,10 @@
 //!
 //! Each send has a unique text. A client's timeline of a room is everything that its syncs have delivered, in order.
 
+pub mod keys;
 #[cfg(test)]
 mod tests;
+pub mod to_device;
 
 use std::collections::{BTreeMap, BTreeSet};
 

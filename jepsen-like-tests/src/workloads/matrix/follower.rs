@@ -154,7 +154,7 @@ impl Follower {
 }
 
 /// Returns a token of a response, percent-encoded.
-fn token(value: &Value) -> Result<String> {
+pub(super) fn token(value: &Value) -> Result<String> {
     value.as_str().map(encoded).context("the response lacks a token")
 }
 

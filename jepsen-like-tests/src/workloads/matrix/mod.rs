@@ -1,7 +1,10 @@
 //! The `matrix` workload: users send to a native room and to Matrix rooms, through the Matrix API and through `/v1`.
 //! For each user, a client follows the rooms with `/sync`. Every request goes to a random node.
 
+mod devices;
 mod follower;
+pub mod keys;
+pub mod to_device;
 
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
@@ -77,9 +80,8 @@ impl Workload for Matrix {
         }
         let call = Call::post("/v1/rooms", &json!({ "room": NATIVE_ROOM, "kind": "public" }));
         retry_until_status(stage, node, call.key(NATIVE_ROOM), 201).await?;
-        // The retries wait until the cluster has a version with Matrix, and then until it has prepared the old rooms.
-        let call = Call::post("/v1/matrix", &json!({ "server_name": SERVER_NAME }));
-        retry_until_status(stage, node, call, 202).await?;
+        enable(stage).await?;
+        // The retries of the first join wait until the cluster has prepared the old rooms.
         let mut rooms = vec![Room {
             name: NATIVE_ROOM.to_owned(),
             id: room_id(stage, join(&format!("#{NATIVE_ROOM}:{SERVER_NAME}"), 0)).await?,
@@ -144,6 +146,13 @@ impl Workload for Matrix {
     }
 }
 
+/// Enables the Matrix API, unless it is enabled. The retries wait until the cluster has a version with Matrix.
+async fn enable(stage: &RunContext) -> Result<()> {
+    let call = Call::post("/v1/matrix", &json!({ "server_name": SERVER_NAME }));
+    retry_until_status(stage, first_node(stage)?, call, 202).await?;
+    Ok(())
+}
+
 fn user(number: u64) -> String {
     format!("matrix-user-{number}")
 }
@@ -177,38 +186,41 @@ fn send_call(client: &mut Client, number: u64, room: &Room, text: &str) -> (Call
     (call.as_user(&user(number)), status)
 }
 
-/// Sends one event, as a single operation. Repeats the same call at other nodes while its outcome is unknown.
+/// Repeats a call at other nodes while its outcome is unknown, or until the run stops. Returns the last node, and the
+/// outcome of all attempts together.
+async fn send_until_known(client: &mut Client, mut node: u64, call: &Call) -> Result<(u64, Reply)> {
+    let mut unknown = None;
+    loop {
+        match client.send(node, call.clone()).await? {
+            Reply::Unknown(error) => unknown = Some(error),
+            Reply::NotApplied(_) if unknown.is_some() => {}
+            reply => return Ok((node, reply)),
+        }
+        if client.is_stopping() {
+            return Ok((node, Reply::Unknown(unknown.unwrap_or_default())));
+        }
+        client.back_off().await;
+        node = client.node();
+    }
+}
+
+/// Sends one event, as a single operation.
 async fn send(client: &mut Client, number: u64, room: &Room) -> Result<()> {
-    let (mut node, text) = (client.node(), client.unique_name());
+    let (node, text) = (client.node(), client.unique_name());
     let (call, status) = send_call(client, number, room, &text);
     let entry = |node: u64, value: Value| Entry {
         value: Some(value),
         ..Entry::of(&room.name, node)
     };
     client.record(Kind::Invoke, SEND, entry(node, json!(text)));
-    let mut unknown = None;
-    let answer = loop {
-        match client.send(node, call.clone()).await? {
-            Reply::Decided(answer) => {
-                break answer
-                    .expect_status(status)
-                    .with_context(|| format!("sending {text}"))?;
-            }
-            Reply::Unknown(error) => unknown = Some(error),
-            // No attempt was applied, so the event must never appear.
-            reply @ Reply::NotApplied(_) if unknown.is_none() => {
-                client.record_failure(SEND, &room.name, reply);
-                return Ok(());
-            }
-            Reply::NotApplied(_) => {}
-        }
-        if client.is_stopping() {
-            client.record_failure(SEND, &room.name, Reply::Unknown(unknown.unwrap_or_default()));
+    let (node, answer) = match send_until_known(client, node, &call).await? {
+        (node, Reply::Decided(answer)) => (node, answer.expect_status(status)),
+        (_, reply) => {
+            client.record_failure(SEND, &room.name, reply);
             return Ok(());
         }
-        client.back_off().await;
-        node = client.node();
     };
+    let answer = answer.with_context(|| format!("sending {text}"))?;
     if number == OUTSIDER {
         client.record_failure(SEND, &room.name, Reply::Decided(answer));
         return Ok(());

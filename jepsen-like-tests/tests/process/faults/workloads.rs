@@ -11,6 +11,8 @@ use quorate_torture::checker::consumers::{self, Consumers as ConsumerChecker};
 use quorate_torture::checker::feeds::{self, Feeds as FeedChecker};
 use quorate_torture::checker::files::{self, Files as FileChecker};
 use quorate_torture::checker::locks::{ACQUIRE, LockChecker, READ, RENEW};
+use quorate_torture::checker::matrix::keys::{self, OneTimeKeys};
+use quorate_torture::checker::matrix::to_device::{self, ToDevice};
 use quorate_torture::checker::matrix::{self, Matrix as MatrixChecker};
 use quorate_torture::checker::register::{self, RegisterChecker};
 use quorate_torture::checker::sessions::{self, Sessions as SessionChecker};
@@ -27,6 +29,8 @@ use quorate_torture::workloads::feeds::Feeds;
 use quorate_torture::workloads::files::Files;
 use quorate_torture::workloads::locks::{Locks, UnfencedLocks};
 use quorate_torture::workloads::matrix::Matrix;
+use quorate_torture::workloads::matrix::keys::MatrixKeys;
+use quorate_torture::workloads::matrix::to_device::MatrixToDevice;
 use quorate_torture::workloads::register::Registers;
 use quorate_torture::workloads::sessions::Sessions;
 use quorate_torture::workloads::streams::Streams;
@@ -323,6 +327,29 @@ async fn matrix_clients_get_each_event_once_and_in_one_order_while_leaders_die()
         for timeline in delivery["rooms"].as_object_mut().unwrap().values_mut() {
             timeline.as_array_mut().unwrap().reverse();
         }
+    });
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_one_time_key_is_given_twice_while_leaders_die() {
+    let enough = |events: &[Event]| OneTimeKeys.check(events).unwrap().counts.get("claimed keys") >= Some(&1000);
+    let run = run(&MatrixKeys::default(), enough).await.unwrap();
+    run.assert_no_violations();
+    // Give the keys of the last claim again in the drain.
+    run.assert_found(&[&OneTimeKeys], |events| {
+        let claimed = done(events, keys::CLAIM).last().unwrap().value.clone();
+        done(events, keys::DRAIN).last().unwrap().value = claimed;
+    });
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn devices_get_each_message_once_and_in_order_while_leaders_die() {
+    let enough = |events: &[Event]| count(events, to_device::SEND) >= 100;
+    let run = run(&MatrixToDevice::default(), enough).await.unwrap();
+    run.assert_no_violations();
+    // Drop all messages that the devices got before the drain.
+    run.assert_found(&[&ToDevice], |events| {
+        done(events, to_device::SYNC).for_each(|sync| sync.value = Some(Value::Array(Vec::new())));
     });
 }
 
