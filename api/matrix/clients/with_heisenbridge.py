@@ -178,5 +178,7 @@ def test_heisenbridge_relays_each_message_once_and_in_order_across_a_failover(tm
 
     numbers = [str(number) for number in range(10)]
     assert [line.split()[-1] for line in ben.lines if "to IRC" in line] == numbers
-    assert [event["content"]["body"].split()[-1] for event in ada.received("to Matrix")] == numbers
+    # The bridge puts lines that come together into one message.
+    lines = [line for event in ada.received("to Matrix") for line in event["content"]["body"].splitlines()]
+    assert [line.split()[-1] for line in lines] == numbers
     assert [request.path for request in relay.requests].count(unacknowledged.path) >= 2
