@@ -23,8 +23,18 @@ import web
 WRITES = [("POST", "/write"), ("PUT", "/write"), ("PUT", "/v1/locks/nightly"), ("PATCH", "/write"), ("DELETE", "/write")]
 MATRIX_ROOM = "/_matrix/client/v3/rooms/%211%3Alocalhost"
 # Matrix writes with a transaction id.
-MATRIX_TRANSACTIONS = [f"{MATRIX_ROOM}/send/m.room.message/7", "/_matrix/client/r0/rooms/!1:localhost/redact/$event/7"]
-# Matrix writes without one. The state key looks like the end of a path that has one.
+MATRIX_TRANSACTIONS = [
+    ("PUT", f"{MATRIX_ROOM}/send/m.room.message/7"),
+    ("PUT", "/_matrix/client/r0/rooms/!1:localhost/redact/$event/7"),
+    ("PUT", "/_matrix/client/v3/sendToDevice/m.room.encrypted/7"),
+]
+# Matrix requests that only read or set a value, one for each further pattern. Caddy does not retry them.
+MATRIX_REPEATABLE = [
+    ("POST", f"{MATRIX_ROOM}/invite"),
+    ("POST", "/_matrix/client/v3/keys/query"),
+    ("POST", "/_matrix/client/unstable/org.matrix.simplified_msc3575/sync"),
+]
+# Other Matrix writes. The state key looks like the end of a path with a transaction id.
 MATRIX_WRITES = [
     ("POST", f"{MATRIX_ROOM}/send/m.room.message"),
     ("PUT", f"{MATRIX_ROOM}/state/org.example/send/m.room.message/7"),
@@ -125,7 +135,7 @@ class Dying(http.server.BaseHTTPRequestHandler):
             self.wfile.write(text)
             return
         if is_whole:
-            self.server.taken.append(self.path)
+            self.server.taken.append((self.path, self.headers["Idempotency-Key"]))
         self.close_connection = True
 
     do_GET = do_POST = do_PUT = do_DELETE = do_PATCH = handle_request
@@ -142,7 +152,7 @@ class Node(http.server.ThreadingHTTPServer):
 
 @contextlib.contextmanager
 def dying_nodes():
-    """Starts three fake nodes. Yields them, and a list of the requests that they left unanswered."""
+    """Starts three fake nodes. Yields them, and the path and key of each request that they left unanswered."""
     servers, taken = [Node(("127.0.0.1", 0), Dying) for _ in range(3)], []
     for server in servers:
         server.taken = taken
@@ -179,14 +189,18 @@ def repetitions(proxy, times_sent):
 
 
 def matrix_repetitions(proxy, times_sent):
-    """Checks that a Matrix write that may have reached a node is retried only if it has a transaction id."""
+    """Checks that a Matrix write that may have reached a node is retried only if that does no harm."""
     for method, path in MATRIX_WRITES:
-        # The Matrix API ignores the key.
+        # These requests ignore the key.
         count = times_sent(method, f"{path}?access_token={TOKEN}", Idempotency_Key="7f3a")
         assert count == 1, f"{proxy.name}: {method} {path} was sent {count} times"
-    for path in MATRIX_TRANSACTIONS:
-        count = times_sent("PUT", f"{path}?access_token={TOKEN}")
-        assert count > 1 if proxy.repeats_body else count == 1, f"{proxy.name}: PUT {path} was sent {count} times"
+    for requests, is_repeated in (
+        (MATRIX_TRANSACTIONS, proxy.repeats_body),
+        (MATRIX_REPEATABLE, proxy.repeats_matrix_post),
+    ):
+        for method, path in requests:
+            count = times_sent(method, f"{path}?access_token={TOKEN}")
+            assert count > 1 if is_repeated else count == 1, f"{proxy.name}: {method} {path} was sent {count} times"
 
 
 def refused_connection(port, certificate, server):
@@ -216,10 +230,15 @@ def with_dying_nodes(proxy, folder, certificate):
                 web.wait_for(f"{proxy.name} logs {path}", lambda: TOKEN not in path or path.split("?")[0] in log.read_text())
             assert status in (502, 503, 504), f"{method}: {status}"
             assert TOKEN not in log.read_text(), f"{proxy.name} logged an access token:\n{log.read_text()}"
-            return taken.count(path)
+            keys = [key for own, key in taken if own == path]
+            assert len(set(keys)) <= 1, f"{proxy.name} changed the key of a request: {keys}"
+            return len(keys)
 
         repetitions(proxy, times_sent)
         matrix_repetitions(proxy, times_sent)
+        is_repeated = times_sent("POST", "/_matrix/client/v3/createRoom") > 1
+        assert is_repeated == proxy.repeats_new_room, f"{proxy.name}: createRoom"
+        assert not is_repeated or all(key for _, key in taken), f"{proxy.name} repeated createRoom without a key"
         if proxy.repeats_body:
             with proxy.run(folder / f"{proxy.name}-refused", certificate, nodes) as port:
                 refused_connection(port, certificate, servers[1])

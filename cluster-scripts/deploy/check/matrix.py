@@ -84,6 +84,13 @@ def discovery(port, certificate):
     assert client.must("GET", "/_matrix/client/versions")["versions"]
 
 
+def repeated_room(user, nodes):
+    """Checks that createRoom makes one room for one key. HAProxy relies on that."""
+    path, key = user.signed(f"{CLIENT}/createRoom"), str(uuid.uuid4())
+    rooms = {web.Client(node).must("POST", path, {}, Idempotency_Key=key)["room_id"] for node in nodes}
+    assert len(rooms) == 1, rooms
+
+
 def large_file(user, port):
     """Uploads and downloads a file that exceeds the size limit for other request bodies."""
     content = {"text": "x" * (5 << 20)}
@@ -137,6 +144,7 @@ def main(folder, certificate, cluster, length, *nodes):
     folder, nodes = pathlib.Path(folder), [int(node) for node in nodes]
     # Ada sends and Bob polls. They share no room, so the polls keep waiting.
     ada, bob = (User(name, nodes[0], certificate) for name in ("ada", "bob"))
+    repeated_room(ada, nodes)
     with ThreadPoolExecutor(64) as pool, contextlib.ExitStack() as running:
         fronts = {proxy: running.enter_context(proxy.run(folder / proxy.name, certificate, nodes)) for proxy in proxies.ALL}
         first, ports = proxies.ALL[0], list(fronts.values())

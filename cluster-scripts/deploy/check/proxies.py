@@ -19,6 +19,10 @@ class Proxy:
     repeats_with_key = ()
     # Whether the proxy retries a Matrix request that has a body.
     repeats_body = True
+    # Whether it also retries a Matrix POST that is safe to repeat.
+    repeats_matrix_post = True
+    # Whether it gives Matrix's createRoom a key, and retries it.
+    repeats_new_room = False
 
     @contextlib.contextmanager
     def run(self, folder, certificate, nodes, replica=None):
@@ -58,6 +62,7 @@ class Proxy:
 class HAProxy(Proxy):
     name, file = "HAProxy", "haproxy.cfg"
     repeats_with_key = ("POST", "PUT", "PATCH", "DELETE")
+    repeats_new_room = True
 
     def command(self, folder):
         return ["haproxy", "-db", "-f", self.file]
@@ -92,6 +97,7 @@ class Nginx(Proxy):
 
 class Caddy(Proxy):
     name, file = "Caddy", "Caddyfile"
+    repeats_matrix_post = False
 
     @functools.cached_property
     def repeats_body(self):
