@@ -1,5 +1,5 @@
-// Tests the examples that use the `make demo` cluster: the first example of README.md, the client's example, and the
-// bot.
+// Tests the examples that use the `make demo` cluster: the first example of README.md, the Matrix sign-in, the client's
+// example, and the bot.
 
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
@@ -11,6 +11,7 @@ import { open, run, start } from "./reader.mjs";
 const NODES = [7301, 7302, 7303].map((port) => `http://127.0.0.1:${port}`);
 
 let readme;
+let demoOutput;
 let browser;
 
 before(async () => {
@@ -18,7 +19,7 @@ before(async () => {
   // Skip the block's other command, `make test`, because that is what runs this test.
   const [demo, ...others] = readme.commands().trim().split("\n");
   assert.match(others.join(), /^make test /);
-  await run(demo);
+  demoOutput = await run(demo);
   browser = await startBrowser();
 });
 
@@ -62,6 +63,21 @@ test("README: a bot in ten lines answers people in their browser, and goes on wi
   assert.equal(await killing.ended, 0, killing.output);
   assert.deepEqual(page.problems, []);
   readme.end();
+});
+
+test("a Matrix client signs in as the demo says, and reads the conversation", async () => {
+  const [, homeserver, user, password] = demoOutput.match(/homeserver: +(\S+)\s+user: +(\S+) +password: (.+)/);
+  await until(allAreReady, "all nodes are ready");
+  const ask = async (path, options) => {
+    const response = await fetch(`${homeserver}/_matrix/client/v3/${path}`, options);
+    assert.equal(response.status, 200, path);
+    return response.json();
+  };
+  const body = JSON.stringify({ type: "m.login.password", identifier: { type: "m.id.user", user }, password });
+  const headers = { authorization: `Bearer ${(await ask("login", { method: "POST", body })).access_token}` };
+  const { room_id } = await ask("directory/room/%23night-shift:localhost", { headers });
+  const { chunk } = await ask(`rooms/${room_id}/messages?dir=b&limit=100`, { headers });
+  assert.ok(chunk.some(({ sender, content }) => sender === user && content.body === "Good. Coffee at three?"));
 });
 
 test("the client's page: a chat in ten lines", async (t) => {
