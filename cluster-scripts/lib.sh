@@ -100,6 +100,13 @@ start_test_cluster() {
     return 1
 }
 
+# make_certificate DIR: writes a self-signed certificate for 127.0.0.1 and its key to DIR/both.pem.
+make_certificate() {
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 -subj /CN=localhost \
+        -addext subjectAltName=IP:127.0.0.1 -keyout "$1/key.pem" -out "$1/crt.pem" 2>/dev/null &&
+        cat -- "$1/crt.pem" "$1/key.pem" >"$1/both.pem"
+}
+
 # use_profile dev|release|pgo: chooses the build, also for the scripts that this one runs.
 use_profile() {
     case $1 in
