@@ -92,6 +92,7 @@ async fn wait(
             since: since.as_ref().map(|token| token.revision),
             received: since.as_ref().map(SyncToken::received).unwrap_or_default(),
             presence: (mark, presence::due_at_s(call.service, mark)),
+            is_restored: poll.is_restored,
             changes: &changes,
             filter,
             full_state,

@@ -100,13 +100,17 @@ pub(super) async fn claim(call: &Call<'_>) -> Reply {
         Ok(wanted)
     });
     let wanted = read.await?;
-    let claims = wanted
-        .iter()
-        .map(|&(_, user, device, algorithm)| (user, device.clone(), algorithm.clone()));
-    let (claimed, mut keys) = (call.write(ClaimKeys::new(claims.collect())).await?, json!({}));
-    for ((id, _, device, _), key) in wanted.into_iter().zip(claimed.keys) {
-        if let Some(key) = key {
-            keys[id][device][key.id] = serde_json::from_str(&key.json).unwrap_or_default();
+    let mut keys = json!({});
+    // Clients claim for all devices of a room in one request, however many there are.
+    for wanted in wanted.chunks(ClaimKeys::WANTED_MAX) {
+        let claims = wanted
+            .iter()
+            .map(|&(_, user, device, algorithm)| (user, device.clone(), algorithm.clone()));
+        let claimed = call.write(ClaimKeys::new(claims.collect())).await?;
+        for (&(id, _, device, _), key) in wanted.iter().zip(claimed.keys) {
+            if let Some(key) = key {
+                keys[id][device][key.id] = serde_json::from_str(&key.json).unwrap_or_default();
+            }
         }
     }
     reply(json!({ "one_time_keys": keys, "failures": {} }))

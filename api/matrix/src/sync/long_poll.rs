@@ -24,6 +24,8 @@ pub(super) struct LongPoll<'a> {
     user: UserId,
     /// This node's position when the request began.
     pub(super) position: Position,
+    /// Whether the client's token was from before a restore.
+    pub(super) is_restored: bool,
     ends_at: Instant,
     woken: Option<watch::Receiver<()>>,
 }
@@ -70,7 +72,7 @@ impl<'a> LongPoll<'a> {
             Some(found) => found,
             None => call.read(false, identify).await?,
         };
-        since.take_if(|token| !is_known(token, position));
+        let is_restored = since.take_if(|token| !is_known(token, position)).is_some();
         inbox.take_if(|token| !is_known(token, position));
         if needs_note {
             call.app.sync_notes.propose(call, received(inbox));
@@ -82,6 +84,7 @@ impl<'a> LongPoll<'a> {
             call,
             user,
             position,
+            is_restored,
             ends_at: Instant::now() + timeout,
             woken: None,
         })

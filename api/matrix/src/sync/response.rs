@@ -30,6 +30,8 @@ pub(super) struct Query<'a> {
     pub(super) received: Revision,
     /// The token's mark, and the time if the presence is due.
     pub(super) presence: (PresenceMark, Option<u64>),
+    /// Whether the client's token was from before a restore. It must then fetch all keys again.
+    pub(super) is_restored: bool,
     pub(super) changes: &'a Changes,
     pub(super) filter: &'a Filter,
     pub(super) full_state: bool,
@@ -91,7 +93,7 @@ pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<Option<(S
         false => state.changed_rooms(since, query.changes.hint.as_ref())?,
     };
     let mut response = SyncResponse {
-        keys: Keys::read(state, query.since, &rooms)?,
+        keys: Keys::read(state, query.since.or(query.is_restored.then_some(since)), &rooms)?,
         ..SyncResponse::default()
     };
     rooms.extend(query.changes.typists.keys());

@@ -28,7 +28,8 @@ use crate::ids::{Revision, TokenHash, UserId};
 use crate::limits::USER_SESSIONS_MAX;
 use crate::policy::quota;
 
-/// The maximum number of a user's devices. A further one replaces the one that was used least recently.
+/// The maximum number of a user's devices. A further one replaces the one that was used least recently. Devices
+/// without keys go first, so that a script that signs in often does not delete a person's device.
 const DEVICES_MAX: usize = 50;
 const _: () = assert!(DEVICES_MAX < USER_SESSIONS_MAX);
 /// Begins the label of a session that a Matrix client has opened. The device's id follows.
@@ -125,7 +126,9 @@ fn attach<V: View>(
         detach(context, known.token)?;
     } else {
         let others = of_user(&context.read(), user)?;
-        let oldest = others.iter().min_by_key(|(_, row)| (row.noted_ms, row.number));
+        let oldest = others
+            .iter()
+            .min_by_key(|(_, row)| (row.keys.is_some(), row.noted_ms, row.number));
         if let Some((id, row)) = oldest.filter(|_| others.len() >= DEVICES_MAX) {
             detach(context, row.token)?;
             delete(context, user, id)?;
@@ -160,8 +163,8 @@ pub(crate) fn confirm<V: View>(context: &mut Context<'_, V>, user: UserId, token
     let device = &own.ok_or(MatrixRefusal::NoDevice)?.device;
     let mut row = context.read().require(at::MatrixDevice { user, device })?;
     row.confirmed_until_ms = context.now_ms() + CONFIRMED_MS;
-    context.put_invisible(at::MatrixDevice { user, device }, &row);
-    context.persist_clock();
+    context.put(at::MatrixDevice { user, device }, &row);
+    key_changes::wake(context, user);
     Ok(())
 }
 
@@ -200,10 +203,8 @@ fn delete<V: View>(context: &mut Context<'_, V>, user: UserId, id: &str) -> Resu
     };
     context.delete_invisible(key);
     context.delete_invisible(at::DeviceToken { token });
+    delete_one_time_keys(context, user, number)?;
     for group in [
-        KeyGroup::of::<at::OneTimeKey>((user, number)),
-        KeyGroup::of::<at::KeyCounts>((user, number)),
-        KeyGroup::of::<at::UploadedKeys>((user, number)),
         KeyGroup::of::<at::ToDevice>((user, number)),
         KeyGroup::of::<at::InboxSize>((user, number)),
     ] {
@@ -211,6 +212,17 @@ fn delete<V: View>(context: &mut Context<'_, V>, user: UserId, id: &str) -> Resu
     }
     pushers::remove_where(context, user, |pusher| pusher.device == id)?;
     key_changes::announce(context, user)
+}
+
+fn delete_one_time_keys<V: View>(context: &mut Context<'_, V>, user: UserId, device: Revision) -> Result<(), Fatal> {
+    for group in [
+        KeyGroup::of::<at::OneTimeKey>((user, device)),
+        KeyGroup::of::<at::KeyCounts>((user, device)),
+        KeyGroup::of::<at::UploadedKeys>((user, device)),
+    ] {
+        context.delete_rows(group.range(context.space))?;
+    }
+    Ok(())
 }
 
 /// Changes the caller's devices.

@@ -4,7 +4,7 @@
 use bincode::{Decode, Encode};
 
 use crate::engine::apply::Context;
-use crate::engine::keys::{RowKey, at};
+use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::rejection::Fatal;
 use crate::engine::rows::UserRoomRow;
 use crate::engine::view::View;
@@ -13,7 +13,7 @@ use crate::ids::UserId;
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
 use crate::matrix::PutAccountData;
 use crate::matrix::create::NAME_PREFIX;
-use crate::matrix::rows::scan_bytes;
+use crate::matrix::rows::{MatrixMemberRow, Membership, scan_bytes, scan_group};
 use crate::matrix::timeline::Timeline;
 
 /// The maximum number of rooms that are told. Members of the user's further rooms miss the change.
@@ -30,12 +30,18 @@ pub(crate) fn announce<V: View>(context: &mut Context<'_, V>, user: UserId) -> R
     };
     let names = [NAME_PREFIX.to_owned(), format!("{NAME_PREFIX}{}", char::MAX)];
     let [from, to] = names.map(|name| at::UserRoom { user, room: &name }.encode(read.space));
-    let rooms = scan_bytes(&read, from..to, false, ROOMS_MAX, |_, row: UserRoomRow| Ok(row.room))?;
+    let mut rooms = scan_bytes(&read, from..to, false, ROOMS_MAX, |_, row: UserRoomRow| Ok(row.room))?;
+    // Members also encrypt for those who are invited.
+    let invited = |key: &[u8], row: MatrixMemberRow| {
+        Ok((row.membership == Membership::Invite).then_some(at::MatrixMember::decode(key)?.room))
+    };
+    let known = scan_group(&read, &KeyGroup::of::<at::MatrixMember>(user), ROOMS_MAX, invited)?;
+    rooms.extend(known.into_iter().flatten().take(ROOMS_MAX - rooms.len()));
     let earlier = std::mem::replace(&mut account.keys_rev, rev);
     context.put(at::MatrixUser { user }, &account);
     wake(context, user);
     for room in rooms {
-        if let Some(mut timeline) = Timeline::open(context, room)? {
+        if let Some(mut timeline) = Timeline::open(context, room)?.filter(|it| !it.row.is_native) {
             let [from, to] = [earlier, rev].map(|rev| at::KeyChange { room, rev, user });
             timeline.context.delete_invisible(from);
             timeline.context.put_invisible(to, &KeyChangeRow {});

@@ -20,8 +20,6 @@ const KEY_BYTES_MAX: usize = 1 << 10;
 /// The maximum numbers of a device's one-time keys, and of their algorithms. Further keys are refused.
 pub(crate) const ONE_TIME_KEYS_MAX: usize = 1000;
 pub(crate) const ALGORITHMS_MAX: usize = 4;
-/// The maximum number of keys in one claim.
-const CLAIMS_MAX: usize = 2000;
 
 /// A one-time or fallback key.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -111,6 +109,12 @@ impl Rules for UploadKeys {
         if let Some(identity) = self.identity.as_deref().map(content::parse) {
             let own_id = users::id_of(&context.read(), user)?;
             MatrixRefusal::KeyOfOther.unless(identity["user_id"] == own_id && identity["device_id"] == id)?;
+            let stored = device.keys.as_deref().map(content::parse);
+            if stored.is_some_and(|stored| stored["keys"] != identity["keys"]) {
+                // The client has lost its private keys, so the keys that they had signed are useless.
+                devices::delete_one_time_keys(context, user, device.number)?;
+                device.fallback_keys.clear();
+            }
             device.keys = Some(keep_signatures(device.keys.as_deref(), identity)?);
         }
         for key in self.fallback {
@@ -227,6 +231,8 @@ pub struct ClaimKeys {
 }
 
 impl ClaimKeys {
+    pub const WANTED_MAX: usize = 2000;
+
     pub fn new(wanted: Vec<(UserId, String, String)>) -> Self {
         Self { wanted }
     }
@@ -247,8 +253,8 @@ impl Rules for ClaimKeys {
     };
 
     fn check(&mut self) -> Result<(), Rejection> {
-        if self.wanted.len() > CLAIMS_MAX {
-            let detail = format!("a request may claim at most {CLAIMS_MAX} keys");
+        if self.wanted.len() > Self::WANTED_MAX {
+            let detail = format!("a command may claim at most {} keys", Self::WANTED_MAX);
             return Err(Rejection::new(Code::TooLarge, detail));
         }
         Ok(())

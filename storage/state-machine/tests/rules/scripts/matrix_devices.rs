@@ -85,8 +85,9 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
     })
 }
 
-pub(super) fn query(world: &World, caller: Caller, verb: &str, _: &mut Part) -> Option<Vec<String>> {
+pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) -> Option<Vec<String>> {
     let subject = verb.strip_prefix("matrix-own-")?;
+    let since = Revision(part.number("since").unwrap_or(0));
     let read = |state: &Snapshot<'_>| {
         Ok(match subject {
             "devices" => {
@@ -101,6 +102,7 @@ pub(super) fn query(world: &World, caller: Caller, verb: &str, _: &mut Part) -> 
                 let messages = state.inbox(Revision(0), 100)?.messages.into_iter();
                 messages.map(|it| format!("{} {}", it.sender, it.content)).collect()
             }
+            "device-lists" => state.device_lists(since, &state.changed_rooms(since, None)?)?.changed,
             "pushers" => state.pushers(false)?.into_iter().map(|it| it.json).collect(),
             "backup" => {
                 let mut scope = BackupScope::default();

@@ -263,7 +263,6 @@ impl Runner {
                     | Command::ClaimKeys(_)
                     | Command::EditKeyBackup(_)
                     | Command::AdvanceAppService(_)
-                    | Command::ConfirmWithIssuer(_)
             );
             assert!(
                 same || envelope.idempotency.is_some() || invisible,
