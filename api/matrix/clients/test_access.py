@@ -25,6 +25,13 @@ state_event      401      403      403     200     200/403 200/403 200       403
 members          401      403      403     200     200/403 200/403 200       403
 joined_members   401      403      403     200     403     403     200       403
 aliases          401      403      403     200     403     403     200       403
+initial_sync     401      403      403     200     200/403 200/403 200       403
+hierarchy        401      403      200     200     403     403     200       403
+summary          401      404      200     200     404     404     200       404
+search           401      200      200     200     200     200     200       200
+notifications    401      200      200     200     200     200     200       200
+report           401      404      404     200     404     404     200       404
+call             401      403      403     200     403     403     200       403
 download         401      404      404     200     404     404     200       200
 add_alias        401      403      403     200/403 403     403     200       403
 publish          401      403      403     403     403     403     200/403   403
@@ -64,6 +71,15 @@ OPERATIONS = {
     "members": lambda api, s: api.request("GET", f"{s.room.matrix}/members"),
     "joined_members": lambda api, s: api.request("GET", f"{s.room.matrix}/joined_members"),
     "aliases": lambda api, s: api.request("GET", f"{s.room.matrix}/aliases"),
+    "initial_sync": lambda api, s: api.request("GET", f"{s.room.matrix}/initialSync"),
+    "hierarchy": lambda api, s: api.request("GET", f"{CLIENT_V1}/rooms/{s.room.id}/hierarchy"),
+    "summary": lambda api, s: api.request("GET", f"{CLIENT_V1}/room_summary/{s.room.id}"),
+    "search": lambda api, s: api.request(
+        "POST", f"{CLIENT}/search", {"search_categories": {"room_events": {"search_term": s.secret}}}
+    ),
+    "notifications": lambda api, s: api.request("GET", f"{CLIENT}/notifications"),
+    "report": lambda api, s: api.request("POST", f"{s.room.matrix}/report/{s.late.event_id}", {}),
+    "call": lambda api, s: api.send_event(s.room, "m.call.invite", {"call_id": "1"}),
     "download": lambda api, s: api.download(s.file),
     "add_alias": lambda api, s: api.request(
         "PUT", f"{CLIENT}/directory/room/%23{unique('alias')}:{SERVER}", {"room_id": s.room.id}
@@ -111,7 +127,8 @@ def new_scene(users, creator):
     s.early = s.owner.say(s.room, "early")
     ok(s.left.v1.leave(s.room))
     ok(s.owner.v1.ban(s.room, s.banned))
-    s.late = s.owner.say(s.room, "secret", thread=s.early)
+    s.secret = unique("secret")
+    s.late = s.owner.say(s.room, s.secret, thread=s.early)
     return s
 
 
@@ -120,7 +137,7 @@ def run(operation, api, scene, callers):
 
     def ask(caller):
         response = OPERATIONS[operation](getattr(scene, caller).through(api), scene)
-        assert caller in ("member", "moderator") or "secret" not in response.text, (operation, caller)
+        assert caller in ("member", "moderator") or scene.secret not in response.text, (operation, caller)
         return caller, 200 if response.is_success else response.status_code
 
     with ThreadPoolExecutor(len(CALLERS)) as pool:
@@ -255,6 +272,58 @@ def test_a_new_member_reads_no_earlier_message_through_either_api(history, api, 
 
 
 @pytest.mark.parametrize("api", APIS)
+def test_later_events_reveal_nothing_of_what_a_new_member_may_not_read(api, ada, bob):
+    room, actor, since = ada.matrix.create_room("joined"), ada.through(api), bob.sync()["next_batch"]
+    early = ada.say(room, "secret")
+    for title in ("secret title", "Tea house"):
+        ok(actor.set_title(room, title))
+    ada.add(room, bob)
+    ok(actor.edit(early, "secret edit"))
+    ok(actor.react(early, "secret-key"))
+    hidden = ada.events(room)[-2:]
+    last = ada.say(room, "Welcome")
+    paths = [f"{room.matrix}/{path}" for path in ("state", "initialSync", f"context/{last.event_id}")]
+    answers = [bob.get(path) for path in [*paths, f"{CLIENT}/notifications"]]
+    assert "secret" not in str([answers, bob.sync(), bob.sync(since), bob.sync(limit=1), bob.events(room)])
+    for event in hidden:
+        assert bob.request("GET", f"{room.matrix}/event/{event['event_id']}").status_code == 404
+    ok(actor.set_title(room, "Tea room"))
+    assert bob.last_event(room)["unsigned"]["prev_content"] == {"name": "Tea house"}
+
+
+@pytest.mark.parametrize("api", APIS)
+@pytest.mark.parametrize("creator", APIS, ids=lambda api: f"{api} room")
+def test_both_apis_show_invitations_to_plain_members_only_in_a_matrix_room(creator, api, ada, bob):
+    room, actor = ada.through(creator).create_room(), ada.through(api)
+    invited, declined, banned = (User.create(name) for name in ("invited", "declined", "banned"))
+    ada.add(room, bob)
+    since = bob.sync()["next_batch"]
+    for user in (invited, declined):
+        ok(actor.invite(room, user))
+    ok(declined.matrix.leave(room))
+    ok(actor.ban(room, banned))
+    last = ada.say(room, "Tea?")
+
+    def known_to(user):
+        """Returns for each way of reading whether it names the two who were invited."""
+        paths = ("state", "members", "initialSync", f"context/{last.event_id}")
+        answers = [user.get(f"{room.matrix}/{path}") for path in paths]
+        answers += [user.events(room), user.sync(), user.sync(since), user.sync(since, limit=1)]
+        return {other.id in str(answer) for answer in answers for other in (invited, declined)}
+
+    is_shown = creator == "matrix"
+    assert (known_to(ada), known_to(bob)) == ({True}, {is_shown})
+    assert bob.request("GET", f"{room.matrix}/state/m.room.member/{invited.id}").is_success == is_shown
+    assert bob.sync()["rooms"]["join"][room.id]["summary"]["m.invited_member_count"] == is_shown
+    assert (invited.name in bob.request("GET", f"{room.v1}/invitations").text) == is_shown
+    assert (banned.name in bob.request("GET", f"{room.v1}/bans").text) == is_shown
+    for path in ("invitations", "bans"):
+        assert declined.request("GET", f"{room.v1}/{path}").status_code in (403, 404)
+    ok(invited.matrix.join(room))
+    assert ("prev_content" in bob.last_event(room)["unsigned"]) == is_shown
+
+
+@pytest.mark.parametrize("api", APIS)
 def test_a_file_is_only_for_those_who_may_read_its_message(api, ada, bob):
     room = ada.matrix.create_room("joined")
     ok(ada.through(api).send_file(room, "plan.txt", b"secret"))
@@ -281,6 +350,9 @@ def test_a_stranger_cannot_tell_a_private_room_from_none(creator, ada, bob):
     for ask in (
         lambda room: bob.request("GET", f"{room.matrix}/messages", dir="b"),
         lambda room: bob.request("GET", f"{room.matrix}/state"),
+        lambda room: bob.request("GET", f"{room.matrix}/initialSync"),
+        lambda room: bob.request("GET", f"{CLIENT_V1}/rooms/{room.id}/hierarchy"),
+        lambda room: bob.request("GET", f"{CLIENT_V1}/room_summary/{room.id}"),
         lambda room: bob.request("GET", f"{CLIENT}/directory/list/room/{room.id}"),
         lambda room: bob.request("GET", f"{CLIENT}/directory/room/%23{room.name.replace(':', '')}:{SERVER}"),
         lambda room: bob.matrix.send(room, "Hello"),

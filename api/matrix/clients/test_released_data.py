@@ -2,23 +2,17 @@
 
 import hashlib
 import json
-import os
 import subprocess
-from contextlib import suppress
 from urllib.parse import quote
 
-import httpx
 import pytest
 
+from devices import BINARY, OWN_URL, enable_matrix, own_node
 from people import CLIENT, SERVER, Room, User, contents, ok, relation
 
-from support import REPOSITORY, ROOT_TOKEN, until
+from support import REPOSITORY
 
-BINARY = os.environ["QUORATE_BIN"]
 GOLDEN = REPOSITORY / "jepsen-like-tests/released/golden"
-# The ports follow those of the three shared nodes.
-CLIENT_ADDRESS, PEER_ADDRESS = (f"127.0.0.1:{int(os.environ['TEST_CLIENT_PORT']) + offset}" for offset in (11, 12))
-URL = f"http://{CLIENT_ADDRESS}"
 
 
 @pytest.fixture(params=["328aa7f", "c424683"], ids=["format 1", "format 2"])
@@ -28,30 +22,16 @@ def recorded(request, tmp_path):
     subprocess.run(["tar", "-xJf", archive], cwd=tmp_path, check=True)
     recover = [BINARY, "recover", "data/node-1", "--into", "node", "--accept-data-loss"]
     subprocess.run(recover, cwd=tmp_path, check=True)
-    serve = [BINARY, "serve", "--id", "1", "--data-dir", "node", "--initial-cluster", f"1={PEER_ADDRESS}={URL}"]
-    serve += ["--client-addr", CLIENT_ADDRESS, "--peer-addr", PEER_ADDRESS]
-    with subprocess.Popen(serve, cwd=tmp_path) as node:
-        root = User("root", ROOT_TOKEN, URL)
-
-        def has_upgraded():
-            assert node.poll() is None
-            with suppress(httpx.ConnectError):
-                return root.request("GET", "/v1/cluster").json().get("version", 0) >= 5
-
-        try:
-            until(has_upgraded)
-            assert root.request("GET", f"{CLIENT}/login").status_code == 404
-            ok(root.request("POST", "/v1/matrix", {"server_name": SERVER}))
-            until(lambda: root.get("/v1/matrix")["ready"])
-            yield json.loads((tmp_path / "data/want.json").read_text())
-        finally:
-            node.kill()
+    with own_node(tmp_path) as root:
+        assert root.request("GET", f"{CLIENT}/login").status_code == 404
+        enable_matrix(root)
+        yield json.loads((tmp_path / "data/want.json").read_text())
 
 
 def sign_in(name):
     body = {"type": "m.login.password", "identifier": {"type": "m.id.user", "user": name}, "password": f"pw-{name}"}
-    session = ok(User(name, None, URL).request("POST", f"{CLIENT}/login", body))
-    user = User(name, session["access_token"], URL)
+    session = ok(User(name, None, OWN_URL).request("POST", f"{CLIENT}/login", body))
+    user = User(name, session["access_token"], OWN_URL)
     user.id = session["user_id"]
     return user
 
