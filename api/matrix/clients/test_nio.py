@@ -1,4 +1,7 @@
-"""matrix-nio against the nodes that check-matrix-clients has started. Ada and Bob use different nodes."""
+"""matrix-nio against the nodes that check-matrix-clients has started. Ada and Bob use different nodes.
+
+The tests of a conversation run twice: in a plain room and in an encrypted one.
+"""
 
 import asyncio
 import io
@@ -6,8 +9,10 @@ from contextlib import AsyncExitStack
 
 import nio
 import pytest
+from nio.crypto import decrypt_attachment
+from nio.store import SqliteMemoryStore
 
-from people import related, text
+from people import CLIENT, User, related, text
 
 from support import URLS, WAIT_S, Cluster, unique
 
@@ -15,9 +20,11 @@ pytestmark = pytest.mark.anyio
 
 PASSWORD = "correct horse"
 # By default nio repeats failed requests, which would hide them.
-NO_RETRIES = nio.AsyncClientConfig(max_timeouts=0, max_limit_exceeded=0)
+CONFIG = nio.AsyncClientConfig(max_timeouts=0, max_limit_exceeded=0, store=SqliteMemoryStore)
 # No test sends more events than this between two syncs, so no timeline has a gap.
 FILTER = {"room": {"timeline": {"limit": 50}}}
+
+only_encrypted = pytest.mark.parametrize("encrypted", [True], ids=["encrypted"])
 
 
 async def ok(call):
@@ -32,11 +39,20 @@ def message_ids(events):
 
 
 class Client(nio.AsyncClient):
-    """Records the timeline events of its syncs."""
+    """Records the timeline events and to-device messages of its syncs."""
 
     def __init__(self, url, user=""):
-        super().__init__(url, user, config=NO_RETRIES)
-        self.events = []
+        super().__init__(url, user, config=CONFIG)
+        self.events, self.inbox = [], []
+
+    async def update_keys(self):
+        """Does what `sync_forever` does between two syncs."""
+        if self.should_upload_keys:
+            await ok(self.keys_upload())
+        if self.should_query_keys:
+            await ok(self.keys_query())
+        for message in list(self.outgoing_to_device_messages):
+            await ok(self.to_device(message))
 
     async def sync_until(self, condition):
         async with asyncio.timeout(WAIT_S):
@@ -44,13 +60,21 @@ class Client(nio.AsyncClient):
                 # The poll outlasts the time limit, so a poll that is not woken fails the test.
                 answer = await ok(self.sync(2 * WAIT_S * 1000, FILTER))
                 self.events += [event for room in answer.rooms.join.values() for event in room.timeline.events]
+                self.inbox += answer.to_device_events
+                await self.update_keys()
         return value
 
     async def receive(self, event_id):
         return await self.sync_until(lambda: next((event for event in self.events if event.event_id == event_id), None))
 
+    async def receive_to_device(self, kind):
+        return await self.sync_until(lambda: next((event for event in self.inbox if isinstance(event, kind)), None))
+
     async def post(self, room, content, event_type="m.room.message"):
-        return (await ok(self.room_send(room, event_type, content))).event_id
+        return (await ok(self.room_send(room, event_type, content, ignore_unverified_devices=True))).event_id
+
+    def devices_of(self, user_id):
+        return {device.id for device in self.device_store.active_user_devices(user_id)}
 
     async def history(self, room):
         """Returns all events, oldest first. Reads them in several pages."""
@@ -85,21 +109,39 @@ def cluster():
     cluster.repair()
 
 
+@pytest.fixture(params=[False, True], ids=["plain", "encrypted"])
+def encrypted(request):
+    return request.param
+
+
 @pytest.fixture
-async def pair(connect, cluster):
+async def pair(connect, cluster, encrypted):
     """Ada, Bob and their private room. Neither uses the leader."""
     leader = cluster.leader()
     ada, bob = (connect(url) for url in URLS if url != leader)
-    await ok(ada.register(unique("ada"), PASSWORD))
-    await ok(bob.register(unique("bob"), PASSWORD))
-    created = await ok(ada.room_create(name="Tea house", invite=[bob.user_id], preset=nio.RoomPreset.private_chat))
-    room = created.room_id
+    for client, name in (ada, "ada"), (bob, "bob"):
+        await ok(client.register(unique(name), PASSWORD))
+        await client.update_keys()
+    state = [nio.EnableEncryptionBuilder().as_dict()] if encrypted else []
+    preset = nio.RoomPreset.private_chat
+    room = (
+        await ok(ada.room_create(name="Tea house", invite=[bob.user_id], preset=preset, initial_state=state))
+    ).room_id
     invitation = await bob.sync_until(lambda: bob.invited_rooms.get(room))
     assert (invitation.name, invitation.inviter) == ("Tea house", ada.user_id)
     await ok(bob.join(room))
     for client in (ada, bob):
         await client.sync_until(lambda client=client: room in client.rooms and client.rooms[room].joined_count == 2)
     return ada, bob, room
+
+
+async def add_device(connect, owner, room, other):
+    """Signs in once more as `owner`, and returns the new device when it and `other` know each other."""
+    device = connect(other.homeserver, owner.user_id)
+    await ok(device.login(PASSWORD))
+    await device.sync_until(lambda: room in device.rooms and other.device_id in device.devices_of(other.user_id))
+    await other.sync_until(lambda: device.device_id in other.devices_of(owner.user_id))
+    return device
 
 
 async def test_a_user_signs_in_at_another_node_and_signs_out(connect):
@@ -118,11 +160,13 @@ async def test_a_user_signs_in_at_another_node_and_signs_out(connect):
     assert (await ada.whoami()).status_code == "M_UNKNOWN_TOKEN"
 
 
-async def test_a_message_and_its_edit_reaction_and_thread_arrive_as_sent(pair):
+async def test_a_message_and_its_edit_reaction_and_thread_arrive_as_sent(pair, encrypted):
     ada, bob, room = pair
     first = await ada.post(room, text("Is the Longjing in?"))
     message = await bob.receive(first)
-    assert (message.sender, message.body) == (ada.user_id, "Is the Longjing in?")
+    assert (message.sender, message.body, message.decrypted) == (ada.user_id, "Is the Longjing in?", encrypted)
+    stored = User(bob.user_id, bob.access_token).get(f"{CLIENT}/rooms/{room}/event/{first}")
+    assert ("Longjing" in str(stored)) != encrypted
 
     edit = text("* Is it in?") | {"m.new_content": text("Is it in?")} | related("m.replace", first)
     assert (await bob.receive(await ada.post(room, edit))).source["content"] == edit
@@ -166,21 +210,67 @@ async def test_a_redacted_message_loses_its_text(pair):
     assert (redacted.source["content"], redacted.redacter, redacted.reason) == ({}, ada.user_id, "wrong room")
 
 
-async def test_an_upload_is_downloaded_from_another_node(pair):
-    ada, bob, _ = pair
-    upload, _ = await ada.upload(io.BytesIO(b"hello file"), "text/plain", "tea.txt", filesize=10)
+async def test_an_upload_is_downloaded_from_another_node(pair, encrypted):
+    ada, bob, room = pair
+    upload, keys = await ada.upload(io.BytesIO(b"hello file"), "text/plain", "tea.txt", encrypted, filesize=10)
     assert isinstance(upload, nio.UploadResponse), upload
-    file = await ok(bob.download(upload.content_uri))
-    assert (file.body, file.content_type, file.filename) == (b"hello file", "text/plain", "tea.txt")
+    link = {"url": upload.content_uri}
+    content = {"msgtype": "m.file", "body": "tea.txt"} | ({"file": keys | link} if encrypted else link)
+    message = await bob.receive(await ada.post(room, content))
+    file = await ok(bob.download(message.url))
+    if encrypted:
+        assert decrypt_attachment(file.body, message.key["k"], message.hashes["sha256"], message.iv) == b"hello file"
+    else:
+        assert (file.body, file.content_type, file.filename) == (b"hello file", "text/plain", "tea.txt")
 
 
-async def test_no_call_fails_and_each_event_arrives_once_when_the_leader_is_killed(pair, cluster):
+@only_encrypted
+async def test_a_device_gets_room_keys_from_its_sign_in_until_its_deletion(pair, connect):
+    ada, bob, room = pair
+    old = await ada.post(room, text("Before the phone."))
+    phone = await add_device(connect, bob, room, ada)
+    assert isinstance(await phone.receive(old), nio.MegolmEvent)
+    new = await ada.post(room, text("For both devices."))
+    for device in (bob, phone):
+        assert (await device.receive(new)).body == "For both devices."
+
+    challenge = await ok(bob.delete_devices([phone.device_id]))
+    assert challenge.flows == [{"stages": ["m.login.password"]}]
+    identifier = {"type": "m.id.user", "user": bob.user_id}
+    auth = {"type": "m.login.password", "identifier": identifier, "password": PASSWORD, "session": challenge.session}
+    assert isinstance(await bob.delete_devices([phone.device_id], auth), nio.DeleteDevicesResponse)
+    assert [device.id for device in (await ok(bob.devices())).devices] == [bob.device_id]
+    assert (await phone.whoami()).status_code == "M_UNKNOWN_TOKEN"
+    await ada.sync_until(lambda: ada.devices_of(bob.user_id) == {bob.device_id})
+
+
+@only_encrypted
+async def test_two_devices_verify_each_other_with_emoji(pair):
+    ada, bob, _ = pair
+    await ok(ada.start_key_verification(ada.device_store[bob.user_id][bob.device_id]))
+    verification = (await bob.receive_to_device(nio.KeyVerificationStart)).transaction_id
+    await ok(bob.accept_key_verification(verification))
+    await ada.receive_to_device(nio.KeyVerificationAccept)
+    for client in (bob, ada):
+        await client.receive_to_device(nio.KeyVerificationKey)
+    assert ada.key_verifications[verification].get_emoji() == bob.key_verifications[verification].get_emoji()
+    for client in (ada, bob):
+        await ok(client.confirm_short_auth_string(verification))
+    for client, other in (ada, bob), (bob, ada):
+        await client.receive_to_device(nio.KeyVerificationMac)
+        assert client.device_store[other.user_id][other.device_id].verified
+
+
+async def test_no_call_fails_and_each_event_arrives_once_when_the_leader_is_killed(pair, cluster, encrypted):
     ada, bob, room = pair
     leader = next(url for url in URLS if url not in (ada.homeserver, bob.homeserver))
     sent = {ada: [], bob: []}
 
     async def send(client):
         for _ in range(5):
+            # Each encrypted message needs a new room key, so a lost to-device message would leave one unreadable.
+            if encrypted:
+                client.invalidate_outbound_session(room)
             sent[client].append(await client.post(room, text(unique("message"))))
 
     async def exchange():
@@ -211,3 +301,6 @@ async def test_no_call_fails_and_each_event_arrives_once_when_the_leader_is_kill
         assert message_ids(client.events) == order
         assert message_ids(await client.history(room)) == order
         assert [event_id for event_id in order if event_id in own] == own
+        room_keys = [event.session_id for event in client.inbox]
+        received = [event.session_id for event in client.events if event.decrypted and event.sender != client.user_id]
+        assert room_keys == list(dict.fromkeys(received))
