@@ -58,15 +58,8 @@ class Client:
         assert {self.rooms[room_id].name for room_id in self.invited} == {entry["room"] for entry in invitations}
         for room in joined:
             state, timeline = self.state[room.id], self.timeline[room.id]
-            events, current = user.events(room), user.get(f"{room.matrix}/state")
-            # An edit or a reaction is hidden with its message, but shows as an empty event once it is redacted.
-            known = ids(timeline) + [message.event_id for message in messages[room].values()]
-            events = [event for event in events if event["content"] or event["event_id"] in known]
-            # In a native room only moderators see invitations, and a new role does not change what a client has synced.
-            is_native = not room.name.startswith("matrix:")
-            compared = without_absent if is_native and has_moderated(user, events) else list
-            assert ids(compared(timeline)) == ids(compared(events))
-            assert sorted(ids(compared(state.values()))) == sorted(ids(compared(current)))
+            assert ids(timeline) == ids(user.events(room))
+            assert sorted(ids(state.values())) == sorted(ids(user.get(f"{room.matrix}/state")))
             assert roles(state) == user.roles(room)
             assert state["m.room.name", ""]["content"]["name"] == user.get(room.v1)["title"]
             natives = unredacted(user.messages(room))
@@ -75,15 +68,6 @@ class Client:
 
 def ids(events):
     return [event["event_id"] for event in events]
-
-
-def has_moderated(user, events):
-    levels = [event["content"]["users"] for event in events if event["type"] == "m.room.power_levels"]
-    return any(users.get(user.id) == LEVELS["moderator"] for users in levels)
-
-
-def without_absent(events):
-    return [event for event in events if event["content"].get("membership") not in ("invite", "leave")]
 
 
 def name_of(user_id):

@@ -176,7 +176,11 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
             self.count_state(&event.kind, key, Some(event.inline_content()), &kept);
             self.store(Touched::Timeline { room });
         }
-        (event.content, event.redacts) = (StoredContent::Inline(kept), None);
+        // An event that refers to a message keeps that reference, so that it stays hidden with the message.
+        if let StoredContent::Inline(content) = &mut event.content {
+            *content = kept;
+        }
+        event.redacts = None;
         event.redacted_by.get_or_insert(redaction);
         self.context.put(at::Timeline { room, point }, &event);
         Ok(redaction)

@@ -202,7 +202,7 @@ impl RoomView<'_> {
             Stored::Other(row) => *row,
         };
         let (seq, relation) = match row.content {
-            StoredContent::Inline(_) if self.hides(&row)? => return Ok(Vec::new()),
+            StoredContent::Inline(_) if self.hides(point, &row)? => return Ok(Vec::new()),
             StoredContent::Inline(_) => return Ok(vec![self.snapshot.inline_event(room, point, row)?]),
             // An edit has the whole text of a message that the caller may not read.
             StoredContent::Related(seq, _) if self.visible.start > Point::START && self.point_of(seq)?.is_none() => {
@@ -214,7 +214,7 @@ impl RoomView<'_> {
         if let Some(related) = read.row(related_key(room, seq, relation, point))? {
             event.content = related.content;
         } else if let Some(message) = read.row(at::Message { room, seq })? {
-            event.redacted_by = Some(Point::first_event(message.rev));
+            event.redacted_by.get_or_insert(Point::first_event(message.rev));
         } else {
             // Retention has removed the message.
             return Ok(Vec::new());

@@ -6,11 +6,13 @@
 //! | former member | the same, up to their leave, until they forget the room | nothing |
 //! | other user | since the room is `world_readable` | all, if it is `public` |
 
+use std::cell::RefCell;
 use std::cmp::Reverse;
 use std::ops::Range;
 
 use serde_json::json;
 
+use super::invitations::RoleSince;
 use super::{Event, Snapshot};
 use crate::engine::keys::at;
 use crate::engine::rejection::{Fatal, Stop, split_fatal};
@@ -20,9 +22,9 @@ use crate::ids::{Revision, RoomId, Seq};
 use crate::matrix::ids::{EventId, Point};
 use crate::matrix::kinds::{AVATAR, CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, MEMBER, NAME, TOPIC};
 use crate::matrix::refusal::MatrixRefusal;
-use crate::matrix::rows::{MatrixRoomRow, Membership, TimelineRow};
+use crate::matrix::rows::{MatrixRoomRow, Membership};
 use crate::matrix::timeline::state_event;
-use crate::matrix::{NativeRoom, content, directory, messages};
+use crate::matrix::{NativeRoom, directory, messages};
 use crate::moderation::bans;
 
 /// A room, as far as the caller may read it.
@@ -33,6 +35,8 @@ pub struct RoomView<'a> {
     pub visible: Range<Point>,
     pub(super) row: MatrixRoomRow,
     pub(super) tail: RoomTailRow,
+    /// The caller's roles that have been read so far, the newest first.
+    pub(super) roles: RefCell<Vec<RoleSince>>,
 }
 
 /// The caller's relation to a room. The deletion of a room counts as a leave.
@@ -185,36 +189,16 @@ impl<'a> RoomView<'a> {
             visible,
             row,
             tail,
+            roles: RefCell::default(),
         })
     }
 
     /// Returns the numbers of joined and of invited users.
     pub fn member_counts(&self) -> Result<(u64, u64), Fatal> {
-        let is_hidden = self.row.invited == 0 || self.hides_invitations()?;
-        Ok((self.tail.members, if is_hidden { 0 } else { self.row.invited }))
-    }
-
-    /// Returns whether the caller must not learn whom others have invited. In a native room, only moderators do.
-    fn hides_invitations(&self) -> Result<bool, Fatal> {
         let Snapshot { read, who, .. } = self.snapshot;
-        Ok(self.row.is_native && read.role(who, self.id)?.is_none_or(|role| role == Role::Member))
-    }
-
-    /// Returns whether the event is an invitation, or the end of one, that the caller must not learn of.
-    pub(super) fn hides(&self, event: &TimelineRow) -> Result<bool, Fatal> {
-        let (read, room) = (&self.snapshot.read, self.id);
-        if !self.row.is_native
-            || event.kind != MEMBER
-            || event.subject().is_none_or(|user| user == self.snapshot.who.id)
-        {
-            return Ok(false);
-        }
-        let has = |event: &TimelineRow, word: &str| content::parse(event.inline_content())["membership"] == word;
-        let is_invitation = match event.previous {
-            Some(point) if has(event, "leave") => has(&read.require(at::Timeline { room, point })?, "invite"),
-            _ => has(event, "invite"),
-        };
-        Ok(is_invitation && self.hides_invitations()?)
+        let is_plain = || Ok::<_, Fatal>(read.role(who, self.id)?.is_none_or(|role| role == Role::Member));
+        let is_hidden = self.row.invited == 0 || (self.row.is_native && is_plain()?);
+        Ok((self.tail.members, if is_hidden { 0 } else { self.row.invited }))
     }
 
     /// Returns the point of a message's event, or `None` if the caller may not read the message.

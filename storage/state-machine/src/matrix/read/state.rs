@@ -101,7 +101,7 @@ impl RoomView<'_> {
         loop {
             let row = self.snapshot.read.require(at::Timeline { room, point })?;
             match row.previous {
-                _ if point < before && !self.hides(&row)? => {
+                _ if point < before && !self.hides(point, &row)? => {
                     return self.snapshot.inline_event(room, point, row).map(Some);
                 }
                 Some(previous) => point = previous,

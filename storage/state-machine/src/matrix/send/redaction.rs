@@ -68,6 +68,8 @@ pub(super) fn send<V: View>(
     access.check_redact(event.sender == who.id)?;
     MatrixRefusal::FixedState.unless(event.state_key.is_none() || !RULES.contains(&event.kind.as_str()))?;
     match event.content {
+        // Without this, redactions of redactions would be an unlimited way to write.
+        _ if event.redacts.is_some() || event.redacted_by.is_some() => quota::charge_messages(context, 1, 0)?,
         StoredContent::Related(seq, Relation::Edit) => undo_edit(context, id, seq, target)?,
         StoredContent::Related(seq, Relation::Annotation) => {
             let user = event.sender;
@@ -79,8 +81,6 @@ pub(super) fn send<V: View>(
         _ if state_event(&read, id, NAME, "")?.is_some_and(|(current, _)| current == target) => {
             state::set_title(context, room, None)?;
         }
-        // Without this, redactions of redactions would be an unlimited way to write.
-        _ if event.redacts.is_some() || event.redacted_by.is_some() => quota::charge_messages(context, 1, 0)?,
         _ => {}
     }
     let mut timeline = Timeline::require(context, id)?.with_transaction(transaction);

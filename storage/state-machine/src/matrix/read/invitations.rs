@@ -1,0 +1,63 @@
+//! Decides who sees an invitation in a native room: its sender, the invited user, and those who were moderators then.
+//!
+//! A sync cannot withdraw an event or add an earlier one. So a later change of the caller's role must change nothing.
+
+use super::RoomView;
+use crate::engine::keys::at;
+use crate::engine::rejection::Fatal;
+use crate::entity::Role;
+use crate::matrix::ids::Point;
+use crate::matrix::kinds::{MEMBER, POWER_LEVELS};
+use crate::matrix::rows::TimelineRow;
+use crate::matrix::timeline::state_event;
+use crate::matrix::{content, levels};
+
+/// The caller's role according to one event of the power levels.
+pub(super) struct RoleSince {
+    since: Point,
+    previous: Option<Point>,
+    role: Role,
+}
+
+impl RoomView<'_> {
+    /// Returns whether the event is an invitation, or the end of one, that the caller must not learn of.
+    pub(super) fn hides(&self, point: Point, event: &TimelineRow) -> Result<bool, Fatal> {
+        let (room, me) = (self.id, self.snapshot.who.id);
+        let is_about_other = event.kind == MEMBER && event.subject().is_some_and(|user| user != me);
+        if !self.row.is_native || !is_about_other || self.snapshot.who.is_root() {
+            return Ok(false);
+        }
+        let has = |event: &TimelineRow, word: &str| content::parse(event.inline_content())["membership"] == word;
+        let hides_invitation = |point, event: &TimelineRow| {
+            Ok(has(event, "invite") && event.sender != me && self.role_at(point)? == Role::Member)
+        };
+        match event.previous {
+            Some(point) if has(event, "leave") => {
+                hides_invitation(point, &self.snapshot.read.require(at::Timeline { room, point })?)
+            }
+            _ => hides_invitation(point, event),
+        }
+    }
+
+    /// Returns the role that the caller had at a point. A view reads each event of the power levels at most once.
+    fn role_at(&self, wanted: Point) -> Result<Role, Fatal> {
+        let (read, room, mut roles) = (&self.snapshot.read, self.id, self.roles.borrow_mut());
+        while roles.last().is_none_or(|last| last.since > wanted) {
+            let event = match roles.last().map(|last| last.previous) {
+                None => state_event(read, room, POWER_LEVELS, "")?,
+                Some(Some(point)) => Some((point, read.require(at::Timeline { room, point })?)),
+                Some(None) => None,
+            };
+            let Some((since, event)) = event else {
+                return Ok(Role::Member);
+            };
+            let own_id = self.snapshot.user_id(self.snapshot.who.id)?;
+            roles.push(RoleSince {
+                since,
+                previous: event.previous,
+                role: levels::role_of(&content::parse(event.inline_content())["users"][own_id]),
+            });
+        }
+        Ok(roles[roles.partition_point(|it| it.since > wanted)].role)
+    }
+}
