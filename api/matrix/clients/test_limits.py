@@ -186,3 +186,15 @@ def test_a_sync_of_more_than_64_mib_is_refused_until_the_user_leaves_rooms(ada):
     for room in rooms[2:]:
         ok(ada.matrix.leave(room))
     assert ada.sync()["rooms"]["join"].keys() == {room.id for room in rooms[:2]}
+
+
+@long
+@pytest.mark.timeout(900)
+def test_a_query_of_more_than_64_mib_of_keys_is_refused(ada, url):
+    users = [Device.of_new_user("eve", url) for _ in range(90)]
+    for user in users:
+        for device in [user, *(user.another(f"D{number}") for number in range(49))]:
+            identity = {"user_id": device.id, "device_id": device.device_id, "keys": {}, "signatures": {}}
+            ok(device.upload(device_keys=identity | {"algorithms": ["x" * 15 * KIB]}))
+    assert error_of(ada.post("/keys/query", {"device_keys": {user.id: [] for user in users}})) == TOO_LARGE
+    assert len(ok(ada.post("/keys/query", {"device_keys": {users[0].id: []}}))["device_keys"][users[0].id]) == 50

@@ -116,12 +116,7 @@ function* steps(ann, ben, killer) {
   yield [
     "after a reload, the history is there and new messages arrive",
     async () => {
-      // Leave the room's screen first. Element saves its cache only every five minutes, and previews a room that it
-      // lacks there. A preview can get a message before its key, which Element shows as an error for a moment.
-      await ben.page.evaluate(() => (location.hash = "#/home"));
-      await ben.room.waitFor({ state: "detached" });
       await ben.page.reload();
-      await ben.openRoom("Secret");
       await ben.message("Ann, again").waitFor();
       await send(ann, ben, "Still there?");
     },

@@ -191,6 +191,17 @@ pub(crate) fn content_of(event: &Event) -> Value {
     serde_json::from_str(&event.content).unwrap_or_default()
 }
 
+/// Returns a field of a current state event, if it is a text that is not empty.
+pub(crate) fn state_text(room: &RoomView<'_>, kind: &str, key: &str, field: &str) -> Result<Option<String>, Fatal> {
+    let event = room.state_event(kind, key, Point::END)?;
+    Ok(event.and_then(|event| text_of(&event, field)))
+}
+
+pub(crate) fn text_of(event: &Event, field: &str) -> Option<String> {
+    let content = content_of(event);
+    content[field].as_str().filter(|it| !it.is_empty()).map(str::to_owned)
+}
+
 /// Returns the member event of each sender, as it was before the point.
 pub(crate) fn members_of_senders(room: &RoomView<'_>, events: &[Event], before: Point) -> Result<Vec<Event>, Fatal> {
     let senders: BTreeSet<_> = events.iter().map(|event| event.sender_number).collect();

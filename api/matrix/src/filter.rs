@@ -25,7 +25,7 @@ pub(crate) struct Filter {
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct RoomFilter {
-    rooms: Option<Vec<String>>,
+    pub(crate) rooms: Option<Vec<String>>,
     not_rooms: Option<Vec<String>>,
     pub(crate) include_leave: bool,
     pub(crate) timeline: EventFilter,
@@ -39,7 +39,7 @@ pub(crate) struct RoomFilter {
 pub(crate) struct EventFilter {
     pub(crate) limit: Option<usize>,
     types: Option<Vec<String>>,
-    not_types: Option<Vec<String>>,
+    pub(crate) not_types: Option<Vec<String>>,
     senders: Option<Vec<String>>,
     not_senders: Option<Vec<String>>,
     rooms: Option<Vec<String>>,

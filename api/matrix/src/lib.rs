@@ -19,6 +19,7 @@ mod leader;
 mod middleware;
 mod push;
 mod routes;
+mod size;
 mod sync;
 mod tokens;
 

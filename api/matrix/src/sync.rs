@@ -10,20 +10,20 @@ pub(crate) mod notifier;
 pub(crate) mod presence;
 mod response;
 mod room;
-mod size;
 pub(crate) mod sliding;
 mod typing;
 
+use quorate_state_machine::matrix::kinds::ENCRYPTED;
 use serde::Serialize;
 
 use self::long_poll::LongPoll;
 use self::response::{Query, SyncResponse};
 use self::room::RoomSection;
-use self::size::Size;
 use crate::call::{Call, Reply, reply};
 use crate::error::Error;
 use crate::events::{ClientEvent, PlainEvent};
 use crate::filter::{self, EVENTS_MAX, Filter};
+use crate::size::Size;
 use crate::tokens::SyncToken;
 
 pub(crate) async fn sync(call: &Call<'_>) -> Reply {
@@ -37,7 +37,7 @@ pub(crate) async fn sync(call: &Call<'_>) -> Reply {
     reply(wait(call, poll, since, &filter, full_state).await?)
 }
 
-/// `/events`, the older form of an incremental sync: the new events of all joined rooms in one list.
+/// `/events`, the older form of an incremental sync: the new events of all joined rooms, or of one, in one list.
 pub(crate) async fn events(call: &Call<'_>) -> Reply {
     #[derive(Serialize)]
     #[serde(untagged)]
@@ -56,6 +56,11 @@ pub(crate) async fn events(call: &Call<'_>) -> Reply {
     let from = from.unwrap_or(SyncToken::new(poll.position));
     let (start, mut filter) = (from.to_string(), Filter::default());
     filter.room.timeline.limit = Some(EVENTS_MAX);
+    if let Some(id) = call.param("room_id") {
+        filter.room.rooms = Some(vec![id.to_owned()]);
+        // Element previews a joined room until its first sync has ended. Only a sync brings the keys of new events.
+        filter.room.timeline.not_types = Some(vec![ENCRYPTED.to_owned()]);
+    }
     let response = wait(call, poll, Some(from), &filter, false).await?;
     let mut chunk: Vec<Any> = response.account_data.events.into_iter().map(Any::Other).collect();
     for (id, room) in response.rooms.join.into_iter().chain(response.rooms.leave) {
@@ -98,7 +103,7 @@ async fn wait(
             full_state,
         };
         let read = call.read_local(query.is_long(), |state| Ok(response::build(state, &query)?));
-        let (mut response, token) = read.await?.ok_or_else(Size::error)?;
+        let (mut response, token) = read.await?.ok_or_else(Size::sync_error)?;
         if changes.is_last || full_state || !response.is_empty() {
             // matrix-js-sdk reports such a send as failed if the sync brings the event first.
             if response.rooms.join.values().any(RoomSection::has_own_thread_change) {

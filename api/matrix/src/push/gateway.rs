@@ -8,7 +8,7 @@ use quorate_service::push::{PushError, propose};
 use quorate_service::replica::Level;
 use quorate_state_machine::engine::rejection::Stop;
 use quorate_state_machine::matrix::kinds::{CANONICAL_ALIAS, ENCRYPTED, MEMBER, NAME};
-use quorate_state_machine::matrix::{EditPusher, EventId, Point, Pusher, Snapshot, ids};
+use quorate_state_machine::matrix::{EditPusher, EventId, Pusher, Snapshot, ids};
 use quorate_state_machine::{Fatal, UserId};
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
@@ -16,7 +16,7 @@ use tokio::task::JoinHandle;
 use super::conditions::RoomFacts;
 use super::rules::{self, PushRules};
 use super::sender::actions_for;
-use crate::events::content_of;
+use crate::events::{content_of, state_text};
 use crate::leader::Leader;
 
 /// The number on the app's icon counts the unread rooms among this many recent ones.
@@ -92,8 +92,7 @@ impl Notification {
             ("room_alias", CANONICAL_ALIAS, "", "alias"),
             ("sender_display_name", MEMBER, &event.sender, "displayname"),
         ] {
-            let content = room.state_event(kind, key, Point::END)?.as_ref().map(content_of);
-            if let Some(text) = content.unwrap_or_default()[field].as_str().filter(|it| !it.is_empty()) {
+            if let Some(text) = state_text(&room, kind, key, field)? {
                 body[name] = text.into();
             }
         }

@@ -3,13 +3,13 @@
 use std::time::Instant;
 
 use http::{Method, StatusCode};
-use quorate_service::auth::token;
 use quorate_state_machine::matrix::{AddServiceUser, ids};
 use quorate_state_machine::{Code, OpenSession};
 use serde_json::json;
 
+use super::sessions;
 use crate::app_services::{AppService, QUERY_TIMEOUT};
-use crate::call::{Call, Reply, reply, terms};
+use crate::call::{Call, Reply, reply};
 use crate::error::Error;
 
 fn caller<'a>(call: &'a Call<'_>) -> Result<&'a AppService, Error> {
@@ -35,7 +35,8 @@ fn own_user_id(call: &Call<'_>, typed: &str) -> Result<String, Error> {
     })
 }
 
-async fn native_name(call: &Call<'_>, id: &str) -> Result<String, Error> {
+/// Returns the native name of a user whom the service has registered.
+async fn registered_name(call: &Call<'_>, id: &str) -> Result<String, Error> {
     let profile = call.read_as_root(|state| Ok(state.profile(id)?)).await?;
     Ok(profile
         .ok_or_else(|| Error::forbidden("the application service has not registered this user"))?
@@ -55,7 +56,7 @@ pub(super) async fn register(call: &Call<'_>, localpart: &str) -> Result<String,
         .write_in(call.anonymous(), AddServiceUser::new(localpart.to_owned()))
         .await
     {
-        Ok(_) => native_name(call, &id).await,
+        Ok(_) => registered_name(call, &id).await,
         Err(error) if error.refusal == Some(Code::AlreadyExists) => Err(in_use()),
         Err(error) => Err(error.on(Code::BadRequest, StatusCode::BAD_REQUEST, "M_INVALID_USERNAME")),
     }
@@ -65,29 +66,19 @@ pub(super) async fn register(call: &Call<'_>, localpart: &str) -> Result<String,
 /// be a person.
 pub(super) async fn sign_in(call: &Call<'_>, typed: &str, label: String) -> Result<(String, String), Error> {
     let id = own_user_id(call, typed)?;
-    let user = native_name(call, &id).await?;
+    let user = registered_name(call, &id).await?;
     if call.read_as_root(|state| Ok(state.is_person(&id)?)).await? {
         return Err(Error::forbidden(
             "an application service cannot sign in as a user with a role, a password or another way to sign in",
         ));
     }
-    // Each attempt needs a new token, because a repeated one is refused.
-    let attempt = |context| {
-        let token = token::new();
-        let session = OpenSession {
-            user: user.clone(),
-            token: token::hash(&token),
-            device: Some(label.clone()),
-            ttl_ms: call.service.accounts.session_ttl_ms,
-        };
-        async move {
-            call.service
-                .write(&context, terms(), session.into())
-                .await
-                .map(|_| token)
-        }
+    let session = |token| OpenSession {
+        user: user.clone(),
+        token,
+        device: Some(label.clone()),
+        ttl_ms: call.service.accounts.session_ttl_ms,
     };
-    Ok((call.retry(call.anonymous(), attempt).await?, user.clone()))
+    Ok((sessions::open(call, session).await?, user))
 }
 
 /// Calls the service back, so that it learns whether this node reaches it.

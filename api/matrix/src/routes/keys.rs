@@ -9,6 +9,7 @@ use serde_json::{Map, Value, json};
 use crate::call::{Call, Reply, reply};
 use crate::error::Error;
 use crate::events::{Raw, raw};
+use crate::size::Size;
 use crate::sync::devices::{DeviceLists, Keys};
 use crate::tokens::SyncToken;
 
@@ -59,8 +60,11 @@ pub(super) async fn query(call: &Call<'_>) -> Reply {
     }
     let Body { device_keys } = call.json()?;
     let read = call.read(true, |state| {
-        let mut found = Found::default();
+        let (mut found, mut size) = (Found::default(), Size::default());
         for (id, wanted) in &device_keys {
+            if size.is_exceeded() {
+                return Ok(None);
+            }
             let devices = found.device_keys.entry(id).or_default();
             let Some(user) = state.find_user(id)? else { continue };
             let keys = state.keys_of(user)?;
@@ -70,19 +74,20 @@ pub(super) async fn query(call: &Call<'_>) -> Reply {
                 .filter(|(id, _)| wanted.is_empty() || wanted.contains(id))
             {
                 // The stored object has fields, but never `unsigned`.
-                devices.insert(device, raw(format!("{{\"unsigned\":{{}},{}", &json[1..]))?);
+                devices.insert(device, size.count(raw(format!("{{\"unsigned\":{{}},{}", &json[1..]))?));
             }
             for (map, key) in [
                 (&mut found.master_keys, keys.signing.master),
                 (&mut found.self_signing_keys, keys.signing.self_signing),
                 (&mut found.user_signing_keys, keys.signing.user_signing),
             ] {
-                map.extend(key.map(raw).transpose()?.map(|key| (id.as_str(), key)));
+                map.extend(key.map(raw).transpose()?.map(|key| (id.as_str(), size.count(key))));
             }
         }
-        Ok(found)
+        Ok(Some(found))
     });
-    reply(read.await?)
+    let too_large = || Size::error("the keys of these users are too large for one response: ask for fewer users");
+    reply(read.await?.ok_or_else(too_large)?)
 }
 
 pub(super) async fn claim(call: &Call<'_>) -> Reply {

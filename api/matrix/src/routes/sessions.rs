@@ -11,7 +11,8 @@ use quorate_service::replica::Level;
 use quorate_state_machine::matrix::{EditDevices, ReadMatrix, Snapshot, ids, session_label};
 use quorate_state_machine::policy::look_alikes::CheckSignUpNames;
 use quorate_state_machine::{
-    Caller, Code, CreateSession, CreateUser, EndOneSession, EndSession, ListSessions, Session, fields, names,
+    Caller, Code, Command, CreateSession, CreateUser, EndOneSession, EndSession, ListSessions, Session, TokenHash,
+    fields, names,
 };
 use rand::distr::{Alphabetic, SampleString};
 use serde::Deserialize;
@@ -224,20 +225,29 @@ pub(super) async fn register(call: &Call<'_>) -> Reply {
     if !wants_session {
         return body.device.reply(call, &user, None).await;
     }
+    let session = |token| CreateSession {
+        user: user.clone(),
+        password_hash: password_hash.clone(),
+        token,
+        device: Some(session_label(&device_id)),
+        ttl_ms: service.accounts.session_ttl_ms,
+    };
+    let token = open(call, session).await?;
+    body.device.reply(call, &user, Some((token, device_id))).await
+}
+
+/// Opens a session with the command that `command_for` makes, and returns its token.
+pub(super) async fn open<C: Into<Command>>(
+    call: &Call<'_>,
+    command_for: impl Fn(TokenHash) -> C,
+) -> Result<String, Error> {
     // Each attempt needs a new token, because a repeated one is refused.
     let attempt = |context| {
         let token = token::new();
-        let session = CreateSession {
-            user: user.clone(),
-            password_hash: password_hash.clone(),
-            token: token::hash(&token),
-            device: Some(session_label(&device_id)),
-            ttl_ms: service.accounts.session_ttl_ms,
-        };
-        async move { service.write(&context, terms(), session.into()).await.map(|_| token) }
+        let command = command_for(token::hash(&token)).into();
+        async move { call.service.write(&context, terms(), command).await.map(|_| token) }
     };
-    let token = call.retry(call.anonymous(), attempt).await?;
-    body.device.reply(call, &user, Some((token, device_id))).await
+    call.retry(call.anonymous(), attempt).await
 }
 
 pub(super) async fn is_available(call: &Call<'_>) -> Reply {

@@ -11,11 +11,11 @@ use serde_json::Value;
 use super::devices::{self, Keys, MESSAGES_MAX, ToDeviceEvent};
 use super::long_poll::Changes;
 use super::room::{Events, RoomReader, RoomSection};
-use super::size::Size;
 use super::{account_data, presence};
 use crate::events::{Ignored, PlainEvent, StrippedEvent};
 use crate::filter::Filter;
 use crate::push::rules::PushRules;
+use crate::size::Size;
 use crate::tokens::{PresenceMark, SyncToken};
 
 /// A sync for more rooms than this counts as a long read.

@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::response::Query;
-use crate::events::{ClientEvent, Ignored, PlainEvent, content_of, members_of_senders};
+use crate::events::{ClientEvent, Ignored, PlainEvent, content_of, members_of_senders, state_text};
 use crate::push::rules::PushRules;
 use crate::tokens::PageToken;
 
@@ -243,12 +243,7 @@ impl RoomReader<'_> {
 /// Returns the member events by which a client names the room, or `None` if the room has a name.
 pub(super) fn heroes(state: &Snapshot<'_>, room: &RoomView<'_>) -> Result<Option<Vec<Event>>, Fatal> {
     for (kind, field) in [(NAME, "name"), (CANONICAL_ALIAS, "alias")] {
-        let content = room
-            .state_event(kind, "", Point::END)?
-            .as_ref()
-            .map(content_of)
-            .unwrap_or_default();
-        if content[field].as_str().is_some_and(|name| !name.is_empty()) {
+        if state_text(room, kind, "", field)?.is_some() {
             return Ok(None);
         }
     }

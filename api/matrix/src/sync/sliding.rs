@@ -20,12 +20,12 @@ use self::request::Request;
 use self::room::{Room, RoomReader};
 use super::devices::{self, Keys, MESSAGES_MAX, ToDeviceEvent};
 use super::long_poll::{Changes, LongPoll};
-use super::size::Size;
 use super::{account_data, room as sections};
 use crate::call::{Call, Reply, reply};
 use crate::error::Error;
 use crate::events::{Ignored, PlainEvent};
 use crate::push::rules::PushRules;
+use crate::size::Size;
 use crate::tokens::SyncToken;
 
 #[derive(Default, Serialize)]
@@ -120,7 +120,7 @@ pub(crate) async fn sync(call: &Call<'_>) -> Reply {
         let (mut response, next) = call
             .read_local(request.wants_rooms(), builder)
             .await?
-            .ok_or_else(Size::error)?;
+            .ok_or_else(Size::sync_error)?;
         if changes.is_last || !response.is_empty() {
             // The Rust SDK marks a direct chat only if `/join` is answered first.
             if response.has_own_join {

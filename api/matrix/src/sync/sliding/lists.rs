@@ -8,7 +8,7 @@ use quorate_state_machine::{Fatal, Revision, RoomId};
 
 use super::position::{Position, hash};
 use super::request::{Filters, Request, RoomSettings};
-use crate::events::{Ignored, content_of};
+use crate::events::{Ignored, text_of};
 use crate::sync::account_data;
 
 /// The maximum number of subscriptions, which keeps the token short. Those of the least recent rooms are ignored.
@@ -189,6 +189,6 @@ impl Candidate {
                 .into_iter()
                 .find(|event| event.kind == kind),
         };
-        Ok(event.and_then(|event| Some(content_of(&event)[name].as_str()?.to_owned())))
+        Ok(event.and_then(|event| text_of(&event, name)))
     }
 }

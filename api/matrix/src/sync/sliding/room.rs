@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::lists::Selected;
-use crate::events::{ClientEvent, Ignored, StrippedEvent, content_of, members_of_senders};
+use crate::events::{ClientEvent, Ignored, StrippedEvent, content_of, members_of_senders, state_text};
 use crate::push::rules::PushRules;
 use crate::sync::room::heroes;
 use crate::tokens::PageToken;
@@ -136,17 +136,7 @@ impl RoomReader<'_> {
     /// Adds what the client shows in its list of rooms.
     fn describe(&self, room: &RoomView<'_>, fields: &mut BTreeMap<&'static str, Value>) -> Result<(), Fatal> {
         for (name, kind, field) in [("name", NAME, "name"), ("avatar", AVATAR, "url")] {
-            let content = room
-                .state_event(kind, "", Point::END)?
-                .as_ref()
-                .map(content_of)
-                .unwrap_or_default();
-            fields.extend(
-                content[field]
-                    .as_str()
-                    .filter(|it| !it.is_empty())
-                    .map(|text| (name, text.into())),
-            );
+            fields.extend(state_text(room, kind, "", field)?.map(|text| (name, text.into())));
         }
         if self.since().is_some() {
             // A missing field would mean that the avatar is unchanged.

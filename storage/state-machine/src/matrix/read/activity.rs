@@ -68,6 +68,8 @@ impl Snapshot<'_> {
             let mut rooms = BTreeMap::<RoomId, Vec<UserId>>::new();
             for touched in change.touched {
                 match touched {
+                    // A change of a user's keys touches all their rooms, and adds no event.
+                    Touched::Timeline { room } if !self.has_event_from(room, change.rev)? => {}
                     Touched::Messages { room, .. } | Touched::Timeline { room } => drop(rooms.entry(room).or_default()),
                     Touched::MatrixMember { room, user, .. } => rooms.entry(room).or_default().push(user),
                     _ => {}
@@ -83,6 +85,11 @@ impl Snapshot<'_> {
         }
         let has_gap = revision > after;
         Ok(ActivityPage { items, end, has_gap })
+    }
+
+    fn has_event_from(&self, room: RoomId, rev: Revision) -> Result<bool, Fatal> {
+        let row = self.read.row(at::MatrixRoom { room })?;
+        Ok(row.is_some_and(|row| row.event_rev >= rev))
     }
 
     /// Returns the whole of a room, or `None` if it was deleted.
