@@ -1,6 +1,7 @@
 """Users who reach the same rooms through /v1 and through the Matrix API, with plain HTTP."""
 
 import json
+import time
 from contextlib import contextmanager
 from dataclasses import dataclass
 from urllib.parse import quote
@@ -109,6 +110,13 @@ class User:
     def sync(self, since=None, limit=100, **params):
         params |= {"since": since} if since else {}
         return self.get(f"{CLIENT}/sync", filter={"room": {"timeline": {"limit": limit}}}, **params)
+
+    def poll(self, since):
+        """Waits for any change but presence. A poll that is not woken gets it too, but only at its time-out."""
+        began, wanted = time.monotonic(), {"presence": {"not_types": ["m.presence"]}}
+        answer = self.get(f"{CLIENT}/sync", since=since, filter=wanted, timeout=WAIT_S * 1000)
+        assert time.monotonic() - began < WAIT_S, "the poll was not woken"
+        return answer
 
     def events_before(self, room, token="", limit=100):
         """Yields the events of /messages, newest first."""

@@ -189,13 +189,22 @@ def test_only_admins_manage_services_and_only_at_allowed_addresses(nodes, servic
     assert ada.request("PUT", service.path, service.registration()).status_code == 403
     assert ada.request("DELETE", service.path).status_code == 403
     assert nodes.root.request("PUT", f"{service.path}2", service.registration()).status_code == 409
-    person = nodes.user("eve", password=PASSWORD)
-    taken = service.registration() | {"sender_localpart": person.name}
-    assert nodes.root.request("PUT", service.path, taken).status_code == 409
     with Recorder("127.0.0.1") as unlisted:
         response = nodes.root.request("PUT", service.path, service.registration() | {"url": unlisted.url})
     assert response.status_code == 400
     assert "--outgoing-allow" in response.text
+
+
+def test_a_person_cannot_become_the_sender_of_a_service(nodes, service):
+    def put(sender):
+        return nodes.root.request("PUT", service.path, service.registration() | {"sender_localpart": sender.name})
+
+    admin, careful, person = nodes.user("eve"), nodes.user("eve"), nodes.user("eve", password=PASSWORD)
+    ok(nodes.root.request("PATCH", f"/v1/users/{admin.name}", {"role": "admin"}))
+    add_second_factor(careful)
+    assert [put(user).status_code for user in (admin, careful, person)] == [409, 409, 409]
+    ok(nodes.root.request("PATCH", f"/v1/users/{admin.name}", {"role": "user"}))
+    ok(put(admin))
 
 
 def test_a_service_acts_only_for_its_registered_users_and_only_with_their_rights(service, ada):

@@ -4,7 +4,7 @@ import pytest
 
 from people import APIS, CLIENT_V1, SERVER, User, ok, relation
 
-from support import WAIT_S, until
+from support import until
 
 pytestmark = pytest.mark.parametrize("api", APIS)
 
@@ -155,7 +155,7 @@ def test_typing(api, ada, bob, room):
         assert next(events)[0] == "bookmark"
         for typing in (True, False):
             ok(ada.through(api).set_typing(room, typing))
-            answer = bob.sync(since, timeout=WAIT_S * 1000)
+            answer = bob.poll(since)
             [event], since = answer["rooms"]["join"][room.id]["ephemeral"]["events"], answer["next_batch"]
             assert (event["type"], event["content"]["user_ids"]) == ("m.typing", [ada.id] if typing else [])
             native = next(data for kind, data in events if kind == "typing")

@@ -1,6 +1,7 @@
 """Details on which clients rely: thread summaries, devices, and that strangers cannot disturb a node or a sync."""
 
 import json
+import time
 
 from people import CLIENT, CLIENT_V1, User, ok, relation
 
@@ -53,6 +54,19 @@ def test_a_thread_has_the_reactions_of_its_replies_and_omits_redacted_last_repli
     assert (summary["count"], summary["latest_event"]["event_id"]) == (1, first.event_id)
     ok(ada.matrix.redact(first))
     assert ada.get(f"{CLIENT_V1}/rooms/{room.id}/threads")["chunk"] == []
+
+
+def test_a_sync_holds_back_a_devices_own_reply_in_a_thread_and_its_redaction():
+    """matrix-js-sdk reports such a send as failed if the sync brings the event before the answer."""
+    ada = User.create("ada")
+    room = ada.matrix.create_room()
+    root, since = ada.say(room, "Tea?"), ada.sync()["next_batch"]
+    for send in (lambda: ada.matrix.send(room, "Yes", root), lambda: ada.matrix.redact(root)):
+        sent, began = ok(send()), time.monotonic()
+        answer = ada.poll(since)
+        assert time.monotonic() - began >= 0.25
+        assert answer["rooms"]["join"][room.id]["timeline"]["events"][-1]["event_id"] == sent["event_id"]
+        since = answer["next_batch"]
 
 
 def test_a_mention_in_a_thread_is_counted_once():

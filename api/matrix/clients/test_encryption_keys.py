@@ -20,7 +20,7 @@ from devices import (
 )
 from people import CLIENT, ROOT, ok
 
-from support import URLS, WAIT_S, until
+from support import URLS, until
 
 
 @pytest.fixture
@@ -151,8 +151,10 @@ def test_device_lists_name_those_who_share_a_room(ada, bob):
     ):
         lists(ada)
         since = bob.sync()["next_batch"]
-        change()
-        assert ada.sync(tokens[ada], timeout=WAIT_S * 1000)["device_lists"]["changed"] == [bob.id]
+        with ThreadPoolExecutor() as pool:
+            waiting = pool.submit(ada.poll, tokens[ada])
+            change()
+        assert waiting.result()["device_lists"]["changed"] == [bob.id]
         assert bob.sync(since)["device_lists"]["changed"] == [bob.id]
     assert (lists(ada), lists(bob), lists(eve)) == ([[bob.id], []], [[], []], [[], []])
 
@@ -169,7 +171,7 @@ def test_a_to_device_message_reaches_only_its_devices_and_stays_until_it_is_ackn
     desk, tablet, since = bob.another("DESK"), bob.another("TABLET"), bob.sync()["next_batch"]
     messages = {bob.id: {"DESK": {"n": 1}, "*": {"n": 2}, "NONE": {"n": 3}}, "@bob:example.org": {"*": {}}}
     with ThreadPoolExecutor() as pool:
-        waiting = pool.submit(bob.sync, since, timeout=WAIT_S * 1000)
+        waiting = pool.submit(bob.poll, since)
         for ada.url in URLS:
             ok(ada.send_to(messages, "once"))
     answer = waiting.result()

@@ -61,7 +61,9 @@ def test_search_shows_nothing_that_the_history_visibility_forbids(role, ada, bob
     assert bodies(search(bob, word, filter={"rooms": [room.id]})) == [f"{word} welcome"]
     ok(ada.matrix.kick(room, bob))
     ada.say(room, f"{word} secret")
-    assert "secret" not in str(search(bob, word, event_context={}))
+    page = search(bob, word, event_context={})
+    assert f"{word} elsewhere" in bodies(page)
+    assert "secret" not in str(page)
 
 
 def create(user, name, join_rule="invite", is_space=False, **rule):

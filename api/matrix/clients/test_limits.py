@@ -2,6 +2,7 @@
 
 import os
 import re
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -60,6 +61,13 @@ def test_the_oldest_of_50_devices_is_replaced_but_not_by_native_sessions(ada, ur
     assert last.device_ids() == {"NEW", *(f"D{number}" for number in range(49))}
 
 
+def test_a_device_without_keys_is_replaced_before_an_older_one_with_keys(ada):
+    ada.upload_identity()
+    for number in range(50):
+        ada.another(f"D{number}")
+    assert ada.device_ids() == {"PHONE", *(f"D{number}" for number in range(1, 50))}
+
+
 def test_1000_one_time_keys_of_4_algorithms(ada, bob):
     ok(ada.upload(one_time_keys=one_time_keys(*range(999))))
     assert error_of(ada.upload(one_time_keys=one_time_keys("a", "b"), fallback_keys=one_time_keys("c"))) == INVALID
@@ -89,9 +97,9 @@ def test_2000_recipients_and_100_signatures_but_more_claims(ada, bob):
 
 def test_the_sizes_of_a_to_device_message_of_its_copies_and_of_its_request(ada, url):
     users, large = [Device.of_new_user("bob", url) for _ in range(3)], {"x": "x" * 63 * KIB}
-    for user in users:
-        for number in range(43):
-            user.another(f"D{number}")
+    with ThreadPoolExecutor(8) as pool:
+        for user in users:
+            list(pool.map(user.another, [f"D{number}" for number in range(43)]))
     first = users[0]
     for messages in (
         {first.id: {"PHONE": {"x": "x" * 64 * KIB}}},
@@ -108,7 +116,7 @@ def test_a_sync_has_100_to_device_messages_and_the_next_does_not_wait(ada, bob):
     for number in range(101):
         ada.send_note(bob, {"n": number})
     first = bob.sync()
-    second = bob.sync(first["next_batch"], timeout=60_000)
+    second = bob.poll(first["next_batch"])
     pages = [[event["content"]["n"] for event in answer["to_device"]["events"]] for answer in (first, second)]
     assert pages == [list(range(100)), [100]]
     assert bob.inbox(second["next_batch"]) == []

@@ -7,6 +7,7 @@ import asyncio
 import io
 from contextlib import AsyncExitStack
 
+import aiohttp
 import nio
 import pytest
 from nio.crypto import decrypt_attachment
@@ -43,7 +44,19 @@ class Client(nio.AsyncClient):
 
     def __init__(self, url, user=""):
         super().__init__(url, user, config=CONFIG)
-        self.events, self.inbox = [], []
+        self.events, self.inbox, self.fallback = [], [], None
+
+    async def send(self, *arguments, **options):
+        """Repeats a request at the node `fallback` if its connection fails, as a proxy does."""
+        if self.fallback in (None, self.homeserver):
+            return await super().send(*arguments, **options)
+        try:
+            response = await super().send(*arguments, **options)
+            await response.read()
+        except aiohttp.ClientError:
+            self.homeserver = self.fallback
+            return await super().send(*arguments, **options)
+        return response
 
     async def update_keys(self):
         """Does what `sync_forever` does between two syncs."""
@@ -262,8 +275,10 @@ async def test_two_devices_verify_each_other_with_emoji(pair):
 
 
 async def test_no_call_fails_and_each_event_arrives_once_when_the_leader_is_killed(pair, cluster, encrypted):
+    """Bob uses a follower. Ada uses the leader, and loses her sync and perhaps the answer to a write with it."""
     ada, bob, room = pair
     leader = next(url for url in URLS if url not in (ada.homeserver, bob.homeserver))
+    ada.homeserver, ada.fallback = leader, ada.homeserver
     sent = {ada: [], bob: []}
 
     async def send(client):
@@ -282,6 +297,7 @@ async def test_no_call_fails_and_each_event_arrives_once_when_the_leader_is_kill
                 calls.create_task(send(client))
 
     await exchange()
+    assert ada.homeserver == leader
     killed = asyncio.create_task(asyncio.to_thread(cluster.kill, leader))
     try:
         while not killed.done():

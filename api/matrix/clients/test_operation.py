@@ -29,6 +29,24 @@ from support import REPOSITORY, ROOT_TOKEN, URLS, Cluster, until
 THROTTLED, UNAVAILABLE = (429, "M_LIMIT_EXCEEDED"), (503, "M_UNKNOWN")
 
 
+def check_throttling(guess, wrong, left):
+    """Guesses until it is throttled. A node allows ten guesses at once, and then one a second.
+
+    Each guess waits for the last one, because a guess that queues too long for its hash gets 503.
+    """
+    began, responses = time.monotonic(), []
+
+    def is_refused():
+        responses.append(guess())
+        return error_of(responses[-1]) != wrong
+
+    until(is_refused)
+    *allowed, refused = responses
+    assert error_of(refused) == THROTTLED
+    assert refused.json()["retry_after_ms"] == 1000
+    assert left <= len(allowed) <= 10 + time.monotonic() - began
+
+
 def test_the_settings_for_calls_sessions_and_sign_ins_apply(tmp_path):
     # No test connects to the relay.
     secret, relay = "s" * 32, "turn:127.0.0.1:3478"
@@ -42,7 +60,7 @@ def test_the_settings_for_calls_sessions_and_sign_ins_apply(tmp_path):
         assert base64.b64decode(turn["password"]) == hmac.digest(secret.encode(), turn["username"].encode(), "sha1")
         assert int(turn["username"].partition(":")[0]) > time.time() + turn["ttl"]
 
-        syncing, idle = ada.sign_in(device_id="OLDER"), ada.sign_in(device_id="NEWER")
+        syncing, _ = ada.sign_in(device_id="OLDER"), ada.sign_in(device_id="NEWER")
 
         def is_renewed():
             syncing.sync(syncing.sync()["next_batch"], timeout=200)
@@ -51,16 +69,12 @@ def test_the_settings_for_calls_sessions_and_sign_ins_apply(tmp_path):
 
         until(is_renewed)
 
-        # Ten guesses are allowed at once, and then one a second. A guess that waits too long for its check gets 503.
-        with ThreadPoolExecutor(20) as pool:
-            guess = {"devices": [idle.device_id], "auth": ada.auth("wrong")}
-            guesses = list(pool.map(lambda _: ada.post("/delete_devices", guess), range(20)))
-            assert {error_of(response) for response in guesses} - {UNAVAILABLE} == {(401, "M_FORBIDDEN"), THROTTLED}
-            assert all(response.json()["retry_after_ms"] > 0 for response in guesses if response.status_code == 429)
-            # Guesses from a stolen session do not keep the user from signing in.
-            ada.sign_in()
-            guesses = pool.map(lambda _: ada.login("wrong"), range(20))
-            assert {error_of(response) for response in guesses} - {UNAVAILABLE} == {(403, "M_FORBIDDEN"), THROTTLED}
+        bob = Device.of_new_user("bob", OWN_URL, password=PASSWORD).another("PHONE", ttl_ms=600_000)
+        guess = {"devices": ["PHONE"], "auth": bob.auth("wrong")}
+        check_throttling(lambda: bob.post("/delete_devices", guess), (401, "M_FORBIDDEN"), left=10)
+        # Guesses from a stolen session do not keep the user from signing in.
+        bob.sign_in()
+        check_throttling(lambda: bob.login("wrong"), (403, "M_FORBIDDEN"), left=9)
 
 
 def test_a_restore_keeps_devices_and_key_backups_but_nothing_that_may_have_been_used(tmp_path):
@@ -77,6 +91,7 @@ def test_a_restore_keeps_devices_and_key_backups_but_nothing_that_may_have_been_
         ok(ada.upload(one_time_keys=one_time_keys("used"), fallback_keys=one_time_keys("fallback")))
         ok(ada.backup("PUT", version, f"/{room.id}/a", room_key()))
         bob.send_note(ada, {"n": "received"})
+        ada.add(room, bob)
         ada.say(room, "kept")
         keys = ada.keys_of(ada)
         quorate("backup", "create", "backups")
@@ -90,6 +105,9 @@ def test_a_restore_keeps_devices_and_key_backups_but_nothing_that_may_have_been_
     with own_node(tmp_path):
         assert (ada.status(), later.status()) == ("soft logout", "signed out")
         ada, bob = ada.sign_in(device_id="PHONE"), bob.another("PHONE")
+        # The client may know keys that the restore has undone, so it must fetch all again.
+        assert set(ada.sync(since)["device_lists"]["changed"]) == {ada.id, bob.id}
+        assert ada.sync()["device_lists"]["changed"] == []
         assert (ada.keys_of(ada), ada.key_count(), bob.claim(ada)) == (keys, 0, "fallback")
         ok(ada.upload(one_time_keys=one_time_keys("used", "new")))
         assert [bob.claim(ada), bob.claim(ada)] == ["new", "fallback"]

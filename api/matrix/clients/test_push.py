@@ -270,14 +270,16 @@ def test_no_request_goes_to_an_address_that_is_not_allowed(nodes, gateway, ada, 
         for url in (unlisted.url + NOTIFY, f"http://0x7f.1:{port}{NOTIFY}", f"{gateway.url}/other"):
             assert refusal(set_pusher(url)) == (400, "M_INVALID_PARAM")
 
+        forbidden, refused = outcomes(nodes, "forbidden"), outcomes(nodes, "refused")
         ok(set_pusher(f"http://localhost:{port}{NOTIFY}"))
         ada.say(room, "to a name")
-        until(lambda: outcomes(nodes, "forbidden"))
+        until(lambda: outcomes(nodes, "forbidden") > forbidden)
 
         gateway.respond = lambda _: (307, {}, ("location", unlisted.url + NOTIFY))
         ok(set_pusher(gateway.url + NOTIFY))
         ada.say(room, "to a redirect")
-        until(lambda: outcomes(nodes, "refused"))
+        until(lambda: outcomes(nodes, "refused") > refused)
+        assert gateway.requests[-1].json["notification"]["content"]["body"] == "to a redirect"
         assert not any(server.requests for server in servers)
 
 
@@ -293,3 +295,4 @@ def test_the_next_leader_sends_what_a_killed_leader_had_not_finished(nodes, gate
         with nodes.without(leader):
             received = phone.tweaks_through(send(ada, room, text("last")))
     assert list(received) == ["first", "unacknowledged", "waiting", "last"]
+    assert [it["content"]["body"] for it in phone.notifications()].count("unacknowledged") >= 2

@@ -16,7 +16,7 @@ from Crypto.Signature import eddsa
 from integrations import PASSWORD, URLS, Nodes, Recorder, add_second_factor, refusal, token
 from people import CLIENT, User, ok
 
-from support import TLS, WAIT_S, unique
+from support import TLS, WAIT_S, unique, until
 
 APP = "https://app.example/?tab=1&theme=dark#/home"
 REDIRECT = f"{CLIENT}/login/sso/redirect"
@@ -100,14 +100,18 @@ def issuer():
         yield issuer
 
 
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    return tmp_path_factory.mktemp("sso")
+
+
 @pytest.fixture(scope="module", autouse=True)
-def nodes(tmp_path_factory, issuer):
-    folder = tmp_path_factory.mktemp("sso")
+def nodes(folder, issuer):
     (folder / "secret").write_text(token())
     settings = {"issuer": issuer.url, "client_id": "chat", "client_secret_file": folder / "secret"}
     settings |= {"name": "corp", "label": "Example Corp"}
     (folder / "node.toml").write_text("[[issuer]]\n" + "".join(f'{key} = "{it}"\n' for key, it in settings.items()))
-    with Nodes(folder, config=folder / "node.toml", public_url=URLS[0]) as nodes:
+    with Nodes(folder, config=folder / "node.toml", public_url=URLS[0], audit="-") as nodes:
         yield nodes
 
 
@@ -182,6 +186,21 @@ def test_the_fallback_page_confirms_one_session_of_the_same_person(issuer):
     assert delete_devices(phone, session=delete_devices(phone).json()["session"]).status_code == 401
     ok(delete_devices(ada, devices, session=session))
     assert phone.request("GET", f"{CLIENT}/account/whoami").status_code == 401
+
+
+def test_the_audit_records_a_confirmation_at_the_issuer(folder, issuer):
+    ada = issuer.sign_in(unique("ada"))
+    ok(issuer.confirm(ada.name, delete_devices(ada).json()["session"]))
+    # The records are in order, so the confirmation is written before the sign-out.
+    ok(ada.request("POST", f"{CLIENT}/logout", {}))
+
+    def records():
+        *lines, _ = (folder / "cluster/node-1.log").read_text().split("\n")
+        found = [json.loads(line) for line in lines if line.startswith('{"time"') and ada.name in line]
+        return "user.sign_out" in [record["event"] for record in found] and found
+
+    [record] = [record for record in until(records) if record["event"] == "session.confirm"]
+    assert (record["outcome"], record["issuer"], record["subject"]) == ("done", issuer.url, ada.name)
 
 
 def test_the_issuer_does_not_stand_in_for_a_second_factor(nodes, issuer):

@@ -239,6 +239,8 @@ def test_a_subscription_shows_nothing_of_a_foreign_room(ada, bob):
     first = connection.sync()
     ok(ada.matrix.mark_read(ada.say(room, "secret")))
     assert room.id not in str([first, connection.sync()])
+    ada.add(room, bob)
+    assert connection.sync()["rooms"].keys() == {room.id}
 
 
 @pytest.mark.parametrize(
@@ -256,7 +258,9 @@ def test_a_request_beyond_a_limit_is_refused(ada, request_of, limit):
 
 
 def test_of_more_than_200_subscriptions_the_most_recent_rooms_count(ada):
-    rooms = [ada.v1.create_room().id for _ in range(201)]
+    rooms = [ada.v1.create_room().id]
+    with ThreadPoolExecutor(8) as pool:
+        rooms += pool.map(lambda _: ada.v1.create_room().id, range(200))
     connection = Connection(ada, room_subscriptions=dict.fromkeys(rooms, settings(0, [])))
     assert connection.sync()["rooms"].keys() == set(rooms[1:])
     assert connection.sync()["rooms"] == {}
@@ -269,6 +273,18 @@ def test_an_invitation_arrives_when_its_sender_is_no_longer_ignored(ada, bob):
     for ignored, rooms in [({ada.id: {}}, set()), ({}, {room.id})]:
         ok(bob.request("PUT", path, {"ignored_users": ignored}))
         assert connection.sync()["rooms"].keys() == rooms
+
+
+def test_a_users_own_join_is_held_back_so_that_its_answer_arrives_first(ada, bob):
+    room, connection = ada.matrix.create_room(), Connection(bob, lists={"all": window(1)})
+    connection.sync()
+    ada.add(room, bob)
+    # This read makes Bob's node apply the join. The connection must then use the same node.
+    bob.last_event(room)
+    bob.url = URLS[URLS.index(bob.url) - 1]
+    began = time.monotonic()
+    assert connection.wait()["rooms"][room.id]["joined_count"] == 2
+    assert time.monotonic() - began >= 0.25
 
 
 def test_a_removed_avatar_is_null(ada):
