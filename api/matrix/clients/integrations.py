@@ -129,7 +129,11 @@ class Nodes:
         return self
 
     def __exit__(self, *_):
-        self.control("down")
+        # A graceful shutdown takes two seconds. `kill` refuses if a node is not running.
+        try:
+            self.control("kill", "all")
+        except subprocess.CalledProcessError:
+            self.control("down")
 
     def control(self, *arguments):
         command = [REPOSITORY / "cluster-scripts/cluster", *map(str, arguments)]
