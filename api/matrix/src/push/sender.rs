@@ -3,13 +3,14 @@
 //! The leader stores how far the deliveries have ended, and the next leader goes on there. So a failover may repeat the
 //! last notifications, which gateways recognize by the event's id.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use quorate_service::push::{PushError, propose};
 use quorate_service::replica::Level;
 use quorate_state_machine::engine::rejection::Stop;
+use quorate_state_machine::matrix::kinds::MEMBER;
 use quorate_state_machine::matrix::{Event, Membership, Point, Snapshot, ids};
 use quorate_state_machine::{Fatal, KeepPlace, Position, Revision, Topic};
 use serde_json::Value;
@@ -112,15 +113,19 @@ fn find_due(
         }
         let (id, rev) = (activity.room, activity.rev);
         last = rev;
-        let mut users = match members.get(&id) {
-            Some(known) => Clone::clone(known),
-            None => members.entry(id).or_insert(state.members_with_pushers(id)?).clone(),
+        let mut with_pushers = || match members.get(&id) {
+            Some(known) => Ok::<_, Stop>(BTreeSet::clone(known)),
+            None => Ok(members.entry(id).or_insert(state.members_with_pushers(id)?).clone()),
         };
-        users.extend(&activity.members);
-        let Some(room) = state.any_room(id)?.filter(|_| !users.is_empty()) else {
+        let has_users = !activity.members.is_empty() || !with_pushers()?.is_empty();
+        let Some(room) = state.any_room(id)?.filter(|_| has_users) else {
             continue;
         };
         let events = room.events(Point::before(rev)..Point::after(rev), true, BATCH_EVENTS_MAX, &|_| true)?;
+        let mut users = BTreeSet::from_iter(activity.members.iter().copied());
+        if !events.events.iter().all(is_member_event) {
+            users.extend(with_pushers()?);
+        }
         let (facts, room_id) = (RoomFacts::read(&room)?, ids::room_id(id, &leader.server_name));
         for user in users.into_iter().filter(|_| !events.events.is_empty()) {
             checks += events.events.len();
@@ -141,6 +146,11 @@ fn find_due(
     Ok((due, page.end))
 }
 
+/// Such an event notifies only a user whom it invites. Otherwise, each join would check the rules of all members.
+fn is_member_event(event: &Event) -> bool {
+    event.kind == MEMBER && event.state_key.is_some()
+}
+
 /// Returns the actions of the caller's push rules for an event, or `None` if it does not notify the caller.
 pub(crate) fn actions_for(
     state: &Snapshot<'_>,
@@ -151,8 +161,9 @@ pub(crate) fn actions_for(
     let (room, point) = (event.id.room, event.id.point);
     let concerns_user = match state.membership(room)? {
         Some(own) if own.membership == Membership::Invite => own.event == point,
+        _ if is_member_event(event) => false,
         Some(own) if own.membership == Membership::Join && own.joined < Some(point) => match state.find_room(room)? {
-            // The room may hide an invitation, or an edit of an earlier message.
+            // The room may hide an edit of an earlier message.
             Some(room) => room.may_notify(event)? && room.event(point)?.is_some(),
             None => false,
         },

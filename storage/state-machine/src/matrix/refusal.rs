@@ -164,7 +164,11 @@ impl MatrixRefusal {
             }
             Self::NoBackup => "you have no such key backup",
             Self::OldBackup => "only the latest version of the key backup takes keys",
-            Self::BackupTooLarge => return format!("your key backups may have at most {USER_BACKUP_BYTES_MAX} bytes"),
+            Self::BackupTooLarge => {
+                return format!(
+                    "your key backups may have at most {USER_BACKUP_BYTES_MAX} bytes together: delete a version"
+                );
+            }
             Self::NoPushRule => "you have no such push rule",
             Self::DefaultPushRule => "only the actions of a default rule can be changed, and whether it is enabled",
             Self::TooManyPushers => return format!("a user or a phone may have at most {PUSHERS_MAX} pushers"),
