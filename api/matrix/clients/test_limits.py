@@ -2,6 +2,7 @@
 
 import os
 import re
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -206,3 +207,17 @@ def test_a_query_of_more_than_64_mib_of_keys_is_refused(ada, url):
             ok(device.upload(device_keys=identity | {"algorithms": ["x" * 15 * KIB]}))
     assert error_of(ada.post("/keys/query", {"device_keys": {user.id: [] for user in users}})) == TOO_LARGE
     assert len(ok(ada.post("/keys/query", {"device_keys": {users[0].id: []}}))["device_keys"][users[0].id]) == 50
+
+
+@long
+def test_a_deleted_user_leaves_500_rooms_in_a_step(ada, bob):
+    for _ in range(501):
+        ada.add(ada.matrix.create_room(), bob)
+    since = bob.sync(limit=1)["next_batch"]
+    ok(ada.request("DELETE", f"/v1/users/{ada.name}"))
+    rooms = until(lambda: len(rooms := bob.sync(since)["rooms"]["join"]) == 501 and rooms)
+    leaves = [event for room in rooms.values() for event in room["timeline"]["events"]]
+    assert {(event["state_key"], event["content"]["membership"]) for event in leaves} == {(ada.id, "leave")}
+    # An event's id has its room and then its revision.
+    revisions = Counter(re.findall(r"\d+", event["event_id"])[1] for event in leaves)
+    assert sorted(revisions.values()) == [1, 500]

@@ -194,6 +194,14 @@ def test_muted_rooms_and_ignored_senders_are_silent(nodes, gateway, ada, bob):
     assert [joined[room.id]["unread_notifications"]["notification_count"] for room in (muted, mentions_only)] == [0, 1]
 
 
+def test_a_join_notifies_no_other_member_whatever_their_rules(nodes, gateway, ada, bob):
+    room, phone = room_of(ada, bob), Phone(bob, gateway)
+    ok(bob.request("PUT", f"{RULES}/override/everything", {"conditions": [], "actions": ["notify"]}))
+    ada.add(room, nodes.user("eve"))
+    send(ada, room, {}, "org.example.note")
+    assert phone.tweaks_through(ada.say(room, "last").event_id).keys() == {"org.example.note", "last"}
+
+
 def test_a_users_own_rules_apply_in_their_order_and_reach_the_other_devices(gateway, ada, bob):
     room, phone, since = room_of(ada, bob), Phone(bob, gateway), bob.sync()["next_batch"]
 

@@ -56,7 +56,14 @@ impl Rules for DeleteUser {
         if context.version < STEPWISE_DELETION {
             leave_rooms_at_once(context, user, &row.name)?;
             remove_account(context, user, &row)?;
-        } else if !cleanup::after_deletion(context, user, MEMBERSHIPS_ENDED_MAX)? {
+            return Ok(Applied::new(Deleted));
+        }
+        // With Matrix, each departure also writes an event, which takes several times as long.
+        let rooms_max = match context.read().row(at::Matrix {})? {
+            Some(_) => cleanup::ROOMS_PER_STEP_MAX,
+            None => MEMBERSHIPS_ENDED_MAX,
+        };
+        if !cleanup::after_deletion(context, user, rooms_max)? {
             lock_out(context, user, row)?;
         }
         Ok(Applied::new(Deleted))
