@@ -58,7 +58,8 @@ pub(crate) async fn events(call: &Call<'_>) -> Reply {
     filter.room.timeline.limit = Some(EVENTS_MAX);
     if let Some(id) = call.param("room_id") {
         filter.room.rooms = Some(vec![id.to_owned()]);
-        // Element previews a joined room until its first sync has ended. Only a sync brings the keys of new events.
+        // Leave out encrypted events, because only a sync brings their keys. After a reload, Element previews even a
+        // joined room until its first sync has ended.
         filter.room.timeline.not_types = Some(vec![ENCRYPTED.to_owned()]);
     }
     let response = wait(call, poll, Some(from), &filter, false).await?;

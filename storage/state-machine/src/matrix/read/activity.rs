@@ -68,7 +68,7 @@ impl Snapshot<'_> {
             let mut rooms = BTreeMap::<RoomId, Vec<UserId>>::new();
             for touched in change.touched {
                 match touched {
-                    // A change of a user's keys touches all their rooms, and adds no event.
+                    // A change of a user's keys touches all their rooms. Skip those that have had no event since.
                     Touched::Timeline { room } if !self.has_event_from(room, change.rev)? => {}
                     Touched::Messages { room, .. } | Touched::Timeline { room } => drop(rooms.entry(room).or_default()),
                     Touched::MatrixMember { room, user, .. } => rooms.entry(room).or_default().push(user),

@@ -1,6 +1,7 @@
-//! Decides who sees an invitation in a native room: its sender, the invited user, and those who were moderators then.
+//! Decides who sees an invitation in a native room: the invited user, admins, and those whom the power levels showed as
+//! moderators when it was sent.
 //!
-//! A sync cannot withdraw an event or add an earlier one. So a later change of the caller's role must change nothing.
+//! A sync cannot withdraw an event or add an earlier one. So a later role in the room must not change which events show.
 
 use super::RoomView;
 use crate::engine::keys::at;
@@ -24,13 +25,12 @@ impl RoomView<'_> {
     pub(super) fn hides(&self, point: Point, event: &TimelineRow) -> Result<bool, Fatal> {
         let (room, me) = (self.id, self.snapshot.who.id);
         let is_about_other = event.kind == MEMBER && event.subject().is_some_and(|user| user != me);
-        if !self.row.is_native || !is_about_other || self.snapshot.who.is_root() {
+        if !self.row.is_native || !is_about_other || self.snapshot.who.is_admin() {
             return Ok(false);
         }
         let has = |event: &TimelineRow, word: &str| content::parse(event.inline_content())["membership"] == word;
-        let hides_invitation = |point, event: &TimelineRow| {
-            Ok(has(event, "invite") && event.sender != me && self.role_at(point)? == Role::Member)
-        };
+        let hides_invitation =
+            |point, event: &TimelineRow| Ok(has(event, "invite") && self.role_at(point)? == Role::Member);
         match event.previous {
             Some(point) if has(event, "leave") => {
                 hides_invitation(point, &self.snapshot.read.require(at::Timeline { room, point })?)

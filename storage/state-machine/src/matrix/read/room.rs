@@ -193,7 +193,7 @@ impl<'a> RoomView<'a> {
         })
     }
 
-    /// Returns the numbers of joined and of invited users.
+    /// Returns the numbers of joined and of invited users. In a native room, only present moderators get the second.
     pub fn member_counts(&self) -> Result<(u64, u64), Fatal> {
         let Snapshot { read, who, .. } = self.snapshot;
         let is_plain = || Ok::<_, Fatal>(read.role(who, self.id)?.is_none_or(|role| role == Role::Member));
