@@ -9,6 +9,7 @@ use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 
 use crate::cluster::reports::LAG_ENTRIES_MAX;
+use crate::lifecycle::bootstrap::cluster_id_of;
 use crate::node::{NOT_RECOVERED, NodeCore};
 use crate::peers::admin::Change;
 use crate::peers::frame::{NodeState, StatusReply};
@@ -55,6 +56,11 @@ impl<S: StateStore> NodeCore<S> {
         let Some(leader) = self.live_leader() else {
             return Err("no leader is known".to_owned());
         };
+        // A new cluster accepts writes while its nodes still store its id. Backups and buckets need that id.
+        let is_new_cluster = || cluster_id_of(&self.server.borrow_watched().membership_config).is_some();
+        if self.book.cluster_id().is_none() && is_new_cluster() {
+            return Err("it has not stored the cluster's id yet".to_owned());
+        }
         if self.failover.misses_leader() {
             let addrs = self.book.peer_addrs(leader).join(" or ");
             return Err(format!("it cannot reach the leader, node {leader}, at {addrs}"));

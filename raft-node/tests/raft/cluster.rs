@@ -14,7 +14,7 @@ use quorate_state_machine::{
 use quorate_storage::log::MemoryLog;
 use quorate_storage::state::MemoryState;
 use raft_node::config::{Config, InitialMember};
-use raft_node::lifecycle::start::{Parts, start};
+use raft_node::lifecycle::start::{OnClusterId, Parts, start};
 use raft_node::metrics::Metrics;
 use raft_node::node::NodeCore;
 use tempfile::TempDir;
@@ -47,6 +47,8 @@ pub(crate) struct Cluster {
     pub(crate) network: Network,
     /// The minimum election time-out. The maximum is twice as long.
     election_timeout_ms: u64,
+    /// What a node does to store the cluster's id.
+    on_cluster_id: OnClusterId,
     dir: TempDir,
 }
 
@@ -57,31 +59,45 @@ impl Cluster {
 
     /// Starts a cluster in which the nodes in `older` run an older build.
     pub(crate) async fn start_mixed(size: u64, older: &[u64]) -> Self {
-        Self::start_with(size, older, 300).await
+        let older = older.iter().copied().collect();
+        Self { older, ..Self::empty() }.start_nodes(size).await
     }
 
     /// Starts a cluster whose election time-out is longer than any test, so that no time-out can cause an election.
     pub(crate) async fn start_with_long_timeout(size: u64) -> Self {
-        Self::start_with(size, &[], 60_000).await
+        let mut cluster = Self::empty();
+        cluster.election_timeout_ms = 60_000;
+        cluster.start_nodes(size).await
     }
 
-    async fn start_with(size: u64, older: &[u64], election_timeout_ms: u64) -> Self {
-        let mut cluster = Self {
+    /// Starts a cluster whose nodes never succeed in storing its id.
+    pub(crate) async fn start_without_stored_id(size: u64) -> Self {
+        let mut cluster = Self::empty();
+        cluster.on_cluster_id = Arc::new(|_| anyhow::bail!("the disk has failed"));
+        cluster.start_nodes(size).await
+    }
+
+    fn empty() -> Self {
+        Self {
             nodes: Vec::new(),
             members: Vec::new(),
-            older: older.iter().copied().collect(),
+            older: BTreeSet::new(),
             network: Network::default(),
-            election_timeout_ms,
+            election_timeout_ms: 300,
+            on_cluster_id: Arc::new(|_| Ok(())),
             dir: tempfile::tempdir().unwrap(),
-        };
+        }
+    }
+
+    async fn start_nodes(mut self, size: u64) -> Self {
         let mut listeners = Vec::new();
         for id in 1..=size {
-            listeners.push((id, cluster.listen(id).await));
+            listeners.push((id, self.listen(id).await));
         }
         for (id, listener) in listeners {
-            cluster.start_node(id, listener).await;
+            self.start_node(id, listener).await;
         }
-        cluster
+        self
     }
 
     async fn listen(&mut self, id: u64) -> TcpListener {
@@ -154,7 +170,7 @@ impl Cluster {
             wall: Arc::new(raft_node::clock::wall_ms),
             transport: Arc::new(self.network.transport_of(id, &config.advertise_peer_addr)),
             cluster_id: None,
-            on_cluster_id: Arc::new(|_| Ok(())),
+            on_cluster_id: self.on_cluster_id.clone(),
             log: MemoryLog::new(),
             state: MemoryState::new(),
             snapshot_dir: config.data_dir.join("snapshot"),

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use openraft::async_runtime::WatchReceiver;
-use quorate_service::replica::ReplicaError;
+use quorate_service::replica::{Replica, ReplicaError};
 use quorate_state_machine::{Command, DeleteUser, VERSION_MAX};
 
 use crate::cluster::{Cluster, create_room, send, until};
@@ -149,5 +149,17 @@ async fn followers_start_no_election_until_their_disks_work_again() {
         follower.disk_hangs.store(false, Ordering::Relaxed);
     }
     until("a follower starts an election", || (term() > before).then_some(())).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_is_not_ready_until_it_has_stored_the_id_of_its_new_cluster() {
+    let cluster = Cluster::start_without_stored_id(1).await;
+    let node = &cluster.nodes[cluster.leader().await];
+    node.write(create_room("lobby")).await.unwrap();
+    let readiness = || Replica::readiness(&*node.core);
+    assert_eq!(readiness(), Err("it has not stored the cluster's id yet".to_owned()));
+    node.core.book.set_cluster_id("stored".to_owned());
+    until("the node is ready", || readiness().ok()).await;
     cluster.stop().await;
 }

@@ -146,6 +146,8 @@ fn find_due(
     Ok((due, page.end))
 }
 
+/// Returns whether the event sets a user's membership or profile in a room.
+///
 /// Such an event notifies only a user whom it invites. Otherwise, each join would check the rules of all members.
 fn is_member_event(event: &Event) -> bool {
     event.kind == MEMBER && event.state_key.is_some()
