@@ -125,7 +125,7 @@ use_shipped_profile() {
 
 # CPU seconds of a first build, measured on the same virtual machine as the figures in README.md.
 ROCKSDB_CPU_SECONDS=430
-declare -A PROGRAM_CPU_SECONDS=([dev]=750 [release]=1700)
+declare -A PROGRAM_CPU_SECONDS=([dev]=920 [release]=1700)
 # The percentage of a build that cannot run in parallel.
 SERIAL_PERCENT=10
 PROGRESS_SECONDS=60
