@@ -9,6 +9,8 @@ from urllib.parse import unquote
 
 SUMMARY = "docs/SUMMARY.md"
 WORDS_MAX = 2000
+# A page that begins so only keeps links to a released commit's page working. It is no chapter.
+MOVED = "# Moved\n"
 
 FENCE = re.compile(r"\s*(`{3,}(?=[^`]*$)|~{3,})")
 CODE_SPAN = re.compile(r"(?<!`)(`+)(?!`)(?:(?!\n\n).)+?(?<!`)\1(?!`)", re.DOTALL)
@@ -71,7 +73,7 @@ def broken_links(pages: dict[str, str], files: set[str]) -> Iterator[str]:
 def faults_of_chapters(pages: dict[str, str]) -> Iterator[str]:
     listed = [path for _, path, _ in links(SUMMARY, pages.get(SUMMARY, ""))]
     for page, markdown in pages.items():
-        if not page.startswith("docs/") or page == SUMMARY:
+        if not page.startswith("docs/") or page == SUMMARY or markdown.startswith(MOVED):
             continue
         if listed.count(page) != 1:
             yield f"{page}: {SUMMARY} lists it {listed.count(page)} times, not once"
