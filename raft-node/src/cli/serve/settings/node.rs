@@ -29,8 +29,8 @@ pub(crate) struct NodeSettings {
     #[arg(long, env = "QUORATE_INITIAL_CLUSTER", value_name = "ID=PEER=URL,…")]
     pub(crate) initial_cluster: Option<String>,
     /// For a node that is added to a running cluster: client URLs of that cluster, separated by commas. Use it instead
-    /// of `--initial-cluster`, then run `quorate node add`. If both are set, the node joins and never starts a new
-    /// cluster [example: `http://10.0.0.2:7101,http://10.0.0.3:7101`]
+    /// of `--initial-cluster`. If both are set, the node joins and never starts a new cluster [example:
+    /// `http://10.0.0.2:7101,http://10.0.0.3:7101`]
     #[arg(long, env = "QUORATE_JOIN", value_name = "URL,…")]
     pub(crate) join: Option<String>,
     /// Join as a read replica, which holds connections and serves every request, but never votes and delays no write.
