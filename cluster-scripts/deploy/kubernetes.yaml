@@ -2,11 +2,12 @@
 #
 #   kubectl create secret generic quorate --from-literal=root-token="$(openssl rand -hex 32)"
 #   kubectl apply -f kubernetes.yaml
+#   kubectl rollout status statefulset quorate
 #   kubectl exec quorate-1 -- quorate status
 #
-# Clients in the cluster reach the nodes at http://quorate. If a node's disk is lost, delete its volume claim and its
-# pod: the new pod replaces it under a new node id (docs/operations/containers.md). That page also explains how to
-# restore a backup and how to use IPv6.
+# Clients in the same namespace reach the nodes at http://quorate. If a node's disk is lost, delete its volume claim and
+# its pod: the new pod replaces it under a new node id (docs/operations/containers.md). That page also explains how to
+# restore a backup, and how to use TLS and IPv6.
 
 apiVersion: v1
 kind: Service
