@@ -3,7 +3,7 @@
 #
 # That compiles the program on the image's own Debian release, so the host's C library does not matter. With
 # `--build-arg PROGRAM=package`, it uses the tarball from `make package` instead, which must have been built on Debian
-# 12 or an older system.
+# 12 or an older system. That option needs BuildKit (`DOCKER_BUILDKIT=1` before Docker 23) or Podman.
 
 ARG PROGRAM=source
 ARG RUST_IMAGE=rust:1.95-bookworm
@@ -16,8 +16,9 @@ RUN cluster-scripts/install-deps && cargo install --locked --path raft-node --ro
 
 FROM ${BASE_IMAGE} AS package
 ARG TARGETARCH
-ADD dist/quorate-*-linux-${TARGETARCH}.tar.xz /package/
-RUN mv /package/* /program
+# Docker's legacy builder also runs unused stages, so this one must pass without a tarball. ADD needs one file: LICENSE.
+ADD LICENSE dist/quorate-*-linux-${TARGETARCH}.tar.xz /package/
+RUN rm /package/LICENSE && if [ -n "$(ls /package)" ]; then mv /package/* /program; fi
 
 FROM ${PROGRAM} AS program
 
