@@ -4,7 +4,7 @@
 #   echo "QUORATE_ROOT_TOKEN=$(openssl rand -hex 32)" >.env
 #   openssl req -x509 -newkey rsa:2048 -nodes -days 365 -subj /CN=localhost -addext subjectAltName=DNS:localhost \
 #       -keyout key.pem -out crt.pem && cat crt.pem key.pem >quorate.pem
-#   docker compose up --detach
+#   docker compose up --wait
 #   docker compose exec node1 quorate status
 #
 # The chat page is at https://localhost:8443.
