@@ -158,7 +158,8 @@ async fn a_node_is_not_ready_until_it_has_stored_the_id_of_its_new_cluster() {
     let node = &cluster.nodes[cluster.leader().await];
     node.write(create_room("lobby")).await.unwrap();
     let readiness = || Replica::readiness(&*node.core);
-    let lacks_id = || readiness().err().filter(|why| why.contains("the cluster's id"));
+    let expected = "it has not stored the cluster's id yet";
+    let lacks_id = || readiness().err().filter(|why| why == expected);
     until("the node says that it lacks the id", lacks_id).await;
     node.core.book.set_cluster_id("stored".to_owned());
     until("the node is ready", || readiness().ok()).await;
