@@ -9,7 +9,7 @@ from urllib.parse import unquote
 
 SUMMARY = "docs/SUMMARY.md"
 WORDS_MAX = 2000
-# A page that begins so only keeps links to a released commit's page working. It is no chapter.
+# A page with this heading only points readers of an old link to the new page. It is not a chapter.
 MOVED = "# Moved\n"
 
 FENCE = re.compile(r"\s*(`{3,}(?=[^`]*$)|~{3,})")
