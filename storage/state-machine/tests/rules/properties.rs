@@ -421,9 +421,11 @@ proptest! {
                 let invisible = matches!(command.command, Command::RaiseVersion(RaiseVersion { .. }) | Command::Tick(Tick));
                 prop_assert!(before == world.memory || command.idempotency.is_some() || invisible);
             } else {
-                prop_assert_eq!(outcome.revision, Revision(revision.0 + 1));
+                // A deleted user's rooms get their new owners in a revision of their own.
+                let revisions_max = if matches!(command.command, Command::DeleteUser(_)) { 2 } else { 1 };
+                prop_assert!((1..=revisions_max).contains(&(outcome.revision.0 - revision.0)));
                 prop_assert!(outcome.response.is_ok() && !outcome.replayed);
-                prop_assert!(outcome.events.iter().all(|event| event.rev == outcome.revision));
+                prop_assert!(outcome.events.iter().all(|event| revision < event.rev && event.rev <= outcome.revision));
             }
             revision = outcome.revision;
         }
