@@ -13,9 +13,9 @@ use tokio::sync::watch;
 const LOOKUP_INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// How often a member's name is looked up while it is not being dialled.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(10);
-/// The maximum number of cached names, far more than a cluster has members. Beyond it, the name with the oldest look-up
-/// is evicted.
-const NAMES_MAX: usize = 64;
+/// The maximum number of cached names, more than a cluster has voters and read replicas. Beyond it, the name with the
+/// oldest look-up is evicted.
+const NAMES_MAX: usize = 128;
 
 type LookUp = dyn Fn(&str) -> io::Result<Vec<SocketAddr>> + Send + Sync;
 
