@@ -112,9 +112,20 @@ fn begin<V: View>(context: &mut Context<'_, V>) -> Result<(), Stop> {
 fn run_native<V: View>(context: &mut Context<'_, V>, command: impl Into<Command>) -> Result<Response, Stop> {
     let mut command = command.into();
     MatrixRefusal::InvalidValue.unless(command.check().is_ok())?;
+    audited(context, command, |context, command| {
+        Ok(context.run(command, false)?.response)
+    })
+}
+
+/// Calls `change` in a new revision, and audits its change as `command`.
+fn audited<V: View>(
+    context: &mut Context<'_, V>,
+    command: Command,
+    change: impl FnOnce(&mut Context<'_, V>, Command) -> Result<Response, Stop>,
+) -> Result<Response, Stop> {
     context.next_revision();
     let audit = audit::PendingRecord::of(&context.read(), &context.caller, &context.request_id, &command)?;
-    let response = context.run(command, false)?.response;
+    let response = change(context, command)?;
     if let Some(audit) = audit.filter(|_| context.has_changed()) {
         audit.write(context.state, context.space, (context.rev, context.wall_ms), &response)?;
     }

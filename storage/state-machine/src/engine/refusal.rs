@@ -14,6 +14,7 @@ use crate::chat::files::FileId;
 use crate::chat::refusal::ChatRefusal;
 use crate::engine::codec::Since;
 use crate::engine::rejection::{Cause, Code, Rejection};
+use crate::engine::version::REPEATABLE_REFUSALS;
 use crate::ids::{FencingToken, Position, Revision, Seq};
 use crate::matrix::refusal::MatrixRefusal;
 use crate::moderation::refusal::ModerationRefusal;
@@ -547,9 +548,14 @@ impl Refusal {
         }
     }
 
-    /// Returns the seconds until the refusal ends by itself, if it does. Such a refusal is never stored, so that the
-    /// request can be repeated with its idempotency key.
-    pub(crate) fn wait_s(&self) -> Option<u64> {
+    /// Returns whether the request may succeed later as it is. Such a refusal is never stored, so that the request can
+    /// be repeated with its idempotency key.
+    pub(crate) fn is_temporary(&self, version: u32) -> bool {
+        self.wait_s().is_some() || (version >= REPEATABLE_REFUSALS && self.code() == Code::RateLimited)
+    }
+
+    /// Returns the seconds until the refusal ends by itself, if it does.
+    fn wait_s(&self) -> Option<u64> {
         match self {
             Refusal::QuotaUsed { wait_s, .. }
             | Refusal::Chat(ChatRefusal::TooManyCalls { wait_s })

@@ -11,7 +11,7 @@
 //! | 2 | a member of the Raft cluster may replace another in one change (`replaces`), and membership entries say so |
 //! | 3 | locks, sessions, edited and redacted messages |
 //! | 4 | the journal; idempotency records store the kind of a refusal, not its text; a message's thread; muted memberships; `If-Match` with `*` or a list; pins and reactions; ending one of several sessions; private user data; admins, who can sign other users in and issue password reset tokens; renaming users; avatars; private events in feeds; receipts, mentions and threads; bans, invitations, blocked users, direct rooms of a pair, retention; files; identities; the audit; notifications; the bus; `https://` in client URLs |
-//! | 5 | an index of the journal by kind of change; an index of mentions by thread; followed threads; threads that outlive their root message; redacted messages are not unread; outsiders learn nothing from refusals; hiding direct rooms, and fewer rights in them; copies in reports; removing reactions; deleting users in steps; bans and blocks that outlive accounts; grants that end with an admin's role; the policy and guests; look-alike names; suspensions; read-only rooms and slow mode; reports for moderators; checks; erasing users, files and disks; exclusive devices, and the outbox of notifications; read replicas; files in a bucket; second factors, passkeys, keys for bots, and roles from issuers; streaming messages, and edits of attributes and files; bots and their groups; extending deliveries; calls; the Matrix API |
+//! | 5 | an index of the journal by kind of change; an index of mentions by thread; followed threads; threads that outlive their root message; redacted messages are not unread; outsiders learn nothing from refusals; no `rate_limited` is stored; avatars need more than admin rights; hiding direct rooms, and fewer rights in them; copies in reports; removing reactions; deleting users in steps; bans and blocks that outlive accounts; grants that end with an admin's role; the policy and guests; look-alike names; suspensions; read-only rooms and slow mode; reports for moderators; checks; erasing users, files and disks; exclusive devices, and the outbox of notifications; read replicas; files in a bucket; second factors, passkeys, keys for bots, and roles from issuers; streaming messages, and edits of attributes and files; bots and their groups; extending deliveries; calls; the Matrix API |
 //!
 //! To change what is stored, raise [`VERSION_MAX`], add a line above and a constant below, and require that version:
 //! - for a command, in its [`CommandProperties`];
@@ -125,6 +125,12 @@ pub(crate) const OPAQUE_REFUSALS: u32 = 5;
 /// From this version on, a member may hide a direct room and may not redact the other's messages. A blocked member may
 /// change nothing in it.
 pub(crate) const DIRECT_ROOM_RIGHTS: u32 = 5;
+
+/// From this version on, no refusal with the code `rate_limited` is stored under its idempotency key.
+pub(crate) const REPEATABLE_REFUSALS: u32 = 5;
+
+/// From this version on, an admin cannot make a file public as an avatar if only their admin rights let them read it.
+pub(crate) const AVATAR_ACCESS: u32 = 5;
 
 /// From this version on, moderators may remove reactions.
 pub(crate) const REACTION_REMOVAL: u32 = 5;

@@ -103,6 +103,22 @@ fn instances_and_candidates_are_bounded() {
 }
 
 #[test]
+fn a_request_that_found_no_slot_can_be_repeated_with_its_key_from_version_5_on() {
+    for (version, expected) in [(4, Some(Code::RateLimited)), (5, None)] {
+        let mut world = world();
+        run(&mut world, 0, &format!("raise-version {version}"));
+        for n in 0..CANDIDATES_MAX {
+            run(&mut world, 0, &format!("stand billing {n}")).response.unwrap();
+        }
+        let code = |outcome: Outcome| outcome.response.err().map(|refused| refused.code);
+        let late = "stand billing late key=k";
+        assert_eq!(code(run(&mut world, 0, late)), Some(Code::RateLimited));
+        sweep(&mut world, 1000);
+        assert_eq!(code(run(&mut world, 1000, late)), expected, "version {version}");
+    }
+}
+
+#[test]
 fn after_a_restore_streaming_messages_are_still_interrupted() {
     let mut old = world();
     for line in [

@@ -37,7 +37,6 @@ use crate::accounts::confirmation;
 use crate::engine::command::{Caller, Command, EntryMeta, Envelope};
 use crate::engine::keys::{RowKey, at};
 use crate::engine::read::Reader;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, split_fatal};
 use crate::engine::rows::{Row, StoredResult, SystemRow};
 use crate::engine::version::{AUDIT, MODERATION};
@@ -162,7 +161,7 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
         audit.write(state, space, (system.revision, meta.wall_ms), &ran.response)?;
     }
 
-    let ticket = ticket.filter(|_| result.as_ref().err().and_then(Refusal::wait_s).is_none());
+    let ticket = ticket.filter(|_| !result.as_ref().is_err_and(|refusal| refusal.is_temporary(version)));
     let keyed = ticket.is_some();
     if changed || keyed {
         dedup::sweep(state, space, &mut system)?;

@@ -1,5 +1,5 @@
-//! Decides who sees an invitation in a native room: the invited user, admins, and those whom the power levels showed as
-//! moderators when it was sent.
+//! Decides who sees an invitation in a native room: the invited user, and those whom the power levels showed as
+//! moderators when it was sent. Root sees all, because it reads for bridges and pushers.
 //!
 //! A sync cannot withdraw an event or add an earlier one. So a later role in the room must not change which events show.
 

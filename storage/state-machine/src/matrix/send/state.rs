@@ -8,7 +8,7 @@ use crate::accounts::blocks;
 use crate::chat::members::{self, PutMember};
 use crate::chat::pins::{self, PinMessage};
 use crate::chat::rooms::UpdateRoom;
-use crate::engine::apply::Context;
+use crate::engine::apply::{Changed, Context};
 use crate::engine::codec::Since;
 use crate::engine::command::Patch;
 use crate::engine::rejection::Stop;
@@ -22,7 +22,7 @@ use crate::matrix::levels::{self, Power};
 use crate::matrix::refusal::MatrixRefusal;
 use crate::matrix::timeline::{Timeline, state_event};
 use crate::matrix::visibility::Floor;
-use crate::matrix::{NativeRoom, content, directory, messages, run_native, users};
+use crate::matrix::{NativeRoom, audited, content, directory, messages, run_native, users};
 use crate::policy::quota;
 
 /// The maximum size of a room's current state without its members, which every new member's sync reads at once.
@@ -162,18 +162,19 @@ fn set_roles<V: View>(
     // The caller's own role changes last, because the other changes need it.
     changes.sort_by_key(|(user, ..)| *user == context.caller.id);
     for (_, user, role) in changes {
+        let command = PutMember {
+            room: room.name.clone(),
+            user: user.clone(),
+            role: Some(role),
+        };
         if is_matrix {
-            context.next_revision();
-            members::set_role(context, id, &user, role)?;
+            // The power levels have allowed the change, so the native rules do not apply.
+            audited(context, command.into(), |context, _| {
+                members::set_role(context, id, &user, role)?;
+                Ok(Changed.into())
+            })?;
         } else {
-            run_native(
-                context,
-                PutMember {
-                    room: room.name.clone(),
-                    user,
-                    role: Some(role),
-                },
-            )?;
+            run_native(context, command)?;
         }
     }
     Ok(())
