@@ -276,7 +276,7 @@ impl Metrics {
                 lost: IntCounterVec::new(
                     Opts::new(
                         "quorate_leaders_lost_total",
-                        "Leaders whose process this node found to be gone, by evidence (refused or restarted).",
+                        "Leaders whose process this node found to be gone, by evidence (refused, restarted or silent).",
                     ),
                     &["sign"],
                 )?,

@@ -54,7 +54,8 @@ Exit codes:
   2  invalid usage; nothing was changed
   3  outcome unknown: the write may have been applied. To retry safely, repeat the command with
      --idempotency-key and the key from the error message (repeat `node` commands unchanged)
-  4  success, but the result could not be written to standard output";
+  4  success, but the result could not be written to standard output
+A command of several steps, such as import, can end with 1 or 2 after it has done a part.";
 
 /// Quorate, a replicated chat store. This binary is both the server and the command-line client.
 #[derive(Debug, Parser)]

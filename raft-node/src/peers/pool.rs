@@ -66,7 +66,7 @@ pub struct Pool {
     pub metrics: PeerMetrics,
     pub transfers: Arc<Transfers>,
     pub followed: FollowerAcks,
-    /// This token is cancelled once this node has asked every member for its status report. The node takes no part in
+    /// This token is cancelled once this node has asked every voter for its status report. The node takes no part in
     /// an election before that, because a report may reveal that this node has lost data that it had confirmed as
     /// synced.
     pub(crate) first_reports: CancellationToken,

@@ -993,7 +993,7 @@ export interface paths {
         get: operations["getData"];
         /**
          * Store a private value
-         * @description Any JSON except null, up to 64 KiB. Each user has 100 keys and 1 MiB. Nobody else can read it.
+         * @description Any JSON except null, up to 64 KiB. Each user has 100 keys and 1 MiB. Admins see it only in an export.
          */
         put: operations["putData"];
         post?: never;
@@ -2659,7 +2659,7 @@ export interface paths {
         post: operations["addIdentity"];
         /**
          * Unlink an external identity from a user
-         * @description The user's sessions stay valid.
+         * @description The user's sessions stay valid. Your own identity needs a confirmed session.
          */
         delete: operations["removeIdentity"];
         options?: never;

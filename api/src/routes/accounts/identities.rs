@@ -55,7 +55,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::delete(IDENTITIES, "removeIdentity", "Unlink an external identity from a user")
-                .description("The user's sessions stay valid.")
+                .description("The user's sessions stay valid. Your own identity needs a confirmed session.")
                 .query(&[ISSUER, SUBJECT])
                 .errors(&[Code::Forbidden, Code::Conflict])
                 .no_content()

@@ -32,7 +32,7 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::put(ONE, "putData", "Store a private value")
                 .description(
-                    "Any JSON except null, up to 64 KiB. Each user has 100 keys and 1 MiB. Nobody else can read it.",
+                    "Any JSON except null, up to 64 KiB. Each user has 100 keys and 1 MiB. Admins see it only in an export.",
                 )
                 .segment::<wire::schema::Name>("name", KEY)
                 .json::<wire::NewData>()

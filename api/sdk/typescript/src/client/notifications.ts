@@ -37,7 +37,7 @@ export interface DeviceOptions {
   atLeastOnce?: boolean;
 }
 
-/** The user's push rules and devices. Nodes send notifications only while the user has no open feed. */
+/** The user's push rules and devices. While the user has an open feed, nodes notify only of calls. */
 export class Notifications {
   readonly #quorate: Quorate;
 

@@ -211,7 +211,7 @@ export class Quorate extends Store {
 
   /**
    * Sends a message that grows by each token, and resolves with it when it has ended. A reader's stop, the `signal`, a
-   * redaction and the limit of 64 KiB end it early. If `tokens` throws, the message is finished with the text so far,
+   * redaction and the limit of 64 KiB end it early. If `tokens` throws, the message stays unfinished,
    * and the error is rethrown. If a message with this `client_id` is finished already, no token is read.
    */
   stream(room: string, tokens: Tokens, options: StreamOptions = {}): Promise<Message> {

@@ -26,7 +26,7 @@ pub(crate) struct StorageSettings {
     /// each node rewrites its data twice in this time [default: 48h]
     #[arg(long, env = "QUORATE_ERASE_WITHIN", value_name = "TIME")]
     pub(crate) erase_within: Option<String>,
-    /// With less free disk space than this, the node refuses writes with HTTP status 507. Deletions still work
+    /// If the leader or a majority has less free disk space than this, writes get HTTP status 507. Deletions still work
     /// [default: 268435456, which is 256 MiB]
     #[arg(long, env = "QUORATE_DISK_FREE_MIN", value_name = "BYTES")]
     pub(crate) disk_free_min: Option<u64>,

@@ -20,7 +20,7 @@ pub(crate) struct TimerSettings {
     /// Maximum time without a heartbeat before a node starts to elect a new leader. It must be above the minimum, and
     /// at most 60000. It is also the length of the leader's lease, during which the other nodes refuse to vote for a
     /// new leader, so such an election ends after about twice this time. A leader that sends and answers nothing at all is
-    /// replaced after 200 ms less than this time, but lower values do not bring that below 400 ms [default: 600]
+    /// replaced after 200 ms less than this time, but not before 400 ms or the minimum [default: 600]
     #[arg(long, env = "QUORATE_ELECTION_TIMEOUT_MAX_MS", value_name = "MS")]
     pub(crate) election_timeout_max_ms: Option<u64>,
 }

@@ -14,13 +14,13 @@ pub(crate) struct WebSettings {
     /// do so. Requires `--auth on`. May be repeated [example: `https://app.example.org`]
     #[arg(long, env = "QUORATE_CORS_ORIGIN", value_name = "ORIGIN", value_delimiter = ',')]
     pub(crate) cors_origin: Option<Vec<String>>,
-    /// Private network that the node may send notifications and hooks to. Any user can then make the node send requests
-    /// to that network. By default, the node sends only to public addresses. May be repeated [example: 10.1.0.0/16]
+    /// Private network that the node may reach for notifications, hooks, checks and bridges. Any user can then make it
+    /// send requests there. By default, the node sends only to public addresses. May be repeated [example: 10.1.0.0/16]
     #[arg(long, env = "QUORATE_OUTGOING_ALLOW", value_name = "CIDR", value_delimiter = ',')]
     pub(crate) outgoing_allow: Option<Vec<String>>,
-    /// HTTP proxy for notifications, hooks and checks, with `USER:PASSWORD@` before the host if it needs them. The node
-    /// resolves each name, checks the address, and asks the proxy for that address. By default, the node connects
-    /// directly [example: `http://proxy.example.org:3128`]
+    /// HTTP proxy for notifications, hooks, checks and bridges, with `USER:PASSWORD@` before the host if it needs them.
+    /// The node resolves each name, checks the address, and asks the proxy for that address. By default, the node
+    /// connects directly [example: `http://proxy.example.org:3128`]
     #[allow(
         rustdoc::broken_intra_doc_links,
         reason = "the brackets hold the example, not a link"
