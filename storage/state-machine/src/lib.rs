@@ -81,7 +81,9 @@ pub use feeds::audit::{KeepAudit, NoteAudit};
 pub use feeds::journal::{KeepPlace, TrimJournal};
 pub use feeds::overview::{Activity, GetSummaries, GetSummary, ListActivity, ListMemberships, Memberships, Summary};
 pub use feeds::private_events::PrivateEvent;
-pub use feeds::stream::{GetChanges, RoomChange, RoomChangeBody, RoomChanges, RoomCursor};
+pub use feeds::stream::{
+    GetChanges, GetSharedChanges, RoomChange, RoomChangeBody, RoomChanges, RoomCursor, SharedChanges,
+};
 pub use feeds::user_feed::{
     Audience, FeedEvent, FeedEventBody, FeedPage, FollowJournal, GetFeed, GetFeedByRooms, JournalSteps, Recipients,
 };

@@ -6,7 +6,8 @@
 //!
 //! A reader usually gets its events from the room's "tail", a cache of its newest changes. One reader fills this cache
 //! from the replicated state for all readers. A reader that needs older changes queries the state itself. In both
-//! cases, each step checks in the state that the reader may still read the room.
+//! cases, each step checks in the state that the reader may still read the room. The cache has all changes, so a member
+//! of a Matrix room gets nothing from it until their position is within the history that they may read.
 //!
 //! A step that reads little data runs immediately. A large step waits for a concurrency permit and runs off the async
 //! worker threads. Its events count against the memory budget for responses until the connection has written them.
@@ -36,7 +37,10 @@ use quorate_service::admission::rate_key::RateKey;
 use quorate_service::auth::revocation::session_ended;
 use quorate_service::replica::{Level, ReadOptions, ReplicaError, position_of};
 use quorate_state_machine::feeds::audit::Origin;
-use quorate_state_machine::{Caller, Code, GetChanges, GetRoom, Position, RoomChanges, RoomCursor, RoomId, Seq, Topic};
+use quorate_state_machine::{
+    Caller, Code, GetChanges, GetRoom, GetSharedChanges, Position, Revision, RoomChanges, RoomCursor, RoomId, Seq,
+    Topic,
+};
 use tokio::time::Instant;
 
 use crate::app::App;
@@ -109,6 +113,7 @@ impl Feed {
                 outlet,
                 position,
                 after_seq,
+                readable_from: Revision(0),
                 is_behind: true,
                 rate_key: self.rate_key,
                 bookmarked: None,
@@ -178,6 +183,8 @@ struct Run {
     /// If set, the reader asked to start with the messages after this seq, and none of them has been sent yet. While
     /// this is set, `position` is the position at which the stream was opened.
     after_seq: Option<Seq>,
+    /// The first revision of the room that the reader may read, according to its last query.
+    readable_from: Revision,
     /// Whether the last query made for this reader alone was truncated, so that more changes are waiting.
     is_behind: bool,
     /// The time of the last `bookmark` event, which tells the reader up to which position everything was delivered.
@@ -196,6 +203,14 @@ enum Progress {
     CaughtUp,
     /// The node is temporarily unable to answer.
     Unknown,
+}
+
+/// The readers for which a query is made.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Readers {
+    This,
+    /// The result goes into the room's cache, and may have changes that this reader must not get.
+    All,
 }
 
 /// The result of a query.
@@ -254,7 +269,7 @@ impl Run {
                     return Ok(Progress::Unknown);
                 }
                 self.is_behind = false;
-                self.deliver_or_catch_up(pieces, next, true, Events::Shared).await
+                self.deliver_shared(pieces, next, true).await
             }
             // A reader that is behind queries for itself, because no other reader needs those older changes.
             _ if self.is_behind => self.step_alone().await,
@@ -271,7 +286,7 @@ impl Run {
     async fn step_alone(&mut self) -> Result<Progress, End> {
         self.app.long_work.pace().await;
         let after = RoomCursor::After(self.position);
-        match self.query(after, self.items, LARGE_BYTES).await? {
+        match self.query(after, self.items, LARGE_BYTES, Readers::This).await? {
             QueryResult::Changes(changes) => self.deliver_small(changes).await,
             QueryResult::TooLarge => self.catch_up().await,
             QueryResult::Unknown => Ok(Progress::Unknown),
@@ -286,7 +301,7 @@ impl Run {
             let permit = self.backlog_permit().await?;
             let after = self.after_seq.map(RoomCursor::AfterSeq);
             let after = after.unwrap_or(RoomCursor::After(self.position));
-            let Some(page) = run_blocking(self.read_large(after, self.items)).await? else {
+            let Some(page) = run_blocking(self.read_large(after, self.items, Readers::This)).await? else {
                 return Ok(Progress::Unknown);
             };
             let (pieces, next, more) = self.take_page(page);
@@ -321,10 +336,10 @@ impl Run {
     }
 
     /// Reads and encodes a large batch of changes. Returns `None` if the node is temporarily unable to answer.
-    async fn read_large(&mut self, after: RoomCursor, mut limit: u32) -> Result<Option<Page>, End> {
+    async fn read_large(&mut self, after: RoomCursor, mut limit: u32, readers: Readers) -> Result<Option<Page>, End> {
         let mut changes = loop {
             let bytes_max = if limit > 1 { ROWS_BYTES_MAX } else { usize::MAX };
-            match self.query(after, limit, bytes_max).await? {
+            match self.query(after, limit, bytes_max, readers).await? {
                 QueryResult::Changes(changes) => break changes,
                 QueryResult::TooLarge => limit = limit.div_ceil(8),
                 QueryResult::Unknown => return Ok(None),
@@ -350,14 +365,14 @@ impl Run {
         }
         let (after, limit) = self.follower.next_query(self.position);
         let cursor = RoomCursor::After(after);
-        let page = match self.query(cursor, limit, LARGE_BYTES).await? {
+        let page = match self.query(cursor, limit, LARGE_BYTES, Readers::All).await? {
             QueryResult::Changes(changes) => Some(self.encode(changes)),
             QueryResult::TooLarge => {
                 // Do not wait for space in this caller's part of the memory budget, because the room's other readers
                 // are waiting for this query too.
                 let app = Arc::clone(&self.app);
                 let _permit = app.long_work.acquire_for_tail().await;
-                Box::pin(run_blocking(self.read_large(cursor, limit))).await?
+                Box::pin(run_blocking(self.read_large(cursor, limit, Readers::All))).await?
             }
             QueryResult::Unknown => None,
         };
@@ -372,7 +387,7 @@ impl Run {
         let mine = self.follower.extend(after, written, next, more, self.position);
         drop(guard);
         match mine {
-            Some((pieces, next)) => self.deliver_or_catch_up(pieces, next, more, Events::Shared).await,
+            Some((pieces, next)) => self.deliver_shared(pieces, next, more).await,
             None => Ok(Progress::Behind),
         }
     }
@@ -401,17 +416,24 @@ impl Run {
         if self.caller == Caller::Root {
             return Ok(true);
         }
-        let found = self.query(RoomCursor::Now, 1, usize::MAX).await?;
+        let found = self.query(RoomCursor::Now, 1, usize::MAX, Readers::This).await?;
         Ok(matches!(found, QueryResult::Changes(_)))
     }
 
     /// Reads the next changes, unless they need more than `bytes_max` bytes of rows.
-    async fn query(&mut self, after: RoomCursor, limit: u32, bytes_max: usize) -> Result<QueryResult, End> {
+    async fn query(
+        &mut self,
+        after: RoomCursor,
+        limit: u32,
+        bytes_max: usize,
+        readers: Readers,
+    ) -> Result<QueryResult, End> {
         let changes = GetChanges {
             room: self.room.clone(),
             after,
             limit,
         };
+        let changes = GetSharedChanges::new(changes, readers == Readers::All);
         let deadline = std::time::Instant::now() + self.app.limits.request_timeout;
         // A local read is enough: a stream guarantees order and completeness, not freshness.
         let options = ReadOptions {
@@ -435,8 +457,9 @@ impl Run {
         match answered.answer {
             Ok(page) => {
                 // A room that was recreated with the same name is a different room.
-                if page.room == self.room_id {
-                    Ok(QueryResult::Changes(page))
+                if page.changes.room == self.room_id {
+                    self.readable_from = page.readable_from;
+                    Ok(QueryResult::Changes(page.changes))
                 } else {
                     Err(End::Silent)
                 }
@@ -462,6 +485,15 @@ impl Run {
         let page = self.encode(changes);
         let (pieces, next, more) = self.take_page(page);
         self.deliver_or_catch_up(pieces, next, more, Events::Own).await
+    }
+
+    /// Delivers events from the room's cache, unless they may be older than the history that the reader may read.
+    async fn deliver_shared(&mut self, pieces: Vec<Piece>, next: Position, more: bool) -> Result<Progress, End> {
+        if self.position.revision < self.readable_from {
+            drop(pieces);
+            return self.catch_up().await;
+        }
+        self.deliver_or_catch_up(pieces, next, more, Events::Shared).await
     }
 
     /// Delivers the encoded events. If they are large and the memory budget has no space, drops them and reads them

@@ -85,14 +85,67 @@ impl TypedQuery for GetChanges {
         check_limit(self.limit)
     }
 
+    fn answer(&mut self, context: &QueryContext<'_>) -> Result<RoomChanges, Stop> {
+        Ok(self.read(context, false)?.changes)
+    }
+}
+
+/// Like [`GetChanges`], for a node that shares a room's changes among its readers. The members of a Matrix room may
+/// read from different revisions on.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct GetSharedChanges {
+    changes: GetChanges,
+    for_all: bool,
+}
+
+/// The answer to [`GetSharedChanges`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct SharedChanges {
+    pub changes: RoomChanges,
+    /// The first revision of the room that the caller may read.
+    pub readable_from: Revision,
+}
+
+impl GetSharedChanges {
+    /// With `for_all`, the answer includes changes from before `readable_from`. The node must not pass those on to the
+    /// caller.
+    pub fn new(changes: GetChanges, for_all: bool) -> Self {
+        Self { changes, for_all }
+    }
+}
+
+impl TypedQuery for GetSharedChanges {
+    type Answer = SharedChanges;
+
+    fn may_take_long(&self) -> bool {
+        self.changes.may_take_long()
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        self.changes.check()
+    }
+
+    fn answer(&mut self, context: &QueryContext<'_>) -> Result<SharedChanges, Stop> {
+        self.changes.read(context, self.for_all)
+    }
+}
+
+impl GetChanges {
     /// Refuses a position as expired if it is from another epoch or space, or older than the room, because it may
     /// belong to an earlier room with this name. A position ahead of this state is returned unchanged, without items.
-    fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<RoomChanges, Stop> {
+    fn read(
+        &self,
+        QueryContext { read, system, who }: &QueryContext<'_>,
+        for_all: bool,
+    ) -> Result<SharedChanges, Stop> {
         let name = self.room.as_str();
         let found = read.require_room(who, name)?;
         read.check_room_access(who, name, &found)?;
         let room = found.room;
-        let floor = Floor::of(read, who, &found)?;
+        let own_floor = Floor::of(read, who, &found)?;
+        let floor = if for_all { Floor::default() } else { own_floor };
         let tail = floor.apply_to(read.tail(room)?);
         let now = Position::after(system.epoch, read.space, system.revision);
         let limit = self.limit as usize;
@@ -152,12 +205,14 @@ impl TypedQuery for GetChanges {
             Some(last) if more => last.position,
             _ => next,
         };
-        Ok(RoomChanges {
+        let changes = RoomChanges {
             items,
             next,
             more,
             room,
-        })
+        };
+        let readable_from = own_floor.rev;
+        Ok(SharedChanges { changes, readable_from })
     }
 }
 
