@@ -548,6 +548,18 @@ impl Refusal {
         }
     }
 
+    fn cause(&self) -> Option<Cause> {
+        match self {
+            Refusal::QuotaUsed { .. } => Some(Cause::Quota),
+            Refusal::Restricted(Restriction::SlowModeBatch) => Some(Cause::SlowMode),
+            Refusal::Moderation(refusal) => refusal.cause(),
+            Refusal::Account(refusal) => refusal.cause(),
+            Refusal::Chat(refusal) => refusal.cause(),
+            Refusal::InOperation { refusal, .. } => refusal.cause(),
+            _ => None,
+        }
+    }
+
     /// Returns whether the request may succeed later as it is. Such a refusal is never stored, so that the request can
     /// be repeated with its idempotency key.
     pub(crate) fn is_temporary(&self, version: u32) -> bool {
@@ -561,6 +573,7 @@ impl Refusal {
             | Refusal::Chat(ChatRefusal::TooManyCalls { wait_s })
             | Refusal::Moderation(ModerationRefusal::SlowMode { wait_s })
             | Refusal::Account(AccountRefusal::TooManyGuesses { wait_s }) => Some(*wait_s),
+            Refusal::InOperation { refusal, .. } => refusal.wait_s(),
             _ => None,
         }
     }
@@ -847,16 +860,8 @@ impl PrivilegedAction {
 
 impl From<Refusal> for Rejection {
     fn from(refusal: Refusal) -> Self {
-        let cause = match &refusal {
-            Refusal::QuotaUsed { .. } => Some(Cause::Quota),
-            Refusal::Restricted(Restriction::SlowModeBatch) => Some(Cause::SlowMode),
-            Refusal::Moderation(refusal) => refusal.cause(),
-            Refusal::Account(refusal) => refusal.cause(),
-            Refusal::Chat(refusal) => refusal.cause(),
-            _ => None,
-        };
         Self {
-            cause: Since(cause),
+            cause: Since(refusal.cause()),
             wait_s: Since(refusal.wait_s()),
             ..Rejection::new(refusal.code(), refusal.text())
         }
