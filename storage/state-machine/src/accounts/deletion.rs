@@ -160,7 +160,7 @@ pub(super) fn remove_account<V: View>(context: &mut Context<'_, V>, user: UserId
     push::remove_of_user(context, user)?;
     sessions::end_all(context, user, KeepSession::None)?;
     devices::user_deleted(context, user)?;
-    files::change_avatar(context, user, row.avatar.0.as_deref(), None)?;
+    files::change_avatar(context, row.avatar.0.as_deref(), None)?;
     invitations::delete_for_user(context, user)?;
     identities::delete_for_user(context, user)?;
     suspensions::forget_reason(context, user)?;

@@ -145,7 +145,7 @@ impl Rules for EraseUser {
             None => context.put_invisible(at::PendingErasure { user }, &PendingErasureRow {}),
             Some(mut account) => {
                 users::check_not_last_admin(context, &account)?;
-                files::change_avatar(context, user, account.avatar.0.take().as_deref(), None)?;
+                files::change_avatar(context, account.avatar.0.take().as_deref(), None)?;
                 (account.email, account.attributes, account.password_hash) = (None, None, None);
                 ERASED_NAME.clone_into(&mut account.display_name);
                 deletion::lock_out(context, user, account)?;

@@ -566,7 +566,7 @@ pub(super) fn update<V: View>(
         look_alikes::check(&context.read(), Some(id), name, display_name)?;
     }
     patch_attributes(&mut row.attributes, attributes)?;
-    files::change_avatar(context, id, before.avatar.0.as_deref(), row.avatar.0.as_deref())?;
+    files::change_avatar(context, before.avatar.0.as_deref(), row.avatar.0.as_deref())?;
     // Others are told of a change, so it counts like a message. A user who has reached the limit can still change the
     // password.
     let profile = UserRow {

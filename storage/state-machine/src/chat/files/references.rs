@@ -13,7 +13,7 @@ use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::version::{AVATAR_ACCESS, DISK_ERASURE, FILES};
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
-use crate::ids::{RoomId, Seq, UserId};
+use crate::ids::{RoomId, Seq};
 
 /// The maximum number of rooms that may refer to one file. It bounds the cost of an access check. Further rooms are
 /// refused.
@@ -198,7 +198,6 @@ pub(crate) fn drop_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -> 
 /// Moves a user's avatar reference from one file to another. `from` and `to` may also be URLs or `None`.
 pub(crate) fn change_avatar<V: View>(
     context: &mut Context<'_, V>,
-    user: UserId,
     from: Option<&str>,
     to: Option<&str>,
 ) -> Result<(), Stop> {
@@ -208,8 +207,8 @@ pub(crate) fn change_avatar<V: View>(
     if let Some(Ok(file)) = to.map(str::parse) {
         let read = context.read();
         let mut row = read.row(at::File { file })?.ok_or(Refusal::UnknownFile { file })?;
-        // All users can read an avatar. Ignore admin rights, as for a message, unless the avatar is the user's own upload.
-        let is_allowed = match context.version < AVATAR_ACCESS || context.caller.is_root() || row.sender == user {
+        // All users can read an avatar. Ignore admin rights, as for a message.
+        let is_allowed = match context.version < AVATAR_ACCESS || context.caller.is_root() {
             true => may_read(&read, &context.caller, &row)?,
             false => may_read_as_user(&read, &context.caller, &row)?,
         };
