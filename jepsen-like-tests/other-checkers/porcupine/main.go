@@ -1,6 +1,6 @@
 // Checks one register of a history for linearizability with Porcupine:
 //
-//	torture export history.jsonl --format porcupine --key register-0 | go run .
+//	torture export history.jsonl --format porcupine --key register-0 | go run -mod=mod .
 //
 // The last line of output gives the number of events and the result: Ok, Illegal or Unknown (timed out).
 package main

@@ -10,8 +10,8 @@ pub(crate) struct WebSettings {
     /// address that connects. May be repeated [example: 10.0.0.9]
     #[arg(long, env = "QUORATE_TRUSTED_PROXY", value_name = "CIDR", value_delimiter = ',')]
     pub(crate) trusted_proxy: Option<Vec<String>>,
-    /// Origin whose web pages may call this node from a browser (CORS). By default, only pages that a node serves may
-    /// do so. Requires `--auth on`. May be repeated [example: `https://app.example.org`]
+    /// Origin whose web pages may call `/v1` from a browser (CORS). By default, only the nodes' pages and `--public-url`
+    /// may. Requires `--auth on`. May be repeated [example: `https://app.example.org`]
     #[arg(long, env = "QUORATE_CORS_ORIGIN", value_name = "ORIGIN", value_delimiter = ',')]
     pub(crate) cors_origin: Option<Vec<String>>,
     /// Private network that the node may reach for notifications, hooks, checks and bridges. Any user can then make it
