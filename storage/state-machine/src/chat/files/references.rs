@@ -14,6 +14,7 @@ use crate::engine::version::{AVATAR_ACCESS, DISK_ERASURE, FILES};
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq};
+use crate::matrix::visibility::Floor;
 
 /// The maximum number of rooms that may refer to one file. It bounds the cost of an access check. Further rooms are
 /// refused.
@@ -115,21 +116,22 @@ pub(crate) fn add_references<V: View>(
         let here = read.row(at::FileRoom { file, room })?;
         let before = here.map_or(0, |here| here.messages);
         let is_forwarded = row.sender != context.caller.id && here.is_none_or(|here| here.is_forwarded.0);
+        let is_others = row.sender != context.caller.id && !context.caller.is_root();
+        if is_others && here.map_or(Ok(true), |here| is_below_floor(context, room, here))? {
+            // Ignore admin rights. Otherwise an admin could post the file to their own room and read it there
+            // unaudited.
+            if !may_read_as_user(&read, &context.caller, &row)? {
+                return Err(Refusal::UnknownFile { file }.into());
+            }
+            *forwarded += 1;
+        }
+        if *forwarded > FORWARDED_MAX {
+            return Err(Refusal::TooManyForwarded {
+                files_max: FORWARDED_MAX,
+            }
+            .into());
+        }
         if before == 0 {
-            if row.sender != context.caller.id && !context.caller.is_root() {
-                // Ignore admin rights. Otherwise an admin could post the file to their own room and read it there
-                // unaudited.
-                if !may_read_as_user(&read, &context.caller, &row)? {
-                    return Err(Refusal::UnknownFile { file }.into());
-                }
-                *forwarded += 1;
-            }
-            if *forwarded > FORWARDED_MAX {
-                return Err(Refusal::TooManyForwarded {
-                    files_max: FORWARDED_MAX,
-                }
-                .into());
-            }
             if row.rooms >= FILE_ROOMS_MAX {
                 return Err(Refusal::FileInTooManyRooms {
                     file,
@@ -150,6 +152,17 @@ pub(crate) fn add_references<V: View>(
         context.put(at::FileRoom { file, room }, &here);
     }
     Ok(pack(&named))
+}
+
+/// Returns whether all the room's messages with the file are older than the history that the caller may read.
+fn is_below_floor<V: View>(context: &Context<'_, V>, room: RoomId, here: FileRoomRow) -> Result<bool, Fatal> {
+    let (read, Some(last_seq)) = (context.read(), here.last_seq.0) else {
+        return Ok(false);
+    };
+    let found = read.require(at::RoomName {
+        name: &read.room(room)?.name,
+    })?;
+    Ok(last_seq < Floor::of(&read, &context.caller, &found)?.seq)
 }
 
 /// Removes the file references of a message that is being redacted or removed.
