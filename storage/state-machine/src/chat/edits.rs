@@ -277,7 +277,7 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: UpdateMessage) -> Result
     let called = called.filter(|called| called.text != row.mentions.0);
     users::patch_attributes_within(&mut row.attributes, attributes, MESSAGE_ATTRIBUTES_BYTES_MAX)?;
     if let Some(files) = files {
-        replace_files(context, room, &mut row, &files)?;
+        replace_files(context, (room, seq), &mut row, &files)?;
     }
     if row == before && called.is_none() {
         return Ok(Applied::new(Box::new(row.entity(room_name, seq))));
@@ -320,7 +320,7 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: UpdateMessage) -> Result
 
 fn replace_files<V: View>(
     context: &mut Context<'_, V>,
-    room: RoomId,
+    (room, seq): (RoomId, Seq),
     row: &mut MessageRow,
     wanted: &[FileId],
 ) -> Result<(), Stop> {
@@ -328,8 +328,7 @@ fn replace_files<V: View>(
         return Ok(());
     }
     // Add before removing, so that a file which stays never loses its last reference.
-    let last_seq = context.read().tail(room)?.last_seq;
-    let packed = files::add_references(context, room, last_seq, wanted, &mut 0)?;
+    let packed = files::add_references(context, room, seq, wanted, &mut 0)?;
     Ok(files::remove_references(
         context,
         room,

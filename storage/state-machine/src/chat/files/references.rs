@@ -99,8 +99,8 @@ pub(super) fn dequeue<V: View>(context: &mut Context<'_, V>, entry: at::Unnamed)
     }
 }
 
-/// Adds references to the files of a message, and returns the packed files for the message row. The caller must be
-/// allowed to read the room, whose last message is `seq`. `forwarded` counts other users' files across the whole send.
+/// Adds references to the files of the message `seq`, and returns the packed files for the message row. The caller must be
+/// allowed to read the room. `forwarded` counts other users' files across the whole send.
 pub(crate) fn add_references<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
@@ -116,6 +116,12 @@ pub(crate) fn add_references<V: View>(
         let here = read.row(at::FileRoom { file, room })?;
         let before = here.map_or(0, |here| here.messages);
         let is_forwarded = row.sender != context.caller.id && here.is_none_or(|here| here.is_forwarded.0);
+        // An edit can add a file to a message that is older than others with the file.
+        let last_seq = match here.map(|here| here.last_seq.0) {
+            None => seq,
+            Some(Some(known)) => seq.max(known),
+            Some(None) => seq.max(read.tail(room)?.last_seq),
+        };
         let is_others = row.sender != context.caller.id && !context.caller.is_root();
         if is_others && here.map_or(Ok(true), |here| is_below_floor(context, room, here))? {
             // Ignore admin rights. Otherwise an admin could post the file to their own room and read it there
@@ -140,13 +146,16 @@ pub(crate) fn add_references<V: View>(
                 .into());
             }
             row.rooms += 1;
-            row.is_kept.0 &= row.sender != context.caller.id;
-            put(context, row);
             context.put(at::RoomFile { room, file }, &RoomFileRow {});
+        }
+        let ends_keeping = row.is_kept.0 && row.sender == context.caller.id;
+        if before == 0 || ends_keeping {
+            row.is_kept.0 &= !ends_keeping;
+            put(context, row);
         }
         let here = FileRoomRow {
             messages: before + 1,
-            last_seq: context.since(Some(seq)),
+            last_seq: context.since(Some(last_seq)),
             is_forwarded: context.since(is_forwarded),
         };
         context.put(at::FileRoom { file, room }, &here);
