@@ -2,7 +2,9 @@
 
 import os
 import re
+import time
 from collections import Counter
+from concurrent import futures
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -20,12 +22,12 @@ from devices import (
     own_node,
     room_key,
 )
-from people import CLIENT, User, ok, text
+from people import CLIENT, HTTP, User, ok, text
 
 from support import ROOT_TOKEN, until
 
 KIB, MIB = 1 << 10, 1 << 20
-long = pytest.mark.skipif(not os.environ.get("QUORATE_TEST_LONG"), reason="it stores up to 64 MiB: QUORATE_TEST_LONG=1")
+long = pytest.mark.skipif(not os.environ.get("QUORATE_TEST_LONG"), reason="it takes long: QUORATE_TEST_LONG=1")
 
 
 @pytest.fixture(scope="module")
@@ -221,3 +223,21 @@ def test_a_deleted_user_leaves_500_rooms_in_a_step(ada, bob):
     # An event's id has its room and then its revision.
     revisions = Counter(re.findall(r"\d+", event["event_id"])[1] for event in leaves)
     assert sorted(revisions.values()) == [1, 500]
+
+
+@long
+def test_a_user_stays_online_during_the_longest_wait(ada):
+    since = ada.sync()["next_batch"]
+
+    def wait(seconds):
+        query = {"since": since, "timeout": seconds * 1000, "filter": '{"presence":{"not_types":["m.presence"]}}'}
+        ok(HTTP.get(f"{ada.url}{CLIENT}/sync", params=query, headers=ada.headers, timeout=seconds + 10))
+
+    # The second sync begins while the first one's announcement is still recent, and outlasts it.
+    wait(15)
+    with ThreadPoolExecutor() as pool:
+        longest, began = pool.submit(wait, 60), time.monotonic()
+        while not futures.wait([longest], timeout=1).done:
+            assert ada.get(f"{CLIENT}/presence/{ada.id}/status")["presence"] == "online"
+        longest.result()
+    assert time.monotonic() - began >= 59

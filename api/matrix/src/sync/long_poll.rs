@@ -16,6 +16,8 @@ use crate::tokens::SyncToken;
 
 /// The longest wait. A longer time-out counts as this one, so that proxies do not end the request.
 const TIMEOUT_MS_MAX: u64 = 60_000;
+/// How often a waiting sync announces its user, whose presence would otherwise end during a long wait.
+const PRESENCE_INTERVAL: Duration = Duration::from_secs(20);
 /// How long a sync holds back a write of its own device, if a client needs the write's answer first.
 const OWN_WRITE_DELAY: Duration = Duration::from_millis(250);
 
@@ -42,7 +44,7 @@ pub(super) struct Changes {
 }
 
 impl<'a> LongPoll<'a> {
-    /// Authenticates the caller, and announces their presence. `since` is the token of the rooms, and `inbox` the one that
+    /// Authenticates the caller. `since` is the token of the rooms, and `inbox` the one that
     /// acknowledges to-device messages. A token from before a restore becomes `None`.
     pub(super) async fn begin(
         call: &'a Call<'a>,
@@ -77,9 +79,6 @@ impl<'a> LongPoll<'a> {
         if needs_note {
             call.app.sync_notes.propose(call, received(inbox));
         }
-        if call.param("set_presence") != Some("offline") {
-            call.service.announce_presence(user, None);
-        }
         Ok(Self {
             call,
             user,
@@ -90,7 +89,7 @@ impl<'a> LongPoll<'a> {
         })
     }
 
-    /// Waits until the state should be read. If `is_behind`, the first call does not wait.
+    /// Waits until the state should be read, and announces the user's presence. If `is_behind`, the first call does not wait.
     pub(super) async fn next(&mut self, since: Option<&SyncToken>, is_behind: bool) -> Result<Changes, Error> {
         let service = self.call.service;
         loop {
@@ -99,10 +98,14 @@ impl<'a> LongPoll<'a> {
                 Some(woken) => tokio::select! {
                     _ = woken.changed() => true,
                     () = tokio::time::sleep_until(self.ends_at) => true,
+                    () = tokio::time::sleep(PRESENCE_INTERVAL) => false,
                     () = service.closing.cancelled() => true,
                     () = service.cut_off() => return Err(Error::unavailable("this replica has lost contact with the cluster")),
                 },
             };
+            if self.call.param("set_presence") != Some("offline") {
+                service.announce_presence(self.user, None);
+            }
             let known = loop {
                 match self
                     .call
