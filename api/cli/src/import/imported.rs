@@ -1,10 +1,12 @@
 //! Tracks which lines of a log an earlier import has already written to the room. The lines are found by their
 //! `client_id`. Their content is compared too, because a different log with the same file name has the same ids.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use quorate_client::wire::Message;
+use quorate_state_machine::UserId;
+use quorate_state_machine::accounts::erasure::{ERASED_NAME, erased_client_id};
 
 use super::nick::user_name;
 
@@ -23,6 +25,11 @@ pub(crate) struct ImportedLines {
     /// The line number and stored message of the last imported line. The whole message is kept for comparison, because
     /// earlier versions of the importer could import a half-written last line.
     last: Option<(u64, Message)>,
+    /// The last line that was imported. Lines are imported in order, so an earlier line that the room lacks was removed
+    /// from it, and must not come back.
+    through: u64,
+    /// The hashes that have replaced the client ids of erased users' messages, by user.
+    erased: HashMap<u64, HashSet<String>>,
 }
 
 #[derive(Debug)]
@@ -64,6 +71,7 @@ impl ImportedLines {
             },
         };
         self.lines.insert(line, seen);
+        self.through = self.through.max(line);
         if self.last.as_ref().is_none_or(|(last, _)| *last < line) {
             self.last = Some((
                 line,
@@ -75,8 +83,28 @@ impl ImportedLines {
         }
     }
 
+    /// Records the message if its sender was erased, because its `client_id` then no longer names a line.
+    pub(crate) fn add_if_erased(&mut self, message: &Message) {
+        if let (ERASED_NAME, Some(sender), Some(hash)) = (&*message.sender, message.sender_id, &message.client_id) {
+            self.erased.entry(sender).or_default().insert(hash.clone());
+        }
+    }
+
+    /// Counts a line after the last imported one as imported, if an erased message had its `client_id`. Callers give the
+    /// lines in order.
+    pub(crate) fn find_erased(&mut self, line: u64, client_id: &str) {
+        let has_line =
+            |(sender, hashes): (&u64, &HashSet<String>)| hashes.contains(&erased_client_id(UserId(*sender), client_id));
+        match self.erased.iter().any(has_line) {
+            true => self.through = line,
+            // This line is new, and so are all later ones.
+            false => self.erased.clear(),
+        }
+    }
+
+    /// Returns whether the line was imported, even if its message has been removed since.
     pub(crate) fn has(&self, line: u64) -> bool {
-        self.lines.contains_key(&line)
+        line <= self.through
     }
 
     pub(crate) fn seq(&self, line: u64) -> Option<u64> {

@@ -166,11 +166,12 @@ impl Format for IrcLog {
     fn scan_history(&mut self, page: &[Message]) -> ControlFlow<()> {
         for message in page.iter().rev() {
             let line = message.client_id.as_deref().and_then(|id| self.key.line(id));
-            if let Some(line) = line {
-                self.imported.add(line, message);
+            match line {
+                Some(line) => self.imported.add(line, message),
+                None => self.imported.add_if_erased(message),
             }
         }
-        if self.first_number.is_none_or(|first| self.imported.has(first)) {
+        if self.first_number.is_none_or(|first| self.imported.seq(first).is_some()) {
             ControlFlow::Break(())
         } else {
             ControlFlow::Continue(())
@@ -190,6 +191,9 @@ impl Format for IrcLog {
     /// unrecognised lines to root.
     fn compare(&mut self, number: u64, line: &TextLine) -> Result<(), String> {
         if !self.imported.has(number) {
+            if !self.skips(line) {
+                self.imported.find_erased(number, &self.key.client_id(number));
+            }
             return Ok(());
         }
         let (log, raw) = (read_log(&line.text), read_raw(&line.text));

@@ -13,6 +13,7 @@ mod traces;
 use bincode::{Decode, Encode};
 
 pub use self::scan::{ContinueErasure, ErasureScanRow, is_due, next_step};
+pub use self::traces::erased_client_id;
 use crate::accounts::{cleanup, deletion, identities, users};
 use crate::bus::eviction;
 use crate::chat::files;

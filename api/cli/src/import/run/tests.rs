@@ -7,6 +7,8 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
 use quorate_client::wire::{Message, MessagePage, PostBatch, SentBatch};
+use quorate_state_machine::UserId;
+use quorate_state_machine::accounts::erasure::{ERASED_NAME, erased_client_id};
 use quorate_state_machine::limits::TEXT_BYTES_MAX;
 use serde_json::json;
 use tempfile::TempDir;
@@ -323,6 +325,28 @@ async fn lines_are_found_wherever_they_are_in_the_room() {
     let expected = [&texts[..half_lines], &others, &texts[half_lines..]].concat();
     assert_eq!(store.texts(), expected);
     assert_eq!(store.import(&[grown]).await.expect("an import").sent, 0);
+}
+
+#[tokio::test]
+async fn lines_that_retention_or_an_erasure_has_removed_do_not_come_back() {
+    let (store, directory) = (Store::start().await, TempDir::new().expect("a directory"));
+    let import = async |bytes: &[u8]| {
+        let files = [file(&directory, "2004-11-15.txt", bytes)];
+        store.import(&files).await.expect("an import").sent
+    };
+    let begun = [&log(6).0[..], b"\n[12:10] <kim> one\n\n[12:11] <kim> two\n"].concat();
+    assert_eq!(import(&begun).await, 8);
+    store.set(|state| {
+        for index in [3, 6, 7] {
+            let message = &mut state.messages[index];
+            let hash = erased_client_id(UserId(9), message.client_id.as_ref().expect("a client id"));
+            (message.sender, message.sender_id) = (ERASED_NAME.to_owned(), Some(9));
+            message.client_id = Some(hash);
+        }
+        state.messages[0].client_id = None;
+    });
+    assert_eq!(import(&begun).await, 0);
+    assert_eq!(import(&[&begun[..], b"[12:12] <lee> new\n"].concat()).await, 1);
 }
 
 #[tokio::test]

@@ -309,7 +309,7 @@ fn erase_in_message<V: View>(
             sender,
             client_id,
         });
-        *client_id = hex::encode(&Blake2b256::digest(format!("{sender} {client_id}"))[..16]);
+        *client_id = erased_client_id(sender, client_id);
         context.put(
             at::ClientId {
                 room,
@@ -372,4 +372,9 @@ fn rewrite<'k, K: RowKey<'k>, V: View>(
 
 fn decode<R: Row>(value: &[u8]) -> Result<R, Fatal> {
     Ok(R::from_bytes(value)?)
+}
+
+/// Returns the hash that replaces the `client_id` of an erased user's message.
+pub fn erased_client_id(sender: UserId, client_id: &str) -> String {
+    hex::encode(&Blake2b256::digest(format!("{sender} {client_id}"))[..16])
 }
