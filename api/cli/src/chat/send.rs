@@ -84,6 +84,8 @@ impl Send {
         }
         let mut lines = BufReader::new(tokio::io::stdin());
         let mut line = Vec::new();
+        // A failure of standard output must not keep the remaining lines from being sent.
+        let mut shown = Ok(());
         for number in 1_u64.. {
             line.clear();
             let read = lines.read_until(b'\n', &mut line).await;
@@ -98,9 +100,10 @@ impl Send {
                 .map_err(|_| Failure::Usage("the line is not UTF-8".into()).with_hint(hint()))?;
             let client_id = self.client_id.as_ref().map(|id| format!("{id}:{number}"));
             let sent = client.post(&self.room, &self.message(text.to_owned(), client_id)).await;
-            show(&sent.map_err(|error| Failure::from(error).with_hint(hint()))?, output)?;
+            let sent = sent.map_err(|error| Failure::from(error).with_hint(hint()))?;
+            shown = shown.and_then(|()| show(&sent, output));
         }
-        Ok(())
+        shown
     }
 
     async fn stream_input(&self, client: &Client, text: &str, output: &Output) -> Result<(), Failure> {

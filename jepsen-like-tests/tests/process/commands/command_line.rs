@@ -7,7 +7,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use quorate_torture::chat::{messages, page_of};
-use quorate_torture::cli::{Output, run};
+use quorate_torture::cli::{Output, finish, run};
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
@@ -223,6 +223,20 @@ async fn tail_follows_across_a_dead_leader_and_shows_each_message_once() {
         assert_eq!(seq_of(&line.expect("tail keeps running")), expected);
     }
     assert!(tail.try_wait().unwrap().is_none(), "tail must run until it is stopped");
+}
+
+/// Standard output is closed, as after `| head -1`.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn all_lines_are_sent_though_nobody_reads_the_output() {
+    let cluster = Cluster::options().nodes(1).start().await.unwrap();
+    cluster.create_room(1, "hall").await.unwrap();
+    let input = cluster.folder().join("lines.txt");
+    std::fs::write(&input, "one\ntwo\nthree\n").unwrap();
+    let (input, (_, output)) = (std::fs::File::open(input).unwrap(), std::io::pipe().unwrap());
+    let send = cluster.cli(&["send", "hall", "-"]).stdin(input).stdout(output).spawn();
+    assert_eq!(finish(send.unwrap(), COMMAND_TIMEOUT).await.unwrap().code, Some(0));
+    let room = cluster.expect(1, Call::get("/v1/rooms/hall"), 200).await.unwrap();
+    assert_eq!(room.json().unwrap()["last_seq"], 3);
 }
 
 fn seq_of(line: &str) -> u64 {
