@@ -223,19 +223,22 @@ def with_dying_nodes(proxy, folder, certificate):
         def times_sent(method, path, **headers):
             """Returns how often one request reaches a node. Uses a new proxy, as the last one marked some nodes as down."""
             taken.clear()
+            is_logged = "access_token" in path
             log = folder / f"{proxy.name}-dying-{next(runs)}" / "log"
             with proxy.run(log.parent, certificate, nodes) as port:
                 body = None if method == "GET" else {"text": "once"}
                 status, _ = web.Client(port, certificate).ask(method, path, body, **headers)
-                web.wait_for(f"{proxy.name} logs {path}", lambda: TOKEN not in path or path.split("?")[0] in log.read_text())
+                web.wait_for(f"{proxy.name} logs {path}", lambda: not is_logged or path.split("?")[0] in log.read_text())
             assert status in (502, 503, 504), f"{method}: {status}"
-            assert TOKEN not in log.read_text(), f"{proxy.name} logged an access token:\n{log.read_text()}"
+            assert TOKEN not in log.read_text(), f"{proxy.name} logged a secret:\n{log.read_text()}"
             keys = [key for own, key in taken if own == path]
             assert len(set(keys)) <= 1, f"{proxy.name} changed the key of a request: {keys}"
             return len(keys)
 
         repetitions(proxy, times_sent)
         matrix_repetitions(proxy, times_sent)
+        assert times_sent("POST", f"/in/{TOKEN}") >= 1
+        assert times_sent("GET", f"/v1/files/{'0' * 32}?link={TOKEN}") >= 1
         is_repeated = times_sent("POST", "/_matrix/client/v3/createRoom") > 1
         assert is_repeated == proxy.repeats_new_room, f"{proxy.name}: createRoom"
         assert not is_repeated or all(key for _, key in taken), f"{proxy.name} repeated createRoom without a key"
