@@ -77,7 +77,8 @@ pub(super) struct EncodedChanges {
     pub(super) events: usize,
     /// The item limit for the next query, estimated from the encoded size of these changes.
     pub(super) items_next: Option<u32>,
-    /// Whether a message was edited or redacted, which may make previously encoded frames stale.
+    /// Whether a message was edited or redacted, or the room has changed, as it does when retention removes messages.
+    /// Each may make previously encoded frames stale.
     rewrites: bool,
 }
 
@@ -113,7 +114,10 @@ fn encode_up_to(room: &str, changes: Vec<RoomChange>, bytes_max: usize) -> Encod
     let mut bytes = 0;
     for change in changes {
         let position = change.position;
-        written.rewrites |= matches!(change.body, RoomChangeBody::Edited(_) | RoomChangeBody::Redacted(_));
+        written.rewrites |= matches!(
+            change.body,
+            RoomChangeBody::Edited(_) | RoomChangeBody::Redacted(_) | RoomChangeBody::Room(_)
+        );
         let is_last = sse::change(&mut frames, room, change);
         ends.push((position, frames.len()));
         written.events += 1;

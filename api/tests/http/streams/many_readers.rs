@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use quorate_state_machine::matrix::{CreateMatrixRoom, SendEvent};
-use quorate_state_machine::{Caller, RoomId};
+use quorate_state_machine::{Caller, RoomId, TrimRoom};
 use serde_json::json;
 
 use crate::harness::{Node, ask};
@@ -199,6 +199,29 @@ async fn a_redacted_or_edited_text_is_not_delivered_later() {
         ("edit", Some(&right)),
     ];
     assert_eq!(received, expected);
+}
+
+#[tokio::test]
+async fn a_message_that_retention_has_removed_is_not_delivered_later() {
+    let node = Node::with_fixtures_and(limits(|limits| limits.slow_consumer_after = Duration::from_secs(3600))).await;
+    let retention = json!({"retention": {"messages": 1}});
+    ask(&node, "root", "PATCH", "/v1/rooms/hall", retention)
+        .await
+        .expect(200);
+    let mut behind = follow(&node, STREAM, "bob").await;
+    let mut ahead = follow(&node, STREAM, "ann").await;
+    // Send more events than can be buffered for the stalled reader.
+    for _ in 1..=10 {
+        node.send_messages("hall", &["hello"]).await;
+        ahead.expect("message").await;
+    }
+    node.replica.apply_as_root([TrimRoom { room: RoomId(1) }.into()]);
+    ahead.expect("room").await;
+    let mut seqs = Vec::new();
+    while seqs.last() != Some(&10) {
+        seqs.push(next_seq(&mut behind).await);
+    }
+    assert!(!seqs.contains(&9), "{seqs:?}");
 }
 
 const MATRIX_ROOM: &str = "matrix:3";
