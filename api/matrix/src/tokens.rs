@@ -1,4 +1,5 @@
-//! The tokens of `/sync` and of pages. They hold all that a node needs, so any node can take them, and they never expire.
+//! The tokens of `/sync` and of pages. They hold all that a node needs, so any node can take them. Only a restore or a
+//! recovery ends them.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -64,7 +64,7 @@ const HTTP2_STREAMS_MAX: u32 = 256;
 const HTTP2_STREAM_WINDOW: u32 = 128 << 10;
 const HTTP2_CONNECTION_WINDOW: u32 = 256 << 10;
 /// The maximum number of bytes of one response that h2 buffers for the peer. The rest counts against the response
-/// budget ([`crate::http::response_budget`]).
+/// budget (`quorate_service::admission::response_budget`).
 const HTTP2_SEND_BYTES_MAX: usize = 64 << 10;
 /// The lowest maximum frame size that HTTP/2 allows. A higher one would only make buffers larger.
 const HTTP2_FRAME_BYTES_MAX: u32 = 16 << 10;

@@ -26,8 +26,8 @@ use crate::raft::types::{AppendRequest, LogId};
 
 pub use crate::released::append_stream_names::*;
 
-/// The maximum number of unanswered appends to one peer. Each has at most 2 MiB, so a peer that stops reading ties up
-/// 64 MiB. With a 1 ms round trip, this is far more than the link can carry.
+/// The maximum number of unanswered appends to one peer. Each has 2 MiB or one larger entry, so a peer that stops
+/// reading ties up about 64 MiB. With a 1 ms round trip, this is far more than the link can carry.
 pub const IN_FLIGHT_APPENDS_MAX: usize = 32;
 
 /// If a peer answers none of the appends in flight for this long, the stream ends and openraft starts a new one. The

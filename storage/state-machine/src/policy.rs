@@ -1,4 +1,5 @@
-//! The policy: what users and guests may do outside the roles of a room. Admins and services are free of it.
+//! The policy: what users and guests may do outside the roles of a room. Its rights and quotas do not
+//! bind admins and services.
 //!
 //! The policy has one set of [`Rights`] for users and one for guests. Authentication gives each caller their set, so
 //! every command and query sees it. `enforce` decides what the rights allow, and `quota` counts what they limit.

@@ -27,7 +27,7 @@ pub enum Matrix {
     /// Serve the Matrix client API beside /v1, on the same rooms
     #[command(after_help = EXAMPLES)]
     Enable {
-        /// Your domain, which ends every Matrix id. It need not be the address of the nodes
+        /// Your domain, which ends the Matrix ids of users and rooms. It need not be the address of the nodes
         server_name: String,
     },
     /// Show whether Matrix clients are served

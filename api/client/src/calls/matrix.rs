@@ -13,7 +13,7 @@ use crate::wire::{present, schema};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct MatrixStatus {
-    /// The part of every Matrix id after the colon. It is absent until the Matrix API is enabled.
+    /// The part of a Matrix user id after the colon. It is absent until the Matrix API is enabled.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub server_name: Option<String>,
     /// Whether Matrix clients are served. It is false while the existing rooms are prepared.

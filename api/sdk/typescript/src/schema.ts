@@ -69,7 +69,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Read every change of the store, in order
+         * Read the store's changes, in order
          * @description For admins and services. Repeat with the returned `position`, immediately if `more` is true.
          */
         get: operations["listChanges"];
@@ -3837,7 +3837,7 @@ export interface components {
             preparing_room?: number;
             /** @description Whether Matrix clients are served. It is false while the existing rooms are prepared. */
             ready: boolean;
-            /** @description The part of every Matrix id after the colon. It is absent until the Matrix API is enabled. */
+            /** @description The part of a Matrix user id after the colon. It is absent until the Matrix API is enabled. */
             server_name?: string;
         };
         /** @description The identity of the caller. */

@@ -10,7 +10,7 @@ const EXAMPLES: &str = "\
 Example:
   quorate node remove 4
 
-The command exits once the removal is committed. Stop the node afterwards. Its id can never be used
+The command exits once the removal is committed. The node then stops itself. Its id can never be used
 again. A removal that would leave the cluster without a quorum (a working majority) is refused.";
 
 #[derive(Debug, clap::Args)]

@@ -305,7 +305,8 @@ impl FactorsRow {
     }
 }
 
-/// Handles a password that was set or removed. An admin who removes it locks the user out, so no passkey signs in alone.
+/// Handles a password that was set or removed. An admin who removes it locks the user out, so the user's present
+/// passkeys no longer sign in alone.
 pub(super) fn after_new_password<V: View>(
     context: &mut Context<'_, V>,
     user: UserId,

@@ -1,8 +1,8 @@
 //! User accounts. Admins and root create them, and users may change or delete their own.
 //!
 //! The name `root` counts as taken. A deleted user's name can be reused by a new user, who gets a new id and inherits
-//! only bans and blocks: memberships are deleted with the old user, and client ids and idempotency keys are looked up by
-//! id. A deleted user's messages keep the sender's name.
+//! only bans, blocks and a suspension: memberships are deleted with the old user, and client ids and idempotency keys
+//! are looked up by id. A deleted user's messages keep the sender's name.
 //! Sessions end when their user is deleted or the password changes.
 //!
 //! A renamed user keeps the old name as an alias. Nobody else can take it until the user is deleted.

@@ -84,7 +84,7 @@ use crate::policy::{Policy, UpdatePolicy};
 pub struct EntryMeta {
     /// The replicated monotonic clock, which governs every ttl. Apply never lets it go back.
     pub elapsed_ms: u64,
-    /// The leader's wall clock, for display only.
+    /// The leader's wall clock, for timestamps and for times that a caller gives.
     pub wall_ms: u64,
 }
 

@@ -31,7 +31,7 @@ const ROWS_AT_ONCE: usize = 20;
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
 pub struct EnableMatrix {
-    /// The part of every id after the colon. It is final, because clients sign it into their keys.
+    /// The part of a user id after the colon. It is final, because clients sign it into their keys.
     pub server_name: String,
 }
 

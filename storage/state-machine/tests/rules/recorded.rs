@@ -1,5 +1,5 @@
 //! Replays a recorded log and compares the state hash at each cluster version with the recorded hash. The log has a few
-//! thousand entries, which cover every command, refusal and limit. All nodes must produce the same bytes from the same
+//! thousand entries, which cover every command, and most limits. All nodes must produce the same bytes from the same
 //! log, even while two builds run side by side. So this test fails if a change to a rule, a limit, a stored text or a
 //! library's character tables alters a stored byte.
 //!

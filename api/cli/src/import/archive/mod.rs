@@ -34,8 +34,8 @@ pub(super) const HELP: &str = "\
 Imports people, channels, direct messages, threads, reactions, pins, mentions, and the files that the
 export contains. Nothing is downloaded. Private channels stay private. Only root and admins can import.
 
-The whole export is read before anything is sent. Its messages wait in a temporary file in TMPDIR.
-Standard error gets a line for each thing that is left out or changed, and standard output the totals.
+All messages are read before anything is sent. They wait in a temporary file in TMPDIR.
+Standard error lists what is left out or changed, and standard output the totals.
 
 You can repeat the command after an interruption, or with a newer export. It sends only what is new,
 and applies later edits.

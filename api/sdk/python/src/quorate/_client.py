@@ -191,14 +191,14 @@ class AsyncQuorate:
         query: Query | None = None,
         headers: Mapping[str, str] | None = None,
     ) -> Any:
-        """Calls any route, with the retries of the other calls. Put names into the path with `quorate.path`.
+        """Calls any route but a stream, with the usual retries. Put names into the path with `quorate.path`.
 
         Returns parsed JSON, bytes for another type of content, or None for an empty answer.
         """
         return await self._api.call(method, path, body, query, headers)
 
     def pages(self, path: str, key: str, *, query: Query | None = None) -> AsyncGenerator[Any, None]:
-        """Yields the items of any list route. `key` is the field of the answer that has them."""
+        """Yields the items of a list route with `next_cursor`. `key` is the field of the answer that has them."""
         return self._api.pages(path, key, query)
 
 
