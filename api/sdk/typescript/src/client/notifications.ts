@@ -1,4 +1,5 @@
 import type { ResponseOf, CallOptions } from "./calls.js";
+import { has } from "../util/has.js";
 import type { Quorate } from "./quorate.js";
 
 export type NotificationRules = ResponseOf<"get", "/v1/me/notifications">;
@@ -70,7 +71,7 @@ export class Notifications {
   async setDevice(device: string, target: { url: string } | WebPush, options: DeviceOptions = {}): Promise<void> {
     // Options that are off are left out, because older nodes refuse these fields.
     const body = {
-      ...("url" in target ? { url: target.url } : { web_push: subscriptionOf(target) }),
+      ...(has(target, "url") ? { url: target.url } : { web_push: subscriptionOf(target) }),
       ...(options.exclusive ? { exclusive: true } : {}),
       ...(options.atLeastOnce ? { at_least_once: true } : {}),
     };

@@ -3,6 +3,7 @@ import type { ResponseOf, AnyInput, CallOptions, Inputs, Method, Path } from "./
 import { hasCode } from "../error.js";
 import { type ExportOptions, exportUser } from "./export.js";
 import { Files } from "./files.js";
+import { has } from "../util/has.js";
 import { Nodes } from "./nodes.js";
 import { Notifications } from "./notifications.js";
 import { pathOf } from "./path.js";
@@ -248,7 +249,7 @@ export class Quorate extends Store {
       const { public_key } = (await post(begin, { user, password })) as ResponseOf<"post", typeof begin>;
       return post("/v1/sessions/passkey/finish", { credential: await getCredential(public_key), device });
     };
-    const answer = "passkey" in credentials ? withPasskey(credentials) : post("/v1/sessions", credentials);
+    const answer = has(credentials, "passkey") ? withPasskey(credentials) : post("/v1/sessions", credentials);
     const session = (await answer) as Session;
     if (this.#isSignedOut) {
       // `signOut()` was called during the sign-in, so end this session too.
@@ -296,7 +297,7 @@ export class Quorate extends Store {
       if (query?.level === "local" && this.#lastWritePosition !== "") {
         headers["x-quorate-min-position"] = this.#lastWritePosition;
       }
-    } else if (!isOnce && !input.withoutKey && !WITHOUT_KEY.includes(template) && !hasClientId(body)) {
+    } else if (!isOnce && !input.withoutKey && !WITHOUT_KEY.includes(template) && !has(body, "client_id")) {
       headers["idempotency-key"] = randomId();
     }
     for (const [name, value] of Object.entries(input.headers ?? {})) {
@@ -418,10 +419,6 @@ function withToken(request: Request, token: string | undefined): Request {
   return token === undefined
     ? request
     : { ...request, headers: { ...request.headers, authorization: `Bearer ${token}` } };
-}
-
-function hasClientId(body: unknown): boolean {
-  return typeof body === "object" && body !== null && "client_id" in body;
 }
 
 function parseSession(text: string | null): Session | undefined {

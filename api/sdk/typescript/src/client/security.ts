@@ -1,4 +1,5 @@
 import type { CallOptions, ResponseOf } from "./calls.js";
+import { has } from "../util/has.js";
 import type { Quorate } from "./quorate.js";
 import { createCredential, getCredential } from "./webauthn.js";
 
@@ -40,7 +41,10 @@ export class Security {
       const { public_key } = await this.#quorate.post("/v1/me/confirmation/begin", options);
       return { credential: await getCredential(public_key) };
     };
-    await this.#quorate.post("/v1/me/confirmation", { ...options, body: "passkey" in shown ? await answer() : shown });
+    await this.#quorate.post("/v1/me/confirmation", {
+      ...options,
+      body: has(shown, "passkey") ? await answer() : shown,
+    });
   }
 
   /** Ends the user's other sessions and their keys. */
