@@ -318,6 +318,35 @@ test("the provider closes the chats that it has connected, and connects again in
   await page.getByText("You: Hello").waitFor();
 });
 
+for (const [user, what, send] of [
+  ["oda", "a reply that the app has sent", (room) => void room.thread(1).send("Unsent")],
+  [
+    "pia",
+    "a message while older ones are shown",
+    async (room) => {
+      void room.send("Unsent");
+      await room.load();
+      await room.load({ around: 1 });
+    },
+  ],
+]) {
+  test(`the browser asks before the user leaves with ${what}`, async (t) => {
+    const chat = await app.newUser(t, user);
+    await chat.create({ room: user, kind: "group" });
+    const body = { messages: Array.from({ length: 200 }, () => ({ text: "Old" })) };
+    await chat.quorate.post("/v1/rooms/{room}/messages/batch", { path: { room: user }, body });
+    const page = await app.open(t, "scripted", user);
+    await page.getByText("You: Old").waitFor();
+    const asks = () =>
+      page.evaluate(() => !window.dispatchEvent(new window.Event("beforeunload", { cancelable: true })));
+    const release = await hold(page, /\/messages$/);
+    await (await page.evaluateHandle(() => window.chat.rooms[0])).evaluate(send);
+    assert.equal(await asks(), true);
+    release();
+    await until(async () => !(await asks()), "the message is sent");
+  });
+}
+
 test("the bubble says when it cannot sign in, and tries again", async (t) => {
   const page = await app.open(t, "bubble", "fay");
   await page.route("**/jwt", (route) => route.abort(), { times: 1 });

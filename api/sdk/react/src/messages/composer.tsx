@@ -14,7 +14,6 @@ import { loadDraft, saveDraft } from "./drafts.js";
 import { mentionsIn, partialMentionAt } from "./parse-text.js";
 import { Quote } from "./quote.js";
 import { TooLong, excessOf } from "./text-limit.js";
-import { trackReply } from "./unsent.js";
 
 const SUGGESTED_MAX = 6;
 /** The name that mentions everybody in the room. */
@@ -103,9 +102,6 @@ function Form({ room, thread, autoFocus = false, draftId }: ComposerProps & { dr
     if (files && (message !== "" || files.length > 0)) {
       const mentioned = mentionsIn(message, names);
       const mentions = mentioned.includes(EVERYBODY) && mayMentionAll ? EVERYBODY : [...mentioned];
-      if (thread !== undefined) {
-        trackReply(room, thread);
-      }
       const draft: Draft = {
         text: message,
         files,

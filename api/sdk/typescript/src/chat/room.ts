@@ -2,7 +2,7 @@ import type { FeedEvent } from "../events.js";
 import { History } from "./history.js";
 import type { Limited } from "../util/limit.js";
 import { Members } from "./members.js";
-import type { Draft, RoomMessage, CurrentUser } from "./message.js";
+import type { Draft, PendingMessage, RoomMessage, CurrentUser } from "./message.js";
 import { Outbox } from "./outbox.js";
 import { Pins } from "./pins.js";
 import type { Quorate } from "../client/quorate.js";
@@ -152,6 +152,11 @@ export class Room extends RoomRequests {
       ({ thread }) => thread === undefined,
     );
     return this.#messages;
+  }
+
+  /** The pending and failed messages, including replies in threads, whichever messages are loaded. */
+  get unsent(): readonly PendingMessage[] {
+    return this.#outbox.excluding([]).filter((message) => message.state !== "sent");
   }
 
   /** Whether `loadOlder()` can load more messages. */
