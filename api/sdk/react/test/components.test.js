@@ -355,6 +355,14 @@ test("the bubble says when it cannot sign in, and tries again", async (t) => {
   await page.getByText("You are in no room yet.").waitFor();
 });
 
+test("the list of blocked people connects the chat by itself", async (t) => {
+  const [chat] = [await app.newUser(t, "quin"), await app.newUser(t, "rex")];
+  await chat.quorate.put("/v1/me/blocked/{user}", { path: { user: "rex" } });
+  const page = await app.open(t, "blocked", "quin");
+  await page.getByRole("button", { name: "Unblock rex" }).click();
+  await page.getByRole("listitem").waitFor({ state: "detached" });
+});
+
 test(`the list follows ${ROOMS} rooms over one connection, and opens one`, async (t) => {
   const [shop] = [await app.newUser(t, "shop"), await app.newUser(t, "gus")];
   const rooms = await Promise.all(

@@ -1,5 +1,7 @@
 import { type ReactNode, useEffect } from "react";
+import { useChat } from "../context/hooks.js";
 import { useUi } from "../context/ui.js";
+import { Unavailable } from "../rooms/unavailable.js";
 import { UserAvatar, UserName } from "../ui/avatar.js";
 import { LoadStatus, type Loaded, useLoaded } from "../ui/loaded.js";
 import { MenuItem } from "../ui/menu.js";
@@ -37,11 +39,16 @@ export function BlockItem({ user }: { user: string }): ReactNode {
 
 /** The people whom the user has blocked, each with a button to unblock them. */
 export function BlockedList(): ReactNode {
+  const { me } = useChat();
+  return <div className="quorate">{me ? <BlockedPeople key={me.id} /> : <Unavailable />}</div>;
+}
+
+function BlockedPeople(): ReactNode {
   const { t, fullNameOf } = useUi();
   const blocked = useBlocked();
   const [shown, showMore] = useShowMore(blocked.value ?? []);
   return (
-    <div className="quorate">
+    <>
       <ul className="qr-people">
         {shown.map((user) => (
           <li key={user}>
@@ -61,6 +68,6 @@ export function BlockedList(): ReactNode {
       </ul>
       {showMore}
       <LoadStatus of={blocked}>{blocked.value?.length === 0 && t.nobodyBlocked}</LoadStatus>
-    </div>
+    </>
   );
 }
