@@ -202,6 +202,21 @@ test("a streaming message grows, is stopped by its reader, and is announced once
   await page.getByText("This message was interrupted.").waitFor();
 });
 
+test("a streaming reply is announced at its end, also after a later message", async (t) => {
+  const { page, room } = await openBubble(t, "sam");
+  const log = page.getByRole("log");
+  await room.send("Which tea?");
+  async function* tokens() {
+    yield "Green";
+    await button(page, "1 reply").waitFor();
+    await room.send("One moment");
+    await log.getByText("One moment").waitFor();
+    yield " tea";
+  }
+  await room.thread(1).stream(tokens());
+  await log.getByText("agent-sam: Green tea").waitFor();
+});
+
 test("texts of models and strangers are shown as meant, and only as far as they are in view", async (t) => {
   const { page, room, agent } = await openBubble(t, "kim");
   const last = page.locator(".qr-text").last();

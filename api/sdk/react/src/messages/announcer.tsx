@@ -44,6 +44,10 @@ export function Announcer({ open, withMentions = false }: Properties): ReactNode
       const ended = [...stored, room?.summary.last_message].find((message) => message?.seq === seq);
       if (ended) {
         announce(ended);
+      } else if (room && name === open) {
+        // A reply in a thread is not among the room's messages, and the event does not name its sender.
+        const path = { room: name, seq };
+        chat.quorate.get("/v1/rooms/{room}/messages/{seq}", { path }).then(announce, () => undefined);
       }
     });
     return () => {
