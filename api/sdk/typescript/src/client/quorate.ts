@@ -85,8 +85,8 @@ const NEVER_REPEATED: readonly string[] = [
 ];
 
 /**
- * A typed client for every route of docs/API.md, with failover between nodes. Subscribers are notified when the session
- * starts, is renewed, or ends.
+ * A typed client for the routes of docs/API.md, except the event streams and `/v1/ws`, with failover between nodes.
+ * Subscribers are notified when the session starts, is renewed, or ends.
  */
 export class Quorate extends Store {
   readonly admin: Admin = new Admin(this);

@@ -15,7 +15,8 @@ export interface SearchOptions {
 }
 
 /**
- * A page of results. If `complete` is false, the node is still indexing or ran out of time, and results may be missing.
+ * A page of results. If `complete` is false, results may be missing: the node is still indexing, ran out of time, or
+ * filtered out all hits that its index suggested while the index may have more.
  */
 export type SearchPage = ResponseOf<"get", "/v1/search">;
 export type SearchResult = SearchPage["results"][number];
