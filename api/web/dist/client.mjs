@@ -39,7 +39,7 @@ var init_error = __esm({
       outcome;
       /**
        * Tells apart errors with the same code: `quota`, `slow_mode`, `suspended`, `read_only`, `check`, `second_factor`,
-       * `confirmation` or `guesses`.
+       * `confirmation`, `guesses`, `call_ended`, `call_full` or `not_in_call`.
        */
       cause;
       /** For `quota`, `slow_mode` and `guesses`, how long to wait before the request can succeed. */
@@ -1815,6 +1815,11 @@ function fileIds(files) {
   return files.map((file) => typeof file === "string" ? file : file.id);
 }
 
+// ../sdk/typescript/src/util/has.ts
+function has(value, key) {
+  return (value?.[key] ?? null) !== null;
+}
+
 // ../sdk/typescript/src/client/notifications.ts
 var Notifications = class {
   #quorate;
@@ -1841,7 +1846,7 @@ var Notifications = class {
    */
   async setDevice(device, target, options = {}) {
     const body = {
-      ..."url" in target ? { url: target.url } : { web_push: subscriptionOf(target) },
+      ...has(target, "url") ? { url: target.url } : { web_push: subscriptionOf(target) },
       ...options.exclusive ? { exclusive: true } : {},
       ...options.atLeastOnce ? { at_least_once: true } : {}
     };
@@ -1954,7 +1959,10 @@ var Security = class {
       const { public_key } = await this.#quorate.post("/v1/me/confirmation/begin", options);
       return { credential: await getCredential(public_key) };
     };
-    await this.#quorate.post("/v1/me/confirmation", { ...options, body: "passkey" in shown ? await answer() : shown });
+    await this.#quorate.post("/v1/me/confirmation", {
+      ...options,
+      body: has(shown, "passkey") ? await answer() : shown
+    });
   }
   /** Ends the user's other sessions and their keys. */
   async changePassword(old, password, options = {}) {
@@ -2535,7 +2543,7 @@ var Quorate = class extends Store {
   }
   /**
    * Sends a message that grows by each token, and resolves with it when it has ended. A reader's stop, the `signal`, a
-   * redaction and the limit of 64 KiB end it early. If `tokens` throws, the message is finished with the text so far,
+   * redaction and the limit of 64 KiB end it early. If `tokens` throws, the message stays unfinished,
    * and the error is rethrown. If a message with this `client_id` is finished already, no token is read.
    */
   stream(room, tokens, options = {}) {
@@ -2567,7 +2575,7 @@ var Quorate = class extends Store {
       const { public_key } = await post(begin, { user, password });
       return post("/v1/sessions/passkey/finish", { credential: await getCredential(public_key), device });
     };
-    const answer = "passkey" in credentials ? withPasskey(credentials) : post("/v1/sessions", credentials);
+    const answer = has(credentials, "passkey") ? withPasskey(credentials) : post("/v1/sessions", credentials);
     const session = await answer;
     if (this.#isSignedOut) {
       this.#session = session;
@@ -2604,7 +2612,7 @@ var Quorate = class extends Store {
       if (query?.level === "local" && this.#lastWritePosition !== "") {
         headers["x-quorate-min-position"] = this.#lastWritePosition;
       }
-    } else if (!isOnce && !input.withoutKey && !WITHOUT_KEY.includes(template) && !hasClientId(body)) {
+    } else if (!isOnce && !input.withoutKey && !WITHOUT_KEY.includes(template) && !has(body, "client_id")) {
       headers["idempotency-key"] = randomId();
     }
     for (const [name, value] of Object.entries(input.headers ?? {})) {
@@ -2714,9 +2722,6 @@ var Quorate = class extends Store {
 };
 function withToken(request, token) {
   return token === void 0 ? request : { ...request, headers: { ...request.headers, authorization: `Bearer ${token}` } };
-}
-function hasClientId(body) {
-  return typeof body === "object" && body !== null && "client_id" in body;
 }
 function parseSession(text) {
   try {
@@ -4119,8 +4124,8 @@ var ThreadList = class extends Store {
   }
   /** @internal */
   apply({ event, data }) {
-    const has = (seq) => this.#threads?.some(({ message }) => message.seq === seq) ?? false;
-    if (event === "read" || event === "message" && data.thread !== void 0 && (!this.#hasUnread || has(data.thread)) || (event === "edit" || event === "redact") && has(data.seq)) {
+    const has2 = (seq) => this.#threads?.some(({ message }) => message.seq === seq) ?? false;
+    if (event === "read" || event === "message" && data.thread !== void 0 && (!this.#hasUnread || has2(data.thread)) || (event === "edit" || event === "redact") && has2(data.seq)) {
       this.refresh();
     }
   }
@@ -4317,6 +4322,10 @@ var Room = class extends RoomRequests {
       ({ thread }) => thread === void 0
     );
     return this.#messages;
+  }
+  /** The pending and failed messages, including replies in threads, whichever messages are loaded. */
+  get unsent() {
+    return this.#outbox.excluding([]).filter((message) => message.state !== "sent");
   }
   /** Whether `loadOlder()` can load more messages. */
   get hasOlder() {
