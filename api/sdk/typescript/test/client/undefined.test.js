@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Quorate } from "../dist/index.js";
+import { Quorate } from "../../dist/index.js";
 
 /** Returns the first request that the call makes. */
 async function requestOf(t, call) {
