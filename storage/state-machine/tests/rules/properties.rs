@@ -14,7 +14,7 @@ use quorate_state_machine::{
     Caller, Code, Command, DeleteUser, EditMessage, EntryMeta, Envelope, Epoch, Event, EventBody, FeedEvent,
     FeedEventBody, GetChanges, GetPosition, GetRoom, GetSummaries, ListMembers, ListMemberships, ListPage,
     ListRevisions, ListRooms, ListUsers, Memberships, MemoryView, Mentions, Message, Outcome, PackedEntry, Page,
-    Position, PrivateEvent, RaiseVersion, Rejection, Revision, Room, RoomChange, RoomChangeBody, RoomChanges,
+    Position, PrivateEvent, RaiseVersion, Rejection, Revision, Role, Room, RoomChange, RoomChangeBody, RoomChanges,
     RoomCursor, RoomId, SendMessages, Seq, SpaceId, Summary, Tick, TrimJournal, Unread, UpdateUser, UserId,
 };
 
@@ -422,10 +422,15 @@ proptest! {
                 prop_assert!(before == world.memory || command.idempotency.is_some() || invisible);
             } else {
                 // A deleted user's rooms get their new owners in a revision of their own.
-                let revisions_max = if matches!(command.command, Command::DeleteUser(_)) { 2 } else { 1 };
-                prop_assert!((1..=revisions_max).contains(&(outcome.revision.0 - revision.0)));
+                let is_deletion = matches!(command.command, Command::DeleteUser(_));
+                let is_new_owner = |body: &EventBody| is_deletion && matches!(body, EventBody::Member { role: Some(Role::Owner), .. });
+                let revisions = 1 + u64::from(outcome.events.iter().any(|event| is_new_owner(&event.body)));
+                prop_assert_eq!(outcome.revision, Revision(revision.0 + revisions));
                 prop_assert!(outcome.response.is_ok() && !outcome.replayed);
-                prop_assert!(outcome.events.iter().all(|event| revision < event.rev && event.rev <= outcome.revision));
+                for event in &outcome.events {
+                    let expected = if is_new_owner(&event.body) { Revision(revision.0 + 1) } else { outcome.revision };
+                    prop_assert_eq!(event.rev, expected);
+                }
             }
             revision = outcome.revision;
         }
