@@ -1,7 +1,8 @@
 //! `quorate recover`: creates a new cluster from one node's data, after a majority of the nodes is permanently lost.
 
-use std::path::PathBuf;
+use std::path::{Component, Path, PathBuf};
 
+use anyhow::{Context, bail};
 use jiff::Timestamp;
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
@@ -33,8 +34,8 @@ pub(crate) struct Recover {
     /// Data directories of the surviving nodes
     #[arg(required = true, value_name = "DIR")]
     dirs: Vec<PathBuf>,
-    /// Write the data of the most up-to-date surviving node into this directory. Without this option, the command only
-    /// prints a report and changes nothing
+    /// Write the data of the most up-to-date surviving node into this directory, which must be outside every DIR.
+    /// Without this option, the command only prints a report and changes nothing
     #[arg(long, value_name = "NEW-DIR")]
     into: Option<PathBuf>,
     /// Confirm that writes stored only on the lost nodes will be lost for good
@@ -68,6 +69,9 @@ struct DirectoryReport {
     led: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     damage: Option<String>,
+    /// Whether the directory is the result of a restore or recovery, and only needs to be started.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    already_recovered: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -83,6 +87,7 @@ struct RecoveryResult {
 
 impl Recover {
     pub(crate) async fn run(self, output: &Output) -> Result<(), Failure> {
+        check_distinct(&self.dirs).map_err(Failure::Local)?;
         let mut survivors = Vec::new();
         for dir in &self.dirs {
             survivors.push(Survivor::hold(dir).map_err(Failure::Local)?);
@@ -117,6 +122,10 @@ impl Recover {
                 return Err(Failure::Usage(
                     "nothing was changed. To accept the possible data loss, add --accept-data-loss".into(),
                 ));
+            }
+            check_outside(into, &self.dirs).map_err(Failure::Local)?;
+            if best.is_seed() {
+                return Err(Failure::conflict(already_recovered(&report.best)));
             }
             if startable >= best.quorum() && best.voters.len() > 1 {
                 return Err(Failure::conflict(format!(
@@ -154,6 +163,56 @@ impl Recover {
     }
 }
 
+/// Refuses a directory that is given twice. Locking it again would look like a conflict with another process.
+fn check_distinct(dirs: &[PathBuf]) -> anyhow::Result<()> {
+    let mut seen = Vec::new();
+    for dir in dirs {
+        let resolved = resolve(dir)?;
+        if seen.contains(&resolved) {
+            bail!("the directory {} is given twice", dir.display());
+        }
+        seen.push(resolved);
+    }
+    Ok(())
+}
+
+/// Refuses to write into an old directory, because those must stay unchanged, and are moved away afterwards.
+fn check_outside(into: &Path, dirs: &[PathBuf]) -> anyhow::Result<()> {
+    let resolved = resolve(into)?;
+    for dir in dirs {
+        if resolved.starts_with(resolve(dir)?) {
+            bail!(
+                "--into {} is the old directory {}, or is inside it: choose a new directory outside it",
+                into.display(),
+                dir.display()
+            );
+        }
+    }
+    Ok(())
+}
+
+/// Returns the absolute path without symbolic links and `..`. The path need not exist.
+fn resolve(path: &Path) -> anyhow::Result<PathBuf> {
+    let absolute = std::path::absolute(path).with_context(|| format!("failed to resolve {}", path.display()))?;
+    let mut resolved = PathBuf::new();
+    for component in absolute.components() {
+        if component == Component::ParentDir {
+            resolved.pop();
+        } else {
+            resolved.push(component);
+            resolved = resolved.canonicalize().unwrap_or(resolved);
+        }
+    }
+    Ok(resolved)
+}
+
+fn already_recovered(dir: &str) -> String {
+    format!(
+        "{dir} is already recovered or restored, and only needs starting: start a node on it with --initial-cluster, \
+         and the other nodes with empty data directories"
+    )
+}
+
 fn is_refused(survivor: &Survivor) -> bool {
     !matches!(NodeDir::refusal_in(&survivor.dir), Ok(None))
 }
@@ -182,13 +241,17 @@ fn directory_report(survivor: &Survivor) -> DirectoryReport {
         known_committed: format_log_id(survivor.committed),
         last_written_at: survivor.written_ms.and_then(time),
         led: survivor.led(),
-        damage: survivor.log_lost.clone(),
+        damage: survivor.log_lost.clone().filter(|_| !survivor.is_seed()),
+        already_recovered: survivor.is_seed(),
     }
 }
 
 /// Returns the warnings about data that recovering from `best` may lose. `left` is the number of voters that can start.
 fn data_loss_warnings(best: &Survivor, left: usize) -> Vec<String> {
     let mut unknown = Vec::new();
+    if best.is_seed() {
+        return unknown;
+    }
     let (voters, quorum) = (best.voters.len(), best.quorum());
     if voters > 1 && left >= quorum {
         unknown.push(format!(
@@ -234,6 +297,10 @@ fn data_loss_warnings(best: &Survivor, left: usize) -> Vec<String> {
 fn text(report: &Report) -> String {
     let mut lines = Vec::new();
     for found in &report.directories {
+        if found.already_recovered {
+            lines.push(already_recovered(&found.directory));
+            continue;
+        }
         let written = found.last_written_at.as_deref().unwrap_or("unknown");
         lines.push(format!(
             "{}: node {} of {:?}, log ends at {}, last write {written}",

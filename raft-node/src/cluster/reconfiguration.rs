@@ -24,7 +24,7 @@ use quorate_storage::state::StateStore;
 use tokio::time::{Instant, timeout};
 
 pub(crate) use self::decisions::MemberSet;
-use self::decisions::{being_added, check_quorum_with, is_joint};
+use self::decisions::{check_quorum_with, is_joint};
 pub use self::driver::drive_membership_changes;
 pub use self::progress::Changes;
 use self::progress::{Pending, RemovalGuard, change, removal};
@@ -32,6 +32,9 @@ use crate::config::InitialMember;
 use crate::node::NodeCore;
 use crate::peers::admin::{AdminRefusal, AdminReply, Change, ChangeStep};
 use crate::raft::types::{Member, TypeConfig};
+
+/// The detail of a change whose node was removed before it became a member.
+pub const CANCELLED: &str = "the change was cancelled";
 
 /// How often the leader checks whether it can take the next step of a change.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -160,7 +163,7 @@ impl<S: StateStore> NodeCore<S> {
             return if pending.node == node && (replaces.is_none() || pending.replaces == replaces) {
                 Ok(pending.change(ChangeStep::Contacting, pending.detail.clone()))
             } else {
-                Err(being_added(pending.node.id))
+                Err(pending.refusal())
             };
         }
         self.check_never_removed(id)?;
@@ -296,7 +299,7 @@ impl<S: StateStore> NodeCore<S> {
         if let Some(pending) = pending {
             self.book.set_candidate(None);
             self.changes
-                .record_finished(pending.change(ChangeStep::Failed, "the change was cancelled".to_owned()));
+                .record_finished(pending.change(ChangeStep::Failed, CANCELLED.to_owned()));
             return Ok(AdminReply::Done);
         }
         let current = self.stable_membership()?;

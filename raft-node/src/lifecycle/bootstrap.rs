@@ -147,13 +147,16 @@ pub(crate) async fn handshake_with<S: StateStore>(
     }
 }
 
-/// Returns the error message for a node whose data directory was emptied or swapped.
+/// Returns the error message for a node whose data directory was emptied or swapped. A node cannot tell that
+/// from a restore in which the peer `told_by` has kept its old directory, so the message names both causes.
 pub fn wiped_message(id: u64, own: u128, told_by: u64, known: u128) -> String {
     format!(
         "the data directory of node {id} is not the one that the cluster knows: it has store {own:032x}, but node \
-         {told_by} knows node {id} with store {known:032x}. The directory was emptied or swapped. A node whose disk is \
-         gone must not come back under its old id: it has forgotten votes and entries that it acknowledged. Put the old \
-         directory back, or replace the node: quorate node replace, with a new id and an empty directory"
+         {told_by} knows node {id} with store {known:032x}. If you are restoring a backup or recovering the cluster, \
+         node {told_by} still has its old directory: stop node {told_by}, move that directory away, and start both \
+         nodes again. Otherwise the directory of node {id} was emptied or swapped. A node whose disk is gone must not \
+         come back under its old id: it has forgotten votes and entries that it acknowledged. Put the old directory \
+         back, or replace the node: quorate node replace, with a new id and an empty directory"
     )
 }
 

@@ -129,6 +129,13 @@ impl Survivor {
         self.vote.is_some_and(|vote| vote.committed && vote.leader == self.node)
     }
 
+    /// Returns whether the directory is the result of a restore or recovery, and its new cluster has not begun. Only
+    /// such a state has a revision although it has applied no entry. It needs no log.
+    pub fn is_seed(&self) -> bool {
+        let is_half_filled = self.dir.join("incoming").exists();
+        self.cluster_id.is_none() && self.applied.is_none() && self.revision.0 > 0 && !is_half_filled
+    }
+
     /// Returns how many nodes of the old cluster had to confirm a write.
     pub fn quorum(&self) -> usize {
         self.voters.len() / 2 + 1

@@ -6,7 +6,8 @@ use quorate_torture::wait::eventually;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::WAIT_LIMIT;
+use crate::storage::backup::quorate;
+use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 async fn add(cluster: &Cluster, via: u64, body: &Value, status: u16) -> Response {
     let call = Call::post("/v1/cluster/nodes", body);
@@ -95,6 +96,32 @@ async fn ids_and_addresses_are_taken_once_and_changes_come_one_at_a_time() {
     assert!(old.process().log_tail(4 << 10).contains("never used again"));
     cluster.wait_writable(1, "hall").await.unwrap();
     cluster.verify().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_change_with_a_wrong_address_is_named_and_can_be_cancelled() {
+    let cluster = Cluster::options().start().await.unwrap();
+    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+    let right = cluster.registration(&NewNode::new(4), None);
+    let mut wrong = right.clone();
+    wrong["peer_addr"] = cluster.registration(&NewNode::new(5), None)["peer_addr"].clone();
+    add(&cluster, 1, &wrong, 202).await;
+    let refused = add(&cluster, 1, &right, 409).await.json().unwrap();
+    let said = refused["detail"].as_str().unwrap();
+    let address = wrong["peer_addr"].as_str().unwrap();
+    for part in [address, "first stop node 4", "`quorate node remove 4`"] {
+        assert!(said.contains(part), "{said}");
+    }
+
+    let said = quorate(&cluster, &["node", "remove", "4"], 0).await.stdout;
+    assert!(said.contains("adding node 4 was cancelled"), "{said}");
+    add(&cluster, 1, &right, 202).await;
+    cluster.start_new(&NewNode::new(4)).await.unwrap();
+    cluster.wait_voter(4).await.unwrap();
+    // The earlier cancellation does not change what a real removal prints.
+    let said = quorate(&cluster, &["node", "remove", "4"], 0).await.stdout;
+    assert_eq!(said, "node 4 was removed\n");
+    cluster.forget(4);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -3,6 +3,7 @@
 
 mod balancer;
 mod clocks;
+mod mistakes;
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;

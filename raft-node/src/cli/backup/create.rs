@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::cipher::{Cipher, Encryption, Key};
 use super::copy::{Copied, CopyError, PendingBackup, Piece, Source, copy};
 use super::destination::Destination;
-use super::folder::{MANIFEST, UNFINISHED, UNFINISHED_SHARED, backup_names, name_after, piece_name};
+use super::folder::{MANIFEST, UNFINISHED, UNFINISHED_SHARED, backup_names, is_last_encrypted, name_after, piece_name};
 use super::manifest::{Manifest, Shared};
 use super::retention::remove_old;
 use super::shared::SharedFiles;
@@ -198,8 +198,15 @@ impl BackupCreator {
         let mut held = self.client.begin_backup(self.level).await?;
         let time = clocks::taken_at(&self.client, cluster, &held, &self.destination, output).await;
         held.taken_at = format!("{time:.3}");
+        let names = backup_names(&self.destination).await?;
+        if self.key.is_none() && is_last_encrypted(&self.destination, &names).await? {
+            output.warn(
+                "not_encrypted",
+                "the previous backup in this place is encrypted, but the new one is not: --key-file is missing",
+            );
+        }
         let work = PendingBackup {
-            name: name_after(backup_names(&self.destination).await?.pop().as_deref(), time),
+            name: name_after(names.last().map(String::as_str), time),
             held,
             cipher: self.key.as_ref().map(Cipher::begin),
             is_resumed: false,

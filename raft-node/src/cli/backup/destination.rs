@@ -32,6 +32,14 @@ impl Destination {
         }
     }
 
+    /// Returns a message that says so if the destination is a directory that does not exist.
+    pub(super) fn absence(&self) -> Option<String> {
+        match self {
+            Destination::Directory(directory) => directory.absence(),
+            Destination::Bucket(_) => None,
+        }
+    }
+
     /// Writes a file atomically.
     pub(super) async fn put(&self, path: &str, bytes: Bytes) -> Result<(), Failure> {
         match self {

@@ -22,6 +22,12 @@ impl Directory {
         Self { root: root.into() }
     }
 
+    /// Returns a message that says so if the directory does not exist.
+    pub(super) fn absence(&self) -> Option<String> {
+        matches!(self.root.try_exists(), Ok(false))
+            .then(|| format!("the directory {} does not exist", self.root.display()))
+    }
+
     pub(super) fn put(&self, path: &str, bytes: &[u8]) -> Result<(), Failure> {
         let path = self.root.join(path);
         let folder = path.parent().unwrap_or(&self.root);

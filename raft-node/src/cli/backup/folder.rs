@@ -93,6 +93,16 @@ pub(super) async fn newest_taken_at(destination: &Destination) -> Result<Option<
     Ok(None)
 }
 
+/// Returns whether the last complete backup among `names` is encrypted.
+pub(super) async fn is_last_encrypted(destination: &Destination, names: &[String]) -> Result<bool, Failure> {
+    for name in names.iter().rev() {
+        if let State::Complete(manifest) = state_of(destination, name).await? {
+            return Ok(manifest.encryption.is_some());
+        }
+    }
+    Ok(false)
+}
+
 /// The state of a backup, judged by its manifest.
 pub(super) enum State {
     Complete(Box<Manifest>),
@@ -131,6 +141,9 @@ impl<'a> Folder<'a> {
         key: Option<&Key>,
         name: Option<&str>,
     ) -> Result<Self, Failure> {
+        if let Some(why) = destination.absence() {
+            return Err(Failure::not_found(why));
+        }
         let names = match name {
             Some(name) => vec![name.trim_end_matches('/').to_owned()],
             None => in_order(destination).await?,

@@ -36,6 +36,10 @@ struct Entry {
 impl List {
     pub(crate) async fn run(self, output: &Output) -> Result<(), Failure> {
         let destination = Destination::parse(&self.place, output)?;
+        // This is no error, because the directory does not exist before the first backup.
+        if let Some(why) = destination.absence() {
+            output.warn("no_directory", &why);
+        }
         let (mut backups, mut failures) = (Vec::new(), Vec::new());
         for name in in_order(&destination).await? {
             let (state, manifest) = match state_of(&destination, &name).await? {

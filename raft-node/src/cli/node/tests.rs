@@ -213,7 +213,6 @@ async fn each_command_sends_the_expected_request() {
             accepted("done"),
             r#"POST /v1/cluster/nodes {"id":4,"client_url":"http://h:1","peer_addr":"h:2","replaces":1}"#,
         ),
-        ("node remove 4", Some((204, Value::Null)), "DELETE /v1/cluster/nodes/4 "),
         (
             "node transfer",
             Some((200, json!({"leader": 3}))),
@@ -225,6 +224,13 @@ async fn each_command_sends_the_expected_request() {
         leader.run(line).await.expect(line);
         assert_eq!(leader.asked(), [asked], "{line}");
     }
+}
+
+#[tokio::test]
+async fn a_removal_succeeds_even_if_the_status_cannot_be_read_afterwards() {
+    let leader = Leader::start(vec![Some((204, Value::Null))], vec![json!("not a list of changes")]).await;
+    leader.run("node remove 4").await.expect("the node is removed");
+    assert_eq!(leader.asked()[..2], ["DELETE /v1/cluster/nodes/4 ", "GET /v1/cluster "]);
 }
 
 #[tokio::test]

@@ -72,7 +72,7 @@ impl MemberSet {
     }
 }
 
-pub(super) fn being_added(id: u64) -> AdminRefusal {
+fn being_added(id: u64) -> AdminRefusal {
     AdminRefusal::Conflict(format!(
         "node {id} is being added: one change at a time, so try again when it has joined"
     ))

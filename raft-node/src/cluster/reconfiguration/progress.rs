@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use super::decisions::MemberSet;
 use crate::config::InitialMember;
-use crate::peers::admin::{Change, ChangeKind, ChangeStep};
+use crate::peers::admin::{AdminRefusal, Change, ChangeKind, ChangeStep};
 
 /// The number of finished changes that are kept for status reports.
 const FINISHED_MAX: usize = 16;
@@ -42,6 +42,20 @@ pub(super) struct Pending {
 impl Pending {
     pub(super) fn change(&self, step: ChangeStep, detail: String) -> Change {
         change(self.node.id, self.replaces, step, detail)
+    }
+
+    /// Returns the refusal of another change. It names the addresses, because a node at a wrong address never joins.
+    pub(super) fn refusal(&self) -> AdminRefusal {
+        let InitialMember {
+            id,
+            peer_addr,
+            client_url,
+        } = &self.node;
+        AdminRefusal::Conflict(format!(
+            "node {id} is being added with the peer address {peer_addr} and the client URL {client_url}: one change at \
+             a time, so try again when it has joined. If that change is wrong, first stop node {id}, then cancel the \
+             change with `quorate node remove {id}`, then repeat your command"
+        ))
     }
 }
 

@@ -8,7 +8,6 @@ use std::time::Duration;
 use openraft::ChangeMembers;
 use quorate_storage::state::StateStore;
 
-use super::decisions::being_added;
 use super::progress::change;
 use crate::config::InitialMember;
 use crate::node::NodeCore;
@@ -61,7 +60,7 @@ impl<S: StateStore> NodeCore<S> {
             Some(pending) if pending.node.id == id && !pending.is_replica => return Err(is_no_replica(id)),
             Some(pending) if pending.node == node => {}
             Some(pending) if !pending.is_replica || pending.since.elapsed() < GIVES_WAY_AFTER => {
-                return Err(being_added(pending.node.id));
+                return Err(pending.refusal());
             }
             _ => {}
         }
@@ -118,7 +117,7 @@ impl<S: StateStore> NodeCore<S> {
         }
         let pending = self.changes.progress().pending.clone();
         if let Some(pending) = pending.filter(|pending| !pending.is_replica) {
-            return Err(being_added(pending.node.id));
+            return Err(pending.refusal());
         }
         current.check_no_learner()?;
         current.check_room_for_voter(replaces)?;

@@ -185,6 +185,14 @@ fn check_member(examination: &Examination, member: &ClusterNode, found: &mut Fin
             "Check its --advertise-client-url and its certificate, or run this command where the nodes can be reached.",
         );
     } else if !cut_off_from.is_empty() {
+        let view = node.and_then(|node| node.view.as_ref());
+        let advice = if view.is_some_and(|view| view.nodes.is_empty()) {
+            "It belongs to no cluster yet, so read its log first. A node with restored or recovered data does not \
+             answer nodes that still have their old directories. Otherwise check that address, firewalls and the peer \
+             certificates."
+        } else {
+            "Check that address, firewalls and the peer certificates. The logs of both sides give the cause."
+        };
         found.add(
             "link",
             format!(
@@ -192,7 +200,7 @@ fn check_member(examination: &Examination, member: &ClusterNode, found: &mut Fin
                 format_node_ids(&cut_off_from),
                 member.peer_addr
             ),
-            "Check that address, firewalls and the peer certificates. The logs of both sides give the cause.",
+            advice,
         );
     } else if let Some(problem) = problem {
         let advice = "Wait if it has just started. Otherwise check its log, its disk and its link to the leader.";

@@ -36,8 +36,11 @@ pub(super) fn check_views(examination: &Examination, found: &mut Findings) {
             None => {}
             Some(view) if view.nodes.is_empty() => found.add(
                 "other_cluster",
-                format!("{who} has an empty directory, and belongs to no cluster yet"),
-                "Wait if it is joining. Otherwise its log says why it cannot join.",
+                format!("{who} belongs to no cluster yet"),
+                "Wait if it is joining. If you are restoring a backup or recovering the cluster, another node still \
+                 has its old directory: the log of the node with the restored data names it. Stop that node, move its \
+                 old directory away, and start it again. Otherwise the log of the node without a cluster says why it \
+                 cannot join.",
             ),
             Some(view) if view.cluster_id != cluster.cluster_id => found.add(
                 "other_cluster",
