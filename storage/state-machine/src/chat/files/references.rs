@@ -111,56 +111,93 @@ pub(crate) fn add_references<V: View>(
     let mut named = Vec::with_capacity(files.len());
     for &file in files {
         let read = context.read();
-        let mut row = read.row(at::File { file })?.ok_or(Refusal::UnknownFile { file })?;
-        named.push(row.file.clone());
+        let row = read.row(at::File { file })?.ok_or(Refusal::UnknownFile { file })?;
         let here = read.row(at::FileRoom { file, room })?;
-        let before = here.map_or(0, |here| here.messages);
-        let is_forwarded = row.sender != context.caller.id && here.is_none_or(|here| here.is_forwarded.0);
-        // An edit can add a file to a message that is older than others with the file.
-        let last_seq = match here.map(|here| here.last_seq.0) {
-            None => seq,
-            Some(Some(known)) => seq.max(known),
-            Some(None) => seq.max(read.tail(room)?.last_seq),
-        };
-        let is_others = row.sender != context.caller.id && !context.caller.is_root();
-        if is_others && here.map_or(Ok(true), |here| is_below_floor(context, room, here))? {
-            // Ignore admin rights. Otherwise an admin could post the file to their own room and read it there
-            // unaudited.
-            if !may_read_as_user(&read, &context.caller, &row)? {
-                return Err(Refusal::UnknownFile { file }.into());
-            }
-            *forwarded += 1;
+        named.push(row.file.clone());
+        check_forwarding(context, room, &row, here, forwarded)?;
+        count_message(context, room, seq, &row, here)?;
+        count_room(context, room, row, here)?;
+    }
+    Ok(pack(&named))
+}
+
+/// Checks that the caller may bring another user's file into the room, and counts it in `forwarded`.
+fn check_forwarding<V: View>(
+    context: &Context<'_, V>,
+    room: RoomId,
+    row: &FileRow,
+    here: Option<FileRoomRow>,
+    forwarded: &mut u64,
+) -> Result<(), Stop> {
+    let is_others = row.sender != context.caller.id && !context.caller.is_root();
+    if !is_others || !here.map_or(Ok(true), |here| is_below_floor(context, room, here))? {
+        return Ok(());
+    }
+    // Ignore admin rights. Otherwise an admin could post the file to their own room and read it there unaudited.
+    if !may_read_as_user(&context.read(), &context.caller, row)? {
+        return Err(Refusal::UnknownFile { file: row.file.id }.into());
+    }
+    *forwarded += 1;
+    if *forwarded > FORWARDED_MAX {
+        return Err(Refusal::TooManyForwarded {
+            files_max: FORWARDED_MAX,
         }
-        if *forwarded > FORWARDED_MAX {
-            return Err(Refusal::TooManyForwarded {
-                files_max: FORWARDED_MAX,
+        .into());
+    }
+    Ok(())
+}
+
+/// Counts the message `seq` among the room's messages with the file.
+fn count_message<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    seq: Seq,
+    row: &FileRow,
+    here: Option<FileRoomRow>,
+) -> Result<(), Fatal> {
+    let is_forwarded = row.sender != context.caller.id && here.is_none_or(|here| here.is_forwarded.0);
+    // An edit can add a file to a message that is older than others with the file.
+    let last_seq = match here.map(|here| here.last_seq.0) {
+        None => seq,
+        Some(Some(known)) => seq.max(known),
+        Some(None) => seq.max(context.read().tail(room)?.last_seq),
+    };
+    let here = FileRoomRow {
+        messages: here.map_or(0, |here| here.messages) + 1,
+        last_seq: context.since(Some(last_seq)),
+        is_forwarded: context.since(is_forwarded),
+    };
+    let file = row.file.id;
+    context.put(at::FileRoom { file, room }, &here);
+    Ok(())
+}
+
+/// Counts the room in the file's row if the file is new to the room. An upload is no longer [kept](keep) once its uploader
+/// has sent it.
+fn count_room<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    mut row: FileRow,
+    here: Option<FileRoomRow>,
+) -> Result<(), Stop> {
+    let file = row.file.id;
+    if here.is_none() {
+        if row.rooms >= FILE_ROOMS_MAX {
+            return Err(Refusal::FileInTooManyRooms {
+                file,
+                rooms_max: FILE_ROOMS_MAX,
             }
             .into());
         }
-        if before == 0 {
-            if row.rooms >= FILE_ROOMS_MAX {
-                return Err(Refusal::FileInTooManyRooms {
-                    file,
-                    rooms_max: FILE_ROOMS_MAX,
-                }
-                .into());
-            }
-            row.rooms += 1;
-            context.put(at::RoomFile { room, file }, &RoomFileRow {});
-        }
-        let ends_keeping = row.is_kept.0 && row.sender == context.caller.id;
-        if before == 0 || ends_keeping {
-            row.is_kept.0 &= !ends_keeping;
-            put(context, row);
-        }
-        let here = FileRoomRow {
-            messages: before + 1,
-            last_seq: context.since(Some(last_seq)),
-            is_forwarded: context.since(is_forwarded),
-        };
-        context.put(at::FileRoom { file, room }, &here);
+        row.rooms += 1;
+        context.put(at::RoomFile { room, file }, &RoomFileRow {});
     }
-    Ok(pack(&named))
+    let ends_keeping = row.is_kept.0 && row.sender == context.caller.id;
+    if here.is_none() || ends_keeping {
+        row.is_kept.0 &= !ends_keeping;
+        put(context, row);
+    }
+    Ok(())
 }
 
 /// Returns whether all the room's messages with the file are older than the history that the caller may read.
