@@ -9,11 +9,12 @@
 //! A redacted message is imported with an empty text, so that later messages keep their seqs.
 
 use std::collections::BTreeMap;
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::ops::ControlFlow;
 
 use jiff::Timestamp;
 use quorate_client::wire::{Attributes, BatchMessage, BatchPost, Mentions, Message};
+use quorate_state_machine::accounts::erasure::ERASED_NAME;
 use quorate_state_machine::{Rejection, fields, names};
 use serde::Deserialize;
 
@@ -45,9 +46,9 @@ struct InputLine {
 #[derive(Debug)]
 pub(crate) struct JsonLines {
     key: FileKey,
-    /// A hash of each line, used to recognise its message in the room. Together with `seqs`, this takes 16 bytes of
+    /// The hashes of each line, used to recognise its message in the room. Together with `seqs`, this takes 32 bytes of
     /// memory per line.
-    fingerprints: Vec<u64>,
+    fingerprints: Vec<Fingerprints>,
     /// The original seq of each line, in ascending order. A line without a seq gets the previous line's seq plus one.
     seqs: Vec<u64>,
     /// See [`Format::senders_that_must_exist`].
@@ -104,10 +105,10 @@ impl Format for JsonLines {
 
     /// Finds how many lines were imported before: the longest start of the file that ends with the room's newest messages.
     fn scan_history(&mut self, newest: &[Message]) -> ControlFlow<()> {
-        let there: Vec<u64> = newest.iter().map(fingerprint).collect();
+        let there: Vec<(Unchanged, u64)> = newest.iter().map(fingerprint).collect();
         let fits = |lines: &usize| {
-            let compared = (*lines).min(there.len());
-            self.fingerprints[lines - compared..*lines] == there[there.len() - compared..]
+            let mut pairs = self.fingerprints[..*lines].iter().rev().zip(there.iter().rev());
+            pairs.all(|(line, &(unchanged, hash))| line[unchanged as usize] == hash)
         };
         // A log may have identical lines with the same timestamp, so more lines can match than were really imported.
         // Never count more lines as imported than the room has messages.
@@ -177,7 +178,7 @@ fn check(message: &BatchMessage, sender: &str) -> Result<(), Rejection> {
     message.client_id.as_deref().map_or(Ok(()), fields::client_id)?;
     let attributes = message.attributes.as_ref().map(serde_json::Map::to_owned);
     let attributes = attributes.map(|attributes| serde_json::Value::from(attributes).to_string());
-    attributes.as_deref().map_or(Ok(()), fields::attributes)
+    attributes.as_deref().map_or(Ok(()), fields::message_attributes)
 }
 
 /// Normalises a time with any offset to UTC with milliseconds, as the store returns it. Otherwise a repeated import
@@ -206,34 +207,48 @@ fn without_line_number(error: &serde_json::Error) -> String {
     }
 }
 
-/// Hashes the fields that an import preserves exactly. It omits the seq and other fields that the store assigns,
-/// `reply_to` (which differs between rooms), and the attributes (whose order may change).
-fn fingerprint(message: &Message) -> u64 {
+/// The fields of a line that its message still has. Importing the line of a changed message again would undo the change.
+#[derive(Clone, Copy)]
+enum Unchanged {
+    /// The sender was erased.
+    Time,
+    /// The message was edited or redacted.
+    TimeAndSender,
+    /// All that an import preserves exactly. That leaves out the seq and other fields that the store assigns, `reply_to`
+    /// (which differs between rooms), and the attributes (whose order may change).
+    All,
+}
+
+/// The hash of a line for each case of [`Unchanged`].
+type Fingerprints = [u64; 3];
+
+fn fingerprint(message: &Message) -> (Unchanged, u64) {
+    let unchanged = match message.edited_at.is_some() || message.redacted_at.is_some() {
+        true if message.sender == ERASED_NAME => Unchanged::Time,
+        true => Unchanged::TimeAndSender,
+        false => Unchanged::All,
+    };
     let text = message.text.as_deref().unwrap_or_default();
-    fingerprint_fields((
-        &message.sender,
-        &message.sent_at,
-        &message.kind,
-        text,
-        &message.client_id,
-    ))
+    let rest = (message.kind.as_str(), text, message.client_id.as_deref());
+    (
+        unchanged,
+        hashes(&message.sent_at, &message.sender, rest)[unchanged as usize],
+    )
 }
 
-fn fingerprint_outgoing(message: &BatchMessage) -> u64 {
-    let given = |field: &Option<String>| field.clone().unwrap_or_default();
-    fingerprint_fields((
-        &given(&message.sender),
-        &given(&message.sent_at),
-        &given(&message.kind),
-        &message.text,
-        &message.client_id,
-    ))
+fn fingerprint_outgoing(message: &BatchMessage) -> Fingerprints {
+    let [sent_at, sender, kind] =
+        [&message.sent_at, &message.sender, &message.kind].map(|field| field.as_deref().unwrap_or_default());
+    hashes(sent_at, sender, (kind, &message.text, message.client_id.as_deref()))
 }
 
-fn fingerprint_fields(parts: (&str, &str, &str, &str, &Option<String>)) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    parts.hash(&mut hasher);
-    hasher.finish()
+fn hashes(sent_at: &str, sender: &str, rest: (&str, &str, Option<&str>)) -> Fingerprints {
+    let hasher = BuildHasherDefault::<DefaultHasher>::new();
+    [
+        hasher.hash_one(sent_at),
+        hasher.hash_one((sent_at, sender)),
+        hasher.hash_one((sent_at, sender, rest)),
+    ]
 }
 
 #[cfg(test)]

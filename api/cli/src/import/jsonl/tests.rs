@@ -72,6 +72,17 @@ fn optional_fields_are_kept() {
 }
 
 #[test]
+fn attributes_may_be_as_large_as_in_a_message() {
+    for (bytes, is_valid) in [(60_000, true), (70_000, false)] {
+        let large = Message {
+            attributes: serde_json::json!({"a": "x".repeat(bytes)}).as_object().cloned(),
+            ..message(1, "", None)
+        };
+        assert_eq!(JsonLines::new("f").check(1, &json(&large)).is_ok(), is_valid);
+    }
+}
+
+#[test]
 fn a_redacted_message_keeps_its_place_with_an_empty_text() {
     let redacted = Message {
         text: None,
@@ -131,7 +142,37 @@ fn the_newest_messages_show_how_many_lines_are_imported() {
         ..message(1, "", None)
     };
     let emptied = message(1, "", None);
-    assert_eq!(fingerprint(&redacted), fingerprint(&emptied));
+    assert_eq!(fingerprint(&redacted).1, fingerprint(&emptied).1);
+}
+
+#[test]
+fn lines_that_were_erased_or_edited_since_count_as_imported() {
+    let at = |seq: u64| Message {
+        sent_at: format!("2026-01-02T03:04:0{seq}.000Z"),
+        client_id: Some(seq.to_string()),
+        ..message(seq, "secret", None)
+    };
+    let later = Some("2026-02-01T00:00:00.000Z".to_owned());
+    let erased = |seq| Message {
+        sender: "(erased)".into(),
+        text: None,
+        client_id: Some("hash".into()),
+        redacted_at: later.clone(),
+        ..at(seq)
+    };
+    let edited = Message {
+        text: Some("better".into()),
+        edited_at: later.clone(),
+        ..at(3)
+    };
+    let mut file = file(&[at(1), at(2), at(3), at(4), at(5)]);
+    assert_eq!(done(&mut file, &[erased(1), at(2), edited, erased(4)]), 4);
+    assert_eq!(done(&mut file, &[erased(7)]), 0, "a message of another time is no line");
+    let of_another = Message {
+        sender: "bob".into(),
+        ..erased(1)
+    };
+    assert_eq!(done(&mut file, &[of_another]), 0, "nor is another sender's");
 }
 
 #[test]
