@@ -26,6 +26,8 @@ pub(super) struct Person {
     pub(super) display_name: String,
     pub(super) email: String,
     pub(super) is_guest: bool,
+    /// Whether the person can no longer sign in to the other system.
+    pub(super) is_deactivated: bool,
     /// A bot can choose any name, so `--merge-users` ignores it.
     pub(super) is_bot: bool,
     /// Whether `id` is a name that a later export may give to another person.
@@ -51,8 +53,9 @@ pub(super) struct Channel {
     /// The text from which the room's name is derived.
     pub(super) name: String,
     pub(super) title: String,
-    pub(super) topic: String,
+    pub(super) topic: Text,
     pub(super) access: Access,
+    pub(super) is_archived: bool,
     pub(super) members: BTreeSet<PersonId>,
     /// The members who become owners of the room.
     pub(super) owners: BTreeSet<PersonId>,

@@ -94,6 +94,33 @@ fn the_channels_of_several_slack_workspaces_are_not_public() -> anyhow::Result<(
 }
 
 #[test]
+fn mattermost_marks_deactivated_people_and_archived_channels() -> anyhow::Result<()> {
+    let lines = json!([
+        {"type": "version", "version": 1},
+        {"type": "channel", "channel": {"team": "t", "name": "live", "deleted_at": 0}},
+        {"type": "channel", "channel": {"team": "t", "name": "old", "deleted_at": 1_700_000_000_000_u64}},
+        {"type": "user", "user": {"username": "ines", "delete_at": 0}},
+        {"type": "user", "user": {"username": "jon", "delete_at": 1_700_000_000_000_u64}},
+    ]);
+    let export = read(System::Mattermost, &[("import.jsonl", lines)])?;
+    assert!(
+        export
+            .channels
+            .iter()
+            .map(|channel| channel.is_archived)
+            .eq([false, true])
+    );
+    assert!(
+        export
+            .people
+            .iter()
+            .map(|person| person.is_deactivated)
+            .eq([false, true])
+    );
+    Ok(())
+}
+
+#[test]
 fn only_the_owner_reads_saved_messages() -> anyhow::Result<()> {
     for senders in [&["user11", "user32"][..], &["user32"]] {
         let export = telegram("saved_messages", senders)?;

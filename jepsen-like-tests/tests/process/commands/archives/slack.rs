@@ -80,6 +80,24 @@ async fn start(serve_args: &[&str]) -> Site {
 }
 
 #[tokio::test]
+async fn deactivated_people_and_archived_channels_are_reported() {
+    let site = Site::start("slack", &[]).await;
+    let users = json!([{"id": "U1", "name": "ines", "deleted": false}, {"id": "U2", "name": "jon", "deleted": true}]);
+    site.write("users.json", users);
+    let topic = json!({"value": "tides &amp; <https://a.test|maps> by <@U1>"});
+    let old = json!({"id": "C1", "name": "old", "is_archived": true, "topic": topic});
+    site.write(
+        "channels.json",
+        json!([old, {"id": "C2", "name": "live", "is_archived": false}]),
+    );
+    let (_, lines) = site.import(&[]).await;
+    assert_mentions(&lines, &["user jon is deactivated", "channel old is archived"]);
+    assert!(!lines.contains("ines is deactivated") && !lines.contains("live is archived"));
+    let topic = &site.get("/v1/rooms/old").await["attributes"]["topic"];
+    assert_eq!(topic, "tides & maps (https://a.test) by @ines");
+}
+
+#[tokio::test]
 async fn an_export_is_imported_once_and_a_dry_run_predicts_it() {
     let site = start(&[]).await;
     let dry = site.import(&["--dry-run"]).await;

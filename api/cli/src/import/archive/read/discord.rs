@@ -72,7 +72,7 @@ fn add_channel(export: &mut Export, header: &Value) {
         return;
     }
     channel.name = header["name"].text().to_owned();
-    channel.topic = header["topic"].text().to_owned();
+    channel.topic = header["topic"].text().into();
     channel.access = access(header);
 }
 

@@ -85,7 +85,7 @@ impl Reader<'_> {
             "direct_channel" => {
                 let participants = value["participants"].list().iter().map(|one| &one["username"]);
                 let id = self.direct(value["members"].list().iter().chain(participants));
-                value["header"].text().clone_into(&mut self.export.channel(&id).topic);
+                self.export.channel(&id).topic = value["header"].text().into();
             }
             "post" => {
                 let id = self.channel(value["team"].text(), value["channel"].text());
@@ -127,7 +127,8 @@ impl Reader<'_> {
         let id = self.channel(team, value["name"].text());
         let channel = self.export.channel(&id);
         channel.title = value["display_name"].text().to_owned();
-        channel.topic = first(&[value["header"].text(), value["purpose"].text()]).to_owned();
+        channel.topic = first(&[value["header"].text(), value["purpose"].text()]).into();
+        channel.is_archived = value["deleted_at"].as_i64().is_some_and(|time| time > 0);
         // An open channel is open only to its team, but a public room is open to every user.
         channel.access = match value["type"].text() {
             "O" if self.teams.get(team) == Some(&true) => Access::Public,
@@ -145,6 +146,7 @@ impl Reader<'_> {
         person.email = value["email"].text().to_owned();
         person.has_reusable_id = true;
         person.is_bot |= is_bot;
+        person.is_deactivated = value["delete_at"].as_i64().is_some_and(|time| time > 0);
         person.is_guest = value["roles"].text().contains("system_guest");
         for team in value["teams"].list() {
             for membership in team["channels"].list() {

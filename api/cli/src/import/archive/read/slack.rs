@@ -139,6 +139,7 @@ fn add_user(export: &mut Export, user: &Value) {
     let person = &mut export.people[index];
     person.email = profile["email"].text().to_owned();
     person.is_bot = user["is_bot"] == true;
+    person.is_deactivated = user["deleted"] == true;
     person.is_guest = user["is_restricted"] == true || user["is_ultra_restricted"] == true;
 }
 
@@ -148,9 +149,11 @@ fn add_channel(export: &mut Export, listed: &Value, access: Access, has_workspac
     let members = listed["members"].list().iter();
     let members: Vec<PersonId> = members.map(|id| export.person(id.text(), "", "")).collect();
     let creator = export.find_person(listed["creator"].text());
+    let topic = first(&[listed["topic"]["value"].text(), listed["purpose"]["value"].text()]);
+    let topic = slack_text::without_markup(export, topic);
     let channel = export.channel(id);
     channel.name = first(&[listed["name"].text(), id]).to_owned();
-    channel.topic = first(&[listed["topic"]["value"].text(), listed["purpose"]["value"].text()]).to_owned();
+    (channel.topic, channel.is_archived) = (topic, listed["is_archived"] == true);
     channel.access = match access {
         Access::Public if listed["is_private"] == true => Access::Private,
         // A public channel is open only to its workspace, but a public room is open to every user.

@@ -152,7 +152,7 @@ fn rich_text(element: &Value) -> String {
 }
 
 /// Resolves the mentions and links, which Slack writes as `<target|label>`.
-fn without_markup(export: &mut Export, markup: &str) -> Text {
+pub(super) fn without_markup(export: &mut Export, markup: &str) -> Text {
     let unescape = |text: &str| text.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&");
     let markup = with_emoji(markup);
     let mut parts = markup.split('<');

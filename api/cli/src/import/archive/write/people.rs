@@ -78,7 +78,16 @@ impl Users {
             }
             Ok(Some(account))
         });
-        accounts.await.map(Self)
+        let users = Self(accounts.await?);
+        for (person, account) in people.iter().zip(&users.0) {
+            if let Some(Account { name, .. }) = account.as_ref().filter(|_| person.is_deactivated && !person.is_bot) {
+                job.report.changed(&format!(
+                    "user {name} is deactivated in the export, but the import locks nobody out; give them no password or \
+                     login, or suspend them after the last import"
+                ));
+            }
+        }
+        Ok(users)
     }
 
     pub(super) fn get(&self, person: PersonId) -> Option<&Account> {

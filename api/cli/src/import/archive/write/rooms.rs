@@ -174,7 +174,13 @@ impl<'a> Rooms<'a> {
                 channel.name, channel.id
             ));
         }
-        let topic = label(&channel.topic, TOPIC_BYTES_MAX);
+        if channel.is_archived {
+            report.changed(&format!(
+                "channel {} is archived, but members can write in its room {name}",
+                channel.name
+            ));
+        }
+        let topic = label(&channel.topic.render(|person| self.users.name(person)), TOPIC_BYTES_MAX);
         let room = NewRoom {
             room: name.clone(),
             kind: if channel.access == Access::Public {
