@@ -98,6 +98,8 @@ impl Send {
             let hint = || format!("at line {number} of standard input");
             let text = std::str::from_utf8(without_line_end(&line))
                 .map_err(|_| Failure::Usage("the line is not UTF-8".into()).with_hint(hint()))?;
+            // Editors on Windows begin a file with a byte order mark.
+            let text = text.strip_prefix('\u{feff}').filter(|_| number == 1).unwrap_or(text);
             let client_id = self.client_id.as_ref().map(|id| format!("{id}:{number}"));
             let sent = client.post(&self.room, &self.message(text.to_owned(), client_id)).await;
             let sent = sent.map_err(|error| Failure::from(error).with_hint(hint()))?;

@@ -239,6 +239,19 @@ async fn all_lines_are_sent_though_nobody_reads_the_output() {
     assert_eq!(room.json().unwrap()["last_seq"], 3);
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_file_from_windows_gives_clean_messages() {
+    let cluster = Cluster::options().nodes(1).start().await.unwrap();
+    cluster.create_room(1, "hall").await.unwrap();
+    let input = cluster.folder().join("lines.txt");
+    std::fs::write(&input, "\u{feff}one\r\n").unwrap();
+    let input = std::fs::File::open(input).unwrap();
+    let send = cluster.cli(&["send", "hall", "-"]).stdin(input).spawn();
+    assert_eq!(finish(send.unwrap(), COMMAND_TIMEOUT).await.unwrap().code, Some(0));
+    let message = cluster.expect(1, Call::get("/v1/rooms/hall/messages/1"), 200).await;
+    assert_eq!(message.unwrap().json().unwrap()["text"], "one");
+}
+
 fn seq_of(line: &str) -> u64 {
     let message: Value = serde_json::from_str(line).unwrap_or_else(|error| panic!("{error}: {line}"));
     message["seq"]
