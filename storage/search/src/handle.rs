@@ -9,6 +9,7 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
+use quorate_state_machine::chat::search::FirstSeqs;
 use quorate_state_machine::{Epoch, Fatal, Position, Revision, SpaceId, View};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit, oneshot, watch};
 use tokio::time::timeout_at;
@@ -147,6 +148,17 @@ impl Search {
     /// Lets the index catch up with `position`, then searches it. Returns well before `deadline`, with the results
     /// found by then.
     pub async fn suggest(&self, request: Request, position: Position, deadline: Instant) -> Result<Suggestions, Busy> {
+        self.suggest_from(request, FirstSeqs::new(), position, deadline).await
+    }
+
+    /// Like [`Search::suggest`], without the messages before `first_seqs`.
+    pub async fn suggest_from(
+        &self,
+        request: Request,
+        first_seqs: FirstSeqs,
+        position: Position,
+        deadline: Instant,
+    ) -> Result<Suggestions, Busy> {
         let shared = self.0.clone();
         let (lane, all) = (
             &self.0.caller_queues[request.scope.caller.0 as usize % CALLER_QUEUES],
@@ -173,7 +185,7 @@ impl Search {
         let (until, (answer, answered)) = (stage_end(), oneshot::channel());
         let work = move || {
             let _permits = permits;
-            match catch_panic(|| Ok(rank(&index.searcher()?, &request, until)?)) {
+            match catch_panic(|| Ok(rank(&index.searcher()?, &request, &first_seqs, until)?)) {
                 Ok(suggested) => drop(answer.send(suggested)),
                 Err(failure) => {
                     index.fault.get_or_init(|| failure.to_string());

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_search::{Order, Rank, Request, SearchQuery};
 use quorate_service::replica::Level;
-use quorate_state_machine::chat::search::{GetHits, GetScope};
+use quorate_state_machine::chat::search::{GetHits, GetReadableScope, GetScope};
 use quorate_state_machine::matrix::{Event, Point, RoomView};
 use quorate_state_machine::{Fatal, RoomId, Seq};
 use serde::{Deserialize, Serialize};
@@ -19,7 +19,7 @@ use crate::tokens::PageToken;
 const TERM_CHARS_MAX: usize = 256;
 const RESULTS_DEFAULT: usize = 10;
 const RESULTS_MAX: usize = 50;
-/// The number of further suggestions that the index gives, because some messages have changed or are hidden.
+/// The number of further suggestions that the index gives, because some messages have changed.
 const EXTRA_SUGGESTIONS: usize = 100;
 /// The numbers of events before and after a result.
 const CONTEXT_DEFAULT: usize = 5;
@@ -87,12 +87,9 @@ pub(super) async fn search(call: &Call<'_>) -> Reply {
     let wanted = SearchQuery::parse(&criteria.search_term.chars().take(TERM_CHARS_MAX).collect::<String>());
     let limit = filter.limit.unwrap_or(RESULTS_DEFAULT).clamp(1, RESULTS_MAX);
     let position = call.read(false, |state| Ok(state.position)).await?;
-    let mut scope = call
-        .query(call.context()?, Level::Local, || GetScope {
-            room: None,
-            sender: None,
-        })
-        .await?;
+    let (room, sender) = (None, None);
+    let question = GetReadableScope::from(GetScope { room, sender });
+    let (mut scope, first_seqs) = call.query(call.context()?, Level::Local, || question.clone()).await?;
     if let Some(rooms) = &mut scope.rooms {
         rooms.retain(|room| filter.wants_room(&call.room_id(*room)));
     }
@@ -110,7 +107,8 @@ pub(super) async fn search(call: &Call<'_>) -> Reply {
         below,
         limit: limit + EXTRA_SUGGESTIONS,
     };
-    let suggested = index.suggest(request, position, call.context()?.deadline).await;
+    let deadline = call.context()?.deadline;
+    let suggested = index.suggest_from(request, first_seqs, position, deadline).await;
     let ranks = suggested.map_err(|busy| Error::unavailable(&busy.to_string()))?.ranks;
     let question = || GetHits {
         suggested: ranks.iter().map(|rank| rank.id).collect(),

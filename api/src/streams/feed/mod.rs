@@ -7,7 +7,7 @@
 //! A reader usually gets its events from the room's "tail", a cache of its newest changes. One reader fills this cache
 //! from the replicated state for all readers. A reader that needs older changes queries the state itself. In both
 //! cases, each step checks in the state that the reader may still read the room. The cache has all changes, so a member
-//! of a Matrix room gets nothing from it until their position is within the history that they may read.
+//! of a Matrix room queries the state instead wherever the cache would show history that is hidden from them.
 //!
 //! A step that reads little data runs immediately. A large step waits for a concurrency permit and runs off the async
 //! worker threads. Its events count against the memory budget for responses until the connection has written them.
@@ -114,6 +114,7 @@ impl Feed {
                 position,
                 after_seq,
                 readable_from: Revision(0),
+                first_readable_seq: Seq(0),
                 is_behind: true,
                 rate_key: self.rate_key,
                 bookmarked: None,
@@ -185,6 +186,8 @@ struct Run {
     after_seq: Option<Seq>,
     /// The first revision of the room that the reader may read, according to its last query.
     readable_from: Revision,
+    /// The first message that the reader may read, according to the same query.
+    first_readable_seq: Seq,
     /// Whether the last query made for this reader alone was truncated, so that more changes are waiting.
     is_behind: bool,
     /// The time of the last `bookmark` event, which tells the reader up to which position everything was delivered.
@@ -458,7 +461,7 @@ impl Run {
             Ok(page) => {
                 // A room that was recreated with the same name is a different room.
                 if page.changes.room == self.room_id {
-                    self.readable_from = page.readable_from;
+                    (self.readable_from, self.first_readable_seq) = (page.readable_from, page.first_readable_seq);
                     Ok(QueryResult::Changes(page.changes))
                 } else {
                     Err(End::Silent)
@@ -487,9 +490,10 @@ impl Run {
         self.deliver_or_catch_up(pieces, next, more, Events::Own).await
     }
 
-    /// Delivers events from the room's cache, unless they may be older than the history that the reader may read.
+    /// Delivers events from the room's cache, unless they may show more than the history that the reader may read.
     async fn deliver_shared(&mut self, pieces: Vec<Piece>, next: Position, more: bool) -> Result<Progress, End> {
-        if self.position.revision < self.readable_from {
+        let is_hidden = |piece: &Piece| piece.oldest_changed.is_some_and(|seq| seq < self.first_readable_seq);
+        if self.position.revision < self.readable_from || pieces.iter().any(is_hidden) {
             drop(pieces);
             return self.catch_up().await;
         }

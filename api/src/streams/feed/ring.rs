@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 
 use bytes::{Bytes, BytesMut};
-use quorate_state_machine::{Position, Revision, RoomChange, RoomChangeBody, RoomChanges};
+use quorate_state_machine::{Position, Revision, RoomChange, RoomChangeBody, RoomChanges, Seq};
 
 use super::{CHUNK_BYTES, FIRST_ITEMS, ITEMS_MAX, QUERY_BYTES};
 use crate::streams::sse;
@@ -22,6 +22,8 @@ pub(super) struct Chunk {
     ends: Vec<(Position, usize)>,
     /// The memory that the chunk uses.
     bytes: usize,
+    /// The oldest message that an edit or a redaction in the chunk shows again.
+    oldest_changed: Option<Seq>,
     /// Whether the chunk ends with the event for the room's deletion, which ends the stream.
     is_last: bool,
 }
@@ -33,6 +35,8 @@ pub(super) struct Piece {
     pub(super) events: usize,
     /// The reader's position once it has received the last frame of this piece.
     pub(super) position: Position,
+    /// No edit or redaction in the piece shows an older message than this. `None` if there is neither.
+    pub(super) oldest_changed: Option<Seq>,
     /// Whether the piece ends with the event for the room's deletion, which ends the stream.
     pub(super) is_last: bool,
 }
@@ -56,6 +60,7 @@ impl Chunk {
             frames: self.frames.slice(start..),
             events: self.ends.len() - seen,
             position: self.end(),
+            oldest_changed: self.oldest_changed,
             is_last: self.is_last,
         })
     }
@@ -65,6 +70,7 @@ impl Chunk {
             position: self.end(),
             events: self.ends.len(),
             frames: self.frames,
+            oldest_changed: self.oldest_changed,
             is_last: self.is_last,
         }
     }
@@ -111,9 +117,10 @@ pub(super) fn encode(room: &str, changes: Vec<RoomChange>) -> EncodedChanges {
 fn encode_up_to(room: &str, changes: Vec<RoomChange>, bytes_max: usize) -> EncodedChanges {
     let mut written = EncodedChanges::default();
     let (mut frames, mut ends) = (BytesMut::new(), Vec::new());
-    let mut bytes = 0;
+    let (mut bytes, mut oldest_changed) = (0, None);
     for change in changes {
         let position = change.position;
+        oldest_changed = oldest_changed.into_iter().chain(change.body.changed_seq()).min();
         written.rewrites |= matches!(
             change.body,
             RoomChangeBody::Edited(_) | RoomChangeBody::Redacted(_) | RoomChangeBody::Room(_)
@@ -123,9 +130,8 @@ fn encode_up_to(room: &str, changes: Vec<RoomChange>, bytes_max: usize) -> Encod
         written.events += 1;
         if frames.len() >= CHUNK_BYTES || is_last {
             bytes += frames.len();
-            written
-                .chunks
-                .push(chunk(std::mem::take(&mut frames), std::mem::take(&mut ends), is_last));
+            let (frames, ends) = (std::mem::take(&mut frames), std::mem::take(&mut ends));
+            written.chunks.push(chunk(frames, ends, oldest_changed.take(), is_last));
         }
         if is_last || bytes >= bytes_max {
             break;
@@ -133,7 +139,7 @@ fn encode_up_to(room: &str, changes: Vec<RoomChange>, bytes_max: usize) -> Encod
     }
     if !ends.is_empty() {
         bytes += frames.len();
-        written.chunks.push(chunk(frames, ends, false));
+        written.chunks.push(chunk(frames, ends, oldest_changed, false));
     }
     written.items_next = bytes.checked_div(written.events).map(|average| {
         let fit = QUERY_BYTES / average.max(1);
@@ -142,12 +148,13 @@ fn encode_up_to(room: &str, changes: Vec<RoomChange>, bytes_max: usize) -> Encod
     written
 }
 
-fn chunk(frames: BytesMut, mut ends: Vec<(Position, usize)>, is_last: bool) -> Chunk {
+fn chunk(frames: BytesMut, mut ends: Vec<(Position, usize)>, oldest_changed: Option<Seq>, is_last: bool) -> Chunk {
     ends.shrink_to_fit();
     Chunk {
         bytes: frames.capacity() + std::mem::size_of_val(ends.as_slice()),
         frames: frames.freeze(),
         ends,
+        oldest_changed,
         is_last,
     }
 }

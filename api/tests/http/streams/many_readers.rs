@@ -3,8 +3,7 @@
 
 use std::time::Duration;
 
-use quorate_state_machine::matrix::{CreateMatrixRoom, SendEvent};
-use quorate_state_machine::{Caller, RoomId, TrimRoom};
+use quorate_state_machine::{RoomId, TrimRoom};
 use serde_json::json;
 
 use crate::harness::{Node, ask};
@@ -25,12 +24,21 @@ async fn delivered(node: &Node) -> u64 {
 }
 
 /// Opens a stream from the current position as `user`, or as root if `user` is empty.
-async fn follow(node: &Node, path: &str, user: &str) -> Stream {
+pub(super) async fn follow(node: &Node, path: &str, user: &str) -> Stream {
     let headers = [("x-quorate-user", user)];
     let headers: &[(&str, &str)] = if user.is_empty() { &[] } else { &headers };
     let mut stream = Stream::open(node, path, headers).await;
     stream.expect("bookmark").await;
     stream
+}
+
+pub(super) async fn next_seq(stream: &mut Stream) -> u64 {
+    loop {
+        let event = stream.take(1).await.remove(0);
+        if event.event == "message" {
+            return event.data["seq"].as_u64().unwrap();
+        }
+    }
 }
 
 #[tokio::test]
@@ -222,78 +230,4 @@ async fn a_message_that_retention_has_removed_is_not_delivered_later() {
         seqs.push(next_seq(&mut behind).await);
     }
     assert!(!seqs.contains(&9), "{seqs:?}");
-}
-
-const MATRIX_ROOM: &str = "matrix:3";
-const MATRIX_STREAM: &str = "/v1/rooms/matrix:3/stream";
-
-/// Returns a node with a Matrix room of ann, whose members may read only what is sent after they have joined.
-async fn with_matrix_room() -> Node {
-    let node = Node::with_fixtures_and(limits(|limits| limits.slow_consumer_after = Duration::from_secs(3600))).await;
-    node.post("/v1/matrix", json!({"server_name": "x"})).await.expect(202);
-    let create = CreateMatrixRoom::new(&json!({}), &json!({"users": {"@ann:x": 100}}));
-    let visibility = json!({"history_visibility": "joined"});
-    let visibility = SendEvent::state(RoomId(3), "m.room.history_visibility", "", &visibility);
-    node.replica
-        .apply_as(&Caller::User("ann".into()), [create.into(), visibility.into()]);
-    node
-}
-
-fn let_bob_join(node: &Node) {
-    for (user, membership) in [("ann", "invite"), ("bob", "join")] {
-        let event = SendEvent::state(RoomId(3), "m.room.member", "@bob:x", &json!({"membership": membership}));
-        node.replica.apply_as(&Caller::User(user.into()), [event.into()]);
-    }
-}
-
-async fn send_as_ann(node: &Node, text: &str) {
-    let path = format!("/v1/rooms/{MATRIX_ROOM}/messages");
-    ask(node, "ann", "POST", &path, json!({"text": text})).await.expect(201);
-}
-
-async fn next_seq(stream: &mut Stream) -> u64 {
-    loop {
-        let event = stream.take(1).await.remove(0);
-        if event.event == "message" {
-            return event.data["seq"].as_u64().unwrap();
-        }
-    }
-}
-
-#[tokio::test]
-async fn a_new_member_gets_no_hidden_history_from_the_tail() {
-    let node = with_matrix_room().await;
-    let mut ann = follow(&node, MATRIX_STREAM, "ann").await;
-    send_as_ann(&node, "starts the tail").await;
-    assert_eq!(next_seq(&mut ann).await, 1);
-    let start = node.get("/v1/rooms/hall").await.header("x-quorate-position").to_owned();
-    send_as_ann(&node, "hidden").await;
-    assert_eq!(next_seq(&mut ann).await, 2);
-    let_bob_join(&node);
-    // These messages are too large for the first page, which the request itself reads.
-    for seq in 3..=4 {
-        send_as_ann(&node, &"x".repeat(40_000)).await;
-        assert_eq!(next_seq(&mut ann).await, seq);
-    }
-    let headers = [("x-quorate-user", "bob"), ("last-event-id", &start)];
-    let mut bob = Stream::open(&node, MATRIX_STREAM, &headers).await;
-    assert_eq!([next_seq(&mut bob).await, next_seq(&mut bob).await], [3, 4]);
-}
-
-#[tokio::test]
-async fn a_new_member_who_fills_the_tail_leaves_no_gap_for_a_stalled_reader() {
-    let node = with_matrix_room().await;
-    let mut ann = follow(&node, MATRIX_STREAM, "ann").await;
-    for _ in 1..=20 {
-        send_as_ann(&node, &"x".repeat(20_000)).await;
-    }
-    let_bob_join(&node);
-    let mut bob = follow(&node, MATRIX_STREAM, "bob").await;
-    for seq in 21..=22 {
-        send_as_ann(&node, "for both").await;
-        assert_eq!(next_seq(&mut bob).await, seq);
-    }
-    for seq in 1..=22 {
-        assert_eq!(next_seq(&mut ann).await, seq);
-    }
 }

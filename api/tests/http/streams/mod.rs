@@ -1,6 +1,7 @@
 //! Tests room streams, user feeds and WebSockets.
 
 mod backlog;
+mod hidden_history;
 mod many_readers;
 mod presence;
 pub(crate) mod room_stream;

@@ -6,7 +6,7 @@ mod rooms;
 mod texts;
 mod users;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub use self::name_changes::{GetNameChanges, NameChanges, NameList, NameProgress, Names};
 pub use self::rooms::{FilterRooms, GetSuggestedRooms};
@@ -19,7 +19,7 @@ use crate::engine::rejection::{Rejection, Stop, split_fatal};
 use crate::engine::version::JOURNAL;
 use crate::entity::Message;
 use crate::feeds::overview::ListMemberships;
-use crate::ids::{RoomId, UserId};
+use crate::ids::{RoomId, Seq, UserId};
 use crate::matrix::visibility::Floor;
 use crate::names;
 use crate::policy::enforce::Restriction;
@@ -101,6 +101,45 @@ impl TypedQuery for GetScope {
             rooms,
             sender,
         })
+    }
+}
+
+/// The first message that the caller may read, in those rooms of a [`Scope`] that hide earlier ones.
+pub type FirstSeqs = BTreeMap<RoomId, Seq>;
+
+/// Like [`GetScope`], and also returns the [`FirstSeqs`]. Without them, hidden messages could use up the index's suggestions.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct GetReadableScope(GetScope);
+
+impl From<GetScope> for GetReadableScope {
+    fn from(question: GetScope) -> Self {
+        Self(question)
+    }
+}
+
+impl TypedQuery for GetReadableScope {
+    type Answer = (Scope, FirstSeqs);
+
+    fn may_take_long(&self) -> bool {
+        self.0.may_take_long()
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        self.0.check()
+    }
+
+    fn answer(&mut self, state @ QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        let (scope, mut first_seqs) = (self.0.answer(state)?, FirstSeqs::new());
+        if read.row(at::Matrix {})?.is_some() {
+            for &room in scope.rooms.iter().flatten() {
+                let first = Floor::seq_of(read, who.id, room)?;
+                if first > Seq(1) {
+                    first_seqs.insert(room, first);
+                }
+            }
+        }
+        Ok((scope, first_seqs))
     }
 }
 

@@ -72,6 +72,17 @@ pub enum RoomChangeBody {
     Event(Event),
 }
 
+impl RoomChangeBody {
+    /// Returns the seq of the message that an edit or a redaction shows again. A member of a Matrix room gets this change
+    /// only if they may read that message.
+    pub fn changed_seq(&self) -> Option<Seq> {
+        match self {
+            Self::Edited(message) | Self::Redacted(message) => Some(message.seq),
+            Self::Message(_) | Self::Room(_) | Self::Event(_) => None,
+        }
+    }
+}
+
 impl TypedQuery for GetChanges {
     type Answer = RoomChanges;
 
@@ -106,11 +117,13 @@ pub struct SharedChanges {
     pub changes: RoomChanges,
     /// The first revision of the room that the caller may read.
     pub readable_from: Revision,
+    /// The first message of the room that the caller may read.
+    pub first_readable_seq: Seq,
 }
 
 impl GetSharedChanges {
-    /// With `for_all`, the answer includes changes from before `readable_from`. The node must not pass those on to the
-    /// caller.
+    /// With `for_all`, the answer includes changes from before `readable_from`, and changes of the messages before
+    /// `first_readable_seq`. The node must not pass those on to the caller.
     pub fn new(changes: GetChanges, for_all: bool) -> Self {
         Self { changes, for_all }
     }
@@ -170,7 +183,7 @@ impl GetChanges {
                     };
                     let start = first_message(read, room, &tail, position)?;
                     let messages = message_items(read, room, name, &tail, start, limit + 1)?;
-                    let events = feed_items(read, room, name, position, limit + 1)?;
+                    let events = feed_items(read, room, name, position, floor.seq, limit + 1)?;
                     let mut items = messages;
                     items.extend(events);
                     items.sort_by_key(|item| (item.rev, item.index));
@@ -211,8 +224,11 @@ impl GetChanges {
             more,
             room,
         };
-        let readable_from = own_floor.rev;
-        Ok(SharedChanges { changes, readable_from })
+        Ok(SharedChanges {
+            changes,
+            readable_from: own_floor.rev,
+            first_readable_seq: own_floor.seq,
+        })
     }
 }
 
@@ -328,11 +344,13 @@ fn render<V: View + ?Sized>(
     })
 }
 
+/// Returns the room's events after the position, without the edits and redactions of messages before `first_seq`.
 pub(crate) fn feed_items<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
     name: &str,
     after: Position,
+    first_seq: Seq,
     limit: usize,
 ) -> Result<Vec<Item>, Fatal> {
     // If the position is inside a revision, include that revision's event. The reader cannot have seen it yet: a room
@@ -351,11 +369,14 @@ pub(crate) fn feed_items<V: View + ?Sized>(
         for (key, value) in &rows {
             let at::Feed { rev, index, .. } = RowKey::decode(key)?;
             let FeedRow { body } = FeedRow::from_bytes(value)?;
+            if matches!(body, EventBody::Edited { seq } | EventBody::Redacted { seq } if seq < first_seq) {
+                continue;
+            }
             let shown = render(read, room, name, rev, body)?;
             items.extend(shown.map(|body| Item { rev, index, body }));
         }
         match rows.last() {
-            // Some events were skipped because their messages are gone, so more items may follow.
+            // Some events were skipped because their messages are gone or hidden, so more items may follow.
             Some((last, _)) if rows.len() == wanted && items.len() < limit => start = successor(last),
             _ => return Ok(items),
         }

@@ -8,6 +8,7 @@
 
 mod by_rooms;
 mod departures;
+mod floors;
 mod recounts;
 mod selected;
 
@@ -16,6 +17,7 @@ use std::sync::Arc;
 
 pub use self::by_rooms::GetFeedByRooms;
 pub use self::departures::{Departure, WithDepartures};
+pub use self::floors::Floors;
 use self::recounts::Recounts;
 pub use self::selected::{GetFeedAt, may_concern};
 use crate::chat::receipts::{
@@ -118,6 +120,8 @@ pub struct JournalSteps {
     /// The users who leave a room in `steps`, or in later changes that this query has read. The node needs this list
     /// because events carry a room's current contents. Without it, a user could be sent contents from after they left.
     pub leaving: Vec<(RoomId, UserId)>,
+    /// The members who must not get some of the edits and redactions in `steps`.
+    pub floors: Floors,
     pub next: Position,
     /// Whether more changes follow `next`.
     pub more: bool,
@@ -259,11 +263,10 @@ impl GetFeed<'_> {
             only,
         };
         let found = steps(read, system, page, &single_user)?;
-        let JournalSteps { steps, next, more, .. } = found.ok_or(Refusal::PositionGone { position: after })?;
-        let mut events: Vec<FeedEvent> = steps.into_iter().flat_map(|step| step.news).collect();
-        drop_before_join(read, who, &mut events)?;
+        let found = found.ok_or(Refusal::PositionGone { position: after })?;
+        let (next, more) = (found.next, found.more);
         Ok(FeedPage {
-            news: events,
+            news: events_of_caller(read, who, found)?,
             next,
             more,
         })
@@ -293,15 +296,19 @@ fn check<V: View + ?Sized>(
     }))
 }
 
-/// Drops the events of rooms that the user has left. Also drops a room's events from before the user joined, because
-/// the event for the join already carries a summary of the room.
-fn drop_before_join<V: View + ?Sized>(
+/// Returns the events of a page that was read for the caller alone. Drops those of rooms that the caller has left, and those
+/// that show a hidden message. Also drops a room's events from before the caller joined, because the event for the join
+/// already carries a summary of the room.
+fn events_of_caller<V: View + ?Sized>(
     read: &Reader<'_, V>,
     who: &AuthenticatedCaller,
-    events: &mut Vec<FeedEvent>,
-) -> Result<(), Fatal> {
+    JournalSteps { steps, floors, .. }: JournalSteps,
+) -> Result<Vec<FeedEvent>, Fatal> {
+    let events = steps.into_iter().flat_map(|step| step.news);
+    let is_shown = |event: &FeedEvent| !floors.hides(event.changed_message(), who.id);
+    let mut events: Vec<FeedEvent> = events.filter(is_shown).collect();
     let mut joined: BTreeMap<RoomId, Option<Revision>> = BTreeMap::new();
-    for one in events.iter() {
+    for one in &events {
         if let Recipients::Members(room) = one.to
             && !joined.contains_key(&room)
         {
@@ -315,7 +322,7 @@ fn drop_before_join<V: View + ?Sized>(
         }
         _ => true,
     });
-    Ok(())
+    Ok(events)
 }
 
 /// The range of the journal that a query reads.
@@ -382,18 +389,23 @@ fn steps<V: View + ?Sized>(
     };
     let recounts = Recounts::plan(read, &changes, through, audience)?;
     let (mut steps, mut next) = (Vec::new(), after);
+    let finish = |steps: Vec<JournalStep>, next, more| {
+        let floors = Floors::read(read, &steps, audience, must_be_quick)?;
+        Ok(floors.map(|floors| JournalSteps {
+            steps,
+            leaving,
+            floors,
+            next,
+            more,
+        }))
+    };
     for change in changes {
         let rev = change.rev;
         if rev > through {
             break;
         }
         if teller.is_full() {
-            return Ok(Some(JournalSteps {
-                steps,
-                leaving,
-                next,
-                more: true,
-            }));
+            return finish(steps, next, true);
         }
         let seen = if rev == after.revision { seen } else { 0 };
         let all: u32 = change.touched.iter().map(index_count).sum();
@@ -419,12 +431,7 @@ fn steps<V: View + ?Sized>(
                     news: events,
                 });
                 if let Some(next) = teller.stopped {
-                    return Ok(Some(JournalSteps {
-                        steps,
-                        leaving,
-                        next,
-                        more: true,
-                    }));
+                    return finish(steps, next, true);
                 }
             }
             first = end;
@@ -439,12 +446,7 @@ fn steps<V: View + ?Sized>(
             ..now
         };
     }
-    Ok(Some(JournalSteps {
-        steps,
-        leaving,
-        next,
-        more,
-    }))
+    finish(steps, next, more)
 }
 
 /// Returns how many values of a position's `index` a journal item uses. For example, a batch uses one per message.
@@ -458,6 +460,14 @@ pub(crate) fn index_count(touched: &Touched) -> u32 {
 }
 
 impl FeedEvent {
+    /// Returns the room and the seq of the message that this event shows again, if it is an edit or a redaction.
+    pub fn changed_message(&self) -> Option<(RoomId, Seq)> {
+        match (self.to, &self.body) {
+            (Recipients::Members(room), FeedEventBody::Room { change, .. }) => Some((room, change.changed_seq()?)),
+            _ => None,
+        }
+    }
+
     fn of_room(position: Position, room: RoomId, name: String, change: RoomChangeBody) -> Self {
         Self {
             position,

@@ -3,16 +3,17 @@
 
 use serde_json::Value;
 
-use super::content;
 use super::ids::{Point, parse_room_id};
 use super::kinds::JOIN_RULES;
 use super::rows::MatrixRoomRow;
 use super::timeline::state_content;
+use super::{content, messages};
 use crate::engine::keys::at;
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::rejection::Fatal;
-use crate::engine::rows::{RoomNameRow, RoomTailRow};
+use crate::engine::rows::{RoomNameRow, RoomTailRow, UserRow};
 use crate::engine::view::View;
+use crate::entity::UserRole;
 use crate::ids::{Revision, RoomId, Seq, UserId};
 
 /// The maximum number of rooms in a restricted join rule that are searched for the user.
@@ -55,11 +56,33 @@ impl Floor {
         }))
     }
 
+    /// Like [`Floor::of`], where only the ids are known. It returns the first seq.
+    pub(crate) fn seq_of<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, room: RoomId) -> Result<Seq, Fatal> {
+        let seq = Self::of_member(read, user, room)?.seq;
+        let is_admin = |row: UserRow| row.role.0 == UserRole::Admin;
+        Ok(
+            match seq > Seq(1) && read.row(at::User { user })?.is_some_and(is_admin) {
+                true => Seq::default(),
+                false => seq,
+            },
+        )
+    }
+
     /// Returns the room's counters as if retention had removed the messages below the floor.
     pub(crate) fn apply_to(self, tail: RoomTailRow) -> RoomTailRow {
         let first_seq = tail.first_seq.max(self.seq);
         RoomTailRow { first_seq, ..tail }
     }
+}
+
+/// Returns whether some member may have a floor above this message. It reads no member.
+pub(crate) fn may_hide<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, seq: Seq) -> Result<bool, Fatal> {
+    let row = read.row(at::MatrixRoom { room })?.filter(|row| !row.is_native);
+    Ok(match row.map(|row| row.shared_from) {
+        None => false,
+        Some(None) => true,
+        Some(Some(point)) => seq < messages::first_seq_from(read, room, &read.tail(room)?, point)?,
+    })
 }
 
 /// Returns whether the room's join rule is restricted to the members of other rooms, and the caller is one of them.

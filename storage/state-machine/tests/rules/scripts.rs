@@ -88,7 +88,7 @@ scripts! {
     lock_replays
     locks
     look_alikes
-    matrix_audit matrix_devices matrix_enable matrix_erasure matrix_rooms matrix_services
+    matrix_audit matrix_devices matrix_enable matrix_erasure matrix_hidden_changes matrix_rooms matrix_services
     members
     names
     news

@@ -303,6 +303,7 @@ impl Index {
         let JournalSteps {
             steps,
             mut leaving,
+            floors,
             next,
             ..
         } = found;
@@ -324,7 +325,7 @@ impl Index {
             let mut feed_events = feed_events.into_iter().peekable();
             let mut profile: Option<(Arc<User>, EncodedEvent)> = None;
             while let Some(first) = feed_events.next() {
-                let to = first.to;
+                let (to, changed) = (first.to, first.changed_message());
                 let same = std::iter::from_fn(|| feed_events.next_if(|next| next.to == to));
                 let write = |feed_event: FeedEvent| match (&feed_event.body, &profile) {
                     // Encode a profile only once for all its listeners.
@@ -344,7 +345,8 @@ impl Index {
                     events: Arc::new(events),
                     is_ephemeral: false,
                 };
-                self.emit(to, &batch, &leaving);
+                let is_leaving = |user| matches!(to, Recipients::Members(room) if leaving.contains(&(room, user)));
+                self.emit(to, &batch, |user| is_leaving(user) || floors.hides(changed, user));
             }
             if let Touched::RoomDeleted { room } = touched {
                 // Remove the room's listeners, but keep the room in each member's list of rooms. A member who
@@ -487,19 +489,14 @@ impl Index {
         }
     }
 
-    /// Sends the batch to its audience. Closes the queues that are disconnected or full; a user without queues stops
-    /// listening.
-    fn emit(&mut self, to: Recipients, batch: &EventBatch, leaving: &[(RoomId, UserId)]) {
-        let mut listeners: Vec<UserId> = match to {
+    /// Sends the batch to its audience, except the excluded users. Closes the queues that are disconnected or full; a user
+    /// without queues stops listening.
+    fn emit(&mut self, to: Recipients, batch: &EventBatch, is_excluded: impl Fn(UserId) -> bool) {
+        let listeners: Vec<UserId> = match to {
             Recipients::User(user) => vec![user],
             Recipients::Members(room) => self.in_room(room),
         };
-        if let Recipients::Members(room) = to
-            && !leaving.is_empty()
-        {
-            listeners.retain(|user| !leaving.contains(&(room, *user)));
-        }
-        for user in listeners {
+        for user in listeners.into_iter().filter(|user| !is_excluded(*user)) {
             let Some(known) = self.users.get_mut(&user) else {
                 continue;
             };
@@ -513,6 +510,7 @@ impl Index {
 
 #[cfg(test)]
 mod tests {
+    use quorate_state_machine::feeds::user_feed::Floors;
     use quorate_state_machine::{Epoch, FeedEvent, FeedEventBody, PrivateEvent, SpaceId};
 
     use super::*;
@@ -584,6 +582,7 @@ mod tests {
         });
         index.apply(JournalSteps {
             leaving: leaving.collect(),
+            floors: Floors::default(),
             steps,
             next,
             more: false,
@@ -660,6 +659,7 @@ mod tests {
         index.apply(JournalSteps {
             steps: vec![edit(47), message(48, 3)],
             leaving: vec![(room, user)],
+            floors: Floors::default(),
             next: at(48),
             more: true,
         });
@@ -686,6 +686,7 @@ mod tests {
             index.apply(JournalSteps {
                 steps: vec![message(41, 3), withheld, message(43, 3)],
                 leaving,
+                floors: Floors::default(),
                 next: at(43),
                 more: true,
             });

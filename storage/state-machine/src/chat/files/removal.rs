@@ -20,6 +20,7 @@ use crate::engine::version::ERASURE;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq};
+use crate::matrix::mirror;
 use crate::moderation::refusal::ModerationRefusal;
 
 /// The number of messages that one step reads. Each may have 80 KiB.
@@ -126,6 +127,7 @@ pub(crate) fn remove_now<V: View>(context: &mut Context<'_, V>, row: &FileRow) -
         (sender.avatar.0, sender.rev) = (None, context.rev);
         context.put(at::User { user }, &sender);
         context.touch(Touched::User { user });
+        mirror::profile_changed(context, user)?;
     }
     Ok(())
 }

@@ -13,6 +13,7 @@ use crate::entity::User;
 use crate::feeds::journal::Touched;
 use crate::feeds::stream::{RoomChangeBody, feed_event_at};
 use crate::ids::{Revision, RoomId, UserId};
+use crate::matrix::visibility::Floor;
 
 /// The size limit of a response. The change that reaches the limit is still included.
 const BYTES_MAX: usize = 4 << 20;
@@ -73,7 +74,7 @@ impl Content {
 }
 
 /// Returns the contents of the items, in order. It always includes the first item, and stops once the response reaches
-/// 4 MiB. For admins and services, and for bots, to whom the changes of other rooms than their own are gone.
+/// 4 MiB. For admins and services, and for bots, to whom the changes of other rooms and of hidden messages are gone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RenderChanges<'a> {
     pub items: &'a [Item],
@@ -98,7 +99,13 @@ impl TypedQuery for RenderChanges<'_> {
         let mut views = render_up_to_limit(read, system.elapsed_ms, self.items)?;
         for view in &mut views {
             let is_member = |room| bots::is_member(read, who.id, room, view.item.position.revision);
-            if view.item.room().map(is_member).transpose()? != Some(true) {
+            let is_hidden = match view.item.touched {
+                Touched::Edited { room, seq } | Touched::Redacted { room, seq } => {
+                    seq < Floor::seq_of(read, who.id, room)?
+                }
+                _ => false,
+            };
+            if is_hidden || view.item.room().map(is_member).transpose()? != Some(true) {
                 (view.room, view.content) = (None, Content::Gone);
             }
         }

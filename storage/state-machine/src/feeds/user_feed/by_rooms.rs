@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::{
-    BYTES_MAX, EVENTS_MAX, FeedEvent, FeedEventBody, FeedPage, JournalSteps, ReadRange, Recipients, SingleUser, check,
-    drop_before_join, steps,
+    BYTES_MAX, EVENTS_MAX, FeedEvent, FeedEventBody, FeedPage, ReadRange, Recipients, SingleUser, check,
+    events_of_caller, steps,
 };
 use crate::chat::receipts::{MemberReceipts, RECEIPT_BROADCAST_MEMBERS_MAX, unread};
 use crate::engine::keys::{KeyGroup, RowKey, at};
@@ -18,6 +18,7 @@ use crate::feeds::journal;
 use crate::feeds::private_events::{self, PrivateEvent};
 use crate::feeds::stream::{Item, feed_items, first_message, message_items};
 use crate::ids::{Position, Revision, RoomId, UserId};
+use crate::matrix::visibility::Floor;
 
 /// The number of items read from a room at a time. Most rooms have few new ones.
 const ITEMS_PER_READ: usize = 16;
@@ -93,11 +94,10 @@ impl TypedQuery for GetFeedByRooms<'_> {
             only: None,
         };
         let found = steps(read, system, page, &single_user)?;
-        let JournalSteps { steps, next, .. } = found.ok_or(Refusal::PositionGone { position: after })?;
-        let mut events: Vec<FeedEvent> = steps.into_iter().flat_map(|step| step.news).collect();
-        drop_before_join(read, who, &mut events)?;
+        let found = found.ok_or(Refusal::PositionGone { position: after })?;
+        let next = found.next;
         Ok(FeedPage {
-            news: events,
+            news: events_of_caller(read, who, found)?,
             next,
             more: next.revision < through || next.index != Position::WHOLE,
         })
@@ -203,8 +203,9 @@ impl Merge {
                 break;
             }
         }
+        let first_seq = Floor::seq_of(read, who.id, room)?;
         loop {
-            let items = feed_items(read, room, &row.name, after, ITEMS_PER_READ)?;
+            let items = feed_items(read, room, &row.name, after, first_seq, ITEMS_PER_READ)?;
             if let Some(last) = items.last() {
                 after = Position {
                     revision: last.rev,

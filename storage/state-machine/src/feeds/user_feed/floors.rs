@@ -1,0 +1,67 @@
+//! Keeps the edits and redactions of hidden messages from the members of a Matrix room.
+//!
+//! Such an event has the whole message, and all members share one copy of it. So a page of events says who must not get it.
+
+use std::collections::BTreeMap;
+
+use super::{Audience, FeedEvent, JournalStep};
+use crate::engine::read::Reader;
+use crate::engine::rejection::Fatal;
+use crate::engine::view::View;
+use crate::feeds::journal::Touched;
+use crate::ids::{RoomId, Seq, UserId};
+use crate::matrix::visibility::{self, Floor};
+
+/// The number of members whose floors a query that must be quick may read.
+const QUICK_MEMBERS_MAX: usize = 64;
+
+/// The first message that a member may read, for those members from whom a page's events show a hidden one.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub struct Floors(BTreeMap<(RoomId, UserId), Seq>);
+
+impl Floors {
+    /// Returns whether the user must not get an event with this [`FeedEvent::changed_message`].
+    pub fn hides(&self, changed: Option<(RoomId, Seq)>, user: UserId) -> bool {
+        changed.is_some_and(|(room, seq)| self.0.get(&(room, user)).is_some_and(|first| seq < *first))
+    }
+
+    /// Reads the floors that concern `steps`. `None` if `must_be_quick`, and many members would have to be read.
+    pub(super) fn read<V: View + ?Sized>(
+        read: &Reader<'_, V>,
+        steps: &[JournalStep],
+        audience: &dyn Audience,
+        must_be_quick: bool,
+    ) -> Result<Option<Self>, Fatal> {
+        let mut oldest: BTreeMap<RoomId, Seq> = BTreeMap::new();
+        let events = steps.iter().flat_map(|step| &step.news);
+        for (room, seq) in events.filter_map(FeedEvent::changed_message) {
+            oldest
+                .entry(room)
+                .and_modify(|known| *known = seq.min(*known))
+                .or_insert(seq);
+        }
+        let (mut floors, mut members_read) = (BTreeMap::new(), 0);
+        for (room, seq) in oldest {
+            if !visibility::may_hide(read, room, seq)? {
+                continue;
+            }
+            let listeners = audience.in_room(room);
+            members_read += listeners.len();
+            if must_be_quick && members_read > QUICK_MEMBERS_MAX {
+                return Ok(None);
+            }
+            let joining = steps.iter().filter_map(|step| match step.touched {
+                Touched::Joined { room: joined, user } if joined == room && audience.has_user(user) => Some(user),
+                _ => None,
+            });
+            for user in listeners.into_iter().chain(joining) {
+                let first = Floor::seq_of(read, user, room)?;
+                if seq < first {
+                    floors.insert((room, user), first);
+                }
+            }
+        }
+        Ok(Some(Self(floors)))
+    }
+}
