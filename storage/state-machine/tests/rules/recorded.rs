@@ -25,8 +25,8 @@ use quorate_state_machine::{
 use crate::random::Entry;
 use crate::world::{World, root};
 
-/// The newest released cluster version. The hashes up to and including this version must never change.
-const RELEASED: u32 = 4;
+/// The newest cluster version whose rules are final. The hashes up to and including this version must never change.
+const RELEASED: u32 = 5;
 
 const WHAT_TO_DO: &str = "
 The same log now produces a different state, so nodes of two builds would differ during an upgrade.
