@@ -227,6 +227,13 @@ async fn each_command_sends_the_expected_request() {
 }
 
 #[tokio::test]
+async fn a_removal_sends_one_request_and_reads_the_status_once() {
+    let leader = Leader::start(vec![Some((204, Value::Null))], Vec::new()).await;
+    leader.run("node remove 4").await.expect("the node is removed");
+    assert_eq!(leader.asked(), ["DELETE /v1/cluster/nodes/4 ", "GET /v1/cluster "]);
+}
+
+#[tokio::test]
 async fn a_removal_succeeds_even_if_the_status_cannot_be_read_afterwards() {
     let leader = Leader::start(vec![Some((204, Value::Null))], vec![json!("not a list of changes")]).await;
     leader.run("node remove 4").await.expect("the node is removed");
