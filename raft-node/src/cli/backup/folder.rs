@@ -85,22 +85,24 @@ pub(super) async fn in_order(destination: &Destination) -> Result<Vec<String>, F
 
 /// Returns the time of the newest backup that is known to be complete.
 pub(super) async fn newest_taken_at(destination: &Destination) -> Result<Option<Timestamp>, Failure> {
-    for name in in_order(destination).await?.into_iter().rev() {
-        if let State::Complete(manifest) = state_of(destination, &name).await? {
-            return Ok(manifest.taken_at.parse().ok());
-        }
-    }
-    Ok(None)
+    let newest = last_complete(destination, &in_order(destination).await?).await?;
+    Ok(newest.and_then(|manifest| manifest.taken_at.parse().ok()))
 }
 
 /// Returns whether the last complete backup among `names` is encrypted.
 pub(super) async fn is_last_encrypted(destination: &Destination, names: &[String]) -> Result<bool, Failure> {
+    let last = last_complete(destination, names).await?;
+    Ok(last.is_some_and(|manifest| manifest.encryption.is_some()))
+}
+
+/// Returns the manifest of the last complete backup among `names`.
+async fn last_complete(destination: &Destination, names: &[String]) -> Result<Option<Box<Manifest>>, Failure> {
     for name in names.iter().rev() {
         if let State::Complete(manifest) = state_of(destination, name).await? {
-            return Ok(manifest.encryption.is_some());
+            return Ok(Some(manifest));
         }
     }
-    Ok(false)
+    Ok(None)
 }
 
 /// The state of a backup, judged by its manifest.
