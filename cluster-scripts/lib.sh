@@ -38,23 +38,46 @@ now_ms() {
     printf '%s' "${us%???}"
 }
 
-# step NAME COMMAND…: runs the command, prints how long it took, and exits the script if it fails.
-step() {
-    local name=$1 started status=0
+# timed NAME COMMAND…: runs the command, prints its wall and CPU seconds, and adds them to `step_report`.
+# The CPU seconds are those of the processes that were waited for. They lack nodes that `cluster up` has detached.
+timed() {
+    local name=$1 started=$SECONDS status=0 line
     shift
     printf '\n==> %s\n' "$name"
-    started=$(now_ms)
+    read_cpu_seconds
+    local cpu_before=$cpu_seconds
     "$@" || status=$?
-    local ms=$(($(now_ms) - started))
-    printf '%s: %d.%03d s' "$name" $((ms / 1000)) $((ms % 1000))
-    step_report+=$(printf '%9d.%03d s  %s' $((ms / 1000)) $((ms % 1000)) "$name")$'\n'
-    if ((status != 0)); then
-        printf ': FAILED (exit code %d)\n' "$status"
-        exit "$status"
-    fi
-    printf '\n'
+    read_cpu_seconds
+    printf -v line '%6d s %6d s CPU  %s' $((SECONDS - started)) $((cpu_seconds - cpu_before)) "$name"
+    if ((status != 0)); then line+=": FAILED (exit code $status)"; fi
+    echo "$line"
+    step_report+=$line$'\n'
+    return "$status"
 }
 step_report=
+
+# Sets `cpu_seconds` to the CPU time of this shell's finished children, or to 0 without /proc.
+read_cpu_seconds() {
+    local stat='' fields
+    read -r stat 2>/dev/null <"/proc/$BASHPID/stat" || true
+    read -ra fields <<<"${stat##*) }"
+    cpu_seconds=$(((${fields[13]:-0} + ${fields[14]:-0}) / 100))
+}
+
+# step NAME COMMAND…: runs a command that the rest of the script needs. Exits the script if it fails.
+step() { timed "$@" || exit; }
+
+# check NAME COMMAND…: runs a command whose failure must not hide later ones. End the script with `finish_checks`.
+check() { timed "$@" || failed_checks+=("$1"); }
+failed_checks=()
+
+# Exits with 1 and names the failed checks, if there are any.
+finish_checks() {
+    ((${#failed_checks[@]} > 0)) || return 0
+    printf '\n' >&2
+    printf 'FAILED: %s\n' "${failed_checks[@]}" >&2
+    exit 1
+}
 
 # run_tests default|long ARGUMENT…: runs tests with that nextest profile, and adds the skipped ones to `skipped`.
 run_tests() {
@@ -86,6 +109,14 @@ python_tools() {
     fi
     printf '%s' "$folder"
 }
+
+# npm_packages FOLDER: installs the packages of the lock file in that folder of the repository, unless they are there.
+npm_packages() (
+    cd -- "$repo/$1" || exit
+    checksum=$({ node --version && cat package.json package-lock.json; } | cksum)
+    [[ $checksum != "$(cat node_modules/.installed 2>/dev/null)" ]] || exit 0
+    npm ci --ignore-scripts --no-audit --no-fund --loglevel error && echo "$checksum" >node_modules/.installed
+)
 
 # start_test_cluster DIR PORT: starts three nodes in DIR/cluster, and sets `test_port`. Node N serves clients at
 # test_port + N. It tries PORT and then three higher ranges, because another process may be using one.
