@@ -113,9 +113,11 @@ python_tools() {
 # npm_packages FOLDER: installs the packages of the lock file in that folder of the repository, unless they are there.
 npm_packages() (
     cd -- "$repo/$1" || exit
+    # Two scripts may need the same packages at the same time.
+    exec 9<. && flock 9 || exit
     checksum=$({ node --version && cat package.json package-lock.json; } | cksum)
     [[ $checksum != "$(cat node_modules/.installed 2>/dev/null)" ]] || exit 0
-    npm ci --ignore-scripts --no-audit --no-fund --loglevel error && echo "$checksum" >node_modules/.installed
+    npm ci --ignore-scripts --prefer-offline --no-audit --no-fund --loglevel error && echo "$checksum" >node_modules/.installed
 )
 
 # start_test_cluster DIR PORT: starts three nodes in DIR/cluster, and sets `test_port`. Node N serves clients at
