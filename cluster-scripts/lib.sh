@@ -41,20 +41,26 @@ now_ms() {
 # timed NAME COMMAND…: runs the command, prints its wall and CPU seconds, and adds them to `step_report`.
 # The CPU seconds are those of the processes that were waited for. They lack nodes that `cluster up` has detached.
 timed() {
-    local name=$1 started=$SECONDS status=0 line
+    local name=$1 started=$SECONDS status=0
     shift
     printf '\n==> %s\n' "$name"
     read_cpu_seconds
     local cpu_before=$cpu_seconds
     "$@" || status=$?
     read_cpu_seconds
-    printf -v line '%6d s %6d s CPU  %s' $((SECONDS - started)) $((cpu_seconds - cpu_before)) "$name"
-    if ((status != 0)); then line+=": FAILED (exit code $status)"; fi
-    echo "$line"
-    step_report+=$line$'\n'
+    report_step "$name" "$status" $((SECONDS - started)) $((cpu_seconds - cpu_before))
     return "$status"
 }
 step_report=
+
+# report_step NAME EXIT_CODE SECONDS CPU_SECONDS
+report_step() {
+    local line
+    printf -v line '%6d s %6d s CPU  %s' "$3" "$4" "$1"
+    if (($2 != 0)); then line+=": FAILED (exit code $2)"; fi
+    echo "$line"
+    step_report+=$line$'\n'
+}
 
 # Sets `cpu_seconds` to the CPU time of this shell's finished children, or to 0 without /proc.
 read_cpu_seconds() {
@@ -68,15 +74,36 @@ read_cpu_seconds() {
 step() { timed "$@" || exit; }
 
 # check NAME COMMAND…: runs a command whose failure must not hide later ones. End the script with `finish_checks`.
-check() { timed "$@" || failed_checks+=("$1"); }
-failed_checks=()
+check() { timed "$@" || true; }
 
-# Exits with 1 and names the failed checks, if there are any.
+# has_failed [NAME]: succeeds if that step has failed, or any step.
+has_failed() { [[ $step_report == *"${1:-}: FAILED"* ]]; }
+
+# Exits with 1 and names the failed steps, if there are any.
 finish_checks() {
-    ((${#failed_checks[@]} > 0)) || return 0
-    printf '\n' >&2
-    printf 'FAILED: %s\n' "${failed_checks[@]}" >&2
+    has_failed || return 0
+    printf '\n%s\n' "$(grep ': FAILED' <<<"$step_report")" >&2
     exit 1
+}
+
+# side_by_side FUNCTION FUNCTION: runs both at once, and adds their steps to `step_report`. A failing `step` ends only
+# its own function. They run as a pipeline and not in the background, so that Ctrl-C stops both.
+side_by_side() {
+    local reports function
+    reports=$(mktemp -d)
+    { run_and_save_steps "$1" "$reports" >&3 | run_and_save_steps "$2" "$reports" || true; } 3>&1
+    for function in "$@"; do
+        if [[ -s $reports/$function ]]; then step_report+=$(<"$reports/$function")$'\n'; else report_step "$function" 1 0 0; fi
+    done
+    rm -rf -- "$reports"
+}
+
+# run_and_save_steps FUNCTION FOLDER: call it in a subshell. Saves nothing if the function ends early without a failed step.
+run_and_save_steps() {
+    step_report='' saved_steps=$2/$1
+    trap 'if (($? == 0)) || has_failed; then printf %s "$step_report" >"$saved_steps"; fi' EXIT
+    "$1" </dev/null 3>&-
+    exit
 }
 
 # run_tests default|long ARGUMENT…: runs tests with that nextest profile, and adds the skipped ones to `skipped`.
@@ -140,21 +167,26 @@ make_certificate() {
         cat -- "$1/crt.pem" "$1/key.pem" >"$1/both.pem"
 }
 
-# use_profile dev|release|pgo: chooses the build, also for the scripts that this one runs.
+# use_profile dev|release|dist|pgo: chooses the build, also for the scripts that this one runs.
 use_profile() {
     case $1 in
     dev) build_dir=$CARGO_TARGET_DIR/debug ;;
-    release | pgo) build_dir=$CARGO_TARGET_DIR/$1 ;;
-    *) die "QUORATE_PROFILE is '$1': it must be dev (the quick build), release (optimised) or pgo (as in the package)" ;;
+    release | dist | pgo) build_dir=$CARGO_TARGET_DIR/$1 ;;
+    *) die "QUORATE_PROFILE is '$1': it must be dev (the quick build), release (optimised), dist (with LTO) or pgo (as in the package)" ;;
     esac
     export QUORATE_PROFILE=$1
 }
 use_profile "${QUORATE_PROFILE:-dev}"
 
-# Chooses the build that is shipped, unless the caller has chosen the optimised build without PGO.
+# Chooses the build that is shipped, unless the caller has chosen an optimised build without PGO.
 use_shipped_profile() {
-    if [[ $QUORATE_PROFILE == release ]]; then echo 'QUORATE_PROFILE is release: building without PGO' >&2; else use_profile pgo; fi
+    if [[ $QUORATE_PROFILE == dev ]]; then use_profile pgo; fi
+    if [[ $QUORATE_PROFILE != pgo ]]; then echo "QUORATE_PROFILE is $QUORATE_PROFILE: building without PGO" >&2; fi
 }
+
+# Makes clippy compile our crates, so that one pass builds and lints them. For the quick build only: clippy turns some
+# optimisations off. Cargo keeps these builds apart from those of rustc, and shares the dependencies.
+lint_while_building() { export RUSTC_WORKSPACE_WRAPPER=clippy-driver; }
 
 # CPU seconds of a first build, measured on the same virtual machine as the figures in README.md.
 ROCKSDB_CPU_SECONDS=430
@@ -189,7 +221,7 @@ build() {
         die "the build failed; if a C++ compiler or libclang is missing, cluster-scripts/install-deps installs them"
 }
 
-# Builds $build_dir/quorate. Before a first build, prints how long it will take.
+# build_binary [ARGUMENT…]: builds $build_dir/quorate. Before a first build, prints how long it will take.
 build_binary() {
     local minutes progress='' status=0
     if [[ $QUORATE_PROFILE == pgo ]]; then
@@ -202,12 +234,12 @@ build_binary() {
         show_progress "$minutes" &
         progress=$!
     fi
-    (build --package quorate --bin quorate) || status=$?
+    (build --package quorate --bin quorate "$@") || status=$?
     if [[ -n $progress ]]; then
         kill "$progress" 2>/dev/null || true
         wait "$progress" 2>/dev/null || true
     fi
-    ((status == 0)) || exit "$status"
+    return "$status"
 }
 
 # build_with_program PACKAGE: builds another package with the program's dependencies. Under LTO, Cargo compiles some of
