@@ -7,18 +7,13 @@ import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
+import { licencesOf, packagesIn } from "./licences.js";
 
 /** The limit for the compressed scripts that the browser needs before it can show anything. */
 const FIRST_VIEW_BYTES_MAX = 150_000;
 
 /** The libraries that the components import. */
 const LIBRARIES = ["emoji-picker-element-data", "marked", "marked-cjk-friendly", "preact"];
-
-/** The package of the emoji does not include the licences of its sources. */
-const EMOJI_BANNER = `/* From emoji-picker-element-data (Apache-2.0, https://www.apache.org/licenses/LICENSE-2.0), which is made from:
-Emojibase, Copyright (c) 2017-2019 Miles Johnson (MIT, https://github.com/milesj/emojibase/blob/master/LICENSE)
-Unicode's emoji data and CLDR, Copyright Unicode, Inc. (Unicode License v3, https://www.unicode.org/license.txt) */
-`;
 
 const at = (path) => new URL(path, import.meta.url);
 const isCheck = process.argv.includes("--check");
@@ -51,17 +46,12 @@ async function bundle(name, source, options = {}) {
   return { name: basename(path), ...metafile };
 }
 
-/** Returns the licences of the bundled libraries, which must be included in every copy. */
-async function licencesOf({ inputs }) {
-  const folders = Object.keys(inputs).flatMap((path) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []);
-  const licences = [...new Set(folders)].map(async (folder) => {
-    const file = (await readdir(at(folder))).sort().find((name) => /^licen[cs]e/i.test(name));
-    if (!file) {
-      throw new Error(`${folder} has no licence file`);
-    }
-    return `Holds ${folder.split("node_modules/").at(-1)}:\n\n${await readFile(at(`${folder}/${file}`), "utf8")}`;
-  });
-  return (await Promise.all(licences)).sort().join("\n").replaceAll("*/", "* /").trim();
+/** Bundles a script that licences.txt does not cover, so it must contain only our own code. */
+async function bundleWithoutPackages(name, source, options) {
+  const packages = packagesIn((await bundle(name, source, options)).outputs);
+  if (packages.length > 0) {
+    throw new Error(`${source} would contain ${packages.join(", ")} without a licence text`);
+  }
 }
 
 /** Returns the compressed size of a script together with its static imports. */
@@ -76,16 +66,11 @@ function compressedBytes({ name, outputs }) {
 
 // The names of the page's scripts and styles have a hash, so that a browser never mixes two versions.
 const hashed = { entryNames: "[name]-[hash]", chunkNames: "[name]-[hash]" };
-const script = await bundle("app", "src/main.tsx", { ...hashed, splitting: true });
+const banner = { js: "/* Built from api/web/src. The licences of the libraries in it are in licences.txt. */" };
+const script = await bundle("app", "src/main.tsx", { ...hashed, splitting: true, banner });
 const style = await bundle("app", "src/main.css", hashed);
-const banner = `/* Built from api/web/src by "npm run build". ${await licencesOf(script)} */\n`;
-const prepend = (text, name) => files.set(name, Buffer.from(text + files.get(name)));
-prepend(banner, script.name);
-for (const [path, { entryPoint }] of Object.entries(script.outputs)) {
-  if (entryPoint?.includes("emoji-picker-element-data")) {
-    prepend(EMOJI_BANNER, basename(path));
-  }
-}
+const packages = packagesIn({ ...script.outputs, ...style.outputs });
+files.set("licences.txt", Buffer.from(await licencesOf(fileURLToPath(at(".")), packages)));
 for (const name of (await readdir(at("public"))).sort()) {
   files.set(name, await readFile(at(`public/${name}`)));
 }
@@ -97,10 +82,13 @@ files.set("index.html", Buffer.from(html.replace("app.js", script.name).replace(
 const hash = createHash("sha256");
 ["index.html", ...parts].forEach((name) => hash.update(files.get(name)));
 const page = { version: hash.digest("hex").slice(0, 16), entries: [script.name, style.name], parts };
-await bundle("offline", "src/offline/worker.ts", { format: "iife", define: { PAGE: JSON.stringify(page) } });
-await bundle("worker", "src/push/worker.ts", { format: "iife" });
+await bundleWithoutPackages("offline", "src/offline/worker.ts", {
+  format: "iife",
+  define: { PAGE: JSON.stringify(page) },
+});
+await bundleWithoutPackages("worker", "src/push/worker.ts", { format: "iife" });
 
-await bundle("client", "../sdk/typescript/src/index.ts", {
+await bundleWithoutPackages("client", "../sdk/typescript/src/index.ts", {
   minify: false,
   // Node treats a standalone file as an ES module only if its extension is .mjs.
   outExtension: { ".js": ".mjs" },

@@ -86,6 +86,28 @@ test("the page loads from its copy while its proxy reports errors or hangs, and 
   );
 });
 
+test("the licences open from the settings and before signing in, also while the node is down", async (t) => {
+  const page = await open(t, "lic");
+  const expected = await readFile(new URL("licences.txt", DIST), "utf8");
+  const readLicences = async () => {
+    const link = page.getByRole("link", { name: "Open-source licences" });
+    const [tab] = await Promise.all([page.context().waitForEvent("page"), link.click()]);
+    assert.equal(await tab.locator("pre").textContent(), expected);
+    await tab.close();
+  };
+  await page.getByRole("button", { name: "Settings" }).click();
+  await readLicences();
+  await Promise.all([
+    page.waitForResponse((response) => response.request().method() === "DELETE"),
+    page.getByRole("button", { name: "Sign out" }).click(),
+  ]);
+  await page.getByLabel("User name").waitFor();
+  await checkAppearance(page, "sign-in");
+  fixture.proxy.fail(answerWith(503));
+  t.after(() => fixture.proxy.fail(undefined));
+  await readLicences();
+});
+
 test("after an upgrade, an open page still loads its parts and offers the new one", async (t) => {
   await fixture.cluster.root.post("/v1/users", { body: { user: "other" } });
   const page = await open(t, "bob");

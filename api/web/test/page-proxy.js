@@ -10,6 +10,7 @@ const MEDIA_TYPES = {
   svg: "image/svg+xml",
   png: "image/png",
   json: "application/json",
+  txt: "text/plain; charset=utf-8",
 };
 export const DIST = new URL("../dist/", import.meta.url);
 

@@ -35,6 +35,14 @@ async fn the_page_has_a_strict_content_security_policy() {
 }
 
 #[tokio::test]
+async fn the_licences_of_the_page_are_served_as_text() {
+    let node = Node::new();
+    let licences = node.get("/page/licences.txt").await.expect(200);
+    assert_eq!(licences.header("content-type"), "text/plain; charset=utf-8");
+    assert_eq!(licences.body, include_bytes!("../../../web/dist/licences.txt"));
+}
+
+#[tokio::test]
 async fn a_file_is_compressed_on_request_and_sent_only_once() {
     let node = Node::new();
     let get = async |headers: &[(&str, &str)]| node.send_empty("GET", "/page/worker.js", headers).await;

@@ -30,6 +30,14 @@ export function LanguagePicker(): VNode {
   );
 }
 
+export function LicencesLink(): VNode {
+  return (
+    <a class="licences" href="page/licences.txt" target="_blank">
+      {t.licences}
+    </a>
+  );
+}
+
 export function signOut(): void {
   close();
   tabStore?.clear();
@@ -92,6 +100,7 @@ export function Settings(): VNode {
         {t.blockedPeople}
       </button>
       <ExportButton user={user} />
+      <LicencesLink />
       <div class="qr-choices">
         <button type="button" onClick={signOut}>
           {t.signOut}

@@ -5,7 +5,7 @@ import { useState } from "preact/hooks";
 import { chat, errorText } from "../chat.js";
 import { CodeField, PasskeyAddress } from "./fields.js";
 import { canUsePasskeys, device, failureText, isUnderPath, useMethods } from "./methods.js";
-import { LanguagePicker } from "./settings.js";
+import { LanguagePicker, LicencesLink } from "./settings.js";
 import { t } from "../texts.js";
 
 interface Typed {
@@ -158,6 +158,7 @@ export function SignIn({ notice }: { notice: string }): VNode {
           </p>
         )}
         <LanguagePicker />
+        <LicencesLink />
       </form>
     </main>
   );

@@ -12,6 +12,7 @@ export const en = {
   passkeyFailed: "The browser did not use a passkey.",
   passkeyKnown: "This device has a passkey for you already.",
   passkeysAt: "Passkeys work only at this address:",
+  licences: "Open-source licences",
 
   security: "Sign-in and security",
   secondFactorRequired:
@@ -71,6 +72,7 @@ export const zh: typeof en = {
   passkeyFailed: "浏览器未使用通行密钥。",
   passkeyKnown: "此设备上已有你的通行密钥。",
   passkeysAt: "通行密钥只能在此地址使用：",
+  licences: "开源许可证",
 
   security: "登录与安全",
   secondFactorRequired: "完成两步验证后，你才拥有管理员权限。完成后请刷新页面。",

@@ -38,10 +38,8 @@ self.addEventListener("fetch", (event) => {
   if (method !== "GET") {
     return;
   }
-  if (mode === "navigate") {
-    if (url.split(/[?#]/)[0] === home) {
-      event.respondWith(page(event));
-    }
+  if (mode === "navigate" && url.split(/[?#]/)[0] === home) {
+    event.respondWith(page(event));
   } else if (isHashed(url) || PAGE.parts.some((name) => urlOf(name) === url)) {
     event.respondWith(part(event.request));
   }
