@@ -12,6 +12,11 @@ ARG BASE_IMAGE=debian:12-slim
 FROM ${RUST_IMAGE} AS source
 WORKDIR /source
 COPY . .
+RUN command -v python3 || { apt-get update && apt-get install -y --no-install-recommends python3; }
+RUN doc=/program/share/doc/quorate && install -D -m 644 LICENSE $doc/LICENSE && \
+    cluster-scripts/deploy/third-party >$doc/third-party-licences && gzip -9n $doc/third-party-licences
+# The context has no .git, so name the commit with `--build-arg QUORATE_BUILD_COMMIT=$(git rev-parse HEAD)`.
+ARG QUORATE_BUILD_COMMIT
 RUN cluster-scripts/install-deps && cargo install --locked --path raft-node --root /program
 
 FROM ${BASE_IMAGE} AS package
@@ -26,6 +31,8 @@ FROM ${BASE_IMAGE}
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*
 RUN useradd --system --uid 10001 --user-group --home-dir /data quorate && install -d -o quorate -g quorate -m 700 /data
 COPY --from=program /program/bin/quorate /usr/local/bin/quorate
+COPY --from=program /program/share/doc/quorate/LICENSE /program/share/doc/quorate/third-party-licences.gz \
+    /usr/local/share/doc/quorate/
 # A binary that needs a newer C library fails here, instead of when the first container starts.
 RUN quorate version
 USER 10001:10001
