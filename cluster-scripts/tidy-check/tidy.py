@@ -15,7 +15,7 @@ SERVER_SOURCES = ("api/src/", "api/service/src/", "api/matrix/src/", "raft-node/
 SOURCE = re.compile(r".*\.(?:rs|ts|js|mjs|py|sh)|cluster-scripts/[\w-]+")
 CODE_FOLDER = re.compile(r"/(?:src|tests?)/")
 # Released programs, aliases for them, generated files, and this list of words.
-EXEMPT = re.compile(r"jepsen-like-tests/released/|.*/test/released/|.*/released\.rs|.*/dist/|cluster-scripts/(?:tidy-|check-tidy)")
+EXEMPT = re.compile(r"jepsen-like-tests/released/|.*/tests?/released/|.*/released\.rs|.*/dist/|cluster-scripts/(?:tidy-|check-tidy)")
 COMMENT = re.compile(r"(?:^|\s)(?://|#\s|/?\*+\s)(.*)")
 PRONOUN = re.compile(r"\b(?:he|him|his|himself|she|her|herself|whoever)\b", re.IGNORECASE)
 DEFINITION = re.compile(r"\b(?:struct|enum|trait|type|class|interface|mod|fn|function|def) (\w+)")

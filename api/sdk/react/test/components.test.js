@@ -7,6 +7,7 @@ import { PHONE, checkAppearance, hold } from "../../../web/test/fixture.js";
 import { useApp } from "./app.js";
 import { testCalls } from "./calls.js";
 import { REPO, codeBlocks } from "./readme.js";
+import { testReleased } from "./released.js";
 
 const MARKDOWN = { format: "markdown" };
 const ROOMS = 50;
@@ -464,3 +465,4 @@ test("the hooks load a room's messages and keep them up to date", async (t) => {
 });
 
 testCalls(app);
+testReleased(app);

@@ -1,13 +1,16 @@
-// Checks that a program written against a released client still runs unchanged. `npm run check` type-checks it against
-// the sources, and `npm test` compiles it against the built package. Its checksum in
-// jepsen-like-tests/released/SHA256SUMS prevents edits.
+// Checks that the programs written against released clients still run unchanged. `npm run check` type-checks them
+// against the sources, and `npm test` compiles them against the built package. Their checksums in
+// jepsen-like-tests/released/SHA256SUMS prevent edits.
 
 import { test } from "node:test";
 import { ROOT_TOKEN, startCluster } from "./cluster.js";
-import { run } from "./released/dist/c424683.js";
 
-test("the program of commit c424683 runs", { timeout: 120_000 }, async (context) => {
+test("the released programs run", { timeout: 240_000 }, async (context) => {
   const cluster = await startCluster();
   context.after(() => cluster.stop());
-  await run(cluster.urls, ROOT_TOKEN);
+  // Only the first one needs an empty cluster.
+  for (const commit of ["c424683", "1623fa55"]) {
+    const { run } = await import(`./released/dist/${commit}.js`);
+    await context.test(`commit ${commit}`, () => run(cluster.urls, ROOT_TOKEN));
+  }
 });

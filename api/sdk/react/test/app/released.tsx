@@ -1,0 +1,8 @@
+// The page of the program that was written against a released package.
+
+import { chat } from "./chat";
+import { Desk } from "./released/1623fa55";
+
+export default function Released() {
+  return <Desk chat={chat} />;
+}
