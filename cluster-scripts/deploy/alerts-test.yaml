@@ -236,8 +236,8 @@ tests:
       - {series: 'quorate_stderr_lines_dropped_total{job="quorate", instance="a"}', values: '0 7x20'}
       - {series: 'quorate_audit_stalled_seconds{job="quorate", instance="a"}', values: '0+15x20'}
       - {series: 'quorate_audit_stalled_seconds{job="quorate", instance="b"}', values: '0x20'}
-      - {series: 'quorate_build_info{job="quorate", instance="a", version="1"}', values: '1x420'}
-      - {series: 'quorate_build_info{job="quorate", instance="b", version="2"}', values: '1x420'}
+      - {series: 'quorate_build_info{job="quorate", instance="a", version="1", commit="a"}', values: '1x420'}
+      - {series: 'quorate_build_info{job="quorate", instance="b", version="1", commit="b"}', values: '1x420'}
     alert_rule_test:
       - alertname: QuorateOverloaded
         eval_time: 20m

@@ -205,7 +205,7 @@ groups:
           runbook: 'OPERATIONS.md#alarms'
 
       - alert: QuorateHalfUpgraded
-        expr: count by (job) (count by (job, version) (quorate_build_info)) > 1
+        expr: count by (job) (count by (job, version, commit) (quorate_build_info)) > 1
         for: 6h
         labels: {severity: warning}
         annotations:

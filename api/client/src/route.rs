@@ -271,6 +271,8 @@ mod tests {
                 lag: 0,
                 problem: None,
                 replica: false,
+                build_version: None,
+                build_commit: None,
             })
             .collect();
         Cluster {

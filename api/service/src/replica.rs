@@ -89,6 +89,12 @@ pub trait Replica: Send + Sync + 'static {
         None
     }
 
+    /// Returns the build of the member with this id, as of the last call of [`Self::cluster`]. The default is `None`.
+    #[doc(hidden)]
+    fn node_build(&self, _id: u64) -> Option<quorate_client::wire::Build> {
+        None
+    }
+
     /// Starts adding a node or replacing one. Any node forwards this to the leader. Progress is reported in
     /// [`ClusterStatus::changes`]. Repeating a request for a change that is in progress or done returns the same
     /// change.

@@ -24,6 +24,7 @@ pub(crate) fn table<T: Serialize>(document: &T, nodes: &[ClusterNode], output: &
         "last log",
         "applied",
         "lag",
+        "build",
     ];
     output.table(document, &header, || {
         let row = |node: &ClusterNode| {
@@ -36,6 +37,7 @@ pub(crate) fn table<T: Serialize>(document: &T, nodes: &[ClusterNode], output: &
                 node.last_log.to_string(),
                 node.applied.to_string(),
                 node.lag.to_string(),
+                node.build().map_or_else(|| "-".to_owned(), |build| build.to_string()),
             ]
         };
         nodes.iter().map(row).collect()

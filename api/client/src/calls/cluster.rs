@@ -55,6 +55,44 @@ pub struct ClusterNode {
     /// Whether the node is a read replica: a learner that serves every request and never votes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub replica: bool,
+    /// The version of the node's program. Absent if the node is unreachable or older than version 0.2.0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub build_version: Option<String>,
+    /// The hash of the commit that the node's program was built from, or `unknown`. It comes with `build_version`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub build_commit: Option<String>,
+}
+
+impl ClusterNode {
+    pub fn build(&self) -> Option<Build> {
+        Some(Build::new(self.build_version.as_ref()?, self.build_commit.as_ref()?))
+    }
+}
+
+/// A build of the program.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Build {
+    /// The program's version, such as `0.2.0`.
+    pub version: String,
+    /// The hash of the commit that the program was built from, or `unknown`.
+    pub commit: String,
+}
+
+impl Build {
+    pub fn new(version: impl Into<String>, commit: impl Into<String>) -> Self {
+        Self {
+            version: version.into(),
+            commit: commit.into(),
+        }
+    }
+}
+
+/// Shows the version and the start of the commit, such as `0.2.0 (0123456789ab)`.
+impl std::fmt::Display for Build {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(formatter, "{} ({:.12})", self.version, self.commit)
+    }
 }
 
 /// A node to add to the cluster, optionally replacing another.

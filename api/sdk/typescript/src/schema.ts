@@ -3091,6 +3091,10 @@ export interface components {
         };
         ClusterNode: {
             applied: number;
+            /** @description The hash of the commit that the node's program was built from, or `unknown`. It comes with `build_version`. */
+            build_commit?: string;
+            /** @description The version of the node's program. Absent if the node is unreachable or older than version 0.2.0. */
+            build_version?: string;
             client_url: string;
             id: number;
             lag: number;

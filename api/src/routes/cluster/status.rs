@@ -181,6 +181,9 @@ pub fn render_cluster(cluster: ClusterStatus, replica: &dyn Replica) -> wire::Cl
 }
 
 fn cluster_node(replica: &dyn Replica, node: ClusterNode) -> wire::ClusterNode {
+    // Two fields instead of an object, because shell scripts rely on a node's JSON being flat.
+    let build = replica.node_build(node.id);
+    let (build_version, build_commit) = build.map(|build| (build.version, build.commit)).unzip();
     wire::ClusterNode {
         id: node.id,
         client_url: node.client_url,
@@ -192,6 +195,8 @@ fn cluster_node(replica: &dyn Replica, node: ClusterNode) -> wire::ClusterNode {
         lag: node.lag,
         problem: replica.node_problem(node.id),
         replica: replica.is_read_replica(node.id),
+        build_version,
+        build_commit,
     }
 }
 

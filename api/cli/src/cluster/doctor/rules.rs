@@ -79,8 +79,8 @@ fn check_voters(Examination { cluster, .. }: &Examination, found: &mut Findings)
 
 fn check_settings(Examination { nodes, .. }: &Examination, found: &mut Findings) {
     // For each setting, the nodes grouped by their value.
-    let mut settings = BTreeMap::<&str, BTreeMap<&str, Vec<u64>>>::new();
-    let mut versions = BTreeMap::<&str, Vec<u64>>::new();
+    let mut settings = BTreeMap::<&str, BTreeMap<String, Vec<u64>>>::new();
+    let mut versions = BTreeMap::<String, Vec<u64>>::new();
     let mut authorities = BTreeMap::<u64, Vec<u64>>::new();
     for node in nodes {
         if let Some(digest) = node.metrics.value("quorate_tls_authorities_digest") {
@@ -88,13 +88,20 @@ fn check_settings(Examination { nodes, .. }: &Examination, found: &mut Findings)
         }
         for sample in node.metrics.all("quorate_setting_info") {
             let values = settings.entry(sample.label("name")).or_default();
-            values.entry(sample.label("value")).or_default().push(node.id);
+            values
+                .entry(sample.label("value").to_owned())
+                .or_default()
+                .push(node.id);
         }
         for sample in node.metrics.all("quorate_build_info") {
-            versions.entry(sample.label("version")).or_default().push(node.id);
+            let build = match (sample.label("version"), sample.label("commit")) {
+                (version, "") => version.to_owned(),
+                (version, commit) => quorate_client::wire::Build::new(version, commit).to_string(),
+            };
+            versions.entry(build).or_default().push(node.id);
         }
     }
-    let differences = |values: &BTreeMap<&str, Vec<u64>>| {
+    let differences = |values: &BTreeMap<String, Vec<u64>>| {
         let each = values
             .iter()
             .map(|(value, ids)| format!("{value} at {}", format_node_ids(ids)));
@@ -428,6 +435,12 @@ mod tests {
             (
                 "quorate_build_info{version=\"1\"} 1",
                 "quorate_build_info{version=\"2\"} 1",
+                "version",
+                None,
+            ),
+            (
+                "quorate_build_info{version=\"1\"} 1",
+                "quorate_build_info{commit=\"abcdef0\",version=\"1\"} 1",
                 "version",
                 None,
             ),

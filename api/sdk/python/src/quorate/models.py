@@ -677,6 +677,8 @@ ClientFrame: TypeAlias = SocketFrame | FollowWith | SocketAppend
 
 class ClusterNode(TypedDict):
     applied: int
+    build_commit: NotRequired[str]
+    build_version: NotRequired[str]
     client_url: str
     id: int
     lag: int
