@@ -18,9 +18,10 @@ use quorate_service::Service;
 use quorate_service::admission::client_address;
 use quorate_service::admission::offload::Offload;
 use quorate_service::context::{Context, Request};
-use quorate_service::dispatch::{Consistency, WriteTerms};
+use quorate_service::dispatch::{Committed, Consistency, WriteTerms};
 use quorate_service::error::{Error as ServiceError, Kind};
 use quorate_service::replica::Level;
+use quorate_state_machine::engine::apply::Response as Done;
 use quorate_state_machine::engine::rejection::Stop;
 use quorate_state_machine::matrix::{EventId, Point, ReadMatrix, Snapshot, ids};
 use quorate_state_machine::{Caller, Command, Conditions, Idempotency, RoomId, TypedCommand, TypedQuery};
@@ -36,6 +37,7 @@ const OUTAGE_WAIT_MAX: Duration = Duration::from_secs(20);
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
 pub(crate) type Reply = Result<Response, Error>;
+type Reading<'a, T> = dyn Fn(&Snapshot<'_>) -> Result<T, Stop> + Sync + 'a;
 
 pub(crate) fn reply(body: impl Serialize) -> Reply {
     Ok(Json(body).into_response())
@@ -254,8 +256,7 @@ impl Call<'_> {
         is_long: bool,
         read: impl Fn(&Snapshot<'_>) -> Result<T, Stop> + Send + Sync,
     ) -> Result<T, Error> {
-        self.query(self.context()?, Level::Linearizable, || ReadMatrix::new(is_long, &read))
-            .await
+        self.read_in(self.context()?, Level::Linearizable, is_long, &read).await
     }
 
     /// Like [`Self::read`], but from this node's state, which needs no leader.
@@ -264,8 +265,7 @@ impl Call<'_> {
         is_long: bool,
         read: impl Fn(&Snapshot<'_>) -> Result<T, Stop> + Send + Sync,
     ) -> Result<T, Error> {
-        self.query(self.context()?, Level::Local, || ReadMatrix::new(is_long, &read))
-            .await
+        self.read_in(self.context()?, Level::Local, is_long, &read).await
     }
 
     /// Like [`Self::read`], for a client that has not signed in.
@@ -273,8 +273,35 @@ impl Call<'_> {
         &self,
         read: impl Fn(&Snapshot<'_>) -> Result<T, Stop> + Send + Sync,
     ) -> Result<T, Error> {
-        self.query(self.anonymous(), Level::Linearizable, || ReadMatrix::new(false, &read))
-            .await
+        self.read_in(self.anonymous(), Level::Linearizable, false, &read).await
+    }
+
+    /// Keeps the result outside the query, so that [`Self::query`] is compiled once for all of these reads.
+    async fn read_in<T: Send>(
+        &self,
+        context: Context<'_>,
+        level: Level,
+        is_long: bool,
+        read: &Reading<'_, T>,
+    ) -> Result<T, Error> {
+        let latest = Mutex::new(None);
+        let replace = |result| {
+            let mut latest = latest.lock().expect("nothing panics while it holds the lock");
+            std::mem::replace(&mut *latest, result)
+        };
+        let keep = |snapshot: &Snapshot<'_>| read(snapshot).map(|result| drop(replace(Some(result))));
+        self.run_reading(context, level, is_long, &keep).await?;
+        Ok(replace(None).expect("a query that succeeded has run its function"))
+    }
+
+    async fn run_reading(
+        &self,
+        context: Context<'_>,
+        level: Level,
+        is_long: bool,
+        read: &Reading<'_, ()>,
+    ) -> Result<(), Error> {
+        self.query(context, level, || ReadMatrix::new(is_long, read)).await
     }
 
     pub(crate) async fn write<C: TypedCommand>(&self, command: C) -> Result<C::Answer, Error> {
@@ -289,7 +316,10 @@ impl Call<'_> {
     }
 
     pub(crate) async fn write_in<C: TypedCommand>(&self, context: Context<'_>, command: C) -> Result<C::Answer, Error> {
-        let mut command: Command = command.into();
+        Ok(self.write_any(context, command.into()).await?.into_typed::<C>()?.result)
+    }
+
+    async fn write_any(&self, context: Context<'_>, mut command: Command) -> Result<Committed<Done>, Error> {
         command.check()?;
         let has_transaction = matches!(&command, Command::SendEvent(event) if event.transaction_id.is_some());
         let proxy_key = self
@@ -307,7 +337,7 @@ impl Call<'_> {
                     .await
             }
         };
-        Ok(self.retry(context, write).await?.into_typed::<C>()?.result)
+        self.retry(context, write).await
     }
 }
 

@@ -3,14 +3,14 @@
 
 use quorate_state_machine::engine::apply::Response as Done;
 use quorate_state_machine::{
-    AnyQuery, Caller, Code, Command, Conditions, Envelope, GetPosition, Idempotency, Position, Query, QueryResult,
-    Rejection, SpaceId, TypedCommand, TypedQuery,
+    AnyQuery, Caller, Code, Command, Conditions, Envelope, GetPosition, Idempotency, Position, QueryResult, Rejection,
+    SpaceId, TypedCommand, TypedQuery,
 };
 
 use std::time::Instant;
 
 use crate::admission::budget::Share;
-use crate::admission::metered::{Limited, Metered, Outcome, TooLarge, query_of};
+use crate::admission::metered::{Limited, Metered, Outcome, TooLarge, answer_of, pending};
 use crate::checks;
 use crate::context::{Context, Request};
 use crate::error::Error;
@@ -178,15 +178,9 @@ impl Service {
         consistency: Consistency,
         question: Q,
     ) -> Result<Read<Q::Answer>, Error> {
-        let (request, options) = (context.request, consistency.options(context));
-        let mut query = query_of(context.caller.clone(), question);
-        let mut limited = Limited::new(&mut query, QUICK_BYTES_MAX);
-        self.run_query(request, &mut limited, options).await?;
-        let (answered, share) = match limited.into_outcome() {
-            Ok(answered) => (answered, None),
-            Err(large) => Box::pin(self.read_large(request, query, large, options)).await?,
-        };
-        self.accept(context, answered, share)
+        let mut query = pending(&context.caller, question);
+        let share = self.run_any_size(context, consistency, &mut query).await?;
+        self.accept(context, answer_of(query), share)
     }
 
     /// Runs a small query for the node itself, without the limits and the audit of a client's read. The inner error is the
@@ -204,12 +198,10 @@ impl Service {
             level,
             min_position: None,
         };
-        let asked = self.replica.ask(caller.clone(), question, options);
-        let answered = tokio::time::timeout_at(deadline_with_slack(deadline), asked)
-            .await
-            .unwrap_or_else(|_| Err(ReplicaError::NotReady("no answer in time".to_owned())))
-            .map_err(|error| Error::from_replica(error, true, path_and_query))?;
-        Ok(answered.answer)
+        let mut query = pending(caller, question);
+        let asked = self.run_in_time(&mut query, options).await;
+        asked.map_err(|error| Error::from_replica(error, true, path_and_query))?;
+        Ok(answer_of(query).answer)
     }
 
     /// Runs a query that permits something which is not stored. This node's state may permit it without a leader. A
@@ -259,23 +251,39 @@ impl Service {
         consistency: Consistency,
         question: Q,
     ) -> Result<Option<Read<Q::Answer>>, Error> {
-        let mut query = query_of(context.caller.clone(), question);
-        let mut limited = Limited::new(&mut query, QUICK_BYTES_MAX);
-        self.run_query(context.request, &mut limited, consistency.options(context))
-            .await?;
-        let answered = limited.into_outcome().ok();
-        answered
-            .map(|answered| self.accept(context, answered, None))
-            .transpose()
+        let mut query = pending(&context.caller, question);
+        match self.run_small(context, consistency, &mut query).await? {
+            Ok(()) => self.accept(context, answer_of(query), None).map(Some),
+            Err(TooLarge { .. }) => Ok(None),
+        }
     }
 
-    async fn read_large<Q: TypedQuery>(
+    async fn run_any_size(&self, context: &Context<'_>, consistency: Consistency, query: &mut dyn AnyQuery) -> Outcome {
+        match self.run_small(context, consistency, query).await? {
+            Ok(()) => Ok(None),
+            Err(large) => Box::pin(self.run_large(context.request, query, large, consistency.options(context))).await,
+        }
+    }
+
+    async fn run_small(
+        &self,
+        context: &Context<'_>,
+        consistency: Consistency,
+        query: &mut dyn AnyQuery,
+    ) -> Result<Result<(), TooLarge>, Error> {
+        let mut limited = Limited::new(query, &context.caller, QUICK_BYTES_MAX);
+        self.run_query(context.request, &mut limited, consistency.options(context))
+            .await?;
+        Ok(limited.into_outcome())
+    }
+
+    async fn run_large(
         &self,
         request: &dyn Request,
-        query: Query<Q>,
+        query: &mut dyn AnyQuery,
         TooLarge { caller, is_privileged }: TooLarge,
         options: ReadOptions,
-    ) -> Outcome<Q::Answer> {
+    ) -> Outcome {
         let permit = self
             .long_work
             .acquire_for_read(&caller, is_privileged, options.deadline)
@@ -296,15 +304,18 @@ impl Service {
         question: &mut dyn AnyQuery,
         options: ReadOptions,
     ) -> Result<(), Error> {
-        let asked = self.replica.read(question, options);
-        let answered = tokio::time::timeout_at(deadline_with_slack(options.deadline), asked)
-            .await
-            .unwrap_or_else(|_| Err(ReplicaError::NotReady("no answer in time".to_owned())));
-        match answered {
+        match self.run_in_time(question, options).await {
             Ok(()) => Ok(()),
             Err(ReplicaError::PositionExpired) => Err(self.expired(options).await),
             Err(error) => Err(Error::from_replica(error, true, request.path_and_query())),
         }
+    }
+
+    async fn run_in_time(&self, question: &mut dyn AnyQuery, options: ReadOptions) -> Result<(), ReplicaError> {
+        let asked = self.replica.read(question, options);
+        tokio::time::timeout_at(deadline_with_slack(options.deadline), asked)
+            .await
+            .unwrap_or_else(|_| Err(ReplicaError::NotReady("no answer in time".to_owned())))
     }
 
     fn accept<A>(

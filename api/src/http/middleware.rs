@@ -29,7 +29,7 @@ use crate::http::body::{self, Streamed};
 use crate::http::credentials;
 use crate::http::operation::{BodyKind, Operation, RatePolicy, RouteKind};
 use crate::http::problem::Problem;
-use crate::http::request::Call;
+use crate::http::request::{Call, Handler};
 use crate::streams::socket;
 use request_meta::RequestMeta;
 
@@ -37,16 +37,12 @@ pub(crate) use access_log::AccessLog;
 pub(crate) use user_rate::check_more as check_rate_of_more;
 
 /// Handles one request, from its headers to its response.
-pub(crate) async fn handle<F, Fut>(
+pub(crate) async fn handle(
     app: Arc<App>,
     operation: Arc<Operation>,
-    handler: F,
+    handler: Handler,
     request: Request<Body>,
-) -> Response
-where
-    F: FnOnce(Call) -> Fut,
-    Fut: Future<Output = Result<Response, Problem>>,
-{
+) -> Response {
     let started = Instant::now();
     let rule = operation.rule;
     let (mut parts, mut body) = request.into_parts();
@@ -100,18 +96,14 @@ where
 }
 
 /// Reads the request's body, acquires a permit and calls the handler.
-async fn admit<F, Fut>(
+async fn admit(
     app: &Arc<App>,
     operation: Arc<Operation>,
     meta: &RequestMeta,
     mut parts: Parts,
     body: &mut Body,
-    handler: F,
-) -> Result<Response, Problem>
-where
-    F: FnOnce(Call) -> Fut,
-    Fut: Future<Output = Result<Response, Problem>>,
-{
+    handler: Handler,
+) -> Result<Response, Problem> {
     // Check the limits before doing any work.
     meta.rate.map_or(Ok(()), |verdict| app.user_rate.enforce(verdict))?;
     let class = operation.class;

@@ -5,7 +5,9 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use axum::response::Response;
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use http::header;
 use http::request::Parts;
 use quorate_service::admission::body;
@@ -28,6 +30,10 @@ use crate::http::{checks, credentials, fingerprint, headers, json, percent};
 
 /// The maximum time reserved for sending the response. A tenth of the request's time-out is reserved, up to this limit.
 const RESPONSE_MARGIN: Duration = Duration::from_millis(50);
+
+/// The handler of a route. Its type is erased, so that the middleware is compiled once and not once for each route.
+pub(crate) type Handler = Arc<dyn Fn(Call) -> HandlerFuture + Send + Sync>;
+pub(crate) type HandlerFuture = BoxFuture<'static, Result<Response, Problem>>;
 
 /// A request that has been routed and whose body has been read.
 pub(crate) struct Call {

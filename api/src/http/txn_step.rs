@@ -6,7 +6,6 @@ use std::sync::{Arc, Mutex};
 
 use axum::response::Response;
 use bytes::Bytes;
-use futures::future::BoxFuture;
 use http::uri::PathAndQuery;
 use http::{Request, header};
 use quorate_service::dispatch::Committed;
@@ -19,15 +18,14 @@ use crate::http::header_names::{REQUEST_TIMEOUT_MS, X_USER};
 use crate::http::json::bodies::TxnOperation;
 use crate::http::operation::{BodyKind, Operation, RouteKind};
 use crate::http::problem::Problem;
-use crate::http::request::Call;
+use crate::http::request::{Call, Handler, HandlerFuture};
 
-type HandlerFuture = BoxFuture<'static, Result<Response, Problem>>;
 type Outcome = Result<Committed<Done>, Problem>;
 
 /// A route that may be used in a transaction.
 pub(crate) struct Route {
     operation: Arc<Operation>,
-    handler: Box<dyn Fn(Call) -> HandlerFuture + Send + Sync>,
+    handler: Handler,
 }
 
 /// The handler's end of the channel to its transaction.
@@ -48,15 +46,8 @@ pub(crate) struct PausedHandler {
 }
 
 impl Route {
-    pub(crate) fn new<F, Fut>(operation: Arc<Operation>, handler: F) -> Self
-    where
-        F: Fn(Call) -> Fut + Send + Sync + 'static,
-        Fut: Future<Output = Result<Response, Problem>> + Send + 'static,
-    {
-        Self {
-            operation,
-            handler: Box::new(move |call| Box::pin(handler(call))),
-        }
+    pub(crate) fn new(operation: Arc<Operation>, handler: Handler) -> Self {
+        Self { operation, handler }
     }
 
     fn matches(&self, method: &str, path: &str) -> bool {

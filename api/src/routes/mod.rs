@@ -25,7 +25,7 @@ use crate::http::operation::Operation;
 use crate::http::params::Params;
 use crate::http::problem::Problem;
 use crate::http::reply::ResponseExt;
-use crate::http::request::Call;
+use crate::http::request::{Call, Handler};
 use crate::http::{middleware, percent, txn_step};
 use crate::openapi::Description;
 use crate::server::cors;
@@ -84,11 +84,15 @@ impl Table {
         self
     }
 
-    fn add<F, Fut>(mut self, operation: Operation, handler: F) -> Self
+    fn add<F, Fut>(self, operation: Operation, handler: F) -> Self
     where
-        F: Fn(Call) -> Fut + Clone + Send + Sync + 'static,
+        F: Fn(Call) -> Fut + Send + Sync + 'static,
         Fut: Future<Output = Result<Response, Problem>> + Send + 'static,
     {
+        self.add_boxed(operation, boxed(handler))
+    }
+
+    fn add_boxed(mut self, operation: Operation, handler: Handler) -> Self {
         let operation = Arc::new(Operation {
             tag: self.tag,
             ..operation
@@ -102,7 +106,7 @@ impl Table {
         let method = MethodFilter::try_from(operation.method.clone()).expect("operations use standard HTTP methods");
         if operation.allowed_in_transactions {
             self.steps
-                .push(txn_step::Route::new(Arc::clone(&operation), handler.clone()));
+                .push(txn_step::Route::new(Arc::clone(&operation), Arc::clone(&handler)));
         }
         self.router = self.router.route(
             operation.path,
@@ -126,8 +130,8 @@ impl Table {
         self.description.set(self.operations);
         let router = self
             .router
-            .method_not_allowed_fallback(endpoint(&self.app, fallback("(method not allowed)"), no_method))
-            .fallback(endpoint(&self.app, fallback("(no route)"), no_route));
+            .method_not_allowed_fallback(endpoint(&self.app, fallback("(method not allowed)"), boxed(no_method)))
+            .fallback(endpoint(&self.app, fallback("(no route)"), boxed(no_route)));
         match cors::layer(&self.app.service) {
             Some(layer) => router.layer(layer),
             None => router,
@@ -135,22 +139,27 @@ impl Table {
     }
 }
 
+fn boxed<F, Fut>(handler: F) -> Handler
+where
+    F: Fn(Call) -> Fut + Send + Sync + 'static,
+    Fut: Future<Output = Result<Response, Problem>> + Send + 'static,
+{
+    Arc::new(move |call| Box::pin(handler(call)))
+}
+
 /// Wraps a handler in the middleware and returns it in the form that axum expects.
-fn endpoint<F, Fut>(
+fn endpoint(
     app: &Arc<App>,
     operation: Arc<Operation>,
-    handler: F,
+    handler: Handler,
 ) -> impl Fn(Request<axum::body::Body>) -> futures::future::BoxFuture<'static, Response> + Clone + Send + Sync + 'static
-where
-    F: Fn(Call) -> Fut + Clone + Send + Sync + 'static,
-    Fut: Future<Output = Result<Response, Problem>> + Send + 'static,
 {
     let app = Arc::clone(app);
     move |request| {
         Box::pin(middleware::handle(
             Arc::clone(&app),
             Arc::clone(&operation),
-            handler.clone(),
+            Arc::clone(&handler),
             request,
         ))
     }

@@ -3,13 +3,13 @@
 //! the state, so it covers every query.
 //!
 //! A query first runs as `Limited`, without a permit for expensive work. If it reads too much, it runs again as
-//! `Metered`.
+//! `Metered`. Both hide the type of the query, so that they are compiled once and not once for each query.
 
 use std::cell::{Cell, RefCell};
 
 use quorate_state_machine::engine::view::Visitor;
 use quorate_state_machine::{
-    AnyQuery, Caller, Fatal, Query, QueryResult, SpaceId, TypedQuery, UserRole, View, WhoAmI, query,
+    AnyQuery, Caller, Fatal, PendingQuery, Query, QueryResult, SpaceId, TypedQuery, UserRole, View, WhoAmI, query,
 };
 
 use crate::admission::budget::{Budget, Share};
@@ -34,25 +34,33 @@ pub async fn query_limited<Q: TypedQuery>(
     options: ReadOptions,
     bytes_max: usize,
 ) -> Result<Option<QueryResult<Q::Answer>>, ReplicaError> {
-    let mut query = query_of(caller.clone(), question);
-    let mut limited = Limited::new(&mut query, bytes_max);
+    let mut query = pending(caller, question);
+    let mut limited = Limited::new(&mut query, caller, bytes_max);
     replica.read(&mut limited, options).await?;
-    Ok(limited.into_outcome().ok())
+    Ok(limited.into_outcome().ok().map(|()| answer_of(query)))
 }
 
-pub(crate) fn query_of<Q>(caller: Caller, question: Q) -> Query<Q> {
-    Query {
+pub(crate) fn pending<Q: TypedQuery>(caller: &Caller, question: Q) -> PendingQuery<Q> {
+    PendingQuery::new(Query {
         space: SpaceId::MAIN,
-        caller,
+        caller: caller.clone(),
         question,
-    }
+    })
+}
+
+/// Returns the answer of a query whose last run was not abandoned.
+pub(crate) fn answer_of<Q: TypedQuery>(query: PendingQuery<Q>) -> QueryResult<Q::Answer> {
+    query
+        .into_answered()
+        .expect("the replica has run the query if it returned Ok")
 }
 
 /// A query that is abandoned once it has read more than `bytes_max` bytes of rows. It is not charged to the budget.
-pub(crate) struct Limited<'a, Q: TypedQuery> {
-    query: &'a mut Query<Q>,
+pub(crate) struct Limited<'a> {
+    query: &'a mut dyn AnyQuery,
+    caller: &'a Caller,
     bytes_max: usize,
-    outcome: Option<Result<QueryResult<Q::Answer>, TooLarge>>,
+    outcome: Result<(), TooLarge>,
 }
 
 pub(crate) struct TooLarge {
@@ -62,65 +70,71 @@ pub(crate) struct TooLarge {
     pub(crate) is_privileged: bool,
 }
 
-impl<'a, Q: TypedQuery> Limited<'a, Q> {
-    pub(crate) fn new(query: &'a mut Query<Q>, bytes_max: usize) -> Self {
+impl<'a> Limited<'a> {
+    pub(crate) fn new(query: &'a mut dyn AnyQuery, caller: &'a Caller, bytes_max: usize) -> Self {
         Self {
             query,
+            caller,
             bytes_max,
-            outcome: None,
+            outcome: Ok(()),
         }
     }
 
-    pub(crate) fn into_outcome(self) -> Result<QueryResult<Q::Answer>, TooLarge> {
-        self.outcome.expect("the replica has run the query if it returned Ok")
+    pub(crate) fn into_outcome(self) -> Result<(), TooLarge> {
+        self.outcome
     }
 }
 
-impl<Q: TypedQuery> AnyQuery for Limited<'_, Q> {
+impl AnyQuery for Limited<'_> {
     fn may_take_long(&self) -> bool {
-        self.query.question.may_take_long()
+        self.query.may_take_long()
     }
 
     fn put_to(&mut self, view: &dyn View) -> Result<(), Fatal> {
         let refuse = |_| Err(Error::new(Kind::Overloaded, "the query is large and will be run again"));
         let meter = Meter::new(view, self.bytes_max, &refuse);
-        let answered = query(&meter, self.query);
-        self.outcome = Some(match meter.refused.take() {
-            Some(_) => Err(too_large(view, &self.query.caller)?),
+        let answered = self.query.put_to(&meter);
+        self.outcome = match meter.refused.take() {
+            Some(_) => Err(too_large(view, self.caller)?),
             None => Ok(answered?),
-        });
+        };
         Ok(())
     }
 }
 
 /// A large query. The replica runs it on a blocking thread.
-pub(crate) struct Metered<'a, Q: TypedQuery> {
-    query: Query<Q>,
+pub(crate) struct Metered<'a> {
+    query: &'a mut dyn AnyQuery,
     /// `None` if the caller is root.
     caller: Option<RateKey>,
     budget: &'a Budget,
-    outcome: Option<Outcome<Q::Answer>>,
+    outcome: Outcome,
 }
 
-/// The result of a large query. It includes the query's reservation in the memory budget if the query read more than
-/// `STEP_BYTES`.
-pub(crate) type Outcome<A> = Result<(QueryResult<A>, Option<Share>), Error>;
+/// The reservation of a large query in the memory budget, if the query read more than `STEP_BYTES`.
+pub(crate) type Outcome = Result<Option<Share>, Error>;
 
-impl<'a, Q: TypedQuery> Metered<'a, Q> {
-    pub(crate) fn new(query: Query<Q>, caller: Option<RateKey>, budget: &'a Budget) -> Self {
+impl<'a> Metered<'a> {
+    pub(crate) fn new(query: &'a mut dyn AnyQuery, caller: Option<RateKey>, budget: &'a Budget) -> Self {
         Self {
             query,
             caller,
             budget,
-            outcome: None,
+            outcome: Ok(None),
         }
     }
 
-    pub(crate) fn into_outcome(self) -> Outcome<Q::Answer> {
-        self.outcome.expect("the replica has run the query if it returned Ok")
+    pub(crate) fn into_outcome(self) -> Outcome {
+        self.outcome
+    }
+}
+
+impl AnyQuery for Metered<'_> {
+    fn may_take_long(&self) -> bool {
+        true
     }
 
-    fn run_metered(&mut self, view: &dyn View) -> Result<Outcome<Q::Answer>, Fatal> {
+    fn put_to(&mut self, view: &dyn View) -> Result<(), Fatal> {
         let (budget, caller) = (self.budget, self.caller.clone());
         let share = RefCell::new(None);
         let count = |bytes: usize| {
@@ -129,21 +143,11 @@ impl<'a, Q: TypedQuery> Metered<'a, Q> {
             budget.grow_with_copies(share, bytes.min(COUNTED_BYTES_MAX), COPIES)
         };
         let meter = Meter::new(view, STEP_BYTES, &count);
-        let answered = query(&meter, &mut self.query);
-        match meter.refused.take() {
-            Some(error) => Ok(Err(error)),
-            None => Ok(Ok((answered?, share.take()))),
-        }
-    }
-}
-
-impl<Q: TypedQuery> AnyQuery for Metered<'_, Q> {
-    fn may_take_long(&self) -> bool {
-        true
-    }
-
-    fn put_to(&mut self, view: &dyn View) -> Result<(), Fatal> {
-        self.outcome = Some(self.run_metered(view)?);
+        let answered = self.query.put_to(&meter);
+        self.outcome = match meter.refused.take() {
+            Some(error) => Err(error),
+            None => Ok(answered.map(|()| share.take())?),
+        };
         Ok(())
     }
 }
