@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { after, before, test } from "node:test";
+import { IS_LONG } from "../../api/sdk/typescript/test/until.js";
 import { Chat } from "../../api/web/dist/client.mjs";
 import { openPage, startBrowser, until } from "../../api/web/test/browser.js";
 import { open, run, start } from "./reader.mjs";
@@ -89,9 +90,8 @@ test("the client's page: a chat in ten lines", async (t) => {
   await chat.shows("zoe: Is the Longjing in?");
 });
 
-test("200 questions, five killed leaders and two killed bots: the bot answers each question once", async (t) => {
-  const QUESTIONS = 200;
-  const ROUNDS = 5;
+test("while leaders and bots are killed, the bot answers each question once", async (t) => {
+  const [QUESTIONS, ROUNDS, KILLED_BOTS] = IS_LONG ? [200, 5, 2] : [40, 1, 1];
   const page = await open("docs/examples/bot/README.md");
   const commands = page.commands();
   const kill = page.commands().trim();
@@ -137,7 +137,7 @@ test("200 questions, five killed leaders and two killed bots: the bot answers ea
     // Kill the leader while the bots are still answering.
     await answered(answers.length + 5);
     const killing = run(`${kill} 0`);
-    if (round % 2 === 0) {
+    if (round % 2 === 1 && killed.bots < KILLED_BOTS) {
       await killBot(bots[killed.bots]);
       killed.bots += 1;
     }
@@ -147,7 +147,7 @@ test("200 questions, five killed leaders and two killed bots: the bot answers ea
     assert.ok(states.every((state) => state === "sent"));
     await answered(last);
   }
-  assert.deepEqual(killed, { leaders: 5, bots: 2 });
+  assert.deepEqual(killed, { leaders: ROUNDS, bots: KILLED_BOTS });
 
   // Check the answers in the room's stored history.
   const sums = new Map();

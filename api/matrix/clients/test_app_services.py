@@ -9,7 +9,7 @@ import pytest
 from integrations import PASSWORD, URLS, Nodes, Recorder, add_second_factor, refusal, token
 from people import APIS, CLIENT, CLIENT_V1, SERVER, User, ok, text
 
-from support import unique, until
+from support import long, unique, until
 
 LOGIN = "m.login.application_service"
 FORBIDDEN, EXCLUSIVE = (403, "M_FORBIDDEN"), (400, "M_EXCLUSIVE")
@@ -364,6 +364,7 @@ def test_a_refused_transaction_is_repeated_before_any_later_event(service, ada):
     until(lambda: "waiting_since" not in service.listed())
 
 
+@long
 def test_the_next_leader_repeats_a_transaction_with_the_same_id_and_events(nodes, service):
     leader = nodes.leader()
     ada = nodes.user("ada", node=(leader + 1) % 3)

@@ -1,6 +1,5 @@
 """Each limit of devices, keys and syncs: what fits is served, and a refusal beyond it changes nothing."""
 
-import os
 import re
 import time
 from collections import Counter
@@ -24,10 +23,9 @@ from devices import (
 )
 from people import CLIENT, HTTP, User, ok, text
 
-from support import ROOT_TOKEN, until
+from support import ROOT_TOKEN, long, until
 
 KIB, MIB = 1 << 10, 1 << 20
-long = pytest.mark.skipif(not os.environ.get("QUORATE_TEST_LONG"), reason="it takes long: QUORATE_TEST_LONG=1")
 
 
 @pytest.fixture(scope="module")

@@ -15,7 +15,7 @@ from nio.store import SqliteMemoryStore
 
 from people import CLIENT, User, related, text
 
-from support import URLS, WAIT_S, Cluster, unique
+from support import URLS, WAIT_S, Cluster, long, unique
 
 pytestmark = pytest.mark.anyio
 
@@ -274,6 +274,7 @@ async def test_two_devices_verify_each_other_with_emoji(pair):
         assert client.device_store[other.user_id][other.device_id].verified
 
 
+@long
 async def test_no_call_fails_and_each_event_arrives_once_when_the_leader_is_killed(pair, cluster, encrypted):
     """Bob uses a follower. Ada uses the leader, and loses her sync and perhaps the answer to a write with it."""
     ada, bob, room = pair

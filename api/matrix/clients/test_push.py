@@ -9,7 +9,7 @@ import pytest
 from integrations import PASSWORD, URLS, Nodes, Recorder, refusal
 from people import APIS, CLIENT, User, ok, related, text
 
-from support import ROOT_TOKEN, unique, until
+from support import ROOT_TOKEN, long, unique, until
 
 NOTIFY = "/_matrix/push/v1/notify"
 RULES = f"{CLIENT}/pushrules/global"
@@ -291,6 +291,7 @@ def test_no_request_goes_to_an_address_that_is_not_allowed(nodes, gateway, ada, 
         assert not any(server.requests for server in servers)
 
 
+@long
 def test_the_next_leader_sends_what_a_killed_leader_had_not_finished(nodes, gateway):
     leader = nodes.leader()
     ada, bob = (nodes.user(name, node=(leader + 1) % 3) for name in ("ada", "bob"))

@@ -9,7 +9,7 @@ import pytest
 
 from people import APIS, CLIENT, ok
 
-from support import URLS, WAIT_S, unique, until
+from support import URLS, WAIT_S, long, unique, until
 
 SYNC = "/_matrix/client/unstable/org.matrix.simplified_msc3575/sync"
 STEPS = 100
@@ -138,7 +138,7 @@ class Client(Connection):
         assert answer["rooms"].keys() & set(recency) <= selected.keys()
 
 
-@pytest.mark.parametrize("seed", [1, 2])
+@pytest.mark.parametrize("seed", [1, pytest.param(2, marks=long)])
 def test_the_folded_sync_equals_the_other_reads(ada, bob, seed):
     rng = random.Random(seed)
     rooms = [ada.v1.create_room(), ada.v1.create_room(), *map(ada.matrix.create_room, ["shared", "invited", "joined"])]

@@ -7,6 +7,20 @@ import { chromium } from "playwright-core";
 /** A generous limit, exceeded only if something is broken. */
 const WAIT_MS_MAX = 30_000;
 
+/** Chromium obeys only the last `--disable-features`, so this list includes what the tests need of Playwright's. */
+const DISABLED_FEATURES = [
+  // Each window would load two pages for its address bar, which takes a second of CPU time.
+  ...["WebUIOmniboxPopup", "WebUIOmniboxAimPopup"],
+  // Each test has a new context, so it cannot use a process that was started ahead.
+  "SpareRendererForSitePerProcess",
+  // These make requests of their own.
+  ...["AimEnabled", "LensOverlay", "MediaRouter", "NetworkTimeServiceQuerying", "OptimizationHints"],
+  ...["HttpsFirstBalancedModeAutoEnable", "HttpsUpgrades", "PreconnectToSearch"],
+  // These disturb Playwright's control of pages and requests.
+  ...["AvoidCorsURLLoaderRestartOnRedirect", "AvoidUnnecessaryBeforeUnloadCheckSync", "DestroyProfileOnBrowserClose"],
+  ...["PaintHolding", "ThirdPartyStoragePartitioning"],
+];
+
 /** Returns the path of Chromium: the CHROMIUM variable, or else the first match in PATH. */
 function program() {
   const names = (process.env.PATH ?? "")
@@ -42,6 +56,7 @@ export function startBrowser(args = []) {
       "--disable-sync",
       "--no-proxy-server",
       "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
+      `--disable-features=${DISABLED_FEATURES.join()}`,
       // Use a fake microphone that beeps.
       "--use-fake-device-for-media-stream",
       // Let calls connect over loopback.
@@ -85,10 +100,13 @@ export async function until(condition, what, waitMs = WAIT_MS_MAX) {
 
 /** Checks accessibility with axe, for example labels for screen readers and contrast. */
 export async function checkAccessibility(page) {
-  await page.evaluate(await readFile(new URL("../node_modules/axe-core/axe.min.js", import.meta.url), "utf8"));
-  const { violations } = await page.evaluate(() => window.axe.run());
-  assert.deepEqual(
-    violations.map(({ help, nodes }) => [help, ...nodes.map(({ html }) => html)]),
-    [],
-  );
+  if (await page.evaluate(() => !window.axe)) {
+    await page.evaluate(await readFile(new URL("../node_modules/axe-core/axe.min.js", import.meta.url), "utf8"));
+  }
+  // All rules run. Describing the elements that pass them, and copying that out of the page, would be slow.
+  const found = await page.evaluate(async () => {
+    const { violations } = await window.axe.run({ resultTypes: ["violations"] });
+    return violations.map(({ help, nodes }) => [help, ...nodes.map(({ html }) => html)]);
+  });
+  assert.deepEqual(found, []);
 }

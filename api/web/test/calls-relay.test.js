@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { LONG } from "../../sdk/typescript/test/until.js";
 import { SECRET, SHIPPED, TCP, allocate, freePort, startCoturn } from "./calls/coturn.js";
 import { button, startFixture } from "./calls/fixture.js";
 import { mediaFlows, statsOf } from "./calls/probe.js";
@@ -48,16 +49,31 @@ test("the shipped configuration takes a participant's credentials, and relays to
   assert.deepEqual(await codesOf(documentation), allAre(0, documentation));
 });
 
-test("a call says that the relay is down, connects when it is up, and survives its restart", async (t) => {
-  const startRelay = () => startCoturn(t, port, SHIPPED, ["--allow-loopback-peers", "--allowed-peer-ip=127.0.0.1"]);
-  const [bob, cy] = [await fixture.newUser(t, "bob"), await fixture.newUser(t, "cy")];
-  const room = await bob.direct("cy");
-  const pages = [await fixture.open(t, bob, room), await fixture.open(t, cy, room)];
+const startRelay = (t) => startCoturn(t, port, SHIPPED, ["--allow-loopback-peers", "--allowed-peer-ip=127.0.0.1"]);
+
+/** Starts a video call between two new users, and returns their pages. */
+async function call(t, caller, callee) {
+  const chats = [await fixture.newUser(t, caller), await fixture.newUser(t, callee)];
+  const room = await chats[0].direct(callee);
+  const pages = [await fixture.open(t, chats[0], room), await fixture.open(t, chats[1], room)];
   await button(pages[0], "Start a video call").click();
   await button(pages[1], "Accept").click();
+  return pages;
+}
+
+test("a call goes through the relay", async (t) => {
+  await startRelay(t);
+  const pages = await call(t, "dee", "eve");
+  await mediaFlows(pages, { video: true });
+  assert.deepEqual((await statsOf(pages[0]))[0].route, ["relay", "relay"]);
+});
+
+// This test waits for the time-outs of ICE.
+test("a call says that the relay is down, connects when it is up, and survives its restart", LONG, async (t) => {
+  const pages = await call(t, "bob", "cy");
   await pages[0].getByRole("alert").getByText("There is no connection to cy.").waitFor();
 
-  const kill = await startRelay();
+  const kill = await startRelay(t);
   await mediaFlows(pages, { video: true });
   assert.deepEqual((await statsOf(pages[0]))[0].route, ["relay", "relay"]);
   assert.equal(await pages[0].getByText("There is no connection").count(), 0);
@@ -69,7 +85,7 @@ test("a call says that the relay is down, connects when it is up, and survives i
     );
   const old = await usernames();
   await kill();
-  await startRelay();
+  await startRelay(t);
   await pages[0].getByText("cy · Reconnecting").waitFor();
   await mediaFlows(pages, { video: true });
   (await usernames()).forEach((username, index) => assert.notEqual(username, old[index]));

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { IS_LONG } from "../../sdk/typescript/test/until.js";
 import { until } from "./browser.js";
 import { button, startFixture } from "./calls/fixture.js";
 import { captures, hasHungUp, mediaFlows, reportState, statsOf, staysSilent, unplug } from "./calls/probe.js";
@@ -243,8 +244,19 @@ test("a user is told why a device cannot be used, and nobody rings then", async 
 });
 
 // This test comes last, because it leaves nodes dead if it fails.
-test("two people on two nodes call, while the leader is killed and the cluster loses its majority", async (t) => {
+test(`two people on two nodes call by keyboard${IS_LONG ? ", while leaders are killed" : ""}`, async (t) => {
   const { cluster } = fixture;
+  const dead = [];
+  const killLeader = async () => {
+    if (IS_LONG) {
+      dead.push(await cluster.leader());
+      await cluster.kill(dead.at(-1));
+    }
+  };
+  const restart = async () => {
+    dead.splice(0).forEach(cluster.start);
+    await cluster.ready();
+  };
   const [ann, bob] = await newUsers(t, "ann", "bob");
   const room = await ann.direct("bob");
   const first = await cluster.leader();
@@ -257,7 +269,7 @@ test("two people on two nodes call, while the leader is killed and the cluster l
   await ringing(callee).getByText("ann is calling").waitFor();
   await callee.waitForFunction(() => window.probe.tones[0]?.state === "running");
   await checkAppearance(callee, "call-ringing");
-  await cluster.kill(first);
+  await killLeader();
   await callee.keyboard.press("Enter");
   await callee.keyboard.press("Tab");
   await hasFocus(button(callee, "Accept"));
@@ -267,18 +279,15 @@ test("two people on two nodes call, while the leader is killed and the cluster l
     .locator("video")
     .evaluate((video) => new Promise((done) => video.requestVideoFrameCallback(done)));
 
-  cluster.start(first);
-  await cluster.ready();
-  const second = await cluster.leader();
-  await cluster.kill(second);
+  await restart();
+  await killLeader();
   await mediaFlows(pages, { video: true });
   await caller.getByRole("textbox", { name: "Message to bob" }).fill("Still there?");
   await caller.keyboard.press("Enter");
   await callee.locator(".is-sent", { hasText: "Still there?" }).waitFor();
 
   // Without a majority, the media goes on, and so do the controls.
-  const third = await cluster.leader();
-  await cluster.kill(third);
+  await killLeader();
   await hasFocus(callee.getByRole("region", { name: "Call: ann" }));
   await callee.keyboard.press("Tab");
   await callee.keyboard.press("Tab");
@@ -292,8 +301,7 @@ test("two people on two nodes call, while the leader is killed and the cluster l
   await captures(callee, ["audio"]);
   await callee.keyboard.press("Enter");
   await mediaFlows(pages, { video: true });
-  [second, third].forEach(cluster.start);
-  await cluster.ready();
+  await restart();
 
   await button(callee, "Leave the call").press("Enter");
   await notice(caller, "The call has ended.");

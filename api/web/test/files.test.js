@@ -1,13 +1,14 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
+import { IS_LONG, LONG } from "../../sdk/typescript/test/until.js";
 import { until } from "./browser.js";
 import { PHONE, checkAppearance, hold, signIn, useFixture } from "./fixture.js";
 
 const BYTES_MAX = 4 * 1024 * 1024;
 const UPLOADS = /\/v1\/files\?/;
 
-const fixture = useFixture({ nodes: 3, settings: ["--file-bytes-max", String(BYTES_MAX)] });
+const fixture = useFixture({ nodes: IS_LONG ? 3 : 1, settings: ["--file-bytes-max", String(BYTES_MAX)] });
 
 const composer = (page) => page.locator("main .qr-composer textarea");
 const button = (page, name) => page.getByRole("button", { name, exact: true });
@@ -206,7 +207,7 @@ test("an avatar is uploaded, seen by others at once, and removed", async (t) => 
 });
 
 // Load the page from the node itself, to test that its Content-Security-Policy permits the other nodes.
-test("when the page's node dies, uploads, pictures and players switch to another", async (t) => {
+test("when the page's node dies, uploads, pictures and players switch to another", LONG, async (t) => {
   const { page, send } = await openOwnRoom(t, "gus", { origin: fixture.cluster.urls[0] });
   // Deliver only the beginning, as if the browser had buffered part of a long recording.
   await page.route(`${fixture.cluster.urls[0]}/v1/files/*?*`, async (route) => {

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import Provider from "oidc-provider";
+import { IS_LONG } from "../../sdk/typescript/test/until.js";
 import { openPage, startBrowser, until } from "./browser.js";
 import { startCluster } from "./client.js";
 import { checkAppearance } from "./fixture.js";
@@ -132,14 +133,20 @@ function withParameter(url, name, value) {
   return changed.href;
 }
 
-test("a sign-in begins at one node, which is killed, and ends at another", async (t) => {
+test(`a sign-in begins at one node${IS_LONG ? ", which is killed," : ""} and ends at another`, async (t) => {
   const leader = await cluster.leader();
   useNode(leader);
   const page = await newPage(t, "#/cluster");
   await page.getByRole("button", { name: "Sign in with Example Corp" }).waitFor();
   await checkAppearance(page, "sign-in-issuer");
   await begin(page);
-  await cluster.kill(leader);
+  if (IS_LONG) {
+    await cluster.kill(leader);
+    t.after(async () => {
+      cluster.start(leader);
+      await cluster.ready();
+    });
+  }
   useNode((leader % 3) + 1);
   await signInAtProvider(page, "ada");
   await page.locator(".app.shows-admin").waitFor();
@@ -151,8 +158,6 @@ test("a sign-in begins at one node, which is killed, and ends at another", async
   await page.getByRole("button", { name: "Sign-in and security" }).click();
   await page.getByText("You cannot add a way to sign in").waitFor();
   assert.deepEqual(page.problems, []);
-  cluster.start(leader);
-  await cluster.ready();
 });
 
 test("the groups of the login make a guest, and take an admin's role away", async (t) => {

@@ -4,11 +4,12 @@ the next event of a stream. Fails only if a client does not recover.
     failover.py kill|pause FOLDER CERTIFICATE CLUSTER ROUNDS PORT PORT PORT
 
 CLUSTER is the folder of the nodes that `cluster up` started. A killed process is noticed at once. A paused one keeps
-its connections open and answers nothing, so only health checks detect it.
+its connections open and answers nothing, so only health checks detect it. With one round, the clients of all
+proxies share one fault. With more rounds, each proxy is measured alone.
 """
 
+import contextlib
 import http.client
-import itertools
 import pathlib
 import subprocess
 import sys
@@ -95,10 +96,12 @@ class Clients:
     def wait_for_answers(self, since):
         """Waits until each client has got responses to ANSWERS requests that it began after `since`."""
         clients = [waits for one in self.waited.values() for waits in one]
-        web.wait_for(
-            "all clients get answers",
-            lambda: all(sum(began > since for began, _ in waits) >= ANSWERS for waits in clients),
-        )
+        # The time limit is for each answer, so that it does not depend on the machine's speed.
+        for count in range(1, ANSWERS + 1):
+            web.wait_for(
+                "all clients get answers",
+                lambda count=count: all(sum(began > since for began, _ in waits) >= count for waits in clients),
+            )
 
     def stop(self):
         self.over.set()
@@ -113,6 +116,30 @@ def cluster(folder, *words):
     return subprocess.run([command, *words, "--dir", folder], check=True, capture_output=True, text=True).stdout
 
 
+def lose_leader(fault, turn, group, folder, certificate, nodes_folder, ports):
+    """Kills or pauses the leader while clients use each proxy of the group. Prints their longest waits."""
+    with contextlib.ExitStack() as afterwards, contextlib.ExitStack() as running:
+        clients = {}
+        for proxy in group:
+            room = f"{fault}-{proxy.name}-{turn}"
+            web.Client(ports[0]).must("POST", "/v1/rooms", {"room": room, "kind": "group", "members": ["ada"]})
+            port = running.enter_context(proxy.run(folder / room, certificate, ports))
+            gives_up = fault == "pause" and proxy.name == "Caddy"
+            clients[proxy.name] = Clients(port, certificate, room, CADDY_CLIENT_TIMEOUT_S if gives_up else web.TIMEOUT_S)
+            running.callback(clients[proxy.name].stop)
+        for one in clients.values():
+            one.wait_for_answers(0)
+        leader = cluster(nodes_folder, "leader").strip()
+        # Later checks need the node, also if this one fails.
+        afterwards.callback(cluster, nodes_folder, "restart", leader)
+        killed = time.monotonic()
+        cluster(nodes_folder, fault, leader)
+        for name, one in clients.items():
+            one.wait_for_answers(killed)
+            print(f"{name:10}" + "".join(f"{wait * 1000:8.0f}" for wait in one.longest(killed).values()))
+    web.wait_for("the node is back", lambda: all(web.Client(one).ask("GET", "/readyz")[0] == 200 for one in ports))
+
+
 def main(fault, folder, certificate, nodes_folder, rounds, *ports):
     ports = [int(port) for port in ports]
     root = web.Client(ports[0])
@@ -121,24 +148,9 @@ def main(fault, folder, certificate, nodes_folder, rounds, *ports):
     tried = [proxy for proxy in proxies.ALL if fault == "kill" or proxy.name != "nginx"]
     print(f"longest wait of a client after `{fault} leader`, in ms (10 ms of it between two tries):")
     print(f"{'':10}{'write':>8}{'read':>8}{'stream':>8}")
-    for proxy, turn in itertools.product(tried, range(int(rounds))):
-        room = f"{fault}-{proxy.name}-{turn}"
-        web.Client(ports[0]).must("POST", "/v1/rooms", {"room": room, "kind": "group", "members": ["ada"]})
-        with proxy.run(pathlib.Path(folder) / room, certificate, ports) as port:
-            gives_up = fault == "pause" and proxy.name == "Caddy"
-            clients = Clients(port, certificate, room, CADDY_CLIENT_TIMEOUT_S if gives_up else web.TIMEOUT_S)
-            try:
-                clients.wait_for_answers(0)
-                leader = cluster(nodes_folder, "leader").strip()
-                killed = time.monotonic()
-                cluster(nodes_folder, fault, leader)
-                clients.wait_for_answers(killed)
-                longest = clients.longest(killed)
-            finally:
-                clients.stop()
-        cluster(nodes_folder, "restart", leader)
-        web.wait_for("the node is back", lambda: all(web.Client(one).ask("GET", "/readyz")[0] == 200 for one in ports))
-        print(f"{proxy.name:10}" + "".join(f"{wait * 1000:8.0f}" for wait in longest.values()))
+    for group in [tried] if int(rounds) == 1 else [[proxy] for proxy in tried]:
+        for turn in range(int(rounds)):
+            lose_leader(fault, turn, group, pathlib.Path(folder), certificate, nodes_folder, ports)
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ import uuid
 from pathlib import Path
 
 import httpx
+import pytest
 from quorate._http.connections import Connections
 
 REPOSITORY = Path(__file__).resolve().parents[4]
@@ -17,6 +18,8 @@ URLS = [f"http://127.0.0.1:{int(os.environ['TEST_CLIENT_PORT']) + node}" for nod
 WAIT_S = 60
 # The shared nodes have no TLS, so this trusts nobody.
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+# Marks repetitions, further killed leaders, and waits for long time-outs. `make test-long` runs them.
+long = pytest.mark.skipif(not os.environ.get("QUORATE_TEST_LONG"), reason="it runs with QUORATE_TEST_LONG=1")
 
 
 def unique(prefix):

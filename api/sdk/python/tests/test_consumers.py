@@ -6,7 +6,7 @@ import threading
 import pytest
 from quorate import QuorateError, _consumer
 
-from support import WAIT_S, Clock, unique, until
+from support import URLS, WAIT_S, Clock, long, unique, until
 
 VISIBILITY_MS = 600_000
 
@@ -124,7 +124,8 @@ def test_a_room_whose_backlog_fills_the_member_blocks_no_other(ada, room):
     assert seen == ["busy 1", "busy 2", "quiet"]
 
 
-def test_a_loop_survives_its_node_and_ends_with_its_group(cluster, ada, group, room, network, background):
+@pytest.mark.parametrize("fault", ["cut off", pytest.param("killed", marks=long)])
+def test_a_loop_survives_its_node_and_ends_with_its_group(cluster, ada, group, room, network, background, fault):
     seen = []
 
     async def handle(delivery):
@@ -136,7 +137,10 @@ def test_a_loop_survives_its_node_and_ends_with_its_group(cluster, ada, group, r
     consuming = background(group.consume, handle, held_max=1)
     room.send("before")
     until(lambda: seen)
-    cluster.kill(ada.node)
+    if fault == "killed":
+        cluster.kill(ada.node)
+    else:
+        network.reachable = [url for url in URLS if url != ada.node]
     room.send("after")
     until(lambda: group.get()["acked"] == 2)
     assert seen == ["before", "after"]

@@ -9,7 +9,7 @@ import threading
 import pytest
 from quorate import QuorateError, StreamingTexts
 
-from support import WAIT_S, until
+from support import WAIT_S, long, until
 
 
 class Reader:
@@ -39,6 +39,7 @@ def tokens():
     tokens.put(None)
 
 
+@long
 def test_a_stream_survives_the_leader_and_then_its_own_node(cluster, ada, bob, room, network, tokens, background):
     reader, text = Reader(bob), ""
     network.route(ada, cluster.follower())

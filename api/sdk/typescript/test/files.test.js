@@ -4,7 +4,7 @@ import { after, before, test } from "node:test";
 import { startCluster } from "./cluster.js";
 import { startProxy } from "./tcp-proxy.js";
 import { newUser } from "./users.js";
-import { until } from "./until.js";
+import { LONG, until } from "./until.js";
 
 const BYTES_MAX = 4 * 1024 * 1024;
 
@@ -51,7 +51,7 @@ test("a file is uploaded, shown at once, read by the room, and gone with its mes
   );
 });
 
-test("an upload restarts on another node when its node is killed", async (t) => {
+test("an upload restarts on another node when its node is killed", LONG, async (t) => {
   const leader = await cluster.leader();
   const ann = await newUser(t, [cluster.urls[leader - 1], ...cluster.urls]);
   const bytes = randomBytes(3_000_000);

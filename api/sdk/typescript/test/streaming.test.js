@@ -9,7 +9,7 @@ import { applyDelta, applyEdit } from "../dist/chat/message.js";
 import { Quorate } from "../dist/index.js";
 import { startCluster } from "./cluster.js";
 import { eventually } from "./service.js";
-import { until } from "./until.js";
+import { IS_LONG, LONG, until } from "./until.js";
 import { newUser } from "./users.js";
 
 const SLOW = { timeout: 60_000 };
@@ -18,7 +18,7 @@ let cluster;
 let rooms = 0;
 
 before(async () => {
-  cluster = await startCluster();
+  cluster = await startCluster({ nodes: IS_LONG ? 3 : 1 });
 });
 
 after(() => cluster?.stop());
@@ -197,7 +197,7 @@ test("the feed works with a node that refuses `with`", SLOW, async (t) => {
   await shows(room, "Green tea");
 });
 
-test("a plain client's message survives the death of the leader and of its own node", SLOW, async (t) => {
+test("a plain client's message survives the loss of the leader and its own node", { ...SLOW, ...LONG }, async (t) => {
   const [room] = await newRoom(await newUser(t, cluster.urls));
   const leader = await cluster.leader();
   const followers = cluster.urls.filter((_, index) => index + 1 !== leader);

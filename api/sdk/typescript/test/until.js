@@ -1,6 +1,12 @@
 /** A generous limit, exceeded only if something is broken. */
 const WAIT_MS_MAX = 30_000;
 
+/** Whether to run repetitions, further killed leaders, and waits for long time-outs. `make test-long` does. */
+export const IS_LONG = Boolean(process.env.QUORATE_TEST_LONG);
+
+/** The options of a test that runs only then. */
+export const LONG = { skip: !IS_LONG && "it runs with QUORATE_TEST_LONG=1" };
+
 /** Waits until the condition returns a truthy value, and returns it. Checks again whenever the store changes. */
 export async function until(store, condition) {
   let stop;

@@ -7,6 +7,7 @@ import { Deadline, operation } from "../../dist/index.js";
 import { startCluster } from "../cluster.js";
 import { startProxy } from "../tcp-proxy.js";
 import { all, eventually, newBus, newName, newRoom, nextWhere, startConsumer } from "../service.js";
+import { LONG } from "../until.js";
 
 const SLOW = { timeout: 30_000 };
 const TTL_MS = 1500;
@@ -206,7 +207,7 @@ test("a transaction applies one branch atomically, and a list returns all pages"
 });
 
 // This test must be last, because it kills a node.
-test("consumers, guards, waiters and watchers continue when the leader is killed", SLOW, async (t) => {
+test("consumers, guards, waiters and watchers continue when the leader is killed", { ...SLOW, ...LONG }, async (t) => {
   const leader = await cluster.leader();
   const urls = [cluster.urls[leader - 1], ...cluster.urls];
   const leaderFirst = await newBus(cluster, { nodes: urls });

@@ -12,6 +12,7 @@ import { Bus, Chat } from "../../dist/index.js";
 import { startCluster } from "../cluster.js";
 import { startEndpoint } from "../endpoint.js";
 import { serviceToken } from "../service.js";
+import { IS_LONG } from "../until.js";
 
 const at = (path) => fileURLToPath(new URL(path, import.meta.url));
 const readme = readFileSync(at("../../README.md"), "utf8");
@@ -22,7 +23,7 @@ const allBlocks = [...readme.matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(({ index,
 }));
 const blocks = allBlocks.filter(({ language }) => language === "js");
 
-test("the package installs from a tarball and from git", { timeout: 300_000 }, async (t) => {
+test(`the package installs from git${IS_LONG ? " and from a tarball" : ""}`, { timeout: 300_000 }, async (t) => {
   // cluster-scripts/check-examples runs the first shell block. Each other block must install the package.
   const [, ...installations] = allBlocks.filter(({ language }) => language !== "js");
   assert.equal(installations.length, 2);
@@ -57,7 +58,8 @@ test("the package installs from a tarball and from git", { timeout: 300_000 }, a
     );
     assert.match(stdout, /^function$/m);
   };
-  await Promise.all(installations.map(install));
+  // The tests of the React components also install the tarball.
+  await Promise.all(installations.filter(({ code }) => IS_LONG || code.includes("git+")).map(install));
 });
 
 test("the README's code compiles as strict TypeScript", () => {
