@@ -119,11 +119,12 @@ def cluster(folder, *words):
 def lose_leader(fault, turn, group, folder, certificate, nodes_folder, ports):
     """Kills or pauses the leader while clients use each proxy of the group. Prints their longest waits."""
     with contextlib.ExitStack() as afterwards, contextlib.ExitStack() as running:
-        clients = {}
+        fronts, clients = {}, {}
         for proxy in group:
             room = f"{fault}-{proxy.name}-{turn}"
             web.Client(ports[0]).must("POST", "/v1/rooms", {"room": room, "kind": "group", "members": ["ada"]})
-            port = running.enter_context(proxy.run(folder / room, certificate, ports))
+            fronts[proxy] = room, running.enter_context(proxy.run(folder / room, certificate, ports))
+        for proxy, (room, port) in fronts.items():
             gives_up = fault == "pause" and proxy.name == "Caddy"
             clients[proxy.name] = Clients(port, certificate, room, CADDY_CLIENT_TIMEOUT_S if gives_up else web.TIMEOUT_S)
             running.callback(clients[proxy.name].stop)
