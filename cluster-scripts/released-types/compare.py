@@ -109,8 +109,8 @@ class Comparison:
         assert isinstance(old, dict) and isinstance(new, dict)
         old_tags, new_tags = tags_of(old), tags_of(new)
         old_keys, new_keys = (set(fields_of(one)) for one in (old, new))
-        shares_fields = bool(old_keys & new_keys) or not old_keys
-        return shares_fields and all(new_tags.get(name, tag) == tag for name, tag in old_tags.items())
+        is_alike = (bool(old_keys & new_keys) or not old_keys) and ("calls" in old) == ("calls" in new)
+        return is_alike and all(new_tags.get(name, tag) == tag for name, tag in old_tags.items())
 
     def compare_choices(self, old: Type, new: Type, use: Use, path: str) -> Iterator[str]:
         if is_named(old):

@@ -47,6 +47,11 @@ TYPESCRIPT: Cases = [
     ("export function f(a: (b: string «→| null») => void) {}", "f(parameter 1)(parameter 1): can now be null"),
     ("export type A = { is: 'a' } | { is: 'b' } «→| { is: 'c' }»", "A: can now be {is: 'c'}"),
     ("export type A = { is: 'a'; b«→?»: 1 } | { is: 'b' }", "A.b: is now optional"),
+    (
+        "interface P { a«→?»: 1; b«→?»: 1 }; export function f(a: (new (p: P) => object) | ((p: P) => void)) {}",
+        "P.a: is now optional",
+        "P.b: is now optional",
+    ),
     # Programs also read the exported inputs, and build the exported outputs.
     ("export type A = { a: 1 } | { b: 1 } «→| { c: 1 }»; export function f(a: A) {}", "A: can now be {c}"),
     ("export interface A { a?: A; «→b: false» }; export declare function f(): A", "A.b: new required field"),
