@@ -82,9 +82,10 @@ pub async fn watch_space<S: StateStore>(core: Arc<NodeCore<S>>, free_bytes: Free
 /// majority work. If the hand-over fails, the process exits. If the other disks stall too, no other node would do
 /// better, so the leader waits much longer before it hands over.
 ///
-/// A follower acknowledges no heartbeat while its disk hangs. If the disks of a majority hang, the leader therefore
-/// pauses its heartbeats, which must not be mistaken for its death. So a node whose disk hung starts no election on a
-/// time-out until that pause is over. It still replaces a leader whose process has exited.
+/// While its disk hangs, a follower acknowledges no heartbeat if it is storing a vote or truncating its log. Followers
+/// of releases up to 1623fa55 acknowledge none at all. If that affects a majority, the leader pauses its heartbeats,
+/// which must not be mistaken for its death. So a node whose disk hung starts no election on a time-out until that
+/// pause is over. It still replaces a leader whose process has exited.
 pub async fn watch_hangs<S: StateStore>(core: Arc<NodeCore<S>>, oldest: OldestUnsynced, election_max: Duration) {
     let timeouts = Timeouts {
         election_max,
@@ -103,7 +104,10 @@ pub async fn watch_hangs<S: StateStore>(core: Arc<NodeCore<S>>, oldest: OldestUn
         }
         let decision = hangs::decide(history, disk, Instant::now(), timeouts);
         history = decision.history;
-        core.raft.runtime_config().elect(decision.may_campaign);
+        // Setting the switch wakes the Raft core, so do it only for a change.
+        if core.raft.runtime_config().is_elect_enabled() != decision.may_campaign {
+            core.raft.runtime_config().elect(decision.may_campaign);
+        }
         match decision.action {
             Action::Wait => {}
             Action::HandOver => core.hand_over().await,

@@ -37,6 +37,7 @@ use tokio_util::sync::CancellationToken;
 use crate::backup::checkpoints::Backups;
 use crate::clock::{Clock, WallClock};
 use crate::cluster::admin::unexpected;
+use crate::cluster::builds::Builds;
 use crate::cluster::failover::Failover;
 use crate::cluster::leadership::contact::LeaderContact;
 use crate::cluster::reconfiguration::progress::Changes;
@@ -85,6 +86,8 @@ pub struct NodeCore<S: StateStore> {
     /// A receiver of openraft's server metrics. It is cached because each request reads it several times, and each call
     /// to openraft would create and drop a receiver.
     pub server: ServerMetrics,
+    /// Clone this receiver to wait for a change of `server`. It ignores the messages of the leader.
+    pub(crate) server_changes: ServerMetrics,
     /// A receiver of openraft's data metrics. It is cached because each call to openraft would create and drop a
     /// receiver.
     pub data: DataMetrics,
@@ -116,6 +119,7 @@ pub struct NodeCore<S: StateStore> {
     pub wall: WallClock,
     pub(crate) time: Arc<ClusterTime>,
     pub(crate) reports: Reports,
+    pub(crate) builds: Builds,
     /// Held by the leader while it compares the states of all nodes.
     pub verifying: tokio::sync::Mutex<()>,
     pub disk: DiskGuard,
@@ -164,7 +168,7 @@ impl<S: StateStore> NodeCore<S> {
         is_over: impl Fn() -> bool,
     ) -> Result<Outcome, ReplicaError> {
         let deadline = Instant::from_std(options.deadline);
-        let mut leadership = self.raft.server_metrics();
+        let mut leadership = self.server_changes.clone();
         loop {
             if is_over() {
                 return Err(ReplicaError::ShuttingDown);
@@ -560,6 +564,10 @@ impl<S: StateStore> Replica for NodeCore<S> {
 
     fn node_problem(&self, id: u64) -> Option<String> {
         NodeCore::node_problem(self, id)
+    }
+
+    fn node_build(&self, id: u64) -> Option<quorate_client::wire::Build> {
+        self.builds.of(id)
     }
 
     fn add_node(

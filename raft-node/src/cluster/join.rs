@@ -95,7 +95,7 @@ pub(crate) async fn join_as<S: StateStore>(
             tracing::info!(?endpoints, %detail, "joining the cluster");
             said = Some(Instant::now());
         }
-        let mut metrics = core.raft.server_metrics();
+        let mut metrics = core.server_changes.clone();
         drop(metrics.borrow_and_update());
         tokio::select! {
             () = core.stopping.cancelled() => return Ok(()),

@@ -36,7 +36,7 @@ impl<S: StateStore> NodeCore<S> {
 
     /// Waits until a node other than `leader` leads, and returns it.
     pub(crate) async fn leader_replaced(&self, leader: u64) -> u64 {
-        let mut leadership = self.raft.server_metrics();
+        let mut leadership = self.server_changes.clone();
         loop {
             let now = leadership.borrow_and_update().current_leader;
             if let Some(now) = now.filter(|now| *now != leader) {

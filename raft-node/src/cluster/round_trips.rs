@@ -1,4 +1,4 @@
-//! Measures the round trip to each member, and warns if this node's timers are too short for it. openraft drops a
+//! Measures the round trip to each member, and warns if this node's timers are too short for it. A leader drops a
 //! heartbeat that is not answered within the heartbeat interval, so an idle cluster would then keep electing new
 //! leaders.
 

@@ -32,7 +32,7 @@ const CLOCK_STEP_MS_MIN: u64 = 1000;
 /// Proposes ticks (commands that remove expired items) whenever this node is the leader.
 pub async fn sweep_expired<S: StateStore>(core: Arc<NodeCore<S>>) {
     let mut next_expiry = core.next_expiry.clone();
-    let mut leadership = core.raft.server_metrics();
+    let mut leadership = core.server_changes.clone();
     loop {
         drop(leadership.borrow_and_update());
         next_expiry.mark_unchanged();

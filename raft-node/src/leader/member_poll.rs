@@ -62,13 +62,14 @@ impl<S: StateStore> NodeCore<S> {
 pub async fn poll_members_while_leading<S: StateStore>(core: Arc<NodeCore<S>>) {
     let mut raising = VersionUpgrade::default();
     let mut absent = AbsentNodes::default();
-    let mut leadership = core.raft.server_metrics();
+    let mut leadership = core.server_changes.clone();
     loop {
         drop(leadership.borrow_and_update());
         let mut pause = POLL_INTERVAL;
         if core.leads() {
             let member_poll = core.poll_members().await;
-            let voters = core.raft.voter_ids().collect();
+            // Use the metrics that `leads` has read. openraft's other metrics may still be without voters.
+            let voters = core.server.borrow_watched().membership_config.voter_ids().collect();
             core.disk.update_from_poll(&voters, &member_poll);
             raising.on_poll(&core, &member_poll);
             absent.on_poll(&core, &member_poll);

@@ -28,8 +28,8 @@ use crate::peers::gossip::send_gossip;
 use crate::peers::notes;
 use crate::raft::compaction::{LogBounds, keep_log_bounded};
 use crate::raft::events::{follow_membership, follow_removals, watch_core};
+use crate::raft::heartbeats::send_heartbeats;
 use crate::raft::snapshots::Snapshots;
-use crate::raft::ticks::control_ticks;
 use crate::tasks::spawn_critical;
 
 /// What the background tasks need in addition to the node itself.
@@ -63,7 +63,7 @@ impl<L: LogStore, S: StateStore> BackgroundTasks<L, S> {
             "following the membership",
             follow_membership(node(), self.on_cluster_id),
         );
-        begin(core, "sending heartbeats", control_ticks(node()));
+        begin(core, "sending heartbeats", send_heartbeats(node()));
         begin(core, "following removals", follow_removals(node()));
         begin(core, "collecting reports", collect_reports_regularly(node()));
         begin(

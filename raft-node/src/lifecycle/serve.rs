@@ -280,7 +280,8 @@ async fn run_as(
     let mut http = spawn_http(client_listener, client_tls, service, &stop_http);
     tracing::info!(
         node = config.id, client_addr = %config.client_addr, peer_addr = %config.peer_addr,
-        data_dir = %config.data_dir.display(), version = env!("CARGO_PKG_VERSION"), "node started"
+        data_dir = %config.data_dir.display(), version = env!("CARGO_PKG_VERSION"),
+        commit = crate::this_build::get().commit, "node started"
     );
     tokio::spawn(super::policy_warning::warn_unless_chosen(
         core.clone(),
@@ -501,7 +502,7 @@ struct Gauges {
 impl Gauges {
     async fn update_periodically(mut self, metrics: Metrics) {
         let core = self.core.clone();
-        let mut leadership = core.raft.server_metrics();
+        let mut leadership = core.server_changes.clone();
         let mut last_leader = None;
         let mut ticks = tokio::time::interval(METRICS_INTERVAL);
         loop {

@@ -125,10 +125,8 @@ impl<S: StateStore> AppendServer<S> {
 /// Passes an append to the Raft core. The first poll puts it into the core's queue, or into the wait list for that
 /// queue.
 async fn answer<S: StateStore>(core: Arc<NodeCore<S>>, session: u64, append: AppendRequest) -> Answer {
-    let prev = append.prev_log_id;
-    let last = append.entries.last().map(|entry| entry.log_id).or(prev);
     let outcome = match core.raft.append_entries(append).await {
-        Ok(response) => StreamOutcome::from_raft(response.into_stream_result(prev, last)),
+        Ok(result) => StreamOutcome::from_raft(result),
         Err(error) => StreamOutcome::Stopped(error.to_string()),
     };
     (session, outcome)

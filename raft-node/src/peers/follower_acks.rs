@@ -1,11 +1,10 @@
 //! Tracks which peers have recently acknowledged this node as leader: for each peer, the send time of the newest
 //! request that it has answered.
 //!
-//! openraft keeps such times too, and uses them to confirm reads. But it counts a reply to entries as a reply to all
-//! later appends that end at the same entry, and records the time of the last of them. Such an append, which only
-//! announces a commit, may have been sent after the peer replied, or may still be held ([`super::append_stream`]).
-//! Suppose that a leader is paused until another one is elected, and then finds the old reply in its socket. openraft
-//! could then confirm a read that this leader must not answer. So a read is answered only when the times in this module
+//! openraft keeps such times too, and uses them to confirm reads. But it must infer which request a reply belongs to,
+//! because a reply names only an entry, and many appends can end at the same entry ([`super::append_stream`]). If it
+//! chose too late a request, a leader that was paused and replaced could confirm a read with an old reply from its
+//! socket. This module knows the request of each reply. As a second check, a read is answered only when these times
 //! confirm it too.
 
 use std::collections::{BTreeMap, BTreeSet};

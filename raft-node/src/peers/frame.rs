@@ -9,9 +9,7 @@ use bincode::enc::Encoder;
 use bincode::error::{DecodeError, EncodeError};
 use bincode::{BorrowDecode, Decode, Encode};
 use bytes::Bytes;
-use openraft::raft::{
-    AppendEntriesResponse, StreamAppendError, StreamAppendResult, TransferLeaderRequest, VoteRequest, VoteResponse,
-};
+use openraft::raft::{AppendError, AppendResult, TransferLeaderRequest, VoteRequest, VoteResponse};
 use quorate_service::replica::RaftState;
 use quorate_state_machine::bucket_files::Bucket;
 use quorate_state_machine::engine::codec::{self, Kind};
@@ -33,13 +31,16 @@ pub use crate::released::frame_names::*;
 /// - Version 3 adds the run id of the answering process to the handshake, and adds `LostLeader` and `FailoverVote`.
 /// - Version 4 makes each end of a handshake send the progress that the other end has confirmed, and adds `Report`,
 ///   `Refused` and `LeaderChanges`.
+/// - Version 5 adds `Build`.
 pub const PROTOCOL_MIN: u32 = 2;
-pub const PROTOCOL_MAX: u32 = 4;
+pub const PROTOCOL_MAX: u32 = 5;
 /// The first protocol version in which a peer takes part in a failover.
 pub const PROTOCOL_FAILOVER: u32 = 3;
 /// The first protocol version in which a peer answers `Report` requests, and checks that it still has the data that it
 /// confirmed as synced.
 pub const PROTOCOL_REPORTS: u32 = 4;
+/// The first protocol version in which a peer answers `Build` requests.
+pub(crate) const PROTOCOL_BUILDS: u32 = 5;
 
 const VERSION: u8 = 1;
 
@@ -157,6 +158,9 @@ pub enum Request {
     CheckBucket(Bucket, u64),
     /// Asks for what `quorate doctor` examines. Used from cluster version 5 on.
     Examine,
+    /// Asks for the version and the commit of the peer's program.
+    #[doc(hidden)]
+    Build,
 }
 
 #[derive(Debug, Encode, Decode)]
@@ -200,6 +204,11 @@ pub enum Reply {
         unready: Option<String>,
         /// The JSON of `/v1/cluster`.
         view: String,
+    },
+    #[doc(hidden)]
+    Build {
+        version: String,
+        commit: String,
     },
 }
 
@@ -406,40 +415,49 @@ impl Append {
 }
 
 impl AppendOutcome {
-    pub fn from_raft(response: AppendEntriesResponse<TypeConfig>) -> Self {
-        match response {
-            AppendEntriesResponse::Success => Self::Success,
-            AppendEntriesResponse::PartialSuccess(id) => Self::Partial(id.map(to_stored_log_id)),
-            AppendEntriesResponse::Conflict => Self::Conflict,
-            AppendEntriesResponse::HigherVote(vote) => Self::HigherVote(to_stored_vote(vote)),
+    /// Converts the result of this node's Raft core, which accepts either all entries of an append or none.
+    pub fn from_raft(result: AppendResult<TypeConfig>) -> Self {
+        match result {
+            Ok(_) => Self::Success,
+            Err(AppendError::Conflict { .. }) => Self::Conflict,
+            Err(AppendError::HigherVote(vote)) => Self::HigherVote(to_stored_vote(vote)),
         }
     }
 
-    pub fn into_raft(self) -> AppendEntriesResponse<TypeConfig> {
-        match self {
-            Self::Success => AppendEntriesResponse::Success,
-            Self::Partial(id) => AppendEntriesResponse::PartialSuccess(id.map(to_raft_log_id)),
-            Self::Conflict => AppendEntriesResponse::Conflict,
-            Self::HigherVote(vote) => AppendEntriesResponse::HigherVote(to_raft_vote(vote)),
-        }
+    /// Converts the reply to `request` to openraft's type. The outer error means that the reply does not fit the
+    /// request.
+    pub fn into_raft(self, request: &AppendRequest) -> Result<AppendResult<TypeConfig>, String> {
+        let outcome = match (self, request.prev_log_id) {
+            (Self::Success, _) => StreamOutcome::Matching(request.last_log_id().map(to_stored_log_id)),
+            (Self::Partial(id), _) => StreamOutcome::Matching(id),
+            (Self::Conflict, Some(prev)) => StreamOutcome::Conflict(to_stored_log_id(prev)),
+            (Self::Conflict, None) => return Err("the peer reported a conflict before the first entry".to_owned()),
+            (Self::HigherVote(vote), _) => StreamOutcome::HigherVote(vote),
+        };
+        outcome.into_raft()
     }
 }
 
 impl StreamOutcome {
-    pub fn from_raft(result: StreamAppendResult<TypeConfig>) -> Self {
+    /// Drops openraft's hint about a conflict, because the frame has no field for it. The leader then finds the last
+    /// common entry by a binary search.
+    pub fn from_raft(result: AppendResult<TypeConfig>) -> Self {
         match result {
             Ok(matching) => Self::Matching(matching.map(to_stored_log_id)),
-            Err(StreamAppendError::Conflict(id)) => Self::Conflict(to_stored_log_id(id)),
-            Err(StreamAppendError::HigherVote(vote)) => Self::HigherVote(to_stored_vote(vote)),
+            Err(AppendError::Conflict { log_id, .. }) => Self::Conflict(to_stored_log_id(log_id)),
+            Err(AppendError::HigherVote(vote)) => Self::HigherVote(to_stored_vote(vote)),
         }
     }
 
     /// Converts to openraft's type. The outer error means that the peer's Raft core has stopped.
-    pub fn into_raft(self) -> Result<StreamAppendResult<TypeConfig>, String> {
+    pub fn into_raft(self) -> Result<AppendResult<TypeConfig>, String> {
         match self {
             Self::Matching(id) => Ok(Ok(id.map(to_raft_log_id))),
-            Self::Conflict(id) => Ok(Err(StreamAppendError::Conflict(to_raft_log_id(id)))),
-            Self::HigherVote(vote) => Ok(Err(StreamAppendError::HigherVote(to_raft_vote(vote)))),
+            Self::Conflict(id) => Ok(Err(AppendError::Conflict {
+                log_id: to_raft_log_id(id),
+                hint: None,
+            })),
+            Self::HigherVote(vote) => Ok(Err(AppendError::HigherVote(to_raft_vote(vote)))),
             Self::Stopped(reason) => Err(reason),
         }
     }
@@ -450,12 +468,12 @@ impl WireVoteRequest {
         Self {
             vote: to_stored_vote(request.vote),
             last_log_id: request.last_log_id.map(to_stored_log_id),
-            leadership_transfer: request.leadership_transfer,
+            leadership_transfer: request.leadership_transfer_from.is_some(),
         }
     }
 
-    /// Like `from_raft`, but clears the leadership transfer flag. With that flag the receiver would always ignore the
-    /// current leader's lease; without it, the receiver decides for itself.
+    /// Like `from_raft`, but clears the leadership transfer flag. With that flag the receiver would ignore the current
+    /// leader's lease; without it, the receiver decides for itself.
     pub fn without_leave(request: &VoteRequest<TypeConfig>) -> Self {
         Self {
             leadership_transfer: false,
@@ -463,17 +481,22 @@ impl WireVoteRequest {
         }
     }
 
-    pub fn into_raft(self) -> VoteRequest<TypeConfig> {
-        VoteRequest {
-            leadership_transfer: self.leadership_transfer,
-            ..VoteRequest::new(to_raft_vote(self.vote), self.last_log_id.map(to_raft_log_id))
-        }
+    /// Returns whether the candidate campaigns because a leader has handed over to it.
+    pub(crate) fn is_hand_over(&self) -> bool {
+        self.leadership_transfer
     }
 
-    /// Converts to a vote request for a failover, which ignores the lease of the lost leader.
-    pub fn into_raft_past_lease(self) -> VoteRequest<TypeConfig> {
+    /// Converts to a vote request that is denied while the lease of the receiver's leader is valid.
+    pub fn into_raft(self) -> VoteRequest<TypeConfig> {
+        VoteRequest::new(to_raft_vote(self.vote), self.last_log_id.map(to_raft_log_id))
+    }
+
+    /// Converts to a vote request that ignores the lease of `leader`, the receiver's current leader. The frame does not
+    /// name the leader that the candidate replaces, but that leader's term is below the candidate's. So any other
+    /// leader keeps its lease, and a late request cannot depose it.
+    pub fn into_raft_past_lease(self, leader: Vote) -> VoteRequest<TypeConfig> {
         VoteRequest {
-            leadership_transfer: true,
+            leadership_transfer_from: (leader.term < self.vote.term).then(|| to_raft_vote(leader)),
             ..self.into_raft()
         }
     }

@@ -10,8 +10,7 @@ use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
 use openraft::network::{RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse,
-    VoteRequest, VoteResponse,
+    AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use quorate_storage::log::LogId;
 use tokio::time::Instant;
@@ -173,12 +172,13 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         &mut self,
         rpc: AppendRequest,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, RPCError<TypeConfig>> {
+    ) -> Result<AppendResult<TypeConfig>, RPCError<TypeConfig>> {
         let request = Request::Append {
             append: Append::from_raft(&rpc),
             confirmed: self.pool.leads_with_majority(),
         };
-        // Time out before openraft cancels the call, so that a silent connection is noticed (see `Pool::call`).
+        // openraft sends no further heartbeat until this call ends. So time out before the next one is due. Time-outs
+        // also reveal a silent connection (see `Pool::call`).
         let within = option.hard_ttl() * 9 / 10;
         let sent = Sent {
             term: rpc.vote.leader_id.term,
@@ -192,7 +192,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
                 if matches!(outcome, AppendOutcome::Success) {
                     self.record_confirmed(sent.term, rpc.prev_log_id.map(to_stored_log_id));
                 }
-                Ok(outcome.into_raft())
+                outcome.into_raft(&rpc).map_err(unreachable)
             }
             other => Err(unexpected(&other)),
         }
@@ -205,7 +205,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         option: RPCOption,
     ) -> BoxFuture<
         's,
-        Result<BoxStream<'s, Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>>, RPCError<TypeConfig>>,
+        Result<BoxStream<'s, Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>>, RPCError<TypeConfig>>,
     >
     where
         S: Stream<Item = AppendRequest> + Send + Unpin + 'static,
@@ -236,7 +236,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
         // openraft flags a failover's vote request as a leadership transfer, although the old leader never agreed to
         // one. So the flag is cleared before sending. Otherwise the receiver would always ignore that leader's lease.
-        let failover = rpc.leadership_transfer && self.pool.is_failover(rpc.vote.leader_id.term);
+        let failover = rpc.leadership_transfer_from.is_some() && self.pool.is_failover(rpc.vote.leader_id.term);
         let request = match failover {
             false => Request::Vote(WireVoteRequest::from_raft(&rpc)),
             true if self.supports_failover(option.hard_ttl()).await? => {
@@ -309,10 +309,9 @@ struct AppendReplies<'s, S> {
 }
 
 impl<S: Stream<Item = AppendRequest> + Unpin> AppendReplies<'_, S> {
-    async fn next(&mut self) -> Option<Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>> {
+    async fn next(&mut self) -> Option<Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>> {
         if self.exchange.is_none() {
-            // Wait for the first append before dialling. If the peer was just lost, openraft delays that append by its
-            // backoff. Dialling earlier would retry a dead peer in a busy loop.
+            // Dial only when there is an append to send. A stream to a peer that has every entry may stay empty.
             let mut input = self.input.take()?;
             let first = input.next().await?;
             let metrics = self.client.pool.metrics.in_flight_to(self.client.target);

@@ -9,6 +9,7 @@ use std::time::Duration;
 use bytes::{Bytes, BytesMut};
 use futures::{SinkExt, Stream, StreamExt};
 use openraft::raft::TransferLeaderRequest;
+use quorate_storage::log::Vote;
 use quorate_storage::state::StateStore;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{Instant, timeout};
@@ -17,7 +18,9 @@ use tokio_util::sync::CancellationToken;
 use super::append_server::AppendServer;
 use super::confirmed::Refusal;
 use super::files::FileReply;
-use super::frame::{AppendOutcome, Blob, Frame, Purpose, Reply, Request, WireVoteResponse, decode_frame, encode_frame};
+use super::frame::{
+    AppendOutcome, Blob, Frame, Purpose, Reply, Request, WireVoteRequest, WireVoteResponse, decode_frame, encode_frame,
+};
 use super::handshake::{HANDSHAKE_TIMEOUT, HandshakeError, Hello, Wiped, Wire, handshake_incoming};
 use super::member_list::{IdentityError, MemberList};
 use super::pool::Pool;
@@ -226,6 +229,18 @@ async fn admit(pool: &Pool, request: &Request) -> Result<(), Refusal> {
     }
 }
 
+/// Answers a vote request. It is denied while a leader's lease is valid, unless that leader is `replaced`.
+async fn answer_vote<S: StateStore>(core: &NodeCore<S>, ask: WireVoteRequest, replaced: Option<Vote>) -> Reply {
+    let request = match replaced {
+        Some(leader) => ask.into_raft_past_lease(leader),
+        None => ask.into_raft(),
+    };
+    match core.raft.vote(request).await {
+        Ok(response) => Reply::Vote(WireVoteResponse::from_raft(response)),
+        Err(error) => Reply::Stopped(error.to_string()),
+    }
+}
+
 async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> Reply {
     if let Err(refusal) = admit(&core.pool, &request).await {
         return Reply::Stopped(refusal.to_string());
@@ -248,22 +263,15 @@ async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> 
             Ok(response) => Reply::Vote(WireVoteResponse::from_raft(response)),
             Err(error) => Reply::Stopped(error.to_string()),
         },
-        Request::Vote(ask) => match core.raft.vote(ask.into_raft()).await {
-            Ok(response) => Reply::Vote(WireVoteResponse::from_raft(response)),
-            Err(error) => Reply::Stopped(error.to_string()),
-        },
-        Request::FailoverVote(ask) => {
-            let vote = match core.has_lost_leader().await {
-                true => ask.into_raft_past_lease(),
-                // This node does not consider the leader dead. So treat the request as an ordinary vote request, which
-                // is denied while the leader's lease is valid.
-                false => ask.into_raft(),
+        Request::Vote(ask) => {
+            let replaced = match ask.is_hand_over() {
+                true => core.vote_and_log().await.map(|(leader, _)| leader),
+                false => None,
             };
-            match core.raft.vote(vote).await {
-                Ok(response) => Reply::Vote(WireVoteResponse::from_raft(response)),
-                Err(error) => Reply::Stopped(error.to_string()),
-            }
+            answer_vote(core, ask, replaced).await
         }
+        // Unless this node has lost its leader too, this is an ordinary vote request.
+        Request::FailoverVote(ask) => answer_vote(core, ask, core.lost_leader().await).await,
         Request::LostLeader { leader, timeout_ms } => {
             Reply::LostLeader(core.answer_lost_leader(leader, Duration::from_millis(timeout_ms)).await)
         }
@@ -289,6 +297,7 @@ async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> 
         }
         Request::Status => Reply::Status(core.status_answer()),
         Request::Report => Reply::Report(core.report()),
+        Request::Build => crate::cluster::builds::reply(),
         Request::Examine => Box::pin(core.examination_reply()).await,
         Request::DiskErasure => core.erasure_reply(),
         Request::Refused { node, reason } => {

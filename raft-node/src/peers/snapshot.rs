@@ -171,7 +171,7 @@ impl Receiver {
     ) -> Result<(), String> {
         // Dropping an unfinished snapshot removes its files.
         drop(self.incoming.take());
-        let last_membership: StoredMembership<_, _, _> = MembershipRecord::decode(membership)
+        let last_membership: StoredMembership<_, _> = MembershipRecord::decode(membership)
             .map_err(|error| error.to_string())?
             .stored;
         let meta = SnapshotMeta {

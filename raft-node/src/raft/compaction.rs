@@ -28,8 +28,8 @@ const PAUSE_MIN: Duration = Duration::from_secs(5);
 /// The log bytes to keep when the disk is nearly full or an operator asks for a snapshot. This is enough for a follower
 /// that is slightly behind.
 const KEEP_BYTES_MIN: u64 = 16 << 20;
-/// The number of newest entries that are always kept. A purge must stay below the entries that the Raft core is about
-/// to apply (openraft issue 2116).
+/// The number of newest entries that are always kept. This margin keeps a purge away from the entries that the Raft
+/// core is about to apply, because the core panics if one of them is missing.
 const KEEP_ENTRIES_MIN: u64 = 64;
 /// How long to wait for the Raft core to adopt a snapshot. After a time-out, a later pass tries again.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(60);

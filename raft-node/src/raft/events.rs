@@ -13,7 +13,7 @@ use crate::raft::types::StoredMembership;
 
 /// Keeps the member list equal to the effective membership, and stores the cluster id once it is known.
 pub(crate) async fn follow_membership<S: StateStore>(core: Arc<NodeCore<S>>, on_cluster_id: OnClusterId) {
-    let mut metrics = core.raft.server_metrics();
+    let mut metrics = core.server_changes.clone();
     let mut stored = core.book.cluster_id();
     loop {
         let (effective, committed) = {
@@ -110,9 +110,9 @@ pub(crate) fn removed_message(id: u64, told_by: u64) -> String {
 /// Ends the process when the Raft core fails, because the node can then answer nothing correctly. The scripts or the
 /// service manager restart it.
 pub(crate) async fn watch_core<S: StateStore>(core: Arc<NodeCore<S>>) {
-    // Detect the end of the Raft core by waiting for a metrics channel to close. Use `server_metrics`, because the
+    // Detect the end of the Raft core by waiting for a metrics channel to close. Use `server_changes`, because the
     // channel that has `running_state` would wake this task at every step of the core.
-    let mut server = core.raft.server_metrics();
+    let mut server = core.server_changes.clone();
     while server.changed().await.is_ok() {}
     let reason = match &core.raft.metrics().borrow_watched().running_state {
         Err(error) => format!("the Raft core has stopped: {error}"),

@@ -23,9 +23,9 @@ openraft::declare_raft_types!(
 pub type LogId = openraft::LogId<LeaderId<u64, u64>>;
 pub type Vote = openraft::Vote<LeaderId<u64, u64>>;
 pub type Entry = openraft::Entry<LeaderId<u64, u64>, EntryPayload>;
-pub type EntryPayload = openraft::EntryPayload<Payload, u64, Member>;
+pub type EntryPayload = openraft::EntryPayload<Payload, Membership>;
 pub type Membership = openraft::Membership<u64, Member>;
-pub type StoredMembership = openraft::StoredMembership<LeaderId<u64, u64>, u64, Member>;
+pub type StoredMembership = openraft::StoredMembership<LeaderId<u64, u64>, Membership>;
 /// A receiver of openraft's metrics about the leader, this node's vote and the membership.
 pub type ServerMetrics = WatchReceiverOf<TypeConfig, RaftServerMetrics<TypeConfig>>;
 /// A receiver of openraft's metrics about the progress of the log and of replication.

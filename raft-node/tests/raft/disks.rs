@@ -113,7 +113,7 @@ async fn a_leader_whose_disk_hangs_hands_over_even_if_the_others_are_no_majority
     }
 }
 
-/// Followers whose disks hang do not answer heartbeats, so the leader may pause them. The followers must not take that
+/// Followers whose disks hang may not answer heartbeats, so the leader may pause them. The followers must not take that
 /// silence for the leader's death.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn followers_start_no_election_until_their_disks_work_again() {

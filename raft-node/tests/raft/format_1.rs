@@ -11,7 +11,7 @@ use quorate_state_machine::View;
 use quorate_state_machine::engine::codec::Kind;
 use quorate_storage::state::{RocksState, StateOptions, StateStore};
 use quorate_storage::transfer::SnapshotWriter;
-use raft_node::peers::frame::{Frame, Reply, Request, decode, decode_frame};
+use raft_node::peers::frame::{Frame, Reply, Request, decode, decode_frame, encode_frame};
 use raft_node::peers::framing::Framing;
 use raft_node::peers::handshake::{Hello, HelloReply};
 use raft_node::raft::membership::{MembershipRecord, decode_payload};
@@ -97,6 +97,21 @@ fn frames_decode_as_recorded() {
         read = read.replace(name, recorded);
     }
     assert_file_eq(&file, &read);
+}
+
+#[test]
+fn frames_encode_as_recorded() {
+    let recorded = text(&file("frames.txt"));
+    let frames = recorded.lines().filter(|line| !line.starts_with(' ')).map(Sent::new);
+    let frames: Vec<Sent> = frames.filter(|sent| sent.frame[0] == Kind::PEER_FRAME.tag).collect();
+    assert!(!frames.is_empty());
+    for sent in frames {
+        let encoded = match sent.asked {
+            true => encode_frame(&decode_frame::<Request>(&sent.frame).unwrap()),
+            false => encode_frame(&decode_frame::<Reply>(&sent.frame).unwrap()),
+        };
+        assert_eq!(encoded, sent.frame, "{}", sent.read());
+    }
 }
 
 /// Replays a snapshot that a leader of the old build sent, and installs it with this build.

@@ -9,6 +9,7 @@ mod cluster;
 mod disks;
 mod failover;
 mod format_1;
+mod frames;
 mod journal;
 mod lock_run;
 mod locks;

@@ -117,11 +117,6 @@ impl Failover {
         self.silence.record_message();
     }
 
-    /// Returns when a leader last sent a heartbeat or entries, if one has.
-    pub(crate) fn last_message(&self) -> Option<tokio::time::Instant> {
-        self.silence.last_message()
-    }
-
     /// Returns whether `leader` is silent, or was silent when another node replaced it.
     pub(crate) fn was_silent(&self, leader: Vote) -> bool {
         self.silence.was_silent(leader)

@@ -37,18 +37,18 @@ const RETRY_DELAY_MIN: Duration = Duration::from_millis(50);
 const RETRY_DELAY_MAX: Duration = Duration::from_secs(1);
 
 impl<S: StateStore> NodeCore<S> {
-    /// Returns whether this node's current leader is lost. Checks the vote in the Raft core itself, which may have
-    /// voted a moment ago.
-    pub(crate) async fn has_lost_leader(&self) -> bool {
+    /// Returns this node's current leader if it is lost. Checks the vote in the Raft core itself, which may have voted
+    /// a moment ago.
+    pub(crate) async fn lost_leader(&self) -> Option<Vote> {
         if !self.failover.is_lost(self.vote()) {
-            return false;
+            return None;
         }
-        let now = self.vote_and_log().await;
-        now.is_some_and(|(vote, _)| self.failover.is_lost(vote))
+        let (vote, _) = self.vote_and_log().await?;
+        self.failover.is_lost(vote).then_some(vote)
     }
 
     /// Returns the Raft core's vote and last log id, or `None` if the core has stopped.
-    async fn vote_and_log(&self) -> Option<(Vote, Option<LogId>)> {
+    pub(crate) async fn vote_and_log(&self) -> Option<(Vote, Option<LogId>)> {
         let asked = self
             .raft
             .with_raft_state(|state| (*state.vote_ref(), state.log_ids.last().copied()));

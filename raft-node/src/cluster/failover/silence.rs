@@ -50,11 +50,6 @@ impl Silence {
         self.last_message_us.fetch_max(now_us, Ordering::Relaxed);
     }
 
-    pub(super) fn last_message(&self) -> Option<Instant> {
-        let last_us = self.last_message_us();
-        (last_us > 0).then(|| self.start + Duration::from_micros(last_us))
-    }
-
     fn last_message_us(&self) -> u64 {
         self.last_message_us.load(Ordering::Relaxed)
     }

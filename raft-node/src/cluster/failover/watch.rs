@@ -19,7 +19,7 @@ const REDIAL_PAUSE_MIN: Duration = Duration::from_millis(20);
 
 /// Watches the current leader, and helps to replace it when it is lost. Runs until the node stops.
 pub async fn watch_leader<S: StateStore>(core: Arc<NodeCore<S>>) {
-    let mut server = core.raft.server_metrics();
+    let mut server = core.server_changes.clone();
     let mut won = None;
     loop {
         let vote = to_stored_vote(server.borrow_and_update().vote);

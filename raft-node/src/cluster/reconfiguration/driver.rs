@@ -236,7 +236,7 @@ enum ContactError {
 /// Drives membership changes while this node leads. Also reports this node's addresses to the leader if they differ
 /// from those in the log.
 pub async fn drive_membership_changes<S: StateStore>(core: Arc<NodeCore<S>>, own: InitialMember) {
-    let mut metrics = core.raft.server_metrics();
+    let mut metrics = core.server_changes.clone();
     let mut asked_to_move = None::<Instant>;
     loop {
         let (leads, has_work) = {

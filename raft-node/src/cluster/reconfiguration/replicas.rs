@@ -145,7 +145,7 @@ impl<S: StateStore> NodeCore<S> {
         Ok(change(id, replaces, ChangeStep::CatchingUp, String::new()))
     }
 
-    /// Returns whether node `id` answers within the heartbeat interval, after which openraft gives a heartbeat up.
+    /// Returns whether node `id` answers within the heartbeat interval, after which a leader gives a heartbeat up.
     /// Acknowledged entries do not show that, because they may take seconds.
     async fn answers_heartbeats(&self, id: u64) -> bool {
         let (began, within) = (tokio::time::Instant::now(), self.round_trips.heartbeat_interval);
