@@ -242,6 +242,13 @@ mod tests {
         }
     }
 
+    /// Letters and their case come from the compiler's tables. With other tables, an existing index misses words that
+    /// have new letters, so increase `step::FORMAT` together with this version.
+    #[test]
+    fn the_unicode_tables_of_rust_are_those_of_the_index_format() {
+        assert_eq!(char::UNICODE_VERSION, (17, 0, 0));
+    }
+
     #[test]
     fn every_emoji_is_a_word_of_its_own() {
         let all = CodePointSetData::new::<icu_properties::props::Emoji>().iter_ranges();

@@ -26,4 +26,5 @@ mod sessions;
 mod shared_locks;
 mod show;
 mod txn;
+mod unicode;
 mod world;
