@@ -29,6 +29,8 @@ mod released;
 pub mod s3;
 mod search;
 pub mod tasks;
+#[doc(hidden)]
+pub mod this_build;
 
 pub use released::*;
 

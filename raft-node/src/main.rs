@@ -19,5 +19,10 @@ const _: () = {
 mod cli;
 
 fn main() -> std::process::ExitCode {
+    // The unit tests leave this out, so that a new commit does not recompile them.
+    #[cfg(not(test))]
+    if let Some(commit) = quorate_commit::commit!() {
+        raft_node::this_build::set_commit(commit);
+    }
     cli::run()
 }

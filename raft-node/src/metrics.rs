@@ -352,10 +352,14 @@ impl Metrics {
 
 fn build_info() -> prometheus::Result<IntGaugeVec> {
     let info = IntGaugeVec::new(
-        Opts::new("quorate_build_info", "1, labelled with the version of this build."),
-        &["version"],
+        Opts::new(
+            "quorate_build_info",
+            "1, labelled with the version and the commit of this build.",
+        ),
+        &["version", "commit"],
     )?;
-    info.with_label_values(&[env!("CARGO_PKG_VERSION")]).set(1);
+    let build = crate::this_build::get();
+    info.with_label_values(&[&build.version, &build.commit]).set(1);
     Ok(info)
 }
 

@@ -201,7 +201,7 @@ enum Command {
     },
     /// Print the manual page, or write one page per command to a directory
     Man(man::Man),
-    /// Print the version
+    /// Print the version and the commit
     Version,
 }
 
@@ -383,10 +383,8 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
             output.raw(&script)
         }
         Command::Version => {
-            let version = env!("CARGO_PKG_VERSION");
-            output.value(&serde_json::json!({ "version": version }), || {
-                format!("quorate {version}")
-            })
+            let build = raft_node::this_build::get();
+            output.value(&build, || format!("quorate {build}"))
         }
     }
 }

@@ -5,6 +5,7 @@
 
 pub mod address_change;
 pub mod admin;
+pub(crate) mod builds;
 mod doctor;
 pub mod failover;
 pub mod join;

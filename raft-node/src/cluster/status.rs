@@ -103,7 +103,8 @@ impl<S: StateStore> NodeCore<S> {
         let members = self.book.members();
         let within = deadline.saturating_duration_since(Instant::now()).min(STATUS_TIMEOUT);
         let reports = self.collect_reports(members.keys().copied().collect(), within);
-        let (mut answers, ()) = tokio::join!(self.poll_members_within(within), reports);
+        let builds = self.collect_builds(within);
+        let (mut answers, (), ()) = tokio::join!(self.poll_members_within(within), reports, builds);
         let leader = self.live_leader();
         let changes = answers
             .values()

@@ -1,0 +1,63 @@
+//! Which build each member runs, for the cluster's status.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard};
+use std::time::Duration;
+
+use futures::future::join_all;
+use quorate_client::wire::Build;
+use quorate_storage::state::StateStore;
+use tokio::time::Instant;
+
+use crate::node::NodeCore;
+use crate::peers::frame::{PROTOCOL_BUILDS, Purpose, Reply, Request};
+use crate::this_build;
+
+/// The builds of the members that answered the last round of requests.
+#[derive(Debug, Default)]
+pub(crate) struct Builds {
+    /// The lock is held only for a look-up or an assignment, never across an await.
+    known: Mutex<BTreeMap<u64, Build>>,
+}
+
+impl Builds {
+    pub(crate) fn of(&self, member: u64) -> Option<Build> {
+        self.known().get(&member).cloned()
+    }
+
+    fn known(&self) -> MutexGuard<'_, BTreeMap<u64, Build>> {
+        self.known.lock().expect("nothing panics while it holds the lock")
+    }
+}
+
+/// Returns this node's answer to [`Request::Build`].
+pub(crate) fn reply() -> Reply {
+    let Build { version, commit, .. } = this_build::get();
+    Reply::Build { version, commit }
+}
+
+impl<S: StateStore> NodeCore<S> {
+    /// Asks all members for their builds, concurrently.
+    pub(crate) async fn collect_builds(&self, within: Duration) {
+        let ask = |id| async move { Some((id, self.ask_for_build(id, within).await?)) };
+        let answers = join_all(self.book.members().into_keys().map(ask)).await;
+        *self.builds.known() = answers.into_iter().flatten().collect();
+    }
+
+    async fn ask_for_build(&self, member: u64, within: Duration) -> Option<Build> {
+        if member == self.book.id {
+            return Some(this_build::get());
+        }
+        let begun = Instant::now();
+        let connection = self.pool.connection(member, Purpose::Control, within).await.ok()?;
+        // An older build would close the connection, because it cannot decode the request.
+        if connection.greeted.protocol < PROTOCOL_BUILDS {
+            return None;
+        }
+        let left = within.saturating_sub(begun.elapsed());
+        match connection.call(Request::Build, left).await {
+            Ok(Reply::Build { version, commit }) => Some(Build::new(version, commit)),
+            _ => None,
+        }
+    }
+}
