@@ -1,14 +1,17 @@
 #!/usr/bin/env python3
 """Records data with a released `quorate` binary: runs three nodes on loopback, fills them, and writes an archive with
 their stopped directories and the answers that they gave (`want.json`). From format 2 on it also has a backup.
+Format 3 is recorded with accounts on and the Matrix API enabled.
 
     record.py BINARY ARCHIVE        for example: record.py ./quorate-c424683 data-c424683.tar.xz
 
 jepsen-like-tests/tests/process/released reads the archive.
 """
 
+import base64
 import fnmatch
 import hashlib
+import hmac
 import http.client
 import json
 import pathlib
@@ -21,6 +24,12 @@ import tarfile
 import tempfile
 import time
 import urllib.parse
+from collections.abc import Callable
+from typing import Any
+
+Want = dict[str, Any]
+# Requests to record, as (caller, path).
+Questions = list[tuple[str | None, str]]
 
 NODES = [1, 2, 3]
 HOST = "127.7.2.{}"
@@ -30,9 +39,12 @@ SOON = 30
 LEFT_OUT = ["LOG", "LOG.old.*", "OPTIONS-*", "tmp"]
 TEA = "/v1/rooms/" + urllib.parse.quote("茶馆")
 LOBBY = "/v1/rooms/lobby"
+MATRIX = "/_matrix/client/v3"
+# The token of each caller, if accounts are on. A name that begins with `m-` is a user's Matrix device.
+TOKENS: dict[str, str] = {}
 
 
-def wait(what, check):
+def wait(what: str, check: Callable[..., object]) -> None:
     end = time.monotonic() + SOON
     while time.monotonic() < end:
         try:
@@ -44,28 +56,32 @@ def wait(what, check):
     sys.exit(f"{what}: not within {SOON} s")
 
 
-def ask(method, path, body=None, by=None, headers=None, node=1):
-    """The status and the JSON of an answer. `by` is a user; without one, root asks."""
+def ask(
+    method: str, path: str, body: Any = None, by: str | None = None, headers: Any = None, node: int = 1
+) -> tuple[int, Any]:
+    """The status and the JSON or text of an answer. `by` is a user; without one, root asks."""
     headers = {"Content-Type": "application/json"} | (headers or {}) if body is not None else headers or {}
-    if by:
+    if TOKENS:
+        headers["Authorization"] = f"Bearer {TOKENS[by or 'root']}"
+    elif by:
         headers["X-Quorate-User"] = urllib.parse.quote(by)
     connection = http.client.HTTPConnection(HOST.format(node), CLIENT, timeout=SOON)
     connection.request(method, path, body if body is None or isinstance(body, bytes) else json.dumps(body), headers)
     answer = connection.getresponse()
     text = answer.read()
     connection.close()
-    return answer.status, json.loads(text) if text and "json" in answer.headers.get("Content-Type", "") else None
+    return answer.status, json.loads(text) if text and "json" in answer.headers.get("Content-Type", "") else text.decode()
 
 
-def do(method, path, *args, **more):
+def do(method: str, path: str, *args: Any, **more: Any) -> Any:
     status, body = ask(method, path, *args, **more)
     if status >= 300:
         sys.exit(f"{method} {path}: {status} {body}")
     return body
 
 
-def fill_format_1(want):
-    """Users, rooms, messages, a session and a lock. Returns the questions about them, as (user, path)."""
+def fill_format_1(want: Want) -> Questions:
+    """Users, rooms, messages, a session and a lock. Returns the questions about them."""
     for user in ["ada", "bo", "cy", "dee", "eve", "gone", "小雨"]:
         account = {"user": user, "password": f"pw-{user}", "attributes": {"n": 1, "deep": [2.5, None, "ü"]}}
         do("POST", "/v1/users", account)
@@ -89,7 +105,7 @@ def fill_format_1(want):
     return [(None, path) for path in paths]
 
 
-def fill_format_2(want, hook_url):
+def fill_format_2(want: Want, hook_url: str) -> Questions:
     """What format 2 added. Returns the questions about it."""
     want["position"] = do("GET", "/v1/overview", by="bo")["position"]
     do("PUT", "/v1/consumers/mailer", {"room": "staff", "events": ["message"], "attempts_max": 1})
@@ -135,57 +151,157 @@ def fill_format_2(want, hook_url):
     return [(None, path) for path in of_root] + [(user, path) for user in ["ada", "cy"] for path in own]
 
 
-def recorded_answer(user, path):
+def totp_code(secret: str) -> str:
+    """The code that an authenticator app shows now (RFC 6238)."""
+    digest = hmac.digest(base64.b32decode(secret), (int(time.time()) // 30).to_bytes(8, "big"), "sha1")
+    start = digest[-1] & 15
+    return f"{(int.from_bytes(digest[start : start + 4], 'big') & 0x7FFFFFFF) % 10**6:06}"
+
+
+def fill_accounts(want: Want) -> Questions:
+    """The accounts, policy and messages of format 3. Returns the questions about them."""
+    for user in ["ada", "bo", "cy", "late", "pest", "gone", "kim"]:
+        account = {"user": user, "password": f"password-{user}"}
+        do("POST", "/v1/users", account)
+        TOKENS[user] = do("POST", "/v1/sessions", account)["token"]
+    do("PATCH", "/v1/users/kim", {"guest": True})
+    do("POST", "/v1/users", {"user": "helper"})
+    do("PATCH", "/v1/users/helper", {"bot": True})
+    TOKENS["helper"] = do("POST", "/v1/users/helper/keys", {"name": "program"})["token"]
+    want["totp"] = do("POST", "/v1/me/totp/begin", by="cy")["secret"]
+    factor = {"secret": want["totp"], "code": totp_code(want["totp"])}
+    do("PUT", "/v1/me/totp", factor, "cy")
+
+    members = ["bo", "cy", "pest", "gone"]
+    do("POST", "/v1/rooms", {"room": "lobby", "kind": "public", "members": [*members, "helper"]}, "ada")
+    do("POST", "/v1/rooms", {"room": "desk", "kind": "group", "members": ["ada", "kim"]})
+    do("PATCH", "/v1/policy", {"preset": "community"})
+    for user in ["ada", *members]:
+        do("POST", f"{LOBBY}/messages", {"text": f"oolong for {user}"}, user)
+    do("POST", "/v1/rooms/desk/messages", {"text": "my parcel?"}, "kim")
+    answer = f"{LOBBY}/messages/" + str(do("POST", f"{LOBBY}/messages", {"text": "", "streaming": True}, "helper")["seq"])
+    do("POST", f"{answer}/append", {"offset": 0, "text": "Green"}, "helper")
+    do("PATCH", answer, {"text": "Green tea.", "streaming": False}, "helper")
+    do("PUT", "/v1/users/pest/suspension", {"reason": "spam"})
+    do("DELETE", "/v1/users/gone?erase=true")
+    wait("the user is erased", lambda: "done_at" in do("GET", "/v1/erasures")["erasures"][0])
+    wait("the index is built", lambda: do("GET", "/v1/search?q=oolong", by="bo")["complete"])
+
+    of_root = ["policy", "users", "rooms", "users/cy/factors", "users/helper/keys", "suspensions", "erasures", "matrix"]
+    own = [("ada", f"{LOBBY}/messages"), ("cy", "/v1/overview"), ("bo", "/v1/search?q=oolong&order=newest")]
+    own += [("kim", "/v1/rooms/desk/messages"), ("helper", "/v1/me")]
+    return [*(("root", f"/v1/{path}") for path in of_root), *own]
+
+
+def fill_matrix(want: Want) -> Questions:
+    """A Matrix room with hidden history, and what encryption stores. Returns the questions about them."""
+    do("POST", "/v1/matrix", {"server_name": "old.test"})
+    wait("the Matrix API is ready", lambda: do("GET", "/v1/matrix")["ready"])
+    for user in ["ada", "bo", "late"]:
+        login = {"type": "m.login.password", "identifier": {"type": "m.id.user", "user": user}}
+        login |= {"password": f"password-{user}", "device_id": user.upper()}
+        TOKENS[f"m-{user}"] = do("POST", f"{MATRIX}/login", login)["access_token"]
+    want["since"] = do("GET", f"{MATRIX}/sync", by="m-bo")["next_batch"]
+
+    hiding = {"type": "m.room.history_visibility", "state_key": "", "content": {"history_visibility": "joined"}}
+    board = {"preset": "public_chat", "room_alias_name": "board", "name": "The board", "initial_state": [hiding]}
+    want["room"] = urllib.parse.quote(do("POST", f"{MATRIX}/createRoom", board, "m-ada")["room_id"], safe="")
+    room = f"{MATRIX}/rooms/{want['room']}"
+
+    def send(kind: str, transaction: str, content: object, by: str) -> Any:
+        return do("PUT", f"{room}/send/{kind}/{transaction}", content, by)["event_id"]
+
+    do("POST", f"{room}/join", {}, "m-bo")
+    want["hidden"] = send("m.room.message", "a", {"msgtype": "m.text", "body": "before the newcomer"}, "m-ada")
+    do("POST", f"{room}/join", {}, "m-late")
+    upload = do("POST", "/_matrix/media/v3/upload", b"minutes\n" * 50, "m-ada", {"Content-Type": "text/plain"})
+    file = send("m.room.message", "b", {"msgtype": "m.file", "body": "minutes", "url": upload["content_uri"]}, "m-ada")
+    send("m.reaction", "c", {"m.relates_to": {"rel_type": "m.annotation", "event_id": file, "key": "👍"}}, "m-bo")
+    do("PUT", f"{room}/state/org.example.state/k", {"v": 2}, "m-ada")
+    data, rule = f"{MATRIX}/user/@ada:old.test/account_data/org.example.data", f"{MATRIX}/pushrules/global/content/tea"
+    do("PUT", data, {"dark": True}, "m-ada")
+    do("PUT", rule, {"pattern": "tea", "actions": ["notify"]}, "m-bo")
+
+    signed = {"signatures": {"@ada:old.test": {"ed25519:ADA": "s" * 86}}}
+    keys: dict[str, object] = {"user_id": "@ada:old.test", "device_id": "ADA", "algorithms": ["m.olm.v1.curve25519-aes-sha2"]}
+    keys |= {"keys": {"curve25519:ADA": "c" * 43, "ed25519:ADA": "k" * 43}} | signed
+    do("POST", f"{MATRIX}/keys/upload", {"device_keys": keys}, "m-ada")
+    backup = {"algorithm": "m.megolm_backup.v1.curve25519-aes-sha2", "auth_data": {"public_key": "p" * 43}}
+    version = do("POST", f"{MATRIX}/room_keys/version", backup, "m-ada")["version"]
+    key = {"first_message_index": 0, "forwarded_count": 0, "is_verified": True, "session_data": {"ciphertext": "x"}}
+    do("PUT", f"{MATRIX}/room_keys/keys/{want['room']}/s1?version={version}", key, "m-ada")
+    do("PUT", f"{MATRIX}/sendToDevice/org.example.ping/d", {"messages": {"@bo:old.test": {"BO": {"n": 1}}}}, "m-ada")
+
+    history, media = f"{room}/messages?dir=b&limit=99", upload["content_uri"].removeprefix("mxc://")
+    of_ada = [history, f"{room}/state", data, f"{MATRIX}/room_keys/keys?version={version}", f"{MATRIX}/devices"]
+    of_ada += [f"{MATRIX}/directory/room/%23board:old.test", f"{MATRIX}/rooms/%211%3Aold.test/messages?dir=b&limit=99"]
+    others = [("m-late", history), ("m-bo", rule), ("m-bo", f"/_matrix/client/v1/media/download/{media}")]
+    return [*(("m-ada", path) for path in of_ada), *others]
+
+
+def recorded_answer(user: str | None, path: str) -> object:
     """Of a refusal only the code is kept: its request id and its words may differ."""
     status, body = ask("GET", path, by=user)
     return {"status": status, "body": body if status == 200 else {"code": body["code"]}}
 
 
-def record(binary, data, is_format_2):
-    version = 4 if is_format_2 else 3
+def record(binary: pathlib.Path, data: pathlib.Path, data_format: int) -> None:
+    version = data_format + 2
     for node in NODES:
         wait(f"node {node} is ready", lambda node=node: ask("GET", "/readyz", node=node)[0] == 200)
     wait(f"cluster version {version}", lambda: do("GET", "/v1/cluster")["version"] == version)
-    want = {}
-    questions = fill_format_1(want)
-    if is_format_2:
+    want: Want = {}
+    if data_format == 3:
+        want["tokens"] = TOKENS
+        questions = fill_accounts(want) + fill_matrix(want)
+    else:
+        questions = fill_format_1(want)
+    if data_format == 2:
         with socket.create_server((HOST.format(9), 0)) as receiver:
             questions += fill_format_2(want, "http://{}:{}/".format(*receiver.getsockname()))
     # Before the backup, because the first request for the push key makes that key.
     want["want"] = [[user, path, recorded_answer(user, path)] for user, path in questions]
-    if is_format_2:
+    if data_format >= 2:
         (data / "backup-key").write_text(secrets.token_hex(32) + "\n")
         (data / "backup-key").chmod(0o600)
         create = ["backup", "create", "backup", "--key-file", "backup-key"]
+        create += ["--token", TOKENS["root"]] if TOKENS else []
         subprocess.run([binary, *create, "--endpoints", f"http://{HOST.format(1)}:{CLIENT}"], cwd=data, check=True)
-        for digest in want["files"].values():
-            copies = f"node-*/files/*/{digest}.file"
+        for name in {file.name for file in data.glob("node-*/files/*/*.file")}:
+            copies = f"node-*/files/*/{name}"
             wait("all nodes have the file", lambda copies=copies: len(list(data.glob(copies))) == len(NODES))
     (data / "want.json").write_text(json.dumps(want, ensure_ascii=False, indent=1), encoding="utf-8")
     if not do("GET", "/v1/cluster/verify")["agree"]:
         sys.exit("the nodes differ")
 
 
-def anonymous(entry):
+def anonymous(entry: tarfile.TarInfo) -> tarfile.TarInfo | None:
     if any(fnmatch.fnmatch(pathlib.PurePath(entry.name).name, pattern) for pattern in LEFT_OUT):
         return None
     entry.uid, entry.gid, entry.uname, entry.gname = 0, 0, "", ""
     return entry
 
 
-def main(binary, archive):
-    binary = pathlib.Path(binary).resolve()
-    is_format_2 = subprocess.run([binary, "backup", "--help"], capture_output=True, check=False).returncode == 0
+def main(program: str, archive: str) -> None:
+    binary = pathlib.Path(program).resolve()
+    # Format 2 came with the command `backup`, and format 3 with `matrix`.
+    helps = [subprocess.run([binary, name, "--help"], capture_output=True, check=False) for name in ["backup", "matrix"]]
+    data_format = 1 + sum(shown.returncode == 0 for shown in helps)
     voters = ",".join(f"{n}={HOST.format(n)}:{PEER}=http://{HOST.format(n)}:{CLIENT}" for n in NODES)
     with tempfile.TemporaryDirectory() as folder:
         data, nodes = pathlib.Path(folder), []
+        if data_format == 3:
+            TOKENS["root"] = "r" * 40
+            (data / "root-token").touch(0o600)
+            (data / "root-token").write_text(TOKENS["root"])
         try:
             for n in NODES:
                 flags = ["--id", str(n), "--data-dir", f"node-{n}", "--initial-cluster", voters, "--log-filter", "error"]
                 flags += ["--client-addr", f"{HOST.format(n)}:{CLIENT}", "--peer-addr", f"{HOST.format(n)}:{PEER}"]
-                flags += ["--outgoing-allow", HOST.format(9)] if is_format_2 else []
+                flags += ["--outgoing-allow", HOST.format(9)] if data_format == 2 else []
+                flags += ["--auth", "on", "--root-token-file", "root-token"] if TOKENS else []
                 nodes.append(subprocess.Popen([binary, "serve", *flags], cwd=data))
-            record(binary, data, is_format_2)
+            record(binary, data, data_format)
         finally:
             # Node 3 is killed, so the build that opens its directory has to apply the recorded log itself.
             for node, how in reversed(list(zip(nodes, [signal.SIGTERM, signal.SIGTERM, signal.SIGKILL]))):

@@ -1,7 +1,7 @@
-//! Programs that were written against the released commit c424683. They must compile and run unchanged with every later
+//! Programs that were written against the released commits. They must compile and run unchanged with every later
 //! build (docs/COMPATIBILITY.md). If one fails, repair the product, not the program.
 //!
-//! The programs lie in `c424683/`, where neither rustfmt nor lints may ask for an edit. This file gives them nodes and
+//! The programs lie in a folder for each commit, where neither rustfmt nor lints may ask for an edit. This file gives them nodes and
 //! folders, and may change. The binary `quorate` must have been built.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
@@ -10,6 +10,10 @@
 #[allow(warnings, clippy::all, clippy::large_futures)]
 #[path = "../c424683/mod.rs"]
 mod c424683;
+#[rustfmt::skip]
+#[allow(warnings, clippy::all, clippy::large_futures)]
+#[path = "../1623fa55/mod.rs"]
+mod commit_1623fa55;
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
@@ -19,15 +23,25 @@ use quorate_state_machine::VERSION_MAX;
 use quorate_torture::cluster::Cluster;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_client_program_runs() {
-    let cluster = Cluster::options().start().await.unwrap();
-    cluster.wait_version(VERSION_MAX.into()).await.unwrap();
-    let endpoints: Vec<String> = cluster.ids().into_iter().map(|id| cluster.node(id).url()).collect();
+async fn the_client_program_of_c424683_runs() {
+    let (_cluster, endpoints) = empty_cluster().await;
     Box::pin(c424683::client::run(&endpoints)).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_embedding_program_runs() {
+async fn the_client_program_of_1623fa55_runs() {
+    let (_cluster, endpoints) = empty_cluster().await;
+    Box::pin(commit_1623fa55::client::run(&endpoints)).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_embedding_program_of_1623fa55_runs() {
+    let folder = tempfile::tempdir().unwrap();
+    Box::pin(commit_1623fa55::embedded::run(folder.path())).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_embedding_program_of_c424683_runs() {
     // A node must know its ports before it starts. On a loopback address of this process nobody takes them meanwhile.
     let [_, _, high, low] = std::process::id().to_be_bytes();
     let listeners = [(); 2].map(|()| TcpListener::bind((Ipv4Addr::new(127, 8, high, low), 0)).unwrap());
@@ -37,7 +51,7 @@ async fn the_embedding_program_runs() {
     Box::pin(program).await.unwrap();
 }
 
-/// `SHA256SUMS` lists the programs, also the one in TypeScript, and the golden data.
+/// `SHA256SUMS` lists the programs, also those in other languages, the documented names and the golden data.
 #[test]
 fn the_released_files_are_unchanged() {
     let checked = Command::new("sha256sum")
@@ -48,4 +62,11 @@ fn the_released_files_are_unchanged() {
         checked.unwrap().success(),
         "these files show what users of a release have: undo the edit, and keep the product compatible"
     );
+}
+
+async fn empty_cluster() -> (Cluster, Vec<String>) {
+    let cluster = Cluster::options().start().await.unwrap();
+    cluster.wait_version(VERSION_MAX.into()).await.unwrap();
+    let endpoints = cluster.ids().into_iter().map(|id| cluster.node(id).url()).collect();
+    (cluster, endpoints)
 }

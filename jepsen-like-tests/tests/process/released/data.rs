@@ -1,12 +1,12 @@
 //! Checks that this build opens the data directories and backups of a released build without loss. Every node must give
 //! the responses that were recorded with the data (`want.json`), and the recorded tokens and feed positions must still
-//! work.
+//! work. This file has formats 1 and 2, which were recorded without accounts.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use quorate_torture::chat::messages;
 use quorate_torture::cli;
-use quorate_torture::cluster::{Cluster, built_binary};
+use quorate_torture::cluster::{Cluster, Options, built_binary};
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
 use reqwest::Method;
@@ -58,7 +58,7 @@ async fn the_provided_backup_of_format_2_restores() {
 async fn opens_whole(release: Release, from: &Path) {
     let unpacked = Unpacked::data(release, from);
     let recorded = Recorded::read(&unpacked);
-    let cluster = start(&unpacked.join("data")).await;
+    let cluster = options(&unpacked.join("data")).start().await.unwrap();
     for id in cluster.ids() {
         for question in recorded.questions() {
             question.check(&cluster, id).await;
@@ -91,15 +91,7 @@ async fn opens_whole(release: Release, from: &Path) {
 async fn restores(release: Release, from: &Path) {
     let unpacked = Unpacked::data(release, from);
     let recorded = Recorded::read(&unpacked);
-    let folder = new_cluster_folder(unpacked.join("restored"), 2, 3);
-    let mut restore = cli::command(&built_binary().unwrap(), &["backup", "restore"]);
-    restore.arg(unpacked.join("data/backup"));
-    restore.arg("--key-file").arg(unpacked.join("data/backup-key"));
-    restore.arg("--data-dir").arg(folder.join("node-2"));
-    let restored = cli::run(restore, WAIT_LIMIT).await.unwrap();
-    assert_eq!(restored.code, Some(0), "{restored:?}");
-
-    let cluster = start(&folder).await;
+    let cluster = options(&restore(&unpacked).await).start().await.unwrap();
     for id in cluster.ids() {
         for question in recorded.questions() {
             question.after_restore().check(&cluster, id).await;
@@ -116,11 +108,22 @@ async fn restores(release: Release, from: &Path) {
     cluster.verify().await.unwrap();
 }
 
-/// Starts a cluster on the recorded data. It omits `--outgoing-allow`, so that the nodes send no requests to the hooks
-/// and push devices in that data.
-async fn start(data: &Path) -> Cluster {
-    let options = Cluster::options().data(data).serve_args(&KEEP_JOURNAL);
-    options.start().await.unwrap()
+/// Restores the recorded backup for one of three nodes. Returns the folder with their data directories.
+pub(super) async fn restore(unpacked: &Unpacked) -> PathBuf {
+    let folder = new_cluster_folder(unpacked.join("restored"), 2, 3);
+    let mut restore = cli::command(&built_binary().unwrap(), &["backup", "restore"]);
+    restore.arg(unpacked.join("data/backup"));
+    restore.arg("--key-file").arg(unpacked.join("data/backup-key"));
+    restore.arg("--data-dir").arg(folder.join("node-2"));
+    let restored = cli::run(restore, WAIT_LIMIT).await.unwrap();
+    assert_eq!(restored.code, Some(0), "{restored:?}");
+    folder
+}
+
+/// Returns the options of a cluster on the recorded data. They omit `--outgoing-allow`, so that the nodes send no
+/// requests to the hooks and push devices in that data.
+pub(super) fn options(data: &Path) -> Options {
+    Cluster::options().data(data).serve_args(&KEEP_JOURNAL)
 }
 
 async fn check_passwords(cluster: &Cluster) {
@@ -138,21 +141,21 @@ fn sync(position: &str) -> Call {
 }
 
 /// The content of `want.json`.
-struct Recorded(Value);
+pub(super) struct Recorded(pub(super) Value);
 
 impl Recorded {
-    fn read(unpacked: &Unpacked) -> Self {
+    pub(super) fn read(unpacked: &Unpacked) -> Self {
         Self(serde_json::from_slice(&std::fs::read(unpacked.join("data/want.json")).unwrap()).unwrap())
     }
 
-    fn text(&self, name: &str) -> &str {
+    pub(super) fn text(&self, name: &str) -> &str {
         let text = self.0[name].as_str();
         text.unwrap_or_else(|| panic!("want.json has no {name}"))
     }
 
     /// Returns the recorded requests with their responses. The field `want` is either a list of `[user, path,
     /// response]`, or an object that maps each path to the response that root got.
-    fn questions(&self) -> Vec<Question> {
+    pub(super) fn questions(&self) -> Vec<Question> {
         let listed: Vec<(Option<String>, String, Value)> = match &self.0["want"] {
             Value::Object(answers) => {
                 let of_root = |(path, answer): (String, Value)| (None, path, answer);
@@ -229,12 +232,12 @@ impl Recorded {
 }
 
 /// A `GET` request, and the response that the released build gave.
-struct Question {
-    /// The user who makes the request, or `None` for root.
-    user: Option<String>,
-    path: String,
+pub(super) struct Question {
+    /// The user who makes the request, or `None` for root. In format 3 it is the name of a recorded token.
+    pub(super) user: Option<String>,
+    pub(super) path: String,
     status: u16,
-    body: Value,
+    pub(super) body: Value,
 }
 
 impl Question {
@@ -243,10 +246,17 @@ impl Question {
             Some(user) => Call::get(&self.path).as_user(user),
             None => Call::get(&self.path),
         };
+        self.check_call(cluster, id, call).await;
+    }
+
+    pub(super) async fn check_call(&self, cluster: &Cluster, id: u64, call: Call) {
         // A search says `"complete": false` while the node builds its index.
         let answer = eventually("the answer is complete", WAIT_LIMIT, async || {
             let answer = cluster.expect(id, call.clone(), self.status).await.unwrap();
-            let answer = answer.json().unwrap();
+            let answer = match self.body.is_string() {
+                true => String::from_utf8(answer.body).unwrap().into(),
+                false => answer.json().unwrap(),
+            };
             match answer["complete"].as_bool() {
                 Some(false) => Err(format!("node {id}: {answer}")),
                 _ => Ok(answer),
@@ -257,13 +267,15 @@ impl Question {
     }
 
     /// Adjusts the expected response for the things that a restore changes on purpose (docs/operations/backup.md).
-    fn after_restore(mut self) -> Self {
+    pub(super) fn after_restore(mut self) -> Self {
         let forget = |value: &mut Value, names: &[&str]| {
             let fields = value.as_object_mut().unwrap();
             fields.retain(|name, _| !names.contains(&name.as_str()));
         };
-        match self.path.strip_prefix("/v1/").unwrap() {
+        match self.path.trim_start_matches("/v1/") {
             "overview" => forget(&mut self.body, &["position"]),
+            "me" => forget(&mut self.body, &["session"]),
+            "users/helper/keys" => self.body["keys"] = json!([]),
             "me/devices" => self.body["devices"] = json!([]),
             "locks/nightly" => (self.status, self.body) = (404, json!({ "code": "not_found" })),
             list @ ("consumers" | "hooks") => {

@@ -1,7 +1,7 @@
 //! This build opens the data of each released build, and takes over its cluster node by node (docs/COMPATIBILITY.md).
 //!
 //! The data comes from two places, as `data-COMMIT.tar.xz`:
-//! - `jepsen-like-tests/released/golden` has small archives, so a fresh clone tests both formats. Each was made once, by
+//! - `jepsen-like-tests/released/golden` has small archives, so a fresh clone tests all formats. Each was made once, by
 //!   `jepsen-like-tests/released/record.py BINARY ARCHIVE` with the binary of that commit, and never changes.
 //! - The folder that `QUORATE_TEST_RELEASED` names has further ones, and the binaries as `quorate-COMMIT.xz`. Without
 //!   the variable the tests that need it are skipped; with it, a missing file fails them.
@@ -9,7 +9,9 @@
 //! The data does not expire with the date. Sessions, locks and idempotency keys count the time that the cluster has
 //! run. Only the journal is trimmed by the wall clock, so the tests raise `--journal-age-max-s`.
 
+mod accounts_and_matrix;
 mod answers;
+mod builds;
 mod data;
 mod regular;
 mod rolling;
@@ -35,6 +37,10 @@ const FORMAT_1: Release = Release {
 const FORMAT_2: Release = Release {
     commit: "c424683",
     cluster_version: 4,
+};
+const FORMAT_3: Release = Release {
+    commit: "1623fa55",
+    cluster_version: 5,
 };
 
 /// Returns the folder of the data archives that are checked into the repository.

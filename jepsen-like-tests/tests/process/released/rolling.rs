@@ -12,13 +12,32 @@ use quorate_torture::cluster::{Cluster, built_binary};
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
 
+use super::builds::wait_for_builds;
 use super::regular::Regular;
-use super::{FORMAT_1, FORMAT_2, Release, Unpacked, golden, provided};
+use super::{FORMAT_1, FORMAT_2, FORMAT_3, Release, Unpacked, golden, provided};
 use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 const REGULARS: u64 = 2;
 /// The number of sends that must be acknowledged after each step of a test, such as the upgrade of one node.
 const SENDS: u64 = 20;
+
+/// This build has the release's cluster version, so the release must also start on every directory that it leaves.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cluster_of_format_3_is_upgraded_through_changes_of_leader_and_downgraded() {
+    let Some(folder) = provided() else { return };
+    with_released_nodes(FORMAT_3, &folder, async |nodes: &mut Mixed<'_>| {
+        change_leaders(nodes).await;
+        nodes.replace(3, Build::New).await;
+        nodes.hand_over(3).await;
+        // The released build takes over a directory that was not closed, and then two that were.
+        nodes.new.remove(&3);
+        nodes.kill_leader(3).await;
+        for id in [1, 2] {
+            nodes.replace(id, Build::Old).await;
+        }
+    })
+    .await;
+}
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_of_format_1_is_upgraded_under_load() {
@@ -259,6 +278,7 @@ impl Mixed<'_> {
         self.program.set(if is_new { Build::New } else { Build::Old });
         self.loaded.cluster.restart(id).unwrap();
         self.loaded.cluster.wait_ready(&[id]).await.unwrap();
+        wait_for_builds(&self.loaded.cluster, &self.new).await;
         self.loaded.goes_on().await;
     }
 }
