@@ -247,9 +247,9 @@ test("a user is told why a device cannot be used, and nobody rings then", async 
 test(`two people on two nodes call by keyboard${IS_LONG ? ", while leaders are killed" : ""}`, async (t) => {
   const { cluster } = fixture;
   const dead = [];
-  const killLeader = async () => {
+  const killLeader = async (known) => {
     if (IS_LONG) {
-      dead.push(await cluster.leader());
+      dead.push(known ?? (await cluster.leader()));
       await cluster.kill(dead.at(-1));
     }
   };
@@ -269,7 +269,7 @@ test(`two people on two nodes call by keyboard${IS_LONG ? ", while leaders are k
   await ringing(callee).getByText("ann is calling").waitFor();
   await callee.waitForFunction(() => window.probe.tones[0]?.state === "running");
   await checkAppearance(callee, "call-ringing");
-  await killLeader();
+  await killLeader(first);
   await callee.keyboard.press("Enter");
   await callee.keyboard.press("Tab");
   await hasFocus(button(callee, "Accept"));
