@@ -329,7 +329,7 @@ impl<'a, V: View> Context<'a, V> {
     /// A revision has at most one event per room. It never has both such an event and new messages in the same room,
     /// because a reader's position inside a revision has only one index, which counts either events or messages.
     pub(crate) fn emit_and_record(&mut self, room: RoomId, body: EventBody) -> Result<(), Fatal> {
-        debug_assert!(
+        assert!(
             self.emitted
                 .events
                 .last()
