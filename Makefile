@@ -40,7 +40,7 @@ build: ## build the program and the tests with the quick profile
 fmt: ## format the code
 	cargo fmt --all
 
-lint: ## check formatting and run clippy, as `make test` does
+lint: ## check formatting and run clippy, which `make test` also does
 	cargo fmt --all --check
 	cargo clippy --locked --workspace --all-targets -- -D warnings
 
