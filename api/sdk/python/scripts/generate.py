@@ -113,11 +113,33 @@ def writes_without(document: Schema, header: str) -> tuple[str, ...]:
     )
 
 
+def form_of(document: Schema, status: str, response: Schema) -> str:
+    schema = response.get("content", {}).get("application/json", {}).get("schema", {})
+    if "$ref" in schema:
+        schema = document["components"]["schemas"][schema["$ref"].rpartition("/")[2]]
+    return "204" if status == "204" else " ".join(sorted(schema.get("required", [])))
+
+
+def answers(document: Schema) -> dict[str, str]:
+    """Returns the routes whose successful answers all have the same form."""
+    routes = {}
+    # A route with a fixed name sorts before one with a parameter in its place.
+    for path, operations in sorted(document["paths"].items()):
+        for method, operation in sorted(operations.items()):
+            forms = {form_of(document, *item) for item in operation["responses"].items() if item[0].startswith("2")}
+            if len(forms) == 1 and all(forms):
+                routes[f"{method.upper()} {path}"] = forms.pop()
+    return routes
+
+
 def routes_source(document: Schema) -> str:
     return (
-        f'"""The writes that take no `Idempotency-Key`, and those that take no `If-Lock`.\n\n{NOTE}\n"""\n\n'
+        f'"""The writes that take no `Idempotency-Key` or no `If-Lock`, and the form of answers.\n\n{NOTE}\n"""\n\n'
+        "# ruff: noqa: E501\n\n"
         f"WITHOUT_KEY = {writes_without(document, 'Idempotency-Key')!r}\n\n"
-        f"WITHOUT_LOCK = {writes_without(document, 'If-Lock')!r}\n"
+        f"WITHOUT_LOCK = {writes_without(document, 'If-Lock')!r}\n\n"
+        "# The required fields of successful answers. `204` stands for that status.\n"
+        f"ANSWERS = {answers(document)!r}\n"
     )
 
 

@@ -14,6 +14,7 @@ from ._lock import Lock
 from ._paths import path
 from ._records import AsyncRecords
 from ._room import AsyncRoom
+from ._signatures import CheckedMessage, CheckRequest, WebhookError, verify_check, verify_webhook
 from ._texts import StreamingTexts
 
 __all__ = [
@@ -22,6 +23,8 @@ __all__ = [
     "AsyncQuorate",
     "AsyncRecords",
     "AsyncRoom",
+    "CheckRequest",
+    "CheckedMessage",
     "Files",
     "Group",
     "Lock",
@@ -30,6 +33,9 @@ __all__ = [
     "Records",
     "Room",
     "StreamingTexts",
+    "WebhookError",
     "models",
     "path",
+    "verify_check",
+    "verify_webhook",
 ]

@@ -5,6 +5,7 @@ import re
 import uuid
 from collections.abc import AsyncGenerator, Iterable, Mapping
 from dataclasses import dataclass, replace
+from time import monotonic
 from typing import Any
 
 import httpx
@@ -14,6 +15,7 @@ from ._http.in_flight import RequestKind
 from ._nodes import Node
 from ._paths import Query, with_query
 from ._routes import WITHOUT_KEY, WITHOUT_LOCK
+from ._session.caller import Caller, Credentials, user_changed
 from ._transport import Request, Transport
 
 PAGE_SIZE = 500
@@ -47,14 +49,6 @@ def _utf8(text: str) -> bytes:
         raise ValueError("a string contains half of a surrogate pair, which is not a character") from None
 
 
-@dataclass
-class Caller:
-    """The state that a client shares with its guarded copies."""
-
-    credentials: dict[str, str]
-    last_write: tuple[int, ...] = ()
-
-
 @dataclass(frozen=True)
 class Api:
     transport: Transport
@@ -63,6 +57,15 @@ class Api:
     attempt_s: float
     if_lock: str | None = None
     kind: RequestKind = "call"
+    user_changes: int | None = None
+    """If set, requests fail once the caller's count differs."""
+
+    def for_present_user(self) -> "Api":
+        """Returns a copy for work with several requests. They fail once the client has signed in as another user."""
+        return self if self.user_changes is not None else replace(self, user_changes=self.caller.user_changes)
+
+    def using(self, credentials: Credentials) -> "Api":
+        return replace(self, caller=Caller(credentials), user_changes=None)
 
     def with_kind(self, kind: RequestKind) -> "Api":
         return replace(self, kind=kind)
@@ -85,9 +88,9 @@ class Api:
         return response.json() if "json" in response.headers.get("content-type", "") else response.content
 
     async def pages(self, path: str, key: str, query: Query | None = None) -> AsyncGenerator[Any, None]:
-        query = {"limit": PAGE_SIZE, **(query or {})}
+        api, query = self.for_present_user(), {"limit": PAGE_SIZE, **(query or {})}
         while True:
-            page = await self.call("GET", path, query=query)
+            page = await api.call("GET", path, query=query)
             for item in page[key]:
                 yield item
             if "next_cursor" not in page:
@@ -127,30 +130,44 @@ class Api:
         return request
 
     async def send(self, request: Request) -> tuple[httpx.Response, Node]:
+        user_changes = self.caller.user_changes if self.user_changes is None else self.user_changes
+        request = await self._prepared(request, user_changes)
+        credentials, is_user_known = self.caller.credentials, self.caller.user is not None
         try:
-            response, node = await self._send_as_caller(request)
+            response, node = await self._send_with(credentials, request)
         except QuorateError as error:
-            if error.status != 401 or error.outcome == "unknown" or not await self._is_signed_in():
+            if error.status != 401 or error.outcome == "unknown" or not credentials:
                 raise
-            response, node = await self._send_as_caller(request)
+            if not await self._is_valid(credentials):
+                if error.code != "unauthenticated" or not is_user_known or not self.caller.can_replace(credentials):
+                    raise
+                request = await self._prepared(request, user_changes)
+                credentials = self.caller.credentials
+            response, node = await self._send_with(credentials, request)
         if request.method != "GET" and (position := response.headers.get("x-quorate-position")):
             self.caller.last_write = max(self.caller.last_write, tuple(map(int, position.split("."))))
         return response, node
 
-    async def _send_as_caller(self, request: Request) -> tuple[httpx.Response, Node]:
-        headers = {**self.caller.credentials, **request.headers}
+    async def _prepared(self, request: Request, user_changes: int) -> Request:
+        """Waits for a session of the user who made the request. Returns the request with the rest of its time."""
+        deadline = monotonic() + request.deadline_s
+        await self.caller.prepare(deadline)
+        if user_changes != self.caller.user_changes:
+            raise user_changed("the client has signed in as another user since this call began")
+        return replace(request, deadline_s=deadline - monotonic())
+
+    async def _send_with(self, credentials: Credentials, request: Request) -> tuple[httpx.Response, Node]:
+        headers = {**credentials, **request.headers}
         for name, value in headers.items():
             # The message omits the value, because it may be a token.
             if not (value.isascii() and value.isprintable() and value == value.strip()):
                 raise ValueError(f"the header {name} must be printable ASCII without surrounding white space")
         return await self.transport.send(replace(request, headers=headers))
 
-    async def _is_signed_in(self) -> bool:
+    async def _is_valid(self, credentials: Credentials) -> bool:
         """Checks the credentials with a linearizable read. A node that lags may have refused a new token."""
-        if not self.caller.credentials:
-            return False
         try:
-            await self._send_as_caller(self.build("GET", "/v1/me"))
+            await self._send_with(credentials, self.build("GET", "/v1/me"))
         except QuorateError as error:
             if error.status == 401:
                 return False

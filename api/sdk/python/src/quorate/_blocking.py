@@ -7,15 +7,15 @@ from functools import wraps
 from os import PathLike
 from typing import Concatenate, Generic, ParamSpec, Self, TypeVar
 
-import httpx
-
 from ._client import AsyncQuorate
+from ._concurrency.loop import Loop
 from ._files import AsyncFiles
 from ._group import AsyncGroup
 from ._lock import Lock
-from ._loop import LoopThread
 from ._records import AsyncRecords
+from ._resources import Http
 from ._room import AsyncRoom
+from ._session.renewal import GetJwt
 
 A = TypeVar("A")
 T = TypeVar("T")
@@ -23,7 +23,7 @@ P = ParamSpec("P")
 
 
 class _Facade(Generic[A]):
-    def __init__(self, loop: LoopThread, inner: A) -> None:
+    def __init__(self, loop: Loop, inner: A) -> None:
         self._loop = loop
         self._inner = inner
 
@@ -133,12 +133,22 @@ class Quorate(_Facade[AsyncQuorate]):
         deadline_ms: int = 30_000,
         attempt_ms: int = 5000,
         ca_file: str | PathLike[str] | None = None,
-        http: httpx.AsyncClient | None = None,
+        http: Http | None = None,
+        get_jwt: GetJwt | None = None,
+        get_jwt_ms: int = 10_000,
     ) -> None:
         inner = AsyncQuorate(
-            nodes, token=token, user=user, deadline_ms=deadline_ms, attempt_ms=attempt_ms, ca_file=ca_file, http=http
+            nodes,
+            token=token,
+            user=user,
+            deadline_ms=deadline_ms,
+            attempt_ms=attempt_ms,
+            ca_file=ca_file,
+            http=http,
+            get_jwt=get_jwt,
+            get_jwt_ms=get_jwt_ms,
         )
-        super().__init__(LoopThread(inner.close), inner)
+        super().__init__(Loop(inner._api.transport.resources), inner)
 
     def __enter__(self) -> Self:
         return self

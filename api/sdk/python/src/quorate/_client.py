@@ -4,13 +4,13 @@ import copy
 from collections.abc import AsyncGenerator, Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from dataclasses import replace
+from functools import partial
 from os import PathLike
+from os.path import abspath
 from typing import Any, Literal, Self, cast
 
-import httpx
-
 from . import models
-from ._api import Api, Caller, present
+from ._api import Api, present
 from ._errors import QuorateError
 from ._feed import follow_changes, follow_feed
 from ._files import AsyncFiles
@@ -20,7 +20,10 @@ from ._lock import Lock, hold
 from ._nodes import Nodes
 from ._paths import Query, segment
 from ._records import AsyncRecords
+from ._resources import Http, Resources
 from ._room import AsyncRoom
+from ._session.caller import Caller, bearer
+from ._session.renewal import GetJwt, RenewingCaller
 from ._transport import Transport
 
 
@@ -36,7 +39,9 @@ class AsyncQuorate:
         deadline_ms: int = 30_000,
         attempt_ms: int = 5000,
         ca_file: str | PathLike[str] | None = None,
-        http: httpx.AsyncClient | None = None,
+        http: Http | None = None,
+        get_jwt: GetJwt | None = None,
+        get_jwt_ms: int = 10_000,
     ) -> None:
         """
         Args:
@@ -46,20 +51,29 @@ class AsyncQuorate:
             deadline_ms: The time limit of a call, with all its attempts.
             attempt_ms: The time after which the client tries another node.
             ca_file: A PEM file with the certificate authority to trust, such as the ca.crt from `quorate cert`.
-            http: An HTTP client with your settings for TLS or proxies. It is closed with this client.
+            http: An HTTP client with your settings for TLS or proxies. It is closed with this client. If the client is
+                used both before and after a fork, give a function that creates one.
+            get_jwt: Returns a JSON Web Token, or None if the user has signed out of your app. It is called for the
+                first request, before the session ends, and when it has ended. It runs on a thread unless it is `async`.
+            get_jwt_ms: The time after which a call of `get_jwt` counts as failed.
         """
         if token is not None and user is not None:
             raise ValueError("give a token or a user, not both")
+        if get_jwt is not None and (token is not None or user is not None):
+            raise ValueError("give get_jwt without a token or a user")
+        if get_jwt_ms <= 0:
+            raise ValueError("get_jwt_ms must be positive")
         if ca_file is not None and http is not None:
             raise ValueError("give ca_file or http, not both")
         if deadline_ms <= 0 or attempt_ms <= 0:
             raise ValueError("deadline_ms and attempt_ms must be positive")
-        credentials = {} if token is None else _bearer(token)
+        credentials = {} if token is None else bearer(token)
         if user is not None:
             credentials["x-quorate-user"] = segment(user)
         cluster = Nodes(nodes)
-        transport = Transport(cluster, http or default_http((node.url for node in cluster.all), ca_file))
-        self._api = Api(transport, Caller(credentials), deadline_ms / 1000, attempt_ms / 1000)
+        http = http or partial(default_http, [node.url for node in cluster.all], ca_file and abspath(ca_file))
+        api = Api(Transport(Resources(cluster, http)), Caller(credentials), deadline_ms / 1000, attempt_ms / 1000)
+        self._api = api if get_jwt is None else replace(api, caller=RenewingCaller(api, get_jwt, get_jwt_ms / 1000))
 
     async def __aenter__(self) -> Self:
         return self
@@ -69,7 +83,8 @@ class AsyncQuorate:
 
     async def close(self) -> None:
         """Closes the connections. The session stays valid."""
-        await self._api.transport.http.aclose()
+        self._api.caller.stop_renewing()
+        await self._api.transport.resources.close()
 
     @property
     def node(self) -> str:
@@ -88,12 +103,13 @@ class AsyncQuorate:
 
     async def _start_session(self, body: Mapping[str, str]) -> models.Session:
         # Earlier credentials are left out, because they may have expired.
-        session: models.Session = await replace(self._api, caller=Caller({})).call("POST", "/v1/sessions", body)
-        self._api.caller.credentials = _bearer(session["token"])
+        session: models.Session = await self._api.using({}).call("POST", "/v1/sessions", body)
+        await self._api.caller.sign_in(bearer(session["token"]), session["user"])
         return session
 
     async def sign_out(self) -> None:
         """Ends the session. The client keeps the ended token, so that later calls are refused."""
+        self._api.caller.stop_renewing()
         try:
             await self._api.call("DELETE", "/v1/sessions/current")
         except QuorateError as error:
@@ -200,7 +216,3 @@ class AsyncQuorate:
     def pages(self, path: str, key: str, *, query: Query | None = None) -> AsyncGenerator[Any, None]:
         """Yields the items of a list route with `next_cursor`. `key` is the field of the answer that has them."""
         return self._api.pages(path, key, query)
-
-
-def _bearer(token: str) -> dict[str, str]:
-    return {"authorization": f"Bearer {token}"}

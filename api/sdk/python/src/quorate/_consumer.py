@@ -1,11 +1,10 @@
 """The loop of one member of a consumer group."""
 
 import asyncio
-import inspect
 import uuid
 from collections import deque
 from collections.abc import Callable, Mapping
-from contextlib import closing
+from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import partial
 from time import monotonic
@@ -13,9 +12,9 @@ from typing import Any
 
 from . import models
 from ._api import Api
+from ._concurrency.threads import call_back
 from ._errors import QuorateError
 from ._feed import POLL_MS
-from ._threads import Worker
 from ._transport import log, outlasting_outages
 
 Handler = Callable[[models.Delivery], object]
@@ -32,6 +31,15 @@ DELAY_MAX_MS = 60_000
 REASON_BYTES_MAX = 256
 # The nacks in flight. Further ones wait, and their deliveries are extended meanwhile.
 NACKS_MAX = 4
+
+# In a handler, the task that runs its consumer loop.
+_loop_task: ContextVar[asyncio.Task[Any] | None] = ContextVar("consumer_task", default=None)
+
+
+def is_delivered_again() -> bool:
+    """Returns whether this code belongs to a handler whose loop was cancelled, so that its change will come again."""
+    task = _loop_task.get()
+    return task is not None and task.cancelling() > 0
 
 
 @dataclass(eq=False)
@@ -55,7 +63,7 @@ class Consumer:
         stopping: asyncio.Event,
     ) -> None:
         # The loop's requests must not wait behind those of its handlers.
-        self._api = api.with_kind("unlimited")
+        self._api = api.for_present_user().with_kind("unlimited")
         self._path, self._handler, self._held_max, self._stopping = path, handler, held_max, stopping
         self._on_lost = on_lost or (lambda lost: log.error("%s has lost changes: %s", path, lost))
         self._visibility_ms = 0
@@ -76,13 +84,14 @@ class Consumer:
     async def run(self) -> None:
         try:
             async with self._tasks:
-                receiving = self._tasks.create_task(self._receive())
+                receiving = self._tasks.create_task(self._receive(asyncio.current_task()))
                 await self._stopping.wait()
                 receiving.cancel()
         except ExceptionGroup as errors:
             raise errors.exceptions[0] from None
 
-    async def _receive(self) -> None:
+    async def _receive(self, loop_task: asyncio.Task[Any] | None) -> None:
+        _loop_task.set(loop_task)
         self._visibility_ms = (await outlasting_outages(partial(self._api.call, "GET", self._path)))["visibility_ms"]
         while True:
             while self._held >= self._held_max:
@@ -128,7 +137,7 @@ class Consumer:
                 return
             delivery, lease.progressed_at = lease.deliveries[0], monotonic()
             try:
-                await self._call_handler(delivery)
+                await call_back(self._handler, delivery)
             except (Exception, asyncio.CancelledError) as error:
                 # A handler also raises CancelledError if it awaits a task of its own that was cancelled.
                 if (task := asyncio.current_task()) and task.cancelling():
@@ -142,16 +151,6 @@ class Consumer:
                 return
             self._handled.append(lease.deliveries.popleft()["id"])
             self._tasks.create_task(self._acknowledge())
-
-    async def _call_handler(self, delivery: models.Delivery) -> None:
-        result: object
-        if inspect.iscoroutinefunction(self._handler):
-            result = self._handler(delivery)
-        else:
-            with closing(Worker()) as worker:
-                result = await worker.run(partial(self._handler, delivery))
-        if inspect.isawaitable(result):
-            await result
 
     async def _extend(self, sent_at: float) -> None:
         while True:

@@ -48,8 +48,9 @@ def error_of(response: httpx.Response) -> QuorateError:
         problem = response.json()
     except ValueError:
         problem = None
-    if not isinstance(problem, dict) or not isinstance(problem.get("code"), str):
-        status = response.status_code
+    status = response.status_code
+    # Other servers send JSON with a `code` too.
+    if not isinstance(problem, dict) or not isinstance(problem.get("code"), str) or problem.get("status") != status:
         problem = {
             "code": "internal" if status >= 500 else "rate_limited" if status == 429 else "bad_request",
             "status": status,

@@ -43,6 +43,7 @@ async def read_body(response: httpx.Response, node: Node) -> AsyncGenerator[byte
 
 
 async def follow_feed(api: Api, position: str | None, query: Query) -> AsyncGenerator[models.Event, None]:
+    api = api.for_present_user()
     with _counted(api):
         if position is None:
             position = (await api.call("GET", "/v1/overview", query={"limit": 1}))["position"]
@@ -67,6 +68,7 @@ async def follow_feed(api: Api, position: str | None, query: Query) -> AsyncGene
 
 
 async def follow_changes(api: Api, position: str, query: Query) -> AsyncGenerator[models.BusChange, None]:
+    api = api.for_present_user()
     with _counted(api):
         while True:
             # A poll from `now` must not wait. Its retry would start from a later `now`, and miss changes.
@@ -79,10 +81,12 @@ async def follow_changes(api: Api, position: str, query: Query) -> AsyncGenerato
 
 @contextmanager
 def _counted(api: Api) -> Iterator[None]:
-    if api.transport.open_feeds >= FEEDS_MAX:
+    resources = api.transport.resources
+    resources.bind()
+    if resources.open_feeds >= FEEDS_MAX:
         raise RuntimeError(f"this client has {FEEDS_MAX} open feeds: close one, or share one among its readers")
-    api.transport.open_feeds += 1
+    resources.open_feeds += 1
     try:
         yield
     finally:
-        api.transport.open_feeds -= 1
+        resources.open_feeds -= 1

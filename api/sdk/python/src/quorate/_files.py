@@ -10,10 +10,10 @@ from typing import IO, cast
 
 from . import models
 from ._api import Api
+from ._concurrency.threads import Worker
 from ._errors import QuorateError
 from ._feed import read_body
 from ._paths import segment
-from ._threads import Worker
 from ._transport import Request
 
 CHUNK_BYTES = 256 * 1024
@@ -66,13 +66,13 @@ class AsyncFiles:
 
     async def download(self, id: str) -> AsyncGenerator[bytes, None]:
         """Yields the bytes of a file. If its node fails, the download continues on another."""
-        offset, stalls = 0, 0
+        api, offset, stalls = self._api.for_present_user(), 0, 0
         while stalls < STALLS_MAX:
             headers = {"accept-encoding": "identity"} | ({"range": f"bytes={offset}-"} if offset else {})
-            request = self._api.build("GET", f"/v1/files/{segment(id)}", headers=headers)
+            request = api.build("GET", f"/v1/files/{segment(id)}", headers=headers)
             request.streams_response = True
             _allow_silence(request, SILENCE_S)
-            response, node = await self._api.send(request)
+            response, node = await api.send(request)
             if "content-length" not in response.headers or (offset and response.status_code != 206):
                 await response.aclose()
                 raise QuorateError({"detail": f"{node.url} does not give the length or a range of the file {id}"})

@@ -47,6 +47,7 @@ class Lock:
 
 @asynccontextmanager
 async def hold(api: Api, name: str, ttl_ms: int, wait_ms: int, fields: Mapping[str, Any]) -> AsyncIterator[Lock]:
+    api = api.for_present_user()
     lock = await _acquire(api, name, ttl_ms, wait_ms, fields)
     renewals = asyncio.create_task(_keep(api, lock, ttl_ms / 1000))
     try:
@@ -55,7 +56,8 @@ async def hold(api: Api, name: str, ttl_ms: int, wait_ms: int, fields: Mapping[s
         renewals.cancel()
         loss = None if lock.held else lock._end
         lock._end = "it was released"
-        loss = await _release(api, lock, ttl_ms / 1000) or loss
+        # A web framework may cancel a request again at each `await`.
+        loss = await asyncio.shield(api.transport.resources.finish(_release(api, lock, ttl_ms / 1000))) or loss
     if loss:
         lock._end = loss
         lock.check()

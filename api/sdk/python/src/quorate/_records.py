@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncGenerator, Callable
+from copy import copy
 from time import monotonic
 from typing import Any, cast
 
@@ -38,12 +39,14 @@ class AsyncRecords:
 
         After a conflict it starts over, until the client's deadline. So `change` may run many times. It must not block.
         """
+        records = copy(self)
+        records._api = self._api.for_present_user()
         deadline, conflicts = monotonic() + self._api.deadline_s, 0
         while True:
-            record = await self.get(key)
+            record = await records.get(key)
             value, rev = (record["value"], record["rev"]) if record else (None, 0)
             try:
-                return await self.put(key, change(value), rev=rev, ttl_ms=ttl_ms)
+                return await records.put(key, change(value), rev=rev, ttl_ms=ttl_ms)
             except QuorateError as error:
                 if error.code != "precondition_failed" or monotonic() >= deadline:
                     raise

@@ -6,7 +6,7 @@ from typing import Any, TypedDict, Unpack, cast
 from . import models
 from ._api import PAGE_SIZE, Api, present
 from ._paths import segment
-from ._writer import Tokens, finished_message, write_streaming
+from ._writer import Tokens, write_streaming
 
 
 class MessageOptions(TypedDict, total=False):
@@ -61,10 +61,12 @@ class AsyncRoom:
         await self._api.call("DELETE", f"{self._path}/members/{segment(user)}")
 
     async def join(self) -> models.Member:
-        return await self.add_member((await self._api.call("GET", "/v1/me"))["user"])
+        room = self._for_present_user()
+        return await room.add_member((await room._api.call("GET", "/v1/me"))["user"])
 
     async def leave(self) -> None:
-        await self.remove_member((await self._api.call("GET", "/v1/me"))["user"])
+        room = self._for_present_user()
+        await room.remove_member((await room._api.call("GET", "/v1/me"))["user"])
 
     async def send(self, text: str, **options: Unpack[MessageOptions]) -> models.Sent:
         """Stores a message exactly once. With a `client_id`, that also holds if you repeat the call."""
@@ -77,14 +79,13 @@ class AsyncRoom:
         The iterator is closed at the end. If it raises, the message stays unfinished, and the nodes mark it as
         interrupted a minute later. A token that is None is skipped, and a surrogate pair may be split across tokens.
         If the message with this `client_id` is finished already, it is returned unchanged.
+
+        A cancelled call finishes the message with the text so far. If `consume` is cancelled, or the blocking client is
+        closed or gets ctrl-c, a message with a `client_id` stays unfinished, so that a repeat can complete it.
         """
         if not isinstance(tokens, Iterable | AsyncIterable):
             raise TypeError(f"tokens must be an iterable of str, not {type(tokens).__name__}")
-        sent = await self._api.call("POST", f"{self._path}/messages", present(text="", streaming=True, **options))
-        path = self._message(sent["seq"])
-        if options.get("client_id") is not None and (finished := await finished_message(self._api, path)):
-            return finished
-        return await write_streaming(self._api, path, tokens)
+        return await write_streaming(self._api.for_present_user(), f"{self._path}/messages", present(**options), tokens)
 
     async def stop(self, seq: int) -> None:
         """Asks the writer of a streaming message to finish it now."""
@@ -102,8 +103,9 @@ class AsyncRoom:
 
     async def history(self, after: int = 0) -> AsyncGenerator[models.Message, None]:
         """Yields all messages after a `seq`, oldest first."""
+        room = self._for_present_user()
         while True:
-            page = await self.messages(after=after, limit=PAGE_SIZE)
+            page = await room.messages(after=after, limit=PAGE_SIZE)
             for message in page["messages"]:
                 yield message
             if not page["more_after"]:
@@ -131,6 +133,9 @@ class AsyncRoom:
     async def signal(self, type: str, data: Any = None, *, to: str | None = None) -> None:
         """Sends data to the open feeds of one member or of all. It is not stored, and may be lost or arrive twice."""
         await self._api.call("POST", f"{self._path}/signals", present(type=type, data=data, to=to))
+
+    def _for_present_user(self) -> "AsyncRoom":
+        return AsyncRoom(self._api.for_present_user(), self.name)
 
     def _message(self, seq: int) -> str:
         return f"{self._path}/messages/{segment(seq)}"

@@ -11,11 +11,13 @@ from typing import TypeVar
 import httpx
 
 from ._errors import QuorateError, amended, error_of, is_temporary
+from ._http.answers import is_from_node
 from ._http.connections import NETWORK_ERRORS
 from ._http.in_flight import RequestKind
 from ._http.response_timer import ResponseTimer
-from ._leader import LeaderWatch, record_role
+from ._leader import record_role
 from ._nodes import Node, Nodes, backoff_s
+from ._resources import Resources
 
 T = TypeVar("T")
 log = logging.getLogger("quorate")
@@ -53,22 +55,15 @@ class Request:
 
 
 class Transport:
-    def __init__(self, nodes: Nodes, http: httpx.AsyncClient) -> None:
-        self.nodes = nodes
-        self.http = http
-        self.open_feeds = 0
-        self._loop: asyncio.AbstractEventLoop | None = None
-        self._watches = {
-            (node, is_long_poll): LeaderWatch(http, node, nodes.all, is_long_poll)
-            for node in nodes.all
-            for is_long_poll in (False, True)
-        }
+    def __init__(self, resources: Resources) -> None:
+        self.resources = resources
+
+    @property
+    def nodes(self) -> Nodes:
+        return self.resources.nodes
 
     async def send(self, request: Request) -> tuple[httpx.Response, Node]:
-        # Connections belong to one loop. On another, httpx can fail after it has sent the request.
-        self._loop = self._loop or asyncio.get_running_loop()
-        if self._loop is not asyncio.get_running_loop():
-            raise RuntimeError("this client was used on another event loop: create one client for each loop")
+        self.resources.bind()
         deadline = monotonic() + request.deadline_s + request.wait_s
         detail = "every node has failed recently" if self.nodes.choose().not_before > monotonic() else WAITED_IN_CLIENT
         last, uncertain, attempts = QuorateError({"detail": detail}), False, 0
@@ -104,6 +99,8 @@ class Transport:
             if _is_final(error):
                 self.nodes.succeeded(node)
                 is_decided = "idempotency-key" in request.headers and error.status not in CHECKED_BEFORE_THE_KEY
+                # A proxy's refusal, which has no request id, says nothing about an earlier attempt either.
+                is_decided &= bool(error.request_id)
                 raise amended(error, outcome="unknown") if uncertain and not is_decided else error
             uncertain |= request.method != "GET" and error.outcome == "unknown"
             # The error of a running node says more than a connection error.
@@ -142,24 +139,28 @@ class Transport:
                 if not timeout.expired():
                     timeout.reschedule(asyncio.get_running_loop().time() + left_s)
 
-        watching = ExitStack()
+        http, watching = self.resources.http, ExitStack()
         if may_abandon and node.leader_id is not None:
-            watching.enter_context(self._watches[node, request.wait_s > 0].waiting())
+            watching.enter_context(self.resources.watches[node, request.wait_s > 0].waiting())
         sent_at = monotonic()
         try:
             async with node.timeout(left_s) if may_abandon else asyncio.timeout(left_s) as timeout:
                 timer.start(timeout)
-                outgoing = self.http.build_request(
+                outgoing = http.build_request(
                     request.method,
                     node.url + request.target,
                     headers={**request.headers, "request-timeout-ms": str(node_ms)},
                     content=chunks(request.upload()) if request.upload else request.body,
                     timeout=None,
                 )
-                response = await self.http.send(outgoing, stream=request.streams_response, follow_redirects=False)
+                response = await http.send(outgoing, stream=request.streams_response, follow_redirects=False)
                 record_role(node, response)
                 if response.is_success or response.status_code == 304:
-                    return response
+                    if is_from_node(request.method, request.target, response, request.streams_response):
+                        return response
+                    await response.aclose()
+                    what = f"HTTP status {response.status_code} with {response.headers.get('content-type', 'no type')}"
+                    return QuorateError({"detail": f"the answer is not from a node: {what}", "outcome": "unknown"})
                 try:
                     await response.aread()
                 finally:

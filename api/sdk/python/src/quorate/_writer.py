@@ -3,15 +3,17 @@
 import asyncio
 import codecs
 import logging
-from collections.abc import AsyncGenerator, AsyncIterable, Iterable
+from collections.abc import AsyncGenerator, AsyncIterable, Awaitable, Iterable, Mapping
 from contextlib import suppress
 from time import monotonic
-from typing import cast
+from typing import Any, cast
 
 from . import models
 from ._api import Api
+from ._concurrency.threads import iterate_in_thread
+from ._consumer import is_delivered_again
 from ._errors import QuorateError
-from ._threads import iterate_in_thread
+from ._resources import FINISH_S, SHUTDOWN
 from ._transport import log
 
 Tokens = Iterable[str | None] | AsyncIterable[str | None]
@@ -23,9 +25,32 @@ APPEND_INTERVAL_S = 0.1
 IDLE_INTERVAL_S = 1.0
 
 
-async def write_streaming(api: Api, path: str, tokens: Tokens) -> models.Message:
-    """Appends the tokens to the message at `path`, and finishes it with the whole text."""
-    text, grown = bytearray(), asyncio.Event()
+async def write_streaming(api: Api, messages: str, options: Mapping[str, Any], tokens: Tokens) -> models.Message:
+    """Posts a message to the path `messages`, appends the tokens, and finishes it with the whole text."""
+    resources, text, has_client_id = api.transport.resources, bytearray(), "client_id" in options
+    with resources.writing():
+        # A cancellation must not end this request, because nobody would finish a message that it has stored.
+        start = resources.finish(api.call("POST", messages, {"text": "", "streaming": True, **options}))
+        try:
+            path = f"{messages}/{(await asyncio.shield(start))['seq']}"
+            if has_client_id and (finished := await _finished_message(api, path)):
+                return finished
+            return await _write(api, path, tokens, text) or await _finish(api, path, text.decode())
+        except asyncio.CancelledError as cancellation:
+            # The iterator also raises CancelledError if it awaits a task that was cancelled. That is a failure.
+            is_cancelled = (task := asyncio.current_task()) and task.cancelling()
+            # A restarted program can complete its answer, but only if the message is not finished.
+            is_repeated = has_client_id and (SHUTDOWN in cancellation.args or is_delivered_again())
+            if is_cancelled and not is_repeated:
+                # A web framework may cancel a request again at each `await`. That ends only this wait.
+                await asyncio.wait([resources.finish(_finish_cancelled(api, messages, start, text.decode()))])
+            start.cancel()
+            raise
+
+
+async def _write(api: Api, path: str, tokens: Tokens, text: bytearray) -> models.Message | None:
+    """Appends the tokens until they end or a reader asks to stop. Returns the message if it has been finished."""
+    grown = asyncio.Event()
     # Separate tasks keep a silent iterator from delaying a stop, and a lost node from delaying the iterator.
     tasks = [asyncio.create_task(_read(tokens, text, grown)), asyncio.create_task(_append(api, path, text, grown))]
     try:
@@ -38,19 +63,39 @@ async def write_streaming(api: Api, path: str, tokens: Tokens) -> models.Message
     for task in done:
         if finished := task.result():
             return finished
+    return None
+
+
+async def _finish(api: Api, path: str, text: str) -> models.Message:
     try:
-        return cast(models.Message, await api.call("PATCH", path, {"text": text.decode(), "streaming": False}))
+        return cast(models.Message, await api.call("PATCH", path, {"text": text, "streaming": False}))
     except QuorateError as error:
-        if error.code == "conflict" and (finished := await finished_message(api, path)):
+        if error.code == "conflict" and (finished := await _finished_message(api, path)):
             return finished
         raise
 
 
-async def finished_message(api: Api, path: str) -> models.Message | None:
+async def _finish_cancelled(api: Api, messages: str, start: Awaitable[models.Sent], text: str) -> None:
+    api = api.with_kind("unlimited").within(min(FINISH_S, api.deadline_s))
+    try:
+        async with asyncio.timeout(FINISH_S):
+            path = f"{messages}/{(await start)['seq']}"
+            message: models.Message = await api.call("GET", path)
+            if _is_open(message):
+                # An earlier writer with the same `client_id` may have come further.
+                await _finish(api, path, max(text, message.get("text", ""), key=len))
+    except (QuorateError, TimeoutError, RuntimeError) as error:
+        log.warning("failed to finish a cancelled message in %s: %r", messages, error)
+
+
+async def _finished_message(api: Api, path: str) -> models.Message | None:
     """Returns the message if it was redacted, or finished by another writer with the same `client_id`."""
     message: models.Message = await api.call("GET", path)
-    is_open = "redacted_at" not in message and (message.get("streaming") or message.get("interrupted"))
-    return None if is_open else message
+    return None if _is_open(message) else message
+
+
+def _is_open(message: models.Message) -> bool:
+    return "redacted_at" not in message and bool(message.get("streaming") or message.get("interrupted"))
 
 
 async def _read(tokens: Tokens, text: bytearray, grown: asyncio.Event) -> None:
@@ -98,7 +143,7 @@ async def _append(api: Api, path: str, text: bytearray, grown: asyncio.Event) ->
                 raise
             # A conflict may also mean that the message was interrupted. Such a message can still be finished.
             with suppress(QuorateError):
-                if error.code == "conflict" and (finished := await finished_message(api, path)):
+                if error.code == "conflict" and (finished := await _finished_message(api, path)):
                     return finished
             # A later append or the final text makes up for this one.
             log.log(

@@ -24,7 +24,14 @@ NETWORK_ERRORS = (httpx.RequestError, ssl.SSLError)
 
 
 def default_http(urls: Iterable[str], ca_file: str | PathLike[str] | None) -> httpx.AsyncClient:
-    tls = httpx.create_ssl_context() if ca_file is None else ssl.create_default_context(cafile=ca_file)
+    urls = list(urls)
+    if ca_file is not None:
+        tls = ssl.create_default_context(cafile=ca_file)
+    elif any(url.startswith("https:") for url in urls):
+        tls = httpx.create_ssl_context()
+    else:
+        # Loading the authorities takes far longer than a request.
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     # With a transport of ours, httpx ignores the proxies of the environment.
     if any(map(_needs_proxy, urls)):
         limits = httpx.Limits(max_connections=None, max_keepalive_connections=2 * IDLE_MAX)

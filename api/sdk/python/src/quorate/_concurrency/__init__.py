@@ -1,0 +1,1 @@
+"""Connects blocking code with the event loop, in both directions."""

@@ -1,0 +1,1 @@
+"""The user as whom a client acts, and the renewal of that session."""
