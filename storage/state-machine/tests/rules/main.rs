@@ -26,5 +26,4 @@ mod sessions;
 mod shared_locks;
 mod show;
 mod txn;
-mod unicode;
 mod world;

@@ -10,6 +10,7 @@
 mod bulk;
 mod chapters;
 mod lines;
+mod unicode;
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
