@@ -59,6 +59,7 @@ use crate::peers::{MemberList, Pool, Purpose};
 use crate::raft::compaction::trigger::CompactionTrigger;
 use crate::raft::proposer::{ProposeError, Proposer};
 use crate::raft::read_index::{ReadIndex, ReadIndexError, round_timeout};
+use crate::raft::server_changes::ServerChanges;
 use crate::raft::snapshots::Snapshots;
 pub use crate::raft::state_machine::Raft;
 use crate::raft::state_machine::{AppliedState, Removed};
@@ -87,7 +88,7 @@ pub struct NodeCore<S: StateStore> {
     /// to openraft would create and drop a receiver.
     pub server: ServerMetrics,
     /// Clone this receiver to wait for a change of `server`. It ignores the messages of the leader.
-    pub(crate) server_changes: ServerMetrics,
+    pub(crate) server_changes: ServerChanges,
     /// A receiver of openraft's data metrics. It is cached because each call to openraft would create and drop a
     /// receiver.
     pub data: DataMetrics,

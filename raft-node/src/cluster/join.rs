@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use futures::future::try_join_all;
-use openraft::async_runtime::WatchReceiver;
 use quorate_client::wire::NewNode;
 use quorate_client::{Client, Options};
 use quorate_service::address::is_encrypted;

@@ -4,7 +4,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use openraft::async_runtime::WatchReceiver;
 use quorate_state_machine::engine::apply::{Response, Swept};
 use quorate_state_machine::engine::version::{BUS, LOCKS_SESSIONS_EDITS};
 use quorate_state_machine::{Command, Tick};

@@ -44,7 +44,7 @@ use crate::raft::events::{IdRefused, removed_message};
 use crate::raft::log_store::{RaftLog, sync_upto};
 use crate::raft::proposer::Proposer;
 use crate::raft::read_index::{ReadIndex, Round, round_timeout};
-use crate::raft::server_changes::server_changes;
+use crate::raft::server_changes::ServerChanges;
 use crate::raft::snapshots::Snapshots;
 use crate::raft::state_machine::Machine;
 use crate::raft::watchers::Watchers;
@@ -178,7 +178,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
         NodeCore {
             book: member_list,
             server: raft.server_metrics(),
-            server_changes: server_changes(raft.server_metrics()),
+            server_changes: ServerChanges::spawn(raft.server_metrics()),
             data: raft.data_metrics(),
             raft,
             state,

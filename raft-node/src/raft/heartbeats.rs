@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use openraft::async_runtime::WatchReceiver;
 use quorate_storage::state::StateStore;
 use tokio::time::{Instant, sleep_until};
 

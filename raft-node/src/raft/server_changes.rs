@@ -1,24 +1,49 @@
 //! Tells tasks when the vote, the role or the membership of this node changes.
 //!
 //! openraft's server metrics also hold the time of the leader's last message, so on a follower they change with every
-//! append. Tasks wait on a copy without that time. Otherwise each append would wake all of them, and every write that
-//! waits for the leader.
+//! append. Waiting on them directly would wake many tasks for each append, and every write that waits for the leader.
 
-use openraft::async_runtime::{WatchReceiver, WatchSender};
+use openraft::async_runtime::WatchReceiver;
 use openraft::metrics::RaftServerMetrics;
-use openraft::type_config::TypeConfigExt;
+use tokio::sync::watch;
 
 use crate::raft::types::{ServerMetrics, TypeConfig};
 
-/// Returns a copy of `metrics` without `last_leader_contact`. It follows them a moment later, and closes with them.
-pub(crate) fn server_changes(mut metrics: ServerMetrics) -> ServerMetrics {
-    let (sender, receiver) = TypeConfig::watch_channel(without_contact(&mut metrics));
-    tokio::spawn(async move {
-        while metrics.changed().await.is_ok() {
-            sender.send_if_different(without_contact(&mut metrics));
-        }
-    });
-    receiver
+/// A receiver of openraft's server metrics that is not woken by the messages of the leader.
+#[derive(Clone)]
+pub(crate) struct ServerChanges {
+    metrics: ServerMetrics,
+    /// It carries no copy of the metrics, because a copy would lag behind what other code has already seen.
+    signal: watch::Receiver<()>,
+}
+
+impl ServerChanges {
+    pub(crate) fn spawn(metrics: ServerMetrics) -> Self {
+        let (sender, signal) = watch::channel(());
+        let mut watched = metrics.clone();
+        let mut before = without_contact(&mut watched);
+        tokio::spawn(async move {
+            while watched.changed().await.is_ok() {
+                let now = without_contact(&mut watched);
+                if now != before {
+                    before = now;
+                    sender.send_replace(());
+                }
+            }
+        });
+        Self { metrics, signal }
+    }
+
+    /// Returns the current metrics. Drop the result at once, because it blocks the Raft core.
+    pub(crate) fn borrow_and_update(&mut self) -> watch::Ref<'_, RaftServerMetrics<TypeConfig>> {
+        self.signal.mark_unchanged();
+        self.metrics.borrow_watched()
+    }
+
+    /// Waits for a change. It may also return for one that was already seen. Fails once the Raft core has stopped.
+    pub(crate) async fn changed(&mut self) -> Result<(), watch::error::RecvError> {
+        self.signal.changed().await
+    }
 }
 
 fn without_contact(metrics: &mut ServerMetrics) -> RaftServerMetrics<TypeConfig> {
@@ -33,7 +58,9 @@ mod tests {
     use std::time::Duration;
 
     use openraft::ServerState;
+    use openraft::async_runtime::WatchSender;
     use openraft::metrics::SerdeInstant;
+    use openraft::type_config::TypeConfigExt;
     use tokio::time::timeout;
 
     use super::*;
@@ -51,7 +78,7 @@ mod tests {
             committed_membership_config: Arc::default(),
         };
         let (sender, metrics) = TypeConfig::watch_channel(now.clone());
-        let mut changes = server_changes(metrics);
+        let mut changes = ServerChanges::spawn(metrics);
 
         now.last_leader_contact = Some(SerdeInstant::new(TypeConfig::now()));
         sender.send(now.clone()).unwrap();
@@ -59,8 +86,12 @@ mod tests {
 
         now.current_leader = Some(2);
         sender.send(now).unwrap();
+        assert_eq!(
+            changes.clone().borrow_and_update().current_leader,
+            Some(2),
+            "a read never lags"
+        );
         changes.changed().await.unwrap();
-        assert_eq!(changes.borrow_and_update().current_leader, Some(2));
 
         drop(sender);
         changes.changed().await.unwrap_err();

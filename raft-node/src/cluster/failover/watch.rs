@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use openraft::async_runtime::WatchReceiver;
 use quorate_storage::log::Vote;
 use quorate_storage::state::StateStore;
 
