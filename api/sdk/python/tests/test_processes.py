@@ -4,14 +4,16 @@ import asyncio
 import contextvars
 import gc
 import os
+import signal
 import threading
 import traceback
+from contextlib import suppress
 
 import httpx
 import pytest
 from quorate import AsyncQuorate, Quorate
 
-from support import ROOT_TOKEN, URLS, Network, unique, until
+from support import ROOT_TOKEN, URLS, WAIT_S, Network, unique, until
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 
@@ -128,3 +130,27 @@ def test_only_close_closes_the_callers_http():
     assert not http.is_closed
     Quorate(URLS, http=http).close()
     assert http.is_closed
+
+
+@pytest.mark.parametrize("action", [lambda client: client.room("tea").delete(), Quorate.close], ids=["call", "close"])
+def test_a_signal_handler_closes_a_client_that_is_waking_its_loop(action):
+    def child():
+        signal.signal(signal.SIGALRM, signal.SIG_DFL)
+        signal.alarm(WAIT_S)
+        http = httpx.AsyncClient(transport=httpx.MockTransport(lambda _: httpx.Response(204)))
+        client = Quorate(URLS, http=http)
+        client.room("tea").delete()
+        loop = client._loop._thread()._loop
+
+        def wake_and_get_signal(callback):
+            del loop.call_soon_threadsafe
+            loop.call_soon_threadsafe(callback)
+            signal.raise_signal(signal.SIGTERM)
+
+        loop.call_soon_threadsafe = wake_and_get_signal
+        signal.signal(signal.SIGTERM, lambda *_: client.close())
+        with suppress(RuntimeError):
+            action(client)
+        assert http.is_closed
+
+    in_child(child)

@@ -127,10 +127,12 @@ class _LoopThread:
     def stop(self, is_dropped: bool) -> None:
         """Does not wait, because the garbage collector may call it on any thread."""
         with self._mutex:
-            if not self._is_closed and self._loop:
-                self._is_dropped = is_dropped
-                self._loop.call_soon_threadsafe(self._closing.set)
-            self._is_closed = True
+            if not self._is_closed:
+                self._is_dropped, self._is_closed = is_dropped, True
+            # A signal handler may have interrupted an earlier call before this step. The loop may also have ended.
+            if self._loop:
+                with suppress(RuntimeError):
+                    self._loop.call_soon_threadsafe(self._closing.set)
 
     def _check_thread(self) -> None:
         if self._loop and asyncio._get_running_loop() is self._loop:
@@ -156,8 +158,10 @@ class _LoopThread:
             try:
                 runner.run(self._wait_and_clean_up())
             finally:
-                with self._mutex:
-                    self._is_closed = True
+                # A signal handler may wait in `close` for this thread while the interrupted code holds the mutex.
+                if not self._is_closed:
+                    with self._mutex:
+                        self._is_closed = True
 
     async def _wait_and_clean_up(self) -> None:
         await self._closing.wait()
