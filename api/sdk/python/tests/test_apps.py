@@ -191,6 +191,26 @@ def test_a_feed_outlasts_its_session_but_not_its_user(admin):
             next(texts)
 
 
+@pytest.mark.parametrize("is_same_user", [False, True])
+def test_a_stream_that_began_with_a_token_goes_on_only_as_its_user(admin, is_same_user):
+    ann = unique("ann")
+    with Quorate(admin.node) as first:
+        token = first.sign_in_with_jwt(jwt_of(ann))["token"]
+
+    def tokens():
+        yield "Green"
+        client.sign_in_with_jwt(jwt_of(ann if is_same_user else unique("bob")))
+
+    with Quorate(admin.node, token=token) as client:
+        room = client.room(unique("room"))
+        room.create("public")
+        if is_same_user:
+            assert room.stream(tokens())["text"] == "Green"
+        else:
+            with pytest.raises(QuorateError, match="another user"):
+                room.stream(tokens())
+
+
 def test_an_update_does_not_write_as_another_user_than_it_has_read(admin):
     async def main():
         async def sign_in_meanwhile(response):

@@ -2,7 +2,7 @@
 
 import copy
 from collections.abc import AsyncGenerator, Iterable, Mapping, Sequence
-from contextlib import AbstractAsyncContextManager
+from contextlib import AbstractAsyncContextManager, suppress
 from dataclasses import replace
 from functools import partial
 from os import PathLike
@@ -104,7 +104,13 @@ class AsyncQuorate:
     async def _start_session(self, body: Mapping[str, str]) -> models.Session:
         # Earlier credentials are left out, because they may have expired.
         session: models.Session = await self._api.using({}).call("POST", "/v1/sessions", body)
-        await self._api.caller.sign_in(bearer(session["token"]), session["user"])
+        caller = self._api.caller
+        if caller.credentials and caller.user is None:
+            # Only a node knows whose `token` the client was given. Work of that user must not go on as another one.
+            with suppress(QuorateError, ValueError):
+                me = await self._api.using(caller.credentials).call("GET", "/v1/me")
+                caller.user = caller.user or me["user"]
+        await caller.sign_in(bearer(session["token"]), session["user"])
         return session
 
     async def sign_out(self) -> None:
