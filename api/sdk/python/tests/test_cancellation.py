@@ -41,16 +41,18 @@ async def words(then):
     await asyncio.Event().wait()
 
 
-@pytest.mark.parametrize("client_id", [None, "answer"])
-def test_a_cancelled_stream_is_finished_with_its_text(key, room, client_id):
+@pytest.mark.parametrize(("client_id", "is_left_open"), [(None, False), ("answer", True)])
+def test_a_cancelled_stream_is_finished_unless_a_repetition_can_complete_it(key, room, client_id, is_left_open):
     async def main():
         async with async_client(key) as client:
             task = asyncio.create_task(client.room(room.name).stream(words(lambda: task.cancel()), client_id=client_id))
             await asyncio.wait([task])
             assert task.cancelled()
-            assert state(room) == ("Green", False)
 
     asyncio.run(main())
+    assert room.message(1)["streaming"] == is_left_open
+    assert room.stream(["Green tea"], client_id=client_id)["text"] == "Green tea"
+    assert state(room) == ("Green tea" if is_left_open else "Green", False)
 
 
 def test_close_waits_for_a_stream_that_was_just_cancelled(key, room):

@@ -4,7 +4,6 @@ import asyncio
 import uuid
 from collections import deque
 from collections.abc import Callable, Mapping
-from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import partial
 from time import monotonic
@@ -31,15 +30,6 @@ DELAY_MAX_MS = 60_000
 REASON_BYTES_MAX = 256
 # The nacks in flight. Further ones wait, and their deliveries are extended meanwhile.
 NACKS_MAX = 4
-
-# In a handler, the task that runs its consumer loop.
-_loop_task: ContextVar[asyncio.Task[Any] | None] = ContextVar("consumer_task", default=None)
-
-
-def is_delivered_again() -> bool:
-    """Returns whether this code belongs to a handler whose loop was cancelled, so that its change will come again."""
-    task = _loop_task.get()
-    return task is not None and task.cancelling() > 0
 
 
 @dataclass(eq=False)
@@ -84,14 +74,13 @@ class Consumer:
     async def run(self) -> None:
         try:
             async with self._tasks:
-                receiving = self._tasks.create_task(self._receive(asyncio.current_task()))
+                receiving = self._tasks.create_task(self._receive())
                 await self._stopping.wait()
                 receiving.cancel()
         except ExceptionGroup as errors:
             raise errors.exceptions[0] from None
 
-    async def _receive(self, loop_task: asyncio.Task[Any] | None) -> None:
-        _loop_task.set(loop_task)
+    async def _receive(self) -> None:
         self._visibility_ms = (await outlasting_outages(partial(self._api.call, "GET", self._path)))["visibility_ms"]
         while True:
             while self._held >= self._held_max:

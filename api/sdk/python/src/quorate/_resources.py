@@ -17,8 +17,6 @@ Http = httpx.AsyncClient | Callable[[], httpx.AsyncClient]
 
 # The time that a cancelled call gets to end what it has begun.
 FINISH_S = 5.0
-# The message of a cancellation that comes because the program is ending.
-SHUTDOWN = "the program is ending"
 
 # What this process has inherited. Closing it, even by garbage collection, could end connections of the parent.
 _inherited: list[object] = []

@@ -80,8 +80,8 @@ class AsyncRoom:
         interrupted a minute later. A token that is None is skipped, and a surrogate pair may be split across tokens.
         If the message with this `client_id` is finished already, it is returned unchanged.
 
-        A cancelled call finishes the message with the text so far. If `consume` is cancelled, or the blocking client is
-        closed or gets ctrl-c, a message with a `client_id` stays unfinished, so that a repeat can complete it.
+        A cancelled call finishes the message with the text so far. A message with a `client_id` stays unfinished, so
+        that a repetition can complete it.
         """
         if not isinstance(tokens, Iterable | AsyncIterable):
             raise TypeError(f"tokens must be an iterable of str, not {type(tokens).__name__}")

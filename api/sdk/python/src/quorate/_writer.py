@@ -11,9 +11,8 @@ from typing import Any, cast
 from . import models
 from ._api import Api
 from ._concurrency.threads import iterate_in_thread
-from ._consumer import is_delivered_again
 from ._errors import QuorateError
-from ._resources import FINISH_S, SHUTDOWN
+from ._resources import FINISH_S
 from ._transport import log
 
 Tokens = Iterable[str | None] | AsyncIterable[str | None]
@@ -36,12 +35,11 @@ async def write_streaming(api: Api, messages: str, options: Mapping[str, Any], t
             if has_client_id and (finished := await _finished_message(api, path)):
                 return finished
             return await _write(api, path, tokens, text) or await _finish(api, path, text.decode())
-        except asyncio.CancelledError as cancellation:
+        except asyncio.CancelledError:
             # The iterator also raises CancelledError if it awaits a task that was cancelled. That is a failure.
             is_cancelled = (task := asyncio.current_task()) and task.cancelling()
-            # A restarted program can complete its answer, but only if the message is not finished.
-            is_repeated = has_client_id and (SHUTDOWN in cancellation.args or is_delivered_again())
-            if is_cancelled and not is_repeated:
+            # A repetition with the same `client_id` can complete the answer, but only if the message is not finished.
+            if is_cancelled and not has_client_id:
                 # A web framework may cancel a request again at each `await`. That ends only this wait.
                 await asyncio.wait([resources.finish(_finish_cancelled(api, messages, start, text.decode()))])
             start.cancel()
@@ -80,10 +78,7 @@ async def _finish_cancelled(api: Api, messages: str, start: Awaitable[models.Sen
     try:
         async with asyncio.timeout(FINISH_S):
             path = f"{messages}/{(await start)['seq']}"
-            message: models.Message = await api.call("GET", path)
-            if _is_open(message):
-                # An earlier writer with the same `client_id` may have come further.
-                await _finish(api, path, max(text, message.get("text", ""), key=len))
+            await _finish(api, path, text)
     except (QuorateError, TimeoutError, RuntimeError) as error:
         log.warning("failed to finish a cancelled message in %s: %r", messages, error)
 
@@ -91,11 +86,8 @@ async def _finish_cancelled(api: Api, messages: str, start: Awaitable[models.Sen
 async def _finished_message(api: Api, path: str) -> models.Message | None:
     """Returns the message if it was redacted, or finished by another writer with the same `client_id`."""
     message: models.Message = await api.call("GET", path)
-    return None if _is_open(message) else message
-
-
-def _is_open(message: models.Message) -> bool:
-    return "redacted_at" not in message and bool(message.get("streaming") or message.get("interrupted"))
+    is_open = "redacted_at" not in message and (message.get("streaming") or message.get("interrupted"))
+    return None if is_open else message
 
 
 async def _read(tokens: Tokens, text: bytearray, grown: asyncio.Event) -> None:

@@ -10,7 +10,7 @@ from contextlib import AbstractAsyncContextManager, contextmanager, suppress
 from functools import partial
 from typing import Any, TypeVar
 
-from .._resources import FINISH_S, SHUTDOWN, Resources
+from .._resources import FINISH_S, Resources
 from .runtime import Greenlets, Mailbox, Threads, callers_runtime, current_runtime
 from .threads import call_in_thread
 
@@ -104,11 +104,10 @@ class _LoopThread:
             loop.call_soon_threadsafe(submit)
         try:
             done.get()
-        except BaseException as error:
-            reason = SHUTDOWN if isinstance(error, KeyboardInterrupt | SystemExit) else None
+        except BaseException:
             # The program may exit next, so give the call time to end its streaming message.
             with suppress(RuntimeError, Empty, asyncio.CancelledError):
-                loop.call_soon_threadsafe(lambda: task.cancel(reason))
+                loop.call_soon_threadsafe(lambda: task.cancel())
                 done.get(timeout=FINISH_S).exception()
             raise
         if task.cancelled():
@@ -167,7 +166,7 @@ class _LoopThread:
         await self._closing.wait()
         tasks = asyncio.all_tasks() - {asyncio.current_task()} - self._resources.finishing
         for task in tasks:
-            task.cancel(SHUTDOWN)
+            task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
         await self._resources.close(self._is_dropped)
 
