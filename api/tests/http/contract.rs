@@ -2,6 +2,7 @@
 //! the media type and body must match. So the tests of this crate also test the OpenAPI document.
 
 use std::collections::HashMap;
+use std::path::Path;
 use std::sync::OnceLock;
 
 use boon::{Compiler, Draft, SchemaIndex, Schemas};
@@ -9,6 +10,7 @@ use http::HeaderMap;
 use http_body_util::BodyExt;
 use quorate_api::{ApiConfig, router};
 use serde_json::Value;
+use tempfile::NamedTempFile;
 use tower::ServiceExt;
 
 use crate::harness::request;
@@ -38,11 +40,7 @@ async fn contract() -> &'static Contract {
     if let Some(contract) = CONTRACT.get() {
         return contract;
     }
-    // Do not use `Node` here, because it calls this function to check its responses.
-    let router = router(MemoryReplica::new(), ApiConfig::default());
-    let asked = request("GET", "/openapi.json", &[], axum::body::Body::empty());
-    let body = router.oneshot(asked).await.unwrap().into_body();
-    let document: Value = serde_json::from_slice(&body.collect().await.unwrap().to_bytes()).unwrap();
+    let document: Value = serde_json::from_slice(&served_document().await).unwrap();
     let mut compiler = Compiler::new();
     compiler.set_default_draft(Draft::V2020_12);
     compiler.enable_format_assertions();
@@ -58,6 +56,26 @@ async fn contract() -> &'static Contract {
         schemas,
         indexes,
     })
+}
+
+/// Fetches the document, or reads the copy that an earlier run of this executable has left. nextest starts a process
+/// for each test, and generating the document takes longer than most tests.
+async fn served_document() -> Vec<u8> {
+    let executable = std::env::current_exe().unwrap();
+    let copy = executable.with_extension("openapi.json");
+    let modified = |path: &Path| path.metadata().and_then(|file| file.modified()).ok();
+    if modified(&copy) > modified(&executable) {
+        return std::fs::read(copy).unwrap();
+    }
+    // Do not use `Node` here, because it calls this module to check its responses.
+    let router = router(MemoryReplica::new(), ApiConfig::default());
+    let asked = request("GET", "/openapi.json", &[], axum::body::Body::empty());
+    let body = router.oneshot(asked).await.unwrap().into_body();
+    let document = body.collect().await.unwrap().to_bytes();
+    let partial = NamedTempFile::new_in(executable.parent().unwrap()).unwrap();
+    std::fs::write(&partial, &document).unwrap();
+    partial.persist(copy).unwrap();
+    document.into()
 }
 
 /// Returns the JSON pointers to the schemas of JSON responses, WebSocket frames and stream events.

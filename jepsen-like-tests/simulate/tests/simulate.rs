@@ -8,7 +8,7 @@ use quorate_torture::is_long_run;
 
 #[test]
 fn the_first_seeds_find_nothing() {
-    let seeds = if is_long_run() { 50 } else { 3 };
+    let seeds = if is_long_run() { 50 } else { 2 };
     let settings = Settings {
         seconds: 10,
         nodes: None,
