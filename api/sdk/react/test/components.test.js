@@ -429,8 +429,10 @@ test("the host's styles and the package's do not affect each other", async (t) =
       }),
     );
 
-  // A notice of a slow connection can come and go at any time.
-  const [inside, outside] = [".quorate :not(svg, svg *, .qr-notices *)", "html, body, h1, #host, #host *"];
+  // A notice of a slow connection can come and go at any time, so the test uses one of its own.
+  await page.locator(".qr-notices").evaluate((notices) => notices.insertAdjacentHTML("beforeend", "<p data-own>!</p>"));
+  const inside = ".quorate :not(svg, svg *, .qr-notices :not([data-own]))";
+  const outside = "html, body, h1, #host, #host *";
   const [ours, theirs] = [await stylesOf(inside), await stylesOf(outside)];
   const hostStyle = await page.addStyleTag({
     content: `html { font-size: 62.5% } body { color: red; text-align: center; letter-spacing: 2px } * { margin: 3px }
