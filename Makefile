@@ -16,7 +16,7 @@ demo: ## start three nodes, kill the leader, show that nothing is lost, then cha
 stop-demo: ## stop what `make demo` left running and delete its data
 	@bash cluster-scripts/demo --stop
 
-test: ## run the checks for every change: formatting, lints, crate dependencies, tests, documentation
+test: ## run the checks for every change: formatting, lints, crate dependencies, tests, the manual
 	@bash cluster-scripts/test-all
 
 test-long: ## run the long tests on the optimised build: every fault, simulation, planted bugs (over an hour, as root)

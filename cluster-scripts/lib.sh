@@ -188,9 +188,8 @@ use_shipped_profile() {
 # optimisations off. Cargo keeps these builds apart from those of rustc, and shares the dependencies.
 lint_while_building() { export RUSTC_WORKSPACE_WRAPPER=clippy-driver; }
 
-# CPU seconds of a first build, measured on the same virtual machine as the figures in README.md.
-ROCKSDB_CPU_SECONDS=430
-declare -A PROGRAM_CPU_SECONDS=([dev]=920 [release]=1700)
+# Roughly the CPU seconds of a first build with RocksDB, on the machine of the figures in README.md.
+declare -A PROGRAM_CPU_SECONDS=([dev]=1600 [release]=3000 [dist]=4500)
 # The percentage of a build that cannot run in parallel.
 SERIAL_PERCENT=10
 PROGRESS_SECONDS=60
@@ -198,7 +197,6 @@ PROGRESS_SECONDS=60
 # Prints the estimated minutes for the program's first build with this machine's number of cores.
 first_build_minutes() {
     local seconds=${PROGRAM_CPU_SECONDS[$QUORATE_PROFILE]} cores
-    compgen -G "${XDG_CACHE_HOME:-${HOME:-}/.cache}/quorate/rocksdb/*.o" >/dev/null || seconds=$((seconds + ROCKSDB_CPU_SECONDS))
     cores=$(nproc)
     [[ ${CARGO_BUILD_JOBS:-} =~ ^[1-9][0-9]*$ ]] && ((CARGO_BUILD_JOBS < cores)) && cores=$CARGO_BUILD_JOBS
     seconds=$((seconds * (SERIAL_PERCENT + (100 - SERIAL_PERCENT) / cores) / 100))
@@ -230,7 +228,7 @@ build_binary() {
     fi
     if ! compgen -G "$build_dir/deps/librocksdb-*.rlib" >/dev/null; then
         minutes=$(first_build_minutes)
-        echo "The first build takes about $minutes min, less with a fast processor. Its result stays in $CARGO_TARGET_DIR." >&2
+        echo "The first build takes about $minutes min, less with a fast processor or a cached RocksDB. Its result stays in $CARGO_TARGET_DIR." >&2
         show_progress "$minutes" &
         progress=$!
     fi
@@ -241,7 +239,3 @@ build_binary() {
     fi
     return "$status"
 }
-
-# build_with_program PACKAGE: builds another package with the program's dependencies. Under LTO, Cargo compiles some of
-# them differently when the program is not selected, because only the program uses crc-fast, which is also a C library.
-build_with_program() { build --package quorate --package "$1"; }

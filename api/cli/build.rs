@@ -1,5 +1,5 @@
-//! Sets `cfg(quick_build)` in unoptimised builds. `debug_assertions` cannot be used for that, because it is on in every
-//! profile.
+//! Sets `cfg(quick_build)` in unoptimised builds. `debug_assertions` is no sign of that, because a profile can turn it on
+//! or off at any level of optimisation.
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
