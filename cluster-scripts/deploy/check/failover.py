@@ -96,12 +96,10 @@ class Clients:
     def wait_for_answers(self, since):
         """Waits until each client has got responses to ANSWERS requests that it began after `since`."""
         clients = [waits for one in self.waited.values() for waits in one]
-        # The time limit is for each answer, so that it does not depend on the machine's speed.
-        for count in range(1, ANSWERS + 1):
-            web.wait_for(
-                "all clients get answers",
-                lambda count=count: all(sum(began > since for began, _ in waits) >= count for waits in clients),
-            )
+        web.wait_for(
+            "all clients get answers",
+            lambda: all(sum(began > since for began, _ in waits) >= ANSWERS for waits in clients),
+        )
 
     def stop(self):
         self.over.set()

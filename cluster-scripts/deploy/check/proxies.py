@@ -50,7 +50,7 @@ class Proxy:
     def answers(self, process, folder, port, certificate):
         assert process.poll() is None, f"{self.name} has exited:\n{(folder / 'log').read_text()}"
         with contextlib.suppress(OSError):
-            return web.Client(port, certificate).ask("GET", "/livez")[0] == 200
+            return web.Client(port, certificate, timeout=1).ask("GET", "/livez")[0] == 200
 
     def around(self, folder, text):
         return text
