@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use quorate_torture::chat::messages;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
+use quorate_torture::is_long_run;
 use quorate_torture::wait::eventually;
 use reqwest::Method;
 use serde_json::json;
@@ -13,8 +14,6 @@ use serde_json::json;
 use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 const MESSAGES: usize = 20;
-/// The number of edits in each phase: before the leader dies, while it is down, and after its restart.
-const EDITS: u64 = 200;
 
 /// The last acknowledged text of each message. The texts are increasing numbers.
 type Acknowledged = [AtomicU64; MESSAGES];
@@ -89,13 +88,15 @@ async fn a_page_shows_every_edit_that_was_acknowledged_before_it() {
     let acknowledged = Acknowledged::default();
     let stop = AtomicBool::new(false);
     let leader = cluster.leader().await.unwrap();
+    // The number of edits in each phase: before the leader dies, while it is down, and after its restart.
+    let edits = if is_long_run() { 200 } else { 80 };
     let writing = async {
-        write(&cluster, &acknowledged, 1..EDITS).await;
+        write(&cluster, &acknowledged, 1..edits).await;
         cluster.kill(leader).await.unwrap();
-        write(&cluster, &acknowledged, EDITS..2 * EDITS).await;
+        write(&cluster, &acknowledged, edits..2 * edits).await;
         cluster.restart(leader).unwrap();
         cluster.wait_all_ready().await.unwrap();
-        write(&cluster, &acknowledged, 2 * EDITS..3 * EDITS).await;
+        write(&cluster, &acknowledged, 2 * edits..3 * edits).await;
         stop.store(true, Ordering::SeqCst);
     };
     let reading = |node| read(&cluster, node, &acknowledged, &stop);

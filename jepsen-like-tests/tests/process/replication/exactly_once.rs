@@ -10,24 +10,24 @@ use futures::future::join_all;
 use quorate_torture::chat::messages;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::{Call, Response};
+use quorate_torture::is_long_run;
 use quorate_torture::wait::eventually;
 use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::WAIT_LIMIT;
 
-/// The number of writes, unless `QUORATE_TEST_WRITES` overrides it.
-const WRITES: u64 = 2000;
 /// Each client uses its own rooms, users and locks, so that the response to each write is predictable.
 const CLIENTS: u64 = 8;
 /// How long a copy with an unknown outcome is retried, each time at the next node.
 const COPY_WITHIN: Duration = Duration::from_secs(60);
 const COPY_TIMEOUT: Duration = Duration::from_secs(2);
-const KILLS: usize = 3;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn copies_of_a_write_are_applied_once() {
-    let writes: u64 = std::env::var("QUORATE_TEST_WRITES").map_or(WRITES, |text| text.parse().unwrap());
+    // With 800 writes, each client reaches its fourth round, which is the first to delete a room.
+    let (writes, kills) = if is_long_run() { (2000, 3) } else { (800, 1) };
+    let writes: u64 = std::env::var("QUORATE_TEST_WRITES").map_or(writes, |text| text.parse().unwrap());
     let cluster = Arc::new(Cluster::options().nodes(5).start().await.unwrap());
     let before = revision(&cluster).await.unwrap();
     let done = Arc::new(AtomicU64::new(0));
@@ -45,8 +45,8 @@ async fn copies_of_a_write_are_applied_once() {
     let clients: Vec<_> = clients.collect();
 
     // Spread the kills evenly over the writes.
-    for kill in 1..=KILLS {
-        let upto = writes * kill as u64 / (KILLS as u64 + 1);
+    for kill in 1..=kills {
+        let upto = writes * kill / (kills + 1);
         let reached = async || match done.load(Ordering::Relaxed) {
             done if done >= upto => Ok(()),
             done => Err(format!("{done} of {upto} writes")),

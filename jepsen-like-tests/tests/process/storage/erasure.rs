@@ -8,6 +8,7 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
+use memchr::memmem;
 use quorate_torture::chat::messages;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::{Call, encoded};
@@ -150,11 +151,11 @@ fn marks_in(path: &Path) -> BTreeSet<&'static str> {
         bytes.retain(|byte| *byte != 0xc0);
         bytes.reverse();
     }
-    let text = String::from_utf8_lossy(&bytes);
     let names = deleted().into_iter().chain(["kept", "unsent file"]);
     // Look for the middle of a mark, because keys and dictionaries share the ends of words with their neighbours.
     let middle = |name: &str| mark(name).chars().skip(4).take(7).collect::<String>();
-    names.filter(|name| text.contains(&middle(name))).collect()
+    let is_found = |name: &&str| memmem::find(&bytes, middle(name).as_bytes()).is_some();
+    names.filter(is_found).collect()
 }
 
 fn check_erased(data: &Path) -> Result<(), String> {

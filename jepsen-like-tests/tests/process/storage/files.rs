@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use quorate_torture::chat::messages;
 use quorate_torture::cluster::{Cluster, NewNode};
 use quorate_torture::http::Call;
+use quorate_torture::is_long_run;
 use quorate_torture::uploads::{self, download, is_stored};
 use quorate_torture::wait::eventually;
 use serde_json::{Value, json};
@@ -152,14 +153,16 @@ async fn a_new_node_votes_when_it_has_all_files_that_are_not_lost() {
     for number in 0..300 {
         files.push(File::upload(&cluster, 1 + number % 3, &format!("note-{number}"), 2000).await);
     }
-    for (old, new) in [(1, 4), (2, 5), (3, 6)] {
+    let replacements = if is_long_run() { 3 } else { 1 };
+    for old in 1..=replacements {
+        let new = old + 3;
         cluster.kill(old).await.unwrap();
         cluster.leader_among(&cluster.others(old)).await.unwrap();
         cluster.replace(old, &NewNode::new(new)).await.unwrap();
         let node = cluster.node(new);
         assert!(files.iter().rev().all(|file| is_stored(node.data(), &file.bytes)));
     }
-    wait_missing(&cluster, 6, 1.0).await;
+    wait_missing(&cluster, replacements + 3, 1.0).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
