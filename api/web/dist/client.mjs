@@ -21,6 +21,20 @@ function hasCode(error, code) {
 function isRefusal(error) {
   return error instanceof QuorateError && (!error.retryable || error.cause !== void 0);
 }
+function isFromElsewhere(error) {
+  return error.code === "bad_request" && error.requestId === "";
+}
+function sessionError(sessionFault, detail) {
+  return new QuorateError({ code: "unauthenticated", status: 401, retryable: false, detail, sessionFault });
+}
+function withOutcome(error, outcome) {
+  if (!(error instanceof QuorateError)) {
+    return error;
+  }
+  const { code, status, detail, requestId, retryable, cause, sessionFault } = error;
+  const problem = { code, status, detail, request_id: requestId, retryable, cause, outcome };
+  return new QuorateError({ ...problem, sessionFault }, error.retryAfterMs);
+}
 var QuorateError;
 var init_error = __esm({
   "../sdk/typescript/src/error.ts"() {
@@ -44,6 +58,11 @@ var init_error = __esm({
       cause;
       /** For `quota`, `slow_mode` and `guesses`, how long to wait before the request can succeed. */
       retryAfterMs;
+      /**
+       * `user_changed`: the call's user is no longer signed in, or `getJwt` gave another user's token. `jwt_unavailable`:
+       * `getJwt` failed.
+       */
+      sessionFault;
       constructor(problem, retryAfterMs) {
         super(problem.detail === "" ? problem.title : problem.detail);
         this.code = problem.code ?? "unreachable";
@@ -54,27 +73,61 @@ var init_error = __esm({
         this.outcome = problem.outcome === "unknown" ? "unknown" : "not_applied";
         this.cause = problem.cause ?? void 0;
         this.retryAfterMs = retryAfterMs;
+        this.sessionFault = problem.sessionFault;
       }
     };
   }
 });
 
-// ../sdk/typescript/src/util/coalesce.ts
-function coalesce(work) {
-  let running;
-  let queued;
-  const run = () => {
-    queued = void 0;
-    running = work().finally(() => {
-      running = void 0;
-    });
-    return running;
-  };
-  return () => queued ?? (running ? queued = running.then(run, run) : run());
+// ../sdk/typescript/src/util/time.ts
+function sleep(ms, ...signals) {
+  return wait(ms, signals, false);
 }
-var init_coalesce = __esm({
-  "../sdk/typescript/src/util/coalesce.ts"() {
+function sleepInBackground(ms, ...signals) {
+  return wait(ms, signals, true);
+}
+async function wait(ms, signals, isInBackground) {
+  signals.forEach((signal) => signal?.throwIfAborted());
+  await new Promise((resolve) => {
+    const done = () => {
+      clearTimeout(timer);
+      signals.forEach((signal) => signal?.removeEventListener("abort", done));
+      resolve();
+    };
+    const timer = setTimeout(done, Math.min(ms, TIMER_MAX_MS));
+    if (isInBackground) {
+      timer.unref?.();
+    }
+    signals.forEach((signal) => signal?.addEventListener("abort", done));
+  });
+  signals.forEach((signal) => signal?.throwIfAborted());
+}
+function onOnline(listener) {
+  const page = globalThis;
+  page.addEventListener?.("online", listener);
+  return () => page.removeEventListener?.("online", listener);
+}
+function onFreezeChange(listener) {
+  const page = globalThis;
+  const listening = new AbortController();
+  for (const name of ["freeze", "resume"]) {
+    page.document?.addEventListener(
+      name,
+      () => {
+        listener(name === "freeze");
+      },
+      { signal: listening.signal }
+    );
+  }
+  return () => {
+    listening.abort();
+  };
+}
+var TIMER_MAX_MS;
+var init_time = __esm({
+  "../sdk/typescript/src/util/time.ts"() {
     "use strict";
+    TIMER_MAX_MS = 2 ** 31 - 1;
   }
 });
 
@@ -98,54 +151,21 @@ var init_path = __esm({
   }
 });
 
-// ../sdk/typescript/src/util/time.ts
-async function sleep(ms, signal) {
-  signal?.throwIfAborted();
-  await new Promise((resolve) => {
-    const done = () => {
-      clearTimeout(timer);
-      signal?.removeEventListener("abort", done);
-      resolve();
-    };
-    const timer = setTimeout(done, ms);
-    signal?.addEventListener("abort", done, { once: true });
-  });
-  signal?.throwIfAborted();
-}
-function onOnline(listener) {
-  const page = globalThis;
-  page.addEventListener?.("online", listener);
-  return () => page.removeEventListener?.("online", listener);
-}
-function onFreezeChange(listener) {
-  const page = globalThis;
-  const listening = new AbortController();
-  for (const name of ["freeze", "resume"]) {
-    page.document?.addEventListener(
-      name,
-      () => {
-        listener(name === "freeze");
-      },
-      { signal: listening.signal }
-    );
-  }
-  return () => {
-    listening.abort();
+// ../sdk/typescript/src/util/coalesce.ts
+function coalesce(work) {
+  let running;
+  let queued;
+  const run = () => {
+    queued = void 0;
+    running = work().finally(() => {
+      running = void 0;
+    });
+    return running;
   };
+  return () => queued ?? (running ? queued = running.then(run, run) : run());
 }
-var init_time = __esm({
-  "../sdk/typescript/src/util/time.ts"() {
-    "use strict";
-  }
-});
-
-// ../sdk/typescript/src/util/random.ts
-function randomId() {
-  const bytes = crypto.getRandomValues(new Uint8Array(16));
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
-}
-var init_random = __esm({
-  "../sdk/typescript/src/util/random.ts"() {
+var init_coalesce = __esm({
+  "../sdk/typescript/src/util/coalesce.ts"() {
     "use strict";
   }
 });
@@ -157,6 +177,17 @@ var init_utf8 = __esm({
     "use strict";
     encoder = new TextEncoder();
     decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+  }
+});
+
+// ../sdk/typescript/src/util/random.ts
+function randomId() {
+  const bytes = crypto.getRandomValues(new Uint8Array(16));
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+}
+var init_random = __esm({
+  "../sdk/typescript/src/util/random.ts"() {
+    "use strict";
   }
 });
 
@@ -274,7 +305,7 @@ var init_channel = __esm({
 });
 
 // ../sdk/typescript/src/call/connection.ts
-var CONNECT_MS, RECOVER_MS, RETRY_MS, VIDEO_BITS_PER_S_MAX, STEPS_MAX, Connection;
+var CONNECT_MS, RECOVER_MS, RETRY_MS, VIDEO_BITS_PER_S_MAX, STEPS_MAX, Connection2;
 var init_connection = __esm({
   "../sdk/typescript/src/call/connection.ts"() {
     "use strict";
@@ -286,7 +317,7 @@ var init_connection = __esm({
     RETRY_MS = 2e3;
     VIDEO_BITS_PER_S_MAX = 8e5;
     STEPS_MAX = 200;
-    Connection = class {
+    Connection2 = class {
       state = "connecting";
       /** Whether the other side has muted its microphone. */
       isMuted = false;
@@ -956,7 +987,7 @@ var init_call = __esm({
       #connect(isOfferer) {
         const { quorate } = this.#chat;
         const { room } = this;
-        const connection = new Connection({
+        const connection = new Connection2({
           isOfferer,
           devices: this.#devices,
           configuration: async () => {
@@ -1025,13 +1056,6 @@ var init_call = __esm({
   }
 });
 
-// ../sdk/typescript/src/chat/chat.ts
-init_error();
-init_coalesce();
-
-// ../sdk/typescript/src/chat/feed.ts
-init_error();
-
 // ../sdk/typescript/src/client/nodes.ts
 var PAUSE_MIN_MS = 10;
 var PAUSE_GROWTH = 1.5;
@@ -1094,7 +1118,472 @@ function parse(text) {
   return url.origin + url.pathname.replace(/\/+$/, "");
 }
 
+// ../sdk/typescript/src/client/session.ts
+init_error();
+
+// ../sdk/typescript/src/util/store.ts
+var Store = class {
+  #listeners = /* @__PURE__ */ new Set();
+  /** Calls the listener after every change, until the returned function is called. */
+  subscribe = (listener) => {
+    const entry = { callback: listener };
+    this.#listeners.add(entry);
+    return () => {
+      this.#listeners.delete(entry);
+    };
+  };
+  /** @internal */
+  get isWatched() {
+    return this.#listeners.size > 0;
+  }
+  /** @internal */
+  notify() {
+    for (const { callback } of [...this.#listeners]) {
+      runCallback(callback);
+    }
+  }
+};
+var ChangeBatcher = class {
+  #changed = /* @__PURE__ */ new Set();
+  #depth = 0;
+  add(store) {
+    this.#changed.add(store);
+    this.#flush();
+  }
+  batch(work) {
+    this.#depth += 1;
+    try {
+      return work();
+    } finally {
+      this.#depth -= 1;
+      this.#flush();
+    }
+  }
+  #flush() {
+    if (this.#depth > 0) {
+      return;
+    }
+    const changed = [...this.#changed];
+    this.#changed.clear();
+    for (const store of changed) {
+      store.notify();
+    }
+  }
+};
+function evictUnwatched(stores, max) {
+  const newest = [...stores.keys()].at(-1);
+  for (const [key, store] of stores) {
+    if (stores.size <= max) {
+      return;
+    }
+    if (!store.isWatched && key !== newest) {
+      stores.delete(key);
+    }
+  }
+}
+function runCallback(call) {
+  try {
+    call();
+  } catch (error) {
+    queueMicrotask(() => {
+      throw error;
+    });
+  }
+}
+
+// ../sdk/typescript/src/client/session.ts
+init_time();
+
+// ../sdk/typescript/src/client/jwt.ts
+init_error();
+init_time();
+var JWT = /^[\w=-]+\.[\w=-]+\.[\w=-]+$/;
+async function askForJwt({ getJwt, getJwtMs = 1e4 }, signal, { wrapsErrors = false } = {}) {
+  const sessionFault = "jwt_unavailable";
+  signal.throwIfAborted();
+  const answered = new AbortController();
+  const timeOut = sleep(getJwtMs, signal, answered.signal).then(() => {
+    throw new QuorateError({ detail: `getJwt gave no answer within ${getJwtMs / 1e3} s`, sessionFault });
+  });
+  const answer = Promise.resolve().then(getJwt).catch((error) => {
+    throw wrapsErrors ? new QuorateError({ detail: `getJwt failed: ${String(error)}`, sessionFault }) : error;
+  });
+  const jwt = await Promise.race([answer, timeOut]).finally(() => {
+    answered.abort();
+  });
+  const refusal = { code: "unauthenticated", status: 401 };
+  if (!jwt) {
+    throw new QuorateError({ ...refusal, detail: "getJwt returned no token", retryable: false });
+  }
+  if (typeof jwt !== "string" || !JWT.test(jwt.trim())) {
+    throw new QuorateError({ ...refusal, detail: "what getJwt returned is not a JSON Web Token", sessionFault });
+  }
+  return jwt.trim();
+}
+
+// ../sdk/typescript/src/util/limit.ts
+function limitConcurrency(max) {
+  const lanes = Array.from({ length: max }, () => Promise.resolve());
+  return (work) => {
+    const result = (lanes.shift() ?? Promise.resolve()).then(work);
+    lanes.push(result.catch(() => void 0));
+    return result;
+  };
+}
+
+// ../sdk/typescript/src/client/stored-session.ts
+var KEY = "quorate.session";
+var StoredSession = class {
+  #storage;
+  #inOrder = limitConcurrency(1);
+  constructor(storage) {
+    this.#storage = storage;
+  }
+  load() {
+    return this.#inOrder(() => this.#read());
+  }
+  save(session) {
+    return this.#inOrder(async () => this.#storage?.setItem(KEY, JSON.stringify(session)));
+  }
+  /** Removes only this session. Another tab may have stored a newer one. */
+  remove(session) {
+    return this.#inOrder(async () => {
+      if ((await this.#read())?.token === session?.token) {
+        await this.#storage?.removeItem(KEY);
+      }
+    });
+  }
+  async #read() {
+    const text = await this.#storage?.getItem(KEY);
+    try {
+      const session = JSON.parse(text ?? "null");
+      return typeof session?.token === "string" ? session : void 0;
+    } catch {
+      return void 0;
+    }
+  }
+};
+
+// ../sdk/typescript/src/client/session.ts
+var EXTEND_AFTER = 0.8;
+var EXTEND_PAUSE_MIN_MS = 1e3;
+var RENEW_PAUSE_MAX_MS = 5e3;
+var RENEWALS_MAX = 80;
+var Owner = class {
+  /** A vacant owner has had no token yet, and becomes the first user who signs in. */
+  constructor(isVacant) {
+    this.isVacant = isVacant;
+  }
+  isVacant;
+  /** The user's id, once it is known. Names do not tell users apart, because they can change hands. */
+  id;
+  /** The calls that are running. */
+  calls = /* @__PURE__ */ new Set();
+};
+var Sessions = class extends Store {
+  #options;
+  #requests;
+  #stored;
+  #sessionChanged;
+  #state = { name: "none" };
+  #owner;
+  /** The renewal or extension that runs for the current state. A transition aborts it. */
+  #work;
+  /** The calls of `resume()` that wait for `getJwt` or a node. */
+  #resumes = /* @__PURE__ */ new Set();
+  #isPaused = false;
+  /** Sign-ins and sign-outs are numbered as they start. One is dropped if a later one has already taken effect. */
+  #lastStarted = 0;
+  #lastApplied = 0;
+  constructor(options, requests, sessionChanged) {
+    super();
+    this.#options = options;
+    this.#requests = requests;
+    this.#stored = new StoredSession(options.getJwt ? void 0 : options.storage);
+    this.#sessionChanged = sessionChanged;
+    this.#owner = new Owner(options.token === void 0);
+  }
+  get state() {
+    return this.#state;
+  }
+  get owner() {
+    return this.#owner;
+  }
+  get session() {
+    return this.#state.name === "active" ? this.#state.session : void 0;
+  }
+  get token() {
+    return this.session?.token ?? this.#options.token;
+  }
+  get #canRenew() {
+    return this.#options.getJwt !== void 0 && this.#options.token === void 0;
+  }
+  /** Goes on with the current or the stored session. Otherwise it asks `getJwt` once, and accepts any user. */
+  async resume() {
+    this.#isPaused = false;
+    const { session } = this;
+    const turn = ++this.#lastStarted;
+    this.#set(session || this.#state.name === "renewing" ? this.#state : { name: "none" });
+    if (session) {
+      return;
+    }
+    if (!this.#canRenew) {
+      const stored = await this.#stored.load();
+      if (stored && turn > this.#lastApplied && !this.session) {
+        this.#set({ name: "active", session: stored }, this.#ownerFor(void 0));
+      }
+      return;
+    }
+    const resuming = new AbortController();
+    this.#resumes.add(resuming);
+    try {
+      const jwt = await askForJwt(this.#options, resuming.signal);
+      await this.#apply(turn, await this.#requests.signIn({ jwt }, resuming.signal));
+    } catch (error) {
+      if (!resuming.signal.aborted) {
+        throw error;
+      }
+    } finally {
+      this.#resumes.delete(resuming);
+    }
+  }
+  async signIn(request) {
+    this.#isPaused = false;
+    const turn = ++this.#lastStarted;
+    const grant = await request();
+    await this.#apply(turn, grant);
+    if (this.session && this.#owner.id !== grant.userId) {
+      throw userChanged();
+    }
+    return this.session ?? grant.session;
+  }
+  async signOut() {
+    const { session } = this;
+    this.#lastApplied = ++this.#lastStarted;
+    abortAll(this.#resumes, userChanged());
+    const removed = this.#stored.remove(session);
+    this.#set({ name: "signed-out" }, new Owner(this.#options.token === void 0));
+    await Promise.all([removed, session && this.#requests.end(session)]);
+  }
+  /** Ends all timers until the next `resume()` or sign-in. A call that needs a session still renews it. */
+  pause() {
+    this.#isPaused = true;
+    abortAll(this.#resumes, new QuorateError({ detail: "the client was closed" }));
+    this.#set(this.#state);
+  }
+  /** Lets a renewal go on that `pause()` has interrupted. Returns false if there is none. */
+  continueRenewal() {
+    const isRenewing = this.#state.name === "renewing" && !this.#owner.isVacant;
+    this.#isPaused &&= !isRenewing;
+    return isRenewing;
+  }
+  /**
+   * Makes a call with its owner's token. After a 401, it renews the session if possible, and tries once more. When the
+   * user changes, `until` aborts, and the answer to a read is dropped. A write that is on its way gets its answer.
+   */
+  async call(terms, send) {
+    const { owner = this.#owner, calls } = terms.scope ?? {};
+    const stop = new AbortController();
+    const checkOwner = () => {
+      if (owner !== this.#owner) {
+        throw userChanged();
+      }
+    };
+    let refusal;
+    owner.calls.add(stop);
+    calls?.add(stop);
+    try {
+      for (; ; ) {
+        if (owner === this.#owner && this.#state.name === "renewing") {
+          await this.#awaitRenewal(terms, stop.signal);
+        }
+        checkOwner();
+        const { token } = this;
+        try {
+          const result = await send(token, stop.signal);
+          if (terms.isRead) {
+            checkOwner();
+          }
+          return result;
+        } catch (error) {
+          if (refusal || !hasCode(error, "unauthenticated") || stop.signal.aborted) {
+            throw error;
+          }
+          refusal = error;
+          await this.#refused(token, refusal, terms.signal, stop.signal);
+          if (!["active", "renewing"].includes(this.#state.name)) {
+            throw error;
+          }
+        }
+      }
+    } catch (error) {
+      throw refusal?.outcome === "unknown" ? withOutcome(error, "unknown") : error;
+    } finally {
+      owner.calls.delete(stop);
+      calls?.delete(stop);
+    }
+  }
+  /** Makes the transition for a token that a node has refused, unless the token is valid or was replaced meanwhile. */
+  async #refused(token, error, signal, until) {
+    const isCurrent = () => token === this.token && this.#state.name !== "renewing";
+    if (!isCurrent() || token !== void 0 && await this.#requests.isValid(token, signal, until)) {
+      return;
+    }
+    const { session } = this;
+    if (session && isCurrent()) {
+      await this.#stored.remove(session).catch(() => void 0);
+    }
+    if (!isCurrent()) {
+      return;
+    }
+    if (this.#canRenew && this.#state.name !== "signed-out") {
+      this.#set({ name: "renewing", failures: 0, notBefore: 0 });
+    } else if (token !== void 0) {
+      this.#set({ name: "lost", error }, session && this.#options.token !== void 0 ? new Owner(false) : this.#owner);
+    }
+  }
+  /** The waiting calls start the attempts and share them. So nothing runs once no call waits. */
+  async #awaitRenewal({ deadlineMs, signal }, until) {
+    const deadline = performance.now() + deadlineMs;
+    for (let state = this.#state; state.name === "renewing"; state = this.#state) {
+      signal?.throwIfAborted();
+      until.throwIfAborted();
+      const now = performance.now();
+      if (now >= deadline) {
+        const detail = `no session within ${deadlineMs / 1e3} s: ${state.error?.detail ?? "the renewal is running"}`;
+        throw new QuorateError({ detail, sessionFault: "jwt_unavailable" });
+      }
+      if (now >= state.notBefore && !this.#work) {
+        void this.#renew(state, (this.#work = new AbortController()).signal);
+      }
+      const changed = new AbortController();
+      const unsubscribe = this.subscribe(() => {
+        changed.abort();
+      });
+      const wakeAt = now < state.notBefore ? Math.min(state.notBefore, deadline) : deadline;
+      await sleep(Math.ceil(wakeAt - now), changed.signal, signal, until).catch(() => void 0);
+      unsubscribe();
+    }
+    if (this.#state.name === "lost") {
+      throw this.#state.error;
+    }
+  }
+  async #renew({ failures }, signal) {
+    let grant;
+    try {
+      const jwt = await askForJwt(this.#options, signal, { wrapsErrors: true });
+      grant = await this.#requests.signIn({ jwt }, signal);
+    } catch (caught) {
+      if (!signal.aborted) {
+        this.#set(afterFailure(failures + 1, caught));
+      }
+      return;
+    }
+    if (!signal.aborted && (this.#owner.isVacant || this.#owner.id === grant.userId)) {
+      this.#set({ name: "active", session: grant.session }, this.#ownerFor(grant.userId));
+      return;
+    }
+    this.#requests.discard(grant.session);
+    if (!signal.aborted) {
+      const detail = `getJwt returned a token of ${JSON.stringify(grant.session.user)}, who is not this client's user`;
+      this.#set({ name: "lost", error: sessionError("user_changed", detail) });
+    }
+  }
+  #startExtending() {
+    const { session } = this;
+    if (session && this.#options.getJwt && !this.#isPaused && !this.#work) {
+      this.#work = new AbortController();
+      this.#extend(session, this.#work.signal).catch(() => void 0);
+    }
+  }
+  /** Extends the session before it expires. If that fails, the next 401 starts a renewal. */
+  async #extend(session, signal) {
+    for (; ; ) {
+      const leftMs = await this.#requests.timeLeftMs(session, signal);
+      await sleepInBackground(Math.max(leftMs * EXTEND_AFTER, EXTEND_PAUSE_MIN_MS), signal);
+      const extended = await askForJwt(this.#options, signal).then((jwt) => this.#requests.extend(session, jwt, signal)).catch(() => void 0);
+      signal.throwIfAborted();
+      if (extended) {
+        this.#set({ name: "active", session: extended });
+        return;
+      }
+    }
+  }
+  async #apply(turn, { session, userId }) {
+    if (turn < this.#lastApplied) {
+      this.#requests.discard(session);
+      return;
+    }
+    this.#lastApplied = turn;
+    const saved = this.#stored.save(session);
+    this.#set({ name: "active", session }, this.#ownerFor(userId));
+    await saved;
+  }
+  /** Returns the owner for a new session. The user of a stored session is not known. */
+  #ownerFor(userId) {
+    const isSame = this.#owner.isVacant || userId !== void 0 && userId === this.#owner.id;
+    return Object.assign(isSame ? this.#owner : new Owner(false), { id: userId, isVacant: false });
+  }
+  #set(state, owner = this.#owner) {
+    const [ownerBefore, sessionBefore] = [this.#owner, this.session];
+    this.#state = state;
+    this.#owner = owner;
+    this.#work?.abort();
+    this.#work = void 0;
+    if (owner !== ownerBefore) {
+      abortAll(ownerBefore.calls, userChanged());
+    }
+    const hasChanged = this.session !== sessionBefore;
+    this.notify();
+    this.#startExtending();
+    if (hasChanged) {
+      this.#sessionChanged();
+    }
+  }
+};
+function afterFailure(failures, caught) {
+  const error = caught instanceof QuorateError ? caught : new QuorateError({ detail: String(caught) });
+  if (!error.retryable && !isFromElsewhere(error)) {
+    return { name: "lost", error };
+  }
+  if (failures >= RENEWALS_MAX) {
+    return { name: "lost", error: sessionError("jwt_unavailable", `${failures} renewals failed: ${error.detail}`) };
+  }
+  const pauseMs = backoffMs(failures + 6, Math.random(), RENEW_PAUSE_MAX_MS);
+  return { name: "renewing", failures, notBefore: performance.now() + pauseMs, error };
+}
+function userChanged() {
+  return sessionError("user_changed", "the call was made for a user who is no longer signed in");
+}
+function abortAll(calls, reason) {
+  for (const call of [...calls]) {
+    call.abort(reason);
+  }
+}
+
+// ../sdk/typescript/src/client/user-api.ts
+function userApi(quorate) {
+  const scope = { owner: quorate.sessions.owner, calls: /* @__PURE__ */ new Set() };
+  const bound = (method) => ((path, input) => quorate[method](path, { ...input, scope }));
+  return {
+    owner: scope.owner,
+    get: bound("get"),
+    post: bound("post"),
+    put: bound("put"),
+    patch: bound("patch"),
+    delete: bound("delete"),
+    stop: (reason) => {
+      abortAll(scope.calls, reason);
+    }
+  };
+}
+
+// ../sdk/typescript/src/chat/connection.ts
+init_error();
+init_time();
+
 // ../sdk/typescript/src/chat/feed.ts
+init_error();
 init_path();
 
 // ../sdk/typescript/src/client/sse.ts
@@ -1282,6 +1771,221 @@ var Feed = class {
   }
 };
 
+// ../sdk/typescript/src/chat/listeners.ts
+var Listeners = class {
+  #byEvent = /* @__PURE__ */ new Map();
+  /** For each room, the seq of the last message that was passed on. It filters out messages that arrive twice. */
+  #lastSeq = /* @__PURE__ */ new Map();
+  /** Adds a listener, and returns a function that removes it. */
+  add(event, listener) {
+    const listeners = this.#byEvent.get(event) ?? /* @__PURE__ */ new Set();
+    const entry = { callback: listener };
+    this.#byEvent.set(event, listeners.add(entry));
+    return () => {
+      listeners.delete(entry);
+    };
+  }
+  emit({ event, data }) {
+    if (event === "message") {
+      if (data.seq <= (this.#lastSeq.get(data.room) ?? 0)) {
+        return;
+      }
+      this.#lastSeq.set(data.room, data.seq);
+    }
+    for (const { callback } of this.#byEvent.get(event) ?? []) {
+      runCallback(() => {
+        callback(data);
+      });
+    }
+  }
+  /** Forgets which messages were passed on. Call it when a new feed begins. */
+  reset() {
+    this.#lastSeq.clear();
+  }
+};
+
+// ../sdk/typescript/src/chat/presence.ts
+var WATCHED_MAX = 500;
+var WATCHED_LENGTH_MAX = 24e3;
+var Presences = class {
+  watched = [];
+  #byUser = /* @__PURE__ */ new Map();
+  get(user) {
+    return this.#byUser.get(user);
+  }
+  apply(presence) {
+    this.#byUser.set(presence.user, presence);
+  }
+  /** Watches the first users by name that fit the limits, and forgets the others. Returns whether `watched` changed. */
+  watch(users) {
+    let length = 0;
+    const watched = [...new Set(users)].sort().filter((user, index) => {
+      length += encodeURIComponent(user).length + "&presence=".length;
+      return index < WATCHED_MAX && length <= WATCHED_LENGTH_MAX;
+    });
+    if (watched.join("/") === this.watched.join("/")) {
+      return false;
+    }
+    this.watched = watched;
+    for (const user of this.#byUser.keys()) {
+      if (!watched.includes(user)) {
+        this.#byUser.delete(user);
+      }
+    }
+    return true;
+  }
+  /** Forgets the states, but not whom to watch. */
+  clear() {
+    this.#byUser.clear();
+  }
+};
+
+// ../sdk/typescript/src/chat/saved.ts
+var PREFIX = "quorate.outbox.";
+var MESSAGES_MAX = 200;
+var CHARS_MAX = 1e6;
+var IN_MEMORY_MAX = 1e4;
+var AGE_MAX_MS = 7 * 864e5;
+var TOO_OLD = { detail: "the message has waited for more than a week", code: "conflict", retryable: false };
+var roomKeyOf = ({ id, created_at }) => `${id}@${created_at}`;
+var userPrefix = (userId) => `${PREFIX}${userId}/`;
+var roomPrefix = (userId, roomKey) => `${userPrefix(userId)}${roomKey}/`;
+var SavedMessages = class {
+  #storage;
+  #memory = /* @__PURE__ */ new Map();
+  constructor(storage) {
+    this.#storage = storage;
+  }
+  /** Returns a user's messages in all rooms. */
+  list(userId) {
+    return this.#list(userPrefix(userId));
+  }
+  /** Returns a user's messages in a room. */
+  of(userId, summary) {
+    const roomKey = roomKeyOf(summary);
+    const prefix = roomPrefix(userId, roomKey);
+    return {
+      list: () => this.#list(prefix),
+      add: (content) => {
+        const order = Math.max(Date.now(), (this.#list(prefix).at(-1)?.order ?? 0) + 1);
+        return this.#write(prefix + content.client_id, { room: summary.room, roomKey, order, content });
+      },
+      refuse: (clientId, refusal) => {
+        const saved = this.#read(prefix + clientId);
+        if (saved) {
+          this.#write(prefix + clientId, { ...saved, refusal });
+        }
+      },
+      remove: (clientId) => {
+        this.#remove([prefix + clientId]);
+      }
+    };
+  }
+  removeRoom(userId, roomKey) {
+    this.#remove(this.#keys(roomPrefix(userId, roomKey)));
+  }
+  /** Moves the messages of other users from the storage into memory, where the person at this browser cannot read them. */
+  hideOtherUsers(userId) {
+    for (const key of this.#storedKeys(PREFIX).filter((key2) => !key2.startsWith(userPrefix(userId)))) {
+      const saved = this.#read(key);
+      this.#storage?.removeItem(key);
+      if (saved) {
+        this.#keepInMemory(key, saved);
+      }
+    }
+  }
+  /** Empties the storage, and removes the messages of the user who signs out. */
+  signOut(userId) {
+    if (userId === void 0) {
+      this.#remove(this.#storedKeys(PREFIX));
+    } else {
+      this.hideOtherUsers(userId);
+      this.#remove(this.#keys(userPrefix(userId)));
+    }
+  }
+  #storedKeys(prefix) {
+    const keys = Array.from({ length: this.#storage?.length ?? 0 }, (_, index) => this.#storage?.key(index) ?? "");
+    return keys.filter((key) => key.startsWith(prefix));
+  }
+  #keys(prefix) {
+    const inMemory = [...this.#memory.keys()].filter((key) => key.startsWith(prefix));
+    return [...inMemory, ...this.#storedKeys(prefix).filter((key) => !this.#memory.has(key))];
+  }
+  #list(prefix) {
+    return this.#keys(prefix).flatMap((key) => this.#read(key) ?? []).map((one) => Date.now() - one.order > AGE_MAX_MS ? { refusal: TOO_OLD, ...one } : one).sort((a, b) => a.order - b.order);
+  }
+  #read(key) {
+    try {
+      const saved = this.#memory.get(key) ?? JSON.parse(this.#storage?.getItem(key) ?? "null");
+      return typeof saved?.content?.client_id === "string" ? saved : void 0;
+    } catch {
+      return void 0;
+    }
+  }
+  /** Returns whether the message is in the storage. */
+  #write(key, saved) {
+    if (!saved.isInMemory && this.#store(key, saved)) {
+      this.#memory.delete(key);
+      return true;
+    }
+    this.#keepInMemory(key, saved);
+    return false;
+  }
+  #keepInMemory(key, saved) {
+    if (this.#memory.size < IN_MEMORY_MAX || this.#memory.has(key)) {
+      this.#memory.set(key, { ...saved, isInMemory: true });
+    }
+  }
+  #store(key, saved) {
+    const storage = this.#storage;
+    if (!storage) {
+      return false;
+    }
+    const text = JSON.stringify(saved);
+    const others = this.#storedKeys(PREFIX).filter((other) => other !== key);
+    const chars = others.reduce((sum, other) => sum + (storage.getItem(other)?.length ?? 0), text.length);
+    if (others.length >= MESSAGES_MAX || chars > CHARS_MAX) {
+      return false;
+    }
+    try {
+      storage.setItem(key, text);
+      return true;
+    } catch {
+      return false;
+    }
+  }
+  #remove(keys) {
+    for (const key of keys) {
+      this.#memory.delete(key);
+      this.#storage?.removeItem(key);
+    }
+  }
+};
+
+// ../sdk/typescript/src/chat/unhandled.ts
+var { process } = globalThis;
+var unhandled = 0;
+function fail() {
+  if (process) {
+    process.exitCode ??= 1;
+  }
+}
+function reportUnhandled(error) {
+  console.error("The Quorate chat has stopped:", error);
+  if (unhandled++ === 0) {
+    process?.on?.("beforeExit", fail);
+  }
+  return () => {
+    if (--unhandled === 0) {
+      process?.off?.("beforeExit", fail);
+    }
+  };
+}
+
+// ../sdk/typescript/src/chat/view.ts
+init_error();
+init_coalesce();
+
 // ../sdk/typescript/src/chat/invitations.ts
 init_coalesce();
 var Invitations = class {
@@ -1319,109 +2023,6 @@ var Invitations = class {
       }
     }
   });
-};
-
-// ../sdk/typescript/src/util/store.ts
-var Store = class {
-  #listeners = /* @__PURE__ */ new Set();
-  /** Calls the listener after every change, until the returned function is called. */
-  subscribe = (listener) => {
-    const entry = { callback: listener };
-    this.#listeners.add(entry);
-    return () => {
-      this.#listeners.delete(entry);
-    };
-  };
-  /** @internal */
-  get isWatched() {
-    return this.#listeners.size > 0;
-  }
-  /** @internal */
-  notify() {
-    for (const { callback } of [...this.#listeners]) {
-      runCallback(callback);
-    }
-  }
-};
-var ChangeBatcher = class {
-  #changed = /* @__PURE__ */ new Set();
-  #depth = 0;
-  add(store) {
-    this.#changed.add(store);
-    this.#flush();
-  }
-  batch(work) {
-    this.#depth += 1;
-    try {
-      return work();
-    } finally {
-      this.#depth -= 1;
-      this.#flush();
-    }
-  }
-  #flush() {
-    if (this.#depth > 0) {
-      return;
-    }
-    const changed = [...this.#changed];
-    this.#changed.clear();
-    for (const store of changed) {
-      store.notify();
-    }
-  }
-};
-function evictUnwatched(stores, max) {
-  const newest = [...stores.keys()].at(-1);
-  for (const [key, store] of stores) {
-    if (stores.size <= max) {
-      return;
-    }
-    if (!store.isWatched && key !== newest) {
-      stores.delete(key);
-    }
-  }
-}
-function runCallback(call) {
-  try {
-    call();
-  } catch (error) {
-    queueMicrotask(() => {
-      throw error;
-    });
-  }
-}
-
-// ../sdk/typescript/src/chat/listeners.ts
-var Listeners = class {
-  #byEvent = /* @__PURE__ */ new Map();
-  /** For each room, the seq of the last message that was passed on. It filters out messages that arrive twice. */
-  #lastSeq = /* @__PURE__ */ new Map();
-  /** Adds a listener, and returns a function that removes it. */
-  add(event, listener) {
-    const listeners = this.#byEvent.get(event) ?? /* @__PURE__ */ new Set();
-    const entry = { callback: listener };
-    this.#byEvent.set(event, listeners.add(entry));
-    return () => {
-      listeners.delete(entry);
-    };
-  }
-  emit({ event, data }) {
-    if (event === "message") {
-      if (data.seq <= (this.#lastSeq.get(data.room) ?? 0)) {
-        return;
-      }
-      this.#lastSeq.set(data.room, data.seq);
-    }
-    for (const { callback } of this.#byEvent.get(event) ?? []) {
-      runCallback(() => {
-        callback(data);
-      });
-    }
-  }
-  /** Forgets which messages were passed on. Call it when a new feed begins. */
-  reset() {
-    this.#lastSeq.clear();
-  }
 };
 
 // ../sdk/typescript/src/chat/overview.ts
@@ -1528,41 +2129,8 @@ var People = class {
   });
 };
 
-// ../sdk/typescript/src/chat/presence.ts
-var WATCHED_MAX = 500;
-var WATCHED_LENGTH_MAX = 24e3;
-var Presences = class {
-  watched = [];
-  #byUser = /* @__PURE__ */ new Map();
-  get(user) {
-    return this.#byUser.get(user);
-  }
-  apply(presence) {
-    this.#byUser.set(presence.user, presence);
-  }
-  /** Watches the first users by name that fit the limits, and forgets the others. Returns whether `watched` changed. */
-  watch(users) {
-    let length = 0;
-    const watched = [...new Set(users)].sort().filter((user, index) => {
-      length += encodeURIComponent(user).length + "&presence=".length;
-      return index < WATCHED_MAX && length <= WATCHED_LENGTH_MAX;
-    });
-    if (watched.join("/") === this.watched.join("/")) {
-      return false;
-    }
-    this.watched = watched;
-    for (const user of this.#byUser.keys()) {
-      if (!watched.includes(user)) {
-        this.#byUser.delete(user);
-      }
-    }
-    return true;
-  }
-  /** Forgets the states, but not whom to watch. */
-  clear() {
-    this.#byUser.clear();
-  }
-};
+// ../sdk/typescript/src/chat/rooms.ts
+init_error();
 
 // ../sdk/typescript/src/client/paginate.ts
 var PAGE_MAX = 500;
@@ -1573,1176 +2141,6 @@ async function* paginate(read2, entriesOf, limit = PAGE_MAX) {
     yield* entriesOf(page);
     cursor = page.next_cursor;
   } while (cursor !== void 0);
-}
-
-// ../sdk/typescript/src/client/admin.ts
-var Admin = class {
-  #quorate;
-  /** @internal */
-  constructor(quorate) {
-    this.#quorate = quorate;
-  }
-  policy(options = {}) {
-    return this.#quorate.get("/v1/policy", options);
-  }
-  /** Changes the given values and keeps the others. */
-  updatePolicy(change, options = {}) {
-    return this.#quorate.patch("/v1/policy", { ...options, body: change });
-  }
-  async setGuest(user, guest, options = {}) {
-    await this.#quorate.patch("/v1/users/{user}", { ...options, path: { user }, body: { guest } });
-  }
-  /** Marks a user as a bot, which may have a consumer group with its own name. */
-  async setBot(user, bot, options = {}) {
-    await this.#quorate.patch("/v1/users/{user}", { ...options, path: { user }, body: { bot } });
-  }
-  /** Pauses all that acts in the user's name. */
-  async suspend(user, { reason, until }, options = {}) {
-    const body = { reason, until: until instanceof Date ? until.toISOString() : until };
-    await this.#quorate.put("/v1/users/{user}/suspension", { ...options, path: { user }, body });
-  }
-  async unsuspend(user, options = {}) {
-    await this.#quorate.delete("/v1/users/{user}/suspension", { ...options, path: { user } });
-  }
-  suspensions(options = {}) {
-    return paginate(
-      (query) => this.#quorate.get("/v1/suspensions", { ...options, query }),
-      ({ suspensions }) => suspensions
-    );
-  }
-  /** Starts to remove the user and all that they made. `erasures()` shows the progress. */
-  async erase(user, { id, ...options } = {}) {
-    await this.#quorate.delete("/v1/users/{user}", { ...options, path: { user }, query: { erase: "true", id } });
-  }
-  /** Yields the running and the finished erasures. A finished one has `done_at`. */
-  erasures(options = {}) {
-    return paginate(
-      (query) => this.#quorate.get("/v1/erasures", { ...options, query }),
-      ({ erasures }) => erasures
-    );
-  }
-};
-
-// ../sdk/typescript/src/client/quorate.ts
-init_error();
-
-// ../sdk/typescript/src/client/export.ts
-init_error();
-init_path();
-async function exportUser(quorate, user, { signal = new AbortController().signal }) {
-  const path = pathOf("/v1/users/{user}/export", { user });
-  const stream = await quorate.openStream(path, signal, { canResume: false });
-  return new ReadableStream({
-    async pull(zip) {
-      const { value } = await stream.chunks.read().catch((error) => {
-        stream.close();
-        signal.throwIfAborted();
-        throw new QuorateError({ detail: `the export is incomplete: ${String(error)}` });
-      });
-      if (value) {
-        zip.enqueue(value);
-      } else {
-        stream.close();
-        zip.close();
-      }
-    },
-    cancel() {
-      stream.close();
-    }
-  });
-}
-
-// ../sdk/typescript/src/client/transfer.ts
-var CHUNK_BYTES = 64 * 1024;
-function uploadTransfer(content, progress) {
-  return (url, attempt, moved) => {
-    progress(0, content.size);
-    const send = "XMLHttpRequest" in globalThis ? sendInBrowser : sendAsStream;
-    return send(url, attempt, content, (bytes) => {
-      moved();
-      progress(bytes, content.size);
-    });
-  };
-}
-function downloadTransfer(progress) {
-  return async (url, attempt, moved) => {
-    const response = await fetch(url, attempt);
-    if (!response.ok || !response.body) {
-      return response;
-    }
-    const total = Number(response.headers.get("content-length"));
-    let bytes = 0;
-    const counted = new TransformStream({
-      transform(chunk, next) {
-        bytes += chunk.length;
-        moved();
-        progress(bytes, total);
-        next.enqueue(chunk);
-      }
-    });
-    return new Response(response.body.pipeThrough(counted), response);
-  };
-}
-async function sendInBrowser(url, attempt, content, sent) {
-  const request = new XMLHttpRequest();
-  request.open(attempt.method, url);
-  for (const [name, value] of Object.entries(attempt.headers)) {
-    request.setRequestHeader(name, value);
-  }
-  request.upload.onprogress = ({ loaded }) => {
-    sent(loaded);
-  };
-  attempt.signal.addEventListener("abort", () => {
-    request.abort();
-  });
-  await new Promise((ended) => {
-    request.onloadend = ended;
-    request.send(content);
-  });
-  if (request.status === 0) {
-    throw new TypeError("the connection was lost");
-  }
-  const headers = new Headers();
-  for (const [, name = "", value = ""] of request.getAllResponseHeaders().matchAll(/^([^:\s]+): (.*)$/gm)) {
-    headers.append(name, value);
-  }
-  return new Response(request.responseText, { status: request.status, statusText: request.statusText, headers });
-}
-function sendAsStream(url, attempt, content, sent) {
-  let bytes = 0;
-  const body = new ReadableStream({
-    async pull(stream) {
-      if (bytes === content.size || attempt.signal.aborted) {
-        stream.close();
-        return;
-      }
-      const chunk = new Uint8Array(await content.slice(bytes, bytes + CHUNK_BYTES).arrayBuffer());
-      bytes += chunk.length;
-      stream.enqueue(chunk);
-      sent(bytes);
-    }
-  });
-  const headers = { ...attempt.headers, "content-length": String(content.size) };
-  const streamed = { duplex: "half", redirect: "error", window: null };
-  return fetch(url, { ...attempt, ...streamed, headers, body });
-}
-
-// ../sdk/typescript/src/client/files.ts
-var LINKS_MAX = 1e3;
-var LINK_CACHE_FRACTION = 0.8;
-var LINK_CACHE_MAX_MS = 3e5;
-var SILENCE_MS = 1e4;
-var REPLICATED_BYTES_PER_MS = 5e3;
-var Files = class {
-  #quorate;
-  #links = /* @__PURE__ */ new Map();
-  /** @internal */
-  constructor(quorate) {
-    this.#quorate = quorate;
-    quorate.subscribe(() => {
-      this.#links.clear();
-    });
-  }
-  /**
-   * Uploads a file, and resolves when a majority of the nodes has it. If the node fails, the upload restarts on
-   * another.
-   */
-  async upload(content, options = {}) {
-    const { name = content.name, signal } = options;
-    await content.slice(0, 1).arrayBuffer();
-    const response = await this.#quorate.transfer(
-      "post",
-      "/v1/files",
-      { query: { name }, signal, headers: { "content-type": "application/octet-stream" } },
-      uploadTransfer(content, progressOf(options)),
-      SILENCE_MS + Math.round(content.size / REPLICATED_BYTES_PER_MS)
-    );
-    return JSON.parse(await response.text());
-  }
-  /** Downloads the whole file into memory. To stream it, `fetch` its link. */
-  async download(id, options = {}) {
-    const { width, height, signal } = options;
-    const input = { path: { file: id }, query: { width, height }, signal };
-    return this.#quorate.transfer("get", "/v1/files/{file}", input, downloadTransfer(progressOf(options)), SILENCE_MS);
-  }
-  /**
-   * Returns a URL for `<img>`, `<audio>` or `<video>` on the node that responded last. It expires after a few minutes.
-   */
-  async link(id, { width, height, fresh = false } = {}) {
-    const cached = this.#links.get(id);
-    const isUsable = cached && (fresh ? cached.cachedUntil === Infinity : cached.cachedUntil > Date.now());
-    const path = await (isUsable ? cached : this.#requestLink(id)).path;
-    const size = Object.entries({ width, height }).map(
-      ([side, pixels]) => pixels === void 0 ? "" : `&${side}=${pixels}`
-    );
-    return this.#quorate.node + path + size.join("");
-  }
-  /** Deletes a file, for its uploader and for admins. Messages then show it as `removed`. */
-  async delete(id, options = {}) {
-    await this.#quorate.delete("/v1/files/{file}", { ...options, path: { file: id } });
-    this.#links.delete(id);
-  }
-  #requestLink(id) {
-    const link = {
-      cachedUntil: Infinity,
-      path: this.#quorate.post("/v1/files/{file}/link", { path: { file: id } }).then(
-        ({ url, expires_at }) => {
-          const now = Date.now();
-          link.cachedUntil = now + Math.min((Date.parse(expires_at) - now) * LINK_CACHE_FRACTION, LINK_CACHE_MAX_MS);
-          return url;
-        },
-        (error) => {
-          link.cachedUntil = 0;
-          throw error;
-        }
-      )
-    };
-    this.#links.delete(id);
-    this.#links.set(id, link);
-    if (this.#links.size > LINKS_MAX) {
-      const [oldest = ""] = this.#links.keys();
-      this.#links.delete(oldest);
-    }
-    return link;
-  }
-};
-function progressOf({ onProgress }) {
-  return (bytes, total) => {
-    runCallback(() => onProgress?.(bytes, total));
-  };
-}
-function fileIds(files) {
-  return files.map((file) => typeof file === "string" ? file : file.id);
-}
-
-// ../sdk/typescript/src/util/has.ts
-function has(value, key) {
-  return (value?.[key] ?? null) !== null;
-}
-
-// ../sdk/typescript/src/client/notifications.ts
-var Notifications = class {
-  #quorate;
-  /** @internal */
-  constructor(quorate) {
-    this.#quorate = quorate;
-  }
-  rules() {
-    return this.#quorate.get("/v1/me/notifications");
-  }
-  /** Replaces the rules, for all devices. */
-  async setRules(rules) {
-    await this.#quorate.put("/v1/me/notifications", { body: rules });
-  }
-  /** Returns the `applicationServerKey` for `pushManager.subscribe()`. */
-  async publicKey() {
-    return (await this.#quorate.get("/v1/push/key")).public_key;
-  }
-  async devices() {
-    return (await this.#quorate.get("/v1/me/devices")).devices;
-  }
-  /**
-   * Registers a webhook or a browser for notifications. `device` is any name; an existing device with it is replaced.
-   */
-  async setDevice(device, target, options = {}) {
-    const body = {
-      ...has(target, "url") ? { url: target.url } : { web_push: subscriptionOf(target) },
-      ...options.exclusive ? { exclusive: true } : {},
-      ...options.atLeastOnce ? { at_least_once: true } : {}
-    };
-    await this.#quorate.put("/v1/me/devices/{device}/push", { path: { device }, body });
-  }
-  async removeDevice(device, options = {}) {
-    await this.#quorate.delete("/v1/me/devices/{device}/push", { ...options, path: { device } });
-  }
-};
-function subscriptionOf({ endpoint, keys: { p256dh, auth } = {} }) {
-  if (endpoint === void 0 || p256dh === void 0 || auth === void 0) {
-    throw new TypeError("a device needs { url }, or what toJSON() of a PushSubscription gives");
-  }
-  return { endpoint, keys: { p256dh, auth } };
-}
-
-// ../sdk/typescript/src/client/quorate.ts
-init_path();
-
-// ../sdk/typescript/src/client/position.ts
-function laterPosition(one, other) {
-  const [a, b] = [one, other].map((position) => position.split(".").map(Number));
-  for (let index = 0; index < 3; index += 1) {
-    const difference = (a?.[index] ?? 0) - (b?.[index] ?? 0);
-    if (difference !== 0) {
-      return difference > 0 ? one : other;
-    }
-  }
-  return other;
-}
-
-// ../sdk/typescript/src/client/quorate.ts
-init_random();
-
-// ../sdk/typescript/src/client/search.ts
-async function search(quorate, q, options) {
-  const { before, after, signal, ...rest } = options;
-  return quorate.get("/v1/search", { query: { ...rest, q, before: timeOf(before), after: timeOf(after) }, signal });
-}
-function timeOf(time) {
-  return time instanceof Date ? time.toISOString() : time;
-}
-
-// ../sdk/typescript/src/util/base64.ts
-function toBase64Url(bytes) {
-  const text = btoa(String.fromCharCode(...new Uint8Array(bytes)));
-  return text.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
-}
-function fromBase64Url(text) {
-  const binary = atob(text.replaceAll("-", "+").replaceAll("_", "/"));
-  return Uint8Array.from(binary, (char) => char.charCodeAt(0));
-}
-
-// ../sdk/typescript/src/client/webauthn.ts
-async function createCredential(json) {
-  const { challenge, user, excludeCredentials } = json;
-  const publicKey = {
-    ...json,
-    challenge: fromBase64Url(challenge),
-    user: decodeId(user),
-    excludeCredentials: excludeCredentials.map(decodeId)
-  };
-  const credential = await navigator.credentials.create({ publicKey });
-  const response = credential.response;
-  return {
-    rawId: toBase64Url(credential.rawId),
-    response: {
-      clientDataJSON: toBase64Url(response.clientDataJSON),
-      attestationObject: toBase64Url(response.attestationObject)
-    }
-  };
-}
-async function getCredential(json) {
-  const { challenge, allowCredentials } = json;
-  const publicKey = {
-    ...json,
-    challenge: fromBase64Url(challenge),
-    allowCredentials: allowCredentials.map(decodeId)
-  };
-  const credential = await navigator.credentials.get({ publicKey });
-  const response = credential.response;
-  return {
-    rawId: toBase64Url(credential.rawId),
-    response: {
-      clientDataJSON: toBase64Url(response.clientDataJSON),
-      authenticatorData: toBase64Url(response.authenticatorData),
-      signature: toBase64Url(response.signature),
-      userHandle: response.userHandle && toBase64Url(response.userHandle)
-    }
-  };
-}
-function decodeId(item) {
-  return { ...item, id: fromBase64Url(item.id) };
-}
-
-// ../sdk/typescript/src/client/security.ts
-var Security = class {
-  #quorate;
-  /** @internal */
-  constructor(quorate) {
-    this.#quorate = quorate;
-  }
-  async factors(options = {}) {
-    const { user } = await this.#quorate.get("/v1/me", options);
-    return this.#quorate.get("/v1/users/{user}/factors", { ...options, path: { user } });
-  }
-  /** Confirms the session for five minutes. */
-  async confirm(shown, options = {}) {
-    const answer = async () => {
-      const { public_key } = await this.#quorate.post("/v1/me/confirmation/begin", options);
-      return { credential: await getCredential(public_key) };
-    };
-    await this.#quorate.post("/v1/me/confirmation", {
-      ...options,
-      body: has(shown, "passkey") ? await answer() : shown
-    });
-  }
-  /** Ends the user's other sessions and their keys. */
-  async changePassword(old, password, options = {}) {
-    await this.#quorate.put("/v1/me/password", { ...options, body: { old_password: old, password } });
-  }
-  /** Returns a new secret to show to the user's authenticator app. Pass it to `addTotp()` with the app's code. */
-  beginTotp(options = {}) {
-    return this.#quorate.post("/v1/me/totp/begin", options);
-  }
-  /** Returns recovery codes to show to the user, unless the user has some already. */
-  async addTotp(secret, code, options = {}) {
-    return (await this.#quorate.put("/v1/me/totp", { ...options, body: { secret, code } })).recovery_codes;
-  }
-  /** Lets the browser make a passkey. Returns recovery codes like `addTotp()`. */
-  async addPasskey(name, options = {}) {
-    const { public_key } = await this.#quorate.post("/v1/me/passkeys/begin", options);
-    const body = { name, credential: await createCredential(public_key) };
-    return (await this.#quorate.post("/v1/me/passkeys/finish", { ...options, body })).recovery_codes;
-  }
-};
-
-// ../sdk/typescript/src/client/transport.ts
-init_error();
-
-// ../sdk/typescript/src/client/leader.ts
-init_time();
-var SILENCE_MS2 = 400;
-var PAUSE_MIN_MS2 = 50;
-var PAUSE_MAX_MS3 = 1e3;
-function recordRole(node, headers) {
-  const id = headers.get("x-quorate-node");
-  node.leaderId = id !== null && id === headers.get("x-quorate-leader") ? id : void 0;
-}
-async function watchLeader(leaderId, others, isLongPoll, signal, onReplaced) {
-  const ask = async ({ url }) => {
-    const response = await fetch(`${url}/livez`, { cache: "no-store", credentials: "omit", signal });
-    await response.text();
-    const named = response.headers.get("x-quorate-leader");
-    if (named && named !== leaderId && named !== response.headers.get("x-quorate-node") && !signal.aborted) {
-      onReplaced();
-    }
-  };
-  try {
-    await sleep(isLongPoll ? PAUSE_MAX_MS3 : SILENCE_MS2, signal);
-    for (let pauseMs = isLongPoll ? PAUSE_MAX_MS3 : PAUSE_MIN_MS2; others.length > 0; pauseMs *= 2) {
-      void Promise.allSettled(others.map(ask));
-      await sleep(Math.min(pauseMs, PAUSE_MAX_MS3), signal);
-    }
-  } catch {
-  }
-}
-
-// ../sdk/typescript/src/client/transport.ts
-init_time();
-var GRACE_MS = 500;
-var REQUEST_TIMEOUT_MAX_MS = 6e4;
-var CHECKED_BEFORE_THE_KEY = [400, 401, 405, 413, 415];
-var NODE_SPECIFIC_CODES = ["no_leader", "not_ready", "shutting_down"];
-var TRANSFERS_MAX = 5;
-var Transport = class {
-  #nodes;
-  #random;
-  /** The function that closes each open stream that can resume at another node, and the stream's node. */
-  #streams = /* @__PURE__ */ new Map();
-  constructor(nodes, random) {
-    this.#nodes = nodes;
-    this.#random = random;
-  }
-  /** Sends the request, and returns the response's headers and its whole body as text. */
-  async call(request, timeouts, signal) {
-    return this.#perform(request, timeouts, signal, async (response) => ({
-      headers: response.headers,
-      text: await response.text()
-    }));
-  }
-  /** Like `call`, but returns the body as a `Blob`. */
-  async blob(request, timeouts, signal) {
-    return this.#perform(request, timeouts, signal, (response) => response.blob());
-  }
-  /**
-   * Opens a streaming response. The time limits apply only until its headers arrive. A stream that `canResume` is closed
-   * when its node is a leader that was replaced. Any other stream stays, because the node may still complete it.
-   */
-  async open(request, timeouts, signal, canResume) {
-    return this.#perform(request, timeouts, signal, (response, abort, node) => {
-      if (!response.body) {
-        throw new TypeError("this runtime cannot read the body of an answer as a stream");
-      }
-      signal.addEventListener("abort", abort, { once: true });
-      const close = () => {
-        this.#streams.delete(close);
-        signal.removeEventListener("abort", abort);
-        abort();
-      };
-      if (canResume) {
-        this.#streams.set(close, node);
-      }
-      const lost = () => {
-        this.#nodes.failed(node, performance.now(), 0, this.#random());
-      };
-      return { chunks: response.body.getReader(), close, lost };
-    });
-  }
-  #closeStreamsAt(node) {
-    for (const [close, at] of this.#streams) {
-      if (at === node) {
-        close();
-      }
-    }
-  }
-  async #perform(request, { deadlineMs, attemptMs, waitMs: pollMs = 0, attemptMaxMs = Infinity }, signal, read2) {
-    let deadline = performance.now() + deadlineMs;
-    let transfers = 0;
-    let uncertain = false;
-    let throttled = 0;
-    let pauseMs = 0;
-    let last = { detail: "" };
-    for (; ; ) {
-      signal?.throwIfAborted();
-      const { node, waitMs } = this.#nodes.choose(performance.now());
-      const leftMs = deadline - performance.now();
-      pauseMs = Math.max(pauseMs, waitMs);
-      if (pauseMs >= leftMs) {
-        throw new QuorateError({
-          ...last,
-          detail: `no answer within ${deadlineMs / 1e3} s: ${last.detail}`,
-          outcome: uncertain ? "unknown" : "not_applied"
-        });
-      }
-      if (pauseMs > 0) {
-        await sleep(pauseMs, signal);
-        pauseMs = 0;
-        continue;
-      }
-      const responseMs = Math.min(attemptMs + GRACE_MS, attemptMaxMs, leftMs);
-      const budgetMs = Math.min(responseMs + pollMs, leftMs);
-      const nodeMs = nodeTimeMs(responseMs);
-      const began = performance.now();
-      let movedAt = began;
-      const outcome = await this.#attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read2, () => {
-        movedAt = performance.now();
-      });
-      if (movedAt > began && transfers++ < TRANSFERS_MAX) {
-        deadline += movedAt - began;
-      }
-      if ("result" in outcome) {
-        this.#nodes.succeeded(node);
-        return outcome.result;
-      }
-      if ("refused" in outcome) {
-        this.#nodes.succeeded(node);
-        throw refusalError(request, outcome.refused, uncertain);
-      }
-      const { problem, retryAfterMs } = outcome.retry;
-      uncertain ||= outcome.retry.uncertain;
-      if (problem.cause !== void 0 && (problem.cause !== "quota" || retryAfterMs >= deadline - performance.now())) {
-        this.#nodes.succeeded(node);
-        throw new QuorateError(uncertain ? { ...problem, outcome: "unknown" } : problem, retryAfterMs || void 0);
-      }
-      const wasCutShort = outcome.retry.timedOut && budgetMs === leftMs && last.detail !== "";
-      if (problem.code !== void 0 || last.code === void 0 && !wasCutShort) {
-        last = { ...problem, detail: `${node.url}: ${problem.detail}` };
-      }
-      if (uncertain && request.isOnce) {
-        throw new QuorateError({ ...last, outcome: "unknown" });
-      }
-      if (problem.code === "rate_limited") {
-        pauseMs = Math.max(retryAfterMs, backoffMs(throttled++, this.#random()));
-      } else {
-        this.#nodes.failed(node, performance.now(), retryAfterMs, this.#random());
-      }
-    }
-  }
-  async #attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read2, moved) {
-    const isWrite = request.method !== "GET";
-    const abort = new AbortController();
-    const stop = () => {
-      abort.abort();
-    };
-    signal?.addEventListener("abort", stop, { once: true });
-    let timer = setTimeout(stop, budgetMs);
-    const restartTimer = () => {
-      if (!abort.signal.aborted) {
-        clearTimeout(timer);
-        timer = setTimeout(stop, budgetMs);
-        moved();
-      }
-    };
-    const answered = new AbortController();
-    let silence = `no answer within ${Math.round(budgetMs)} ms`;
-    if (node.leaderId !== void 0 && !request.isOnce && !request.transfer) {
-      void watchLeader(node.leaderId, this.#nodes.except(node), pollMs > 0, answered.signal, () => {
-        silence = "the leader did not answer, and another node has replaced it";
-        node.leaderId = void 0;
-        stop();
-        this.#closeStreamsAt(node);
-      });
-    }
-    try {
-      const url = node.url + request.path;
-      const attempt = {
-        method: request.method,
-        headers: { ...request.headers, "request-timeout-ms": String(nodeMs) },
-        body: request.body ?? null,
-        cache: "no-store",
-        credentials: "omit",
-        signal: abort.signal
-      };
-      const response = await (request.transfer ? request.transfer(url, attempt, restartTimer) : fetch(url, attempt));
-      answered.abort();
-      recordRole(node, response.headers);
-      const isPage = !request.transfer && response.headers.get("content-type")?.startsWith("text/html") === true;
-      if (response.ok && !isPage) {
-        return { result: await read2(response, stop, node) };
-      }
-      const problem = await problemOf(response, node);
-      const { status } = response;
-      if (status < 500 && status !== 408 && status !== 429 || status === 507) {
-        return { refused: problem };
-      }
-      const retryAfterMs = NODE_SPECIFIC_CODES.includes(problem.code) ? 0 : retryAfter(response.headers);
-      return { retry: { problem, retryAfterMs, uncertain: isWrite && problem.outcome !== "not_applied" } };
-    } catch (error) {
-      signal?.throwIfAborted();
-      const timedOut = abort.signal.aborted;
-      const problem = { detail: timedOut ? silence : describe(error) + corsHint(node) };
-      return { retry: { problem, retryAfterMs: 0, uncertain: isWrite && !wasNeverConnected(error), timedOut } };
-    } finally {
-      answered.abort();
-      if (request.transfer) {
-        stop();
-      }
-      clearTimeout(timer);
-      signal?.removeEventListener("abort", stop);
-    }
-  }
-};
-function nodeTimeMs(budgetMs) {
-  const ms = Math.max(budgetMs - GRACE_MS, budgetMs / 2, 1);
-  return Math.min(Math.ceil(ms), REQUEST_TIMEOUT_MAX_MS);
-}
-function refusalError(request, problem, uncertain) {
-  const isKeyed = "idempotency-key" in request.headers;
-  const isUnknown = uncertain && !(isKeyed && !CHECKED_BEFORE_THE_KEY.includes(problem.status));
-  return new QuorateError(isUnknown ? { ...problem, outcome: "unknown" } : problem);
-}
-async function problemOf(response, node) {
-  const text = await response.text();
-  try {
-    const problem = JSON.parse(text);
-    if (typeof problem?.code === "string") {
-      return problem;
-    }
-  } catch {
-  }
-  const isRefused2 = response.status < 500;
-  const answer = `HTTP status ${response.status}: ${text.slice(0, 200).trim()}`.replace(/: $/, "");
-  return {
-    type: "about:blank",
-    title: response.statusText,
-    status: response.status,
-    detail: isRefused2 ? `the answer of ${node.url} is not from a Quorate node: ${answer}` : answer,
-    code: isRefused2 ? "bad_request" : "internal",
-    request_id: "",
-    retryable: !isRefused2,
-    outcome: isRefused2 ? "not_applied" : "unknown"
-  };
-}
-function retryAfter(headers) {
-  const seconds = Number(headers.get("retry-after") ?? 0);
-  return Number.isFinite(seconds) ? seconds * 1e3 : 0;
-}
-function wasNeverConnected(error) {
-  const cause = error instanceof Error ? error.cause : void 0;
-  return cause?.code === "ECONNREFUSED";
-}
-function corsHint(node) {
-  const page = globalThis;
-  const origin = page.location?.origin;
-  const isOtherOrigin = origin !== void 0 && origin !== new URL(node.url).origin;
-  return isOtherOrigin ? ` (the node is down, or runs without --cors-origin ${origin})` : "";
-}
-function describe(error) {
-  const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
-  return cause instanceof Error ? `${cause.name} ${cause.message}`.trim() : String(cause);
-}
-
-// ../sdk/typescript/src/client/writer.ts
-init_error();
-init_time();
-
-// ../sdk/typescript/src/client/text-buffer.ts
-init_utf8();
-var TEXT_BYTES_MAX = 64 * 1024;
-var TextBuffer = class {
-  #bytes = new Uint8Array(TEXT_BYTES_MAX);
-  /** The first half of a surrogate pair whose second half has not arrived. */
-  #highSurrogate = "";
-  /** The number of bytes. */
-  length = 0;
-  isFull = false;
-  add(token) {
-    const joined = this.#highSurrogate + token;
-    const text = joined.replace(/[\ud800-\udbff]$/, "");
-    this.#highSurrogate = joined.slice(text.length);
-    const { read: read2, written } = encoder.encodeInto(text, this.#bytes.subarray(this.length));
-    this.length += written;
-    this.isFull = read2 < text.length || this.length === TEXT_BYTES_MAX;
-  }
-  /** Returns the text from the last character boundary at or before this byte, and the offset of that boundary. */
-  from(byte) {
-    let offset = Math.min(byte, this.length);
-    while (((this.#bytes[offset] ?? 0) & 192) === 128) {
-      offset -= 1;
-    }
-    return { offset, text: decoder.decode(this.#bytes.subarray(offset, this.length)) };
-  }
-};
-
-// ../sdk/typescript/src/client/writer.ts
-var APPEND_INTERVAL_MS = 100;
-var IDLE_INTERVAL_MS = 2e3;
-var READING_MS_MAX = 10;
-var FATAL_STATUSES = [401, 403, 404];
-async function streamMessage(quorate, room, tokens, { signal, onStart, files, text: beginning = "", ...fields }) {
-  const iterator = typeof tokens === "object" && Symbol.asyncIterator in tokens ? tokens[Symbol.asyncIterator]() : tokens[Symbol.iterator]();
-  try {
-    signal?.throwIfAborted();
-    const text = new TextBuffer();
-    text.add(beginning);
-    const body = { ...fields, text: text.from(0).text, files: files && fileIds(files), streaming: true };
-    const { seq } = await quorate.post("/v1/rooms/{room}/messages", { path: { room }, body });
-    const writer = new Writer(quorate, { room, seq }, text);
-    const earlier = fields.client_id === void 0 ? void 0 : await writer.finishedMessage();
-    return earlier ?? await writer.write(iterator, signal, onStart);
-  } finally {
-    (async () => iterator.return?.())().catch(() => void 0);
-  }
-}
-var Writer = class {
-  #quorate;
-  #path;
-  #text;
-  /** Aborted when no more text is wanted. */
-  #ending = new AbortController();
-  constructor(quorate, path, text) {
-    this.#quorate = quorate;
-    this.#path = path;
-    this.#text = text;
-  }
-  async write(tokens, signal, onStart) {
-    const end = () => {
-      this.#ending.abort();
-    };
-    signal?.addEventListener("abort", end);
-    if (signal?.aborted) {
-      end();
-    }
-    let failure;
-    void this.#read(tokens, onStart).then(end, (error) => {
-      failure = this.#ending.signal.aborted ? void 0 : { error };
-      end();
-    });
-    const finishedElsewhere = await this.#appendAll().finally(() => {
-      signal?.removeEventListener("abort", end);
-      end();
-    });
-    if (failure) {
-      throw failure.error;
-    }
-    return finishedElsewhere ?? this.#finish();
-  }
-  /** Returns the message if it was redacted, or finished by another writer with the same `client_id`. */
-  async finishedMessage() {
-    const message = await this.#quorate.get("/v1/rooms/{room}/messages/{seq}", { path: this.#path });
-    return message.redacted_at === void 0 && (message.streaming || message.interrupted) ? void 0 : message;
-  }
-  async #read(tokens, onStart) {
-    const isWanted = () => !this.#ending.signal.aborted && !this.#text.isFull;
-    Promise.resolve(onStart?.(this.#path.seq)).catch(console.error);
-    let pausedAt = performance.now();
-    while (isWanted()) {
-      const next = await tokens.next();
-      if (next.done || !isWanted()) {
-        return;
-      }
-      const token = next.value ?? "";
-      if (typeof token !== "string") {
-        throw new TypeError(`tokens: expected a string, got ${typeof token}`);
-      }
-      this.#text.add(token);
-      if (performance.now() - pausedAt >= READING_MS_MAX) {
-        await sleep(0);
-        pausedAt = performance.now();
-      }
-    }
-  }
-  /** Appends until no more text is wanted. Returns the message if it needs no final text. */
-  async #appendAll() {
-    const { signal } = this.#ending;
-    let [received, appendedAt, pauseMs] = [this.#text.length, -Infinity, 0];
-    let isFirstWriter;
-    for (; ; ) {
-      try {
-        await sleep(pauseMs, signal);
-        pauseMs = APPEND_INTERVAL_MS;
-        if (isFirstWriter && received < this.#text.length || performance.now() - appendedAt >= IDLE_INTERVAL_MS) {
-          appendedAt = performance.now();
-          const body = isFirstWriter ? this.#text.from(received) : { offset: 0, text: "" };
-          const input = { path: this.#path, body, signal };
-          const answer = await this.#quorate.post("/v1/rooms/{room}/messages/{seq}/append", input);
-          if (answer.stop) {
-            return void 0;
-          }
-          isFirstWriter ??= answer.received <= received;
-          received = answer.received;
-        }
-      } catch (error) {
-        if (signal.aborted) {
-          return void 0;
-        }
-        if (error instanceof QuorateError && FATAL_STATUSES.includes(error.status)) {
-          throw error;
-        }
-        const finished = hasCode(error, "conflict") && await this.finishedMessage().catch(() => void 0);
-        if (finished) {
-          return finished;
-        }
-        pauseMs = IDLE_INTERVAL_MS;
-      }
-    }
-  }
-  async #finish() {
-    const body = { text: this.#text.from(0).text, streaming: false };
-    try {
-      return await this.#quorate.patch("/v1/rooms/{room}/messages/{seq}", { path: this.#path, body });
-    } catch (error) {
-      const finished = hasCode(error, "conflict") && await this.finishedMessage();
-      if (finished) {
-        return finished;
-      }
-      throw error;
-    }
-  }
-};
-
-// ../sdk/typescript/src/client/quorate.ts
-var STORAGE_KEY = "quorate.session";
-var EXTEND_AFTER = 0.8;
-var EXTEND_PAUSE_MIN_MS = 1e3;
-var TIMER_MAX_MS = 2 ** 31 - 1;
-var WITHOUT_KEY = [
-  "/v1/files/{file}/link",
-  "/v1/me/confirmation",
-  "/v1/me/password",
-  "/v1/presence",
-  "/v1/receipts",
-  "/v1/rooms/{room}/messages/{seq}/append",
-  "/v1/rooms/{room}/receipts",
-  "/v1/rooms/{room}/signals",
-  "/v1/rooms/{room}/threads/{seq}/follow",
-  "/v1/rooms/{room}/threads/{seq}/read",
-  "/v1/rooms/{room}/typing",
-  "/v1/sessions",
-  "/v1/sessions/current"
-];
-var NEVER_REPEATED = [
-  "/v1/me/passkeys/finish",
-  "/v1/me/recovery-codes",
-  "/v1/me/totp",
-  "/v1/rooms/{room}/incoming",
-  "/v1/users/{user}/keys"
-];
-var Quorate = class extends Store {
-  admin = new Admin(this);
-  files = new Files(this);
-  notifications = new Notifications(this);
-  security = new Security(this);
-  #options;
-  #timeouts;
-  #nodes;
-  #transport;
-  /**
-   * Where the session is stored. It is not used with `getJwt`, because the app then decides who the user is, and a
-   * stored session may belong to another user.
-   */
-  #storage;
-  #session;
-  /** True from `signOut()` until the next sign-in or `resume()`. */
-  #isSignedOut = false;
-  #renewal;
-  #extendTimer;
-  /** The position of this client's newest write. */
-  #lastWritePosition = "";
-  constructor(options = {}) {
-    super();
-    const page = globalThis;
-    const { nodes = page.location ? [page.location.origin] : [], random = Math.random } = options;
-    this.#options = options;
-    this.#storage = options.getJwt ? void 0 : options.storage;
-    this.#timeouts = { deadlineMs: options.deadlineMs ?? 3e4, attemptMs: options.attemptMs ?? 5e3 };
-    this.#nodes = new Nodes(nodes, random());
-    this.#transport = new Transport(this.#nodes, random);
-  }
-  /** The current session, or `undefined` if there is none. */
-  get session() {
-    return this.#session;
-  }
-  get isSignedIn() {
-    return this.#session !== void 0 || this.#options.token !== void 0;
-  }
-  /** The URL of the node that responded last. */
-  get node() {
-    return this.#nodes.preferred;
-  }
-  /** Resumes the session in `storage`, or signs in with `getJwt`. Returns false if the user has to sign in. */
-  async resume() {
-    this.#isSignedOut = false;
-    this.#session ??= await this.#loadSession();
-    if (this.#session) {
-      this.#scheduleExtension();
-      this.notify();
-    } else if (this.#options.getJwt && !this.isSignedIn) {
-      await this.#signIn({ jwt: await this.#options.getJwt() });
-    }
-    return this.isSignedIn;
-  }
-  /** Returns the cluster's issuers for OpenID Connect, and whether it has passkeys and sign-up. */
-  async signInMethods() {
-    return JSON.parse(await this.#send(this.#request("get", "/v1/sign-in", {}, void 0)));
-  }
-  /**
-   * Starts a new session. A previous session stays valid, but this client stops using it. If the error's `cause` is
-   * `second_factor`, call it again with `code` or `passkey`.
-   */
-  async signIn(credentials) {
-    this.#isSignedOut = false;
-    return this.#signIn(credentials);
-  }
-  /** Creates an account and signs in. The nodes must run with `--sign-up open`. */
-  async signUp(user) {
-    await this.#send(this.#request("post", "/v1/users", { body: user }, void 0));
-    return this.signIn({ user: user.user, password: user.password });
-  }
-  /** Ends the session on all nodes. The client drops the session even if no node can be reached. */
-  async signOut() {
-    const token = this.#session?.token;
-    this.#isSignedOut = true;
-    await this.#setSession(void 0);
-    if (token !== void 0) {
-      try {
-        await this.#send(this.#request("delete", "/v1/sessions/current", {}, token));
-      } catch (error) {
-        if (!hasCode(error, "unauthenticated")) {
-          throw error;
-        }
-      }
-    }
-  }
-  get(path, ...input) {
-    return this.#call("get", path, input);
-  }
-  post(path, ...input) {
-    return this.#call("post", path, input);
-  }
-  put(path, ...input) {
-    return this.#call("put", path, input);
-  }
-  patch(path, ...input) {
-    return this.#call("patch", path, input);
-  }
-  delete(path, ...input) {
-    return this.#call("delete", path, input);
-  }
-  /** Finds messages in the user's rooms by words and "phrases". */
-  search(words, options = {}) {
-    return search(this, words, options);
-  }
-  /**
-   * Sends a message that grows by each token, and resolves with it when it has ended. A reader's stop, the `signal`, a
-   * redaction and the limit of 64 KiB end it early. If `tokens` throws, the message stays unfinished,
-   * and the error is rethrown. If a message with this `client_id` is finished already, no token is read.
-   */
-  stream(room, tokens, options = {}) {
-    return streamMessage(this, room, tokens, options);
-  }
-  /**
-   * Streams a zip of all that is stored about a user, for that user and for admins. The stream fails if the zip is
-   * incomplete.
-   */
-  exportUser(user, options = {}) {
-    return exportUser(this, user, options);
-  }
-  /** @internal Uploads or downloads a file. A node may be silent for `moreMs` longer than in other calls. */
-  transfer(method, path, input, transfer, moreMs) {
-    const request = { ...this.#request(method, path, input, void 0), transfer };
-    const timeouts = { deadlineMs: this.#timeouts.deadlineMs + moreMs, attemptMs: this.#timeouts.attemptMs + moreMs };
-    return this.#withSession((token) => this.#transport.blob(withToken(request, token), timeouts, input.signal));
-  }
-  /** @internal Opens a streaming response. */
-  openStream(path, signal, { canResume = true } = {}) {
-    return this.#withSession(
-      (token) => this.#transport.open(this.#request("get", path, {}, token), this.#timeouts, signal, canResume)
-    );
-  }
-  async #signIn(credentials) {
-    const post = async (path, body) => JSON.parse(await this.#send(this.#request("post", path, { body, withoutKey: true }, void 0)));
-    const withPasskey = async ({ user, password, device }) => {
-      const begin = "/v1/sessions/passkey/begin";
-      const { public_key } = await post(begin, { user, password });
-      return post("/v1/sessions/passkey/finish", { credential: await getCredential(public_key), device });
-    };
-    const answer = has(credentials, "passkey") ? withPasskey(credentials) : post("/v1/sessions", credentials);
-    const session = await answer;
-    if (this.#isSignedOut) {
-      this.#session = session;
-      await this.signOut();
-    } else {
-      await this.#setSession(session);
-    }
-    return session;
-  }
-  async #call(method, path, [input = {}]) {
-    const request = this.#request(method, path, input, void 0);
-    const { wait_ms: waitMs = 0 } = input.body ?? input.query ?? {};
-    const { deadlineMs = this.#timeouts.deadlineMs + waitMs, attemptMaxMs } = input;
-    const timeouts = { ...this.#timeouts, waitMs, deadlineMs, attemptMaxMs };
-    const text = await this.#withSession((token) => this.#send(withToken(request, token), timeouts, input));
-    return text === "" ? void 0 : JSON.parse(text);
-  }
-  async #send(request, timeouts = this.#timeouts, options = {}) {
-    const { headers, text } = await this.#transport.call(request, timeouts, options.signal);
-    options.onHeaders?.(headers);
-    if (request.method !== "GET") {
-      this.#lastWritePosition = laterPosition(this.#lastWritePosition, headers.get("x-quorate-position") ?? "");
-    }
-    return text;
-  }
-  #request(method, template, input, token) {
-    const { path, query, body } = input;
-    const headers = {};
-    const isOnce = (method === "post" || method === "put") && NEVER_REPEATED.includes(template);
-    if (body !== void 0) {
-      headers["content-type"] = "application/json";
-    }
-    if (method === "get") {
-      if (query?.level === "local" && this.#lastWritePosition !== "") {
-        headers["x-quorate-min-position"] = this.#lastWritePosition;
-      }
-    } else if (!isOnce && !input.withoutKey && !WITHOUT_KEY.includes(template) && !has(body, "client_id")) {
-      headers["idempotency-key"] = randomId();
-    }
-    for (const [name, value] of Object.entries(input.headers ?? {})) {
-      headers[name.toLowerCase()] = value;
-    }
-    const request = {
-      method: method.toUpperCase(),
-      path: pathOf(template, path, query),
-      headers,
-      isOnce,
-      body: body === void 0 ? void 0 : JSON.stringify(body)
-    };
-    return withToken(request, token);
-  }
-  /** Makes the call with the current token. On a 401, renews the session if possible and tries once more. */
-  async #withSession(call) {
-    const session = this.#session;
-    const token = session?.token ?? this.#options.token;
-    try {
-      return await call(token);
-    } catch (error) {
-      const isSameUser = () => !session || this.#session?.user === session.user;
-      if (!hasCode(error, "unauthenticated") || !await this.#hasSession(token) || !isSameUser()) {
-        throw error;
-      }
-      return call(this.#session?.token);
-    }
-  }
-  /** Returns whether a usable session exists after this token was refused, and renews the session if necessary. */
-  async #hasSession(refused) {
-    if (this.#session && this.#session.token !== refused) {
-      return true;
-    }
-    this.#renewal ??= this.#renew().finally(() => {
-      this.#renewal = void 0;
-    });
-    return this.#renewal;
-  }
-  async #renew() {
-    if (this.#session) {
-      try {
-        await this.#send(this.#request("get", "/v1/me", {}, this.#session.token));
-        return true;
-      } catch (error) {
-        if (!hasCode(error, "unauthenticated")) {
-          throw error;
-        }
-      }
-      await this.#setSession(void 0);
-    }
-    if (!this.#options.getJwt || this.#options.token !== void 0 || this.#isSignedOut) {
-      return false;
-    }
-    await this.#signIn({ jwt: await this.#options.getJwt() });
-    return this.isSignedIn;
-  }
-  async #loadSession() {
-    return parseSession(await this.#storage?.getItem(STORAGE_KEY) ?? null);
-  }
-  async #setSession(session) {
-    const before = this.#session;
-    this.#session = session;
-    this.#scheduleExtension();
-    if (session) {
-      await this.#storage?.setItem(STORAGE_KEY, JSON.stringify(session));
-    } else if ((await this.#loadSession())?.token === before?.token) {
-      await this.#storage?.removeItem(STORAGE_KEY);
-    }
-    this.notify();
-  }
-  /**
-   * Schedules the session's extension. Asks a node for the remaining lifetime, because this machine's clock may be
-   * wrong. If that fails, the next 401 renews the session.
-   */
-  #scheduleExtension() {
-    clearTimeout(this.#extendTimer);
-    const { getJwt } = this.#options;
-    const session = this.#session;
-    if (!getJwt || !session) {
-      return;
-    }
-    const extend = async () => {
-      const body = { jwt: await getJwt() };
-      const text = await this.#send(this.#request("post", "/v1/sessions", { body }, session.token));
-      if (this.#session === session) {
-        await this.#setSession({ ...session, ...JSON.parse(text) });
-      }
-    };
-    const schedule = async () => {
-      const { sessions } = await this.get("/v1/sessions");
-      const current = sessions.find((one) => one.current);
-      if (current && this.#session === session) {
-        const waitMs = Math.max(current.expires_in_ms * EXTEND_AFTER, EXTEND_PAUSE_MIN_MS);
-        this.#extendTimer = setTimeout(
-          () => {
-            extend().catch(() => {
-              this.#scheduleExtension();
-            });
-          },
-          Math.min(waitMs, TIMER_MAX_MS)
-        );
-        this.#extendTimer.unref?.();
-      }
-    };
-    schedule().catch(() => void 0);
-  }
-};
-function withToken(request, token) {
-  return token === void 0 ? request : { ...request, headers: { ...request.headers, authorization: `Bearer ${token}` } };
-}
-function parseSession(text) {
-  try {
-    const session = JSON.parse(text ?? "null");
-    return typeof session?.token === "string" ? session : void 0;
-  } catch {
-    return void 0;
-  }
-}
-
-// ../sdk/typescript/src/chat/rooms.ts
-init_error();
-
-// ../sdk/typescript/src/util/limit.ts
-function limitConcurrency(max) {
-  const lanes = Array.from({ length: max }, () => Promise.resolve());
-  return (work) => {
-    const result = (lanes.shift() ?? Promise.resolve()).then(work);
-    lanes.push(result.catch(() => void 0));
-    return result;
-  };
 }
 
 // ../sdk/typescript/src/chat/message.ts
@@ -3170,6 +2568,171 @@ var Members = class {
 
 // ../sdk/typescript/src/chat/outbox.ts
 init_error();
+
+// ../sdk/typescript/src/client/transfer.ts
+var CHUNK_BYTES = 64 * 1024;
+function uploadTransfer(content, progress) {
+  return (url, attempt, moved) => {
+    progress(0, content.size);
+    const send = "XMLHttpRequest" in globalThis ? sendInBrowser : sendAsStream;
+    return send(url, attempt, content, (bytes) => {
+      moved();
+      progress(bytes, content.size);
+    });
+  };
+}
+function downloadTransfer(progress) {
+  return async (url, attempt, moved) => {
+    const response = await fetch(url, attempt);
+    if (!response.ok || !response.body) {
+      return response;
+    }
+    const total = Number(response.headers.get("content-length"));
+    let bytes = 0;
+    const counted = new TransformStream({
+      transform(chunk, next) {
+        bytes += chunk.length;
+        moved();
+        progress(bytes, total);
+        next.enqueue(chunk);
+      }
+    });
+    return new Response(response.body.pipeThrough(counted), response);
+  };
+}
+async function sendInBrowser(url, attempt, content, sent) {
+  const request = new XMLHttpRequest();
+  request.open(attempt.method, url);
+  for (const [name, value] of Object.entries(attempt.headers)) {
+    request.setRequestHeader(name, value);
+  }
+  request.upload.onprogress = ({ loaded }) => {
+    sent(loaded);
+  };
+  attempt.signal.addEventListener("abort", () => {
+    request.abort();
+  });
+  await new Promise((ended) => {
+    request.onloadend = ended;
+    request.send(content);
+  });
+  if (request.status === 0) {
+    throw new TypeError("the connection was lost");
+  }
+  const headers = new Headers();
+  for (const [, name = "", value = ""] of request.getAllResponseHeaders().matchAll(/^([^:\s]+): (.*)$/gm)) {
+    headers.append(name, value);
+  }
+  return new Response(request.responseText, { status: request.status, statusText: request.statusText, headers });
+}
+function sendAsStream(url, attempt, content, sent) {
+  let bytes = 0;
+  const body = new ReadableStream({
+    async pull(stream) {
+      if (bytes === content.size || attempt.signal.aborted) {
+        stream.close();
+        return;
+      }
+      const chunk = new Uint8Array(await content.slice(bytes, bytes + CHUNK_BYTES).arrayBuffer());
+      bytes += chunk.length;
+      stream.enqueue(chunk);
+      sent(bytes);
+    }
+  });
+  const headers = { ...attempt.headers, "content-length": String(content.size) };
+  const streamed = { duplex: "half", redirect: "error", window: null };
+  return fetch(url, { ...attempt, ...streamed, headers, body });
+}
+
+// ../sdk/typescript/src/client/files.ts
+var LINKS_MAX = 1e3;
+var LINK_CACHE_FRACTION = 0.8;
+var LINK_CACHE_MAX_MS = 3e5;
+var SILENCE_MS = 1e4;
+var REPLICATED_BYTES_PER_MS = 5e3;
+var Files = class {
+  #quorate;
+  #links = /* @__PURE__ */ new Map();
+  /** @internal */
+  constructor(quorate) {
+    this.#quorate = quorate;
+    quorate.subscribe(() => {
+      this.#links.clear();
+    });
+  }
+  /**
+   * Uploads a file, and resolves when a majority of the nodes has it. If the node fails, the upload restarts on
+   * another.
+   */
+  async upload(content, options = {}) {
+    const { name = content.name, signal } = options;
+    await content.slice(0, 1).arrayBuffer();
+    const response = await this.#quorate.transfer(
+      "post",
+      "/v1/files",
+      { query: { name }, signal, headers: { "content-type": "application/octet-stream" } },
+      uploadTransfer(content, progressOf(options)),
+      SILENCE_MS + Math.round(content.size / REPLICATED_BYTES_PER_MS)
+    );
+    return JSON.parse(await response.text());
+  }
+  /** Downloads the whole file into memory. To stream it, `fetch` its link. */
+  async download(id, options = {}) {
+    const { width, height, signal } = options;
+    const input = { path: { file: id }, query: { width, height }, signal };
+    return this.#quorate.transfer("get", "/v1/files/{file}", input, downloadTransfer(progressOf(options)), SILENCE_MS);
+  }
+  /**
+   * Returns a URL for `<img>`, `<audio>` or `<video>` on the node that responded last. It expires after a few minutes.
+   */
+  async link(id, { width, height, fresh = false } = {}) {
+    const cached = this.#links.get(id);
+    const isUsable = cached && (fresh ? cached.cachedUntil === Infinity : cached.cachedUntil > Date.now());
+    const path = await (isUsable ? cached : this.#requestLink(id)).path;
+    const size = Object.entries({ width, height }).map(
+      ([side, pixels]) => pixels === void 0 ? "" : `&${side}=${pixels}`
+    );
+    return this.#quorate.node + path + size.join("");
+  }
+  /** Deletes a file, for its uploader and for admins. Messages then show it as `removed`. */
+  async delete(id, options = {}) {
+    await this.#quorate.delete("/v1/files/{file}", { ...options, path: { file: id } });
+    this.#links.delete(id);
+  }
+  #requestLink(id) {
+    const link = {
+      cachedUntil: Infinity,
+      path: this.#quorate.post("/v1/files/{file}/link", { path: { file: id } }).then(
+        ({ url, expires_at }) => {
+          const now = Date.now();
+          link.cachedUntil = now + Math.min((Date.parse(expires_at) - now) * LINK_CACHE_FRACTION, LINK_CACHE_MAX_MS);
+          return url;
+        },
+        (error) => {
+          link.cachedUntil = 0;
+          throw error;
+        }
+      )
+    };
+    this.#links.delete(id);
+    this.#links.set(id, link);
+    if (this.#links.size > LINKS_MAX) {
+      const [oldest = ""] = this.#links.keys();
+      this.#links.delete(oldest);
+    }
+    return link;
+  }
+};
+function progressOf({ onProgress }) {
+  return (bytes, total) => {
+    runCallback(() => onProgress?.(bytes, total));
+  };
+}
+function fileIds(files) {
+  return files.map((file) => typeof file === "string" ? file : file.id);
+}
+
+// ../sdk/typescript/src/chat/outbox.ts
 init_random();
 var WAITING_MAX = 1e3;
 var Outbox = class {
@@ -3234,8 +2797,8 @@ var Outbox = class {
     this.#set(this.#messages.filter((message) => message.state !== "sent" || message.seq > lastSeq));
   }
   /**
-   * Closes the outbox and fails its pending messages, so that none is sent under the account of the next user who signs
-   * in.
+   * Closes the outbox and fails its pending messages. They stay saved, and the same user's next outbox for this room
+   * sends them.
    */
   end() {
     this.#isClosed = true;
@@ -3258,7 +2821,7 @@ var Outbox = class {
       const { client_id } = next;
       try {
         const sent = this.#toStored(next, await this.#room.post(bodyOf(next)));
-        this.#room.saved?.remove(client_id);
+        this.#room.saved.remove(client_id);
         if (sent.seq > this.#room.lastSeq()) {
           this.#replace(client_id, () => sent);
         } else {
@@ -3271,38 +2834,39 @@ var Outbox = class {
     }
     this.#isSending = false;
   }
+  /** A room that was evicted from memory is not told that the chat has closed. */
+  get #hasEnded() {
+    return this.#isClosed || this.#room.me().id !== this.#userId;
+  }
   /** Returns the next message to send. */
   #next() {
-    if (this.#isClosed || this.#room.me().id !== this.#userId) {
+    if (this.#hasEnded) {
       this.end();
     } else {
       this.#followStorage();
     }
     return this.#messages.find((one) => one.state === "pending");
   }
-  /** Applies what an earlier page or another tab has added to the storage, refused, or removed from it. */
+  /** Applies what an earlier outbox or another tab has saved, refused or removed. */
   #followStorage() {
-    const saved = this.#room.saved?.list();
-    if (!saved) {
-      return;
-    }
-    const ids = saved.map(({ content }) => content.client_id);
+    const saved = this.#room.saved.list();
+    const places = new Map(saved.map(({ content }, place) => [content.client_id, place]));
+    const byId = new Map(this.#messages.map((one) => [one.client_id, one]));
     const isAwaited = (one) => this.#resolvers.has(one.client_id);
     const messages = this.#messages.filter(
-      (one) => one.state === "sent" || !one.isSaved || isAwaited(one) || ids.includes(one.client_id)
+      (one) => one.state === "sent" || !one.isSaved || isAwaited(one) || places.has(one.client_id)
     );
-    for (const [place, { content, refusal }] of saved.entries()) {
-      const index = messages.findIndex((one) => one.client_id === content.client_id);
-      const known = messages[index];
+    for (const [place, { content, refusal, isInMemory }] of saved.entries()) {
+      const known = byId.get(content.client_id);
       const restored = () => ({
-        ...this.#pendingOf(content, true),
+        ...this.#pendingOf(content, !isInMemory),
         ...refusal && { state: "failed", error: new QuorateError(refusal) }
       });
       if (!known) {
-        const later = messages.findIndex((one) => ids.includes(one.client_id ?? "", place));
+        const later = messages.findIndex((one) => (places.get(one.client_id ?? "") ?? -1) >= place);
         messages.splice(later < 0 ? messages.length : later, 0, restored());
       } else if (refusal && known.state === "pending" && !isAwaited(known)) {
-        messages[index] = restored();
+        messages[messages.indexOf(known)] = restored();
       }
     }
     if (messages.length !== this.#messages.length || messages.some((one, index) => one !== this.#messages[index])) {
@@ -3311,7 +2875,7 @@ var Outbox = class {
   }
   /** Returns whether the message was saved. That of a closed outbox is not, because its user may have signed out. */
   #save(content) {
-    return !this.#isClosed && this.#room.saved?.add(content) === true;
+    return !this.#hasEnded && this.#room.saved.add(content);
   }
   #pendingOf(content, isSaved) {
     const { client_id } = content;
@@ -3342,9 +2906,9 @@ var Outbox = class {
       return;
     }
     const { code, status, detail, retryable, outcome, cause } = error;
-    const isOwnFault = code !== "unauthenticated" && isRefused(error);
+    const isOwnFault = isRefused(error);
     if (isOwnFault) {
-      this.#room.saved?.refuse(message.client_id, { code, status, detail, retryable, outcome, cause });
+      this.#room.saved.refuse(message.client_id, { code, status, detail, retryable, outcome, cause });
     }
     const failed = isOwnFault ? [message] : this.#messages.filter((one) => one.state === "pending");
     for (const { client_id } of failed) {
@@ -3380,7 +2944,7 @@ var Outbox = class {
     this.#set(this.#messages.map((one) => one.client_id === clientId ? change(one) : one));
   }
   #remove(clientId) {
-    this.#room.saved?.remove(clientId);
+    this.#room.saved.remove(clientId);
     const rest = this.#messages.filter((one) => one.client_id !== clientId);
     if (rest.length < this.#messages.length) {
       this.#set(rest);
@@ -3392,7 +2956,7 @@ var Outbox = class {
   }
 };
 function isRefused(error) {
-  return isRefusal(error) && !(error.code === "bad_request" && [200, 404].includes(error.status));
+  return isRefusal(error) && error.code !== "unauthenticated" && !(error.code === "bad_request" && [200, 404].includes(error.status));
 }
 function failedUnreachable(message) {
   return message.state === "failed" && !isRefused(message.error);
@@ -3721,6 +3285,165 @@ function withEdit(summary, event) {
   };
 }
 
+// ../sdk/typescript/src/client/writer.ts
+init_error();
+init_time();
+
+// ../sdk/typescript/src/client/text-buffer.ts
+init_utf8();
+var TEXT_BYTES_MAX = 64 * 1024;
+var TextBuffer = class {
+  #bytes = new Uint8Array(TEXT_BYTES_MAX);
+  /** The first half of a surrogate pair whose second half has not arrived. */
+  #highSurrogate = "";
+  /** The number of bytes. */
+  length = 0;
+  isFull = false;
+  add(token) {
+    const joined = this.#highSurrogate + token;
+    const text = joined.replace(/[\ud800-\udbff]$/, "");
+    this.#highSurrogate = joined.slice(text.length);
+    const { read: read2, written } = encoder.encodeInto(text, this.#bytes.subarray(this.length));
+    this.length += written;
+    this.isFull = read2 < text.length || this.length === TEXT_BYTES_MAX;
+  }
+  /** Returns the text from the last character boundary at or before this byte, and the offset of that boundary. */
+  from(byte) {
+    let offset = Math.min(byte, this.length);
+    while (((this.#bytes[offset] ?? 0) & 192) === 128) {
+      offset -= 1;
+    }
+    return { offset, text: decoder.decode(this.#bytes.subarray(offset, this.length)) };
+  }
+};
+
+// ../sdk/typescript/src/client/writer.ts
+var APPEND_INTERVAL_MS = 100;
+var IDLE_INTERVAL_MS = 2e3;
+var READING_MS_MAX = 10;
+var FATAL_STATUSES = [401, 403, 404];
+async function streamMessage(quorate, room, tokens, { signal, onStart, files, text: beginning = "", ...fields }) {
+  const iterator = typeof tokens === "object" && Symbol.asyncIterator in tokens ? tokens[Symbol.asyncIterator]() : tokens[Symbol.iterator]();
+  try {
+    signal?.throwIfAborted();
+    const text = new TextBuffer();
+    text.add(beginning);
+    const body = { ...fields, text: text.from(0).text, files: files && fileIds(files), streaming: true };
+    const { seq } = await quorate.post("/v1/rooms/{room}/messages", { path: { room }, body });
+    const writer = new Writer(quorate, { room, seq }, text);
+    const earlier = fields.client_id === void 0 ? void 0 : await writer.finishedMessage();
+    return earlier ?? await writer.write(iterator, signal, onStart);
+  } finally {
+    (async () => iterator.return?.())().catch(() => void 0);
+  }
+}
+var Writer = class {
+  #quorate;
+  #path;
+  #text;
+  /** Aborted when no more text is wanted. */
+  #ending = new AbortController();
+  constructor(quorate, path, text) {
+    this.#quorate = quorate;
+    this.#path = path;
+    this.#text = text;
+  }
+  async write(tokens, signal, onStart) {
+    const end = () => {
+      this.#ending.abort();
+    };
+    signal?.addEventListener("abort", end);
+    if (signal?.aborted) {
+      end();
+    }
+    let failure;
+    void this.#read(tokens, onStart).then(end, (error) => {
+      failure = this.#ending.signal.aborted ? void 0 : { error };
+      end();
+    });
+    const finishedElsewhere = await this.#appendAll().finally(() => {
+      signal?.removeEventListener("abort", end);
+      end();
+    });
+    if (failure) {
+      throw failure.error;
+    }
+    return finishedElsewhere ?? this.#finish();
+  }
+  /** Returns the message if it was redacted, or finished by another writer with the same `client_id`. */
+  async finishedMessage() {
+    const message = await this.#quorate.get("/v1/rooms/{room}/messages/{seq}", { path: this.#path });
+    return message.redacted_at === void 0 && (message.streaming || message.interrupted) ? void 0 : message;
+  }
+  async #read(tokens, onStart) {
+    const isWanted = () => !this.#ending.signal.aborted && !this.#text.isFull;
+    Promise.resolve(onStart?.(this.#path.seq)).catch(console.error);
+    let pausedAt = performance.now();
+    while (isWanted()) {
+      const next = await tokens.next();
+      if (next.done || !isWanted()) {
+        return;
+      }
+      const token = next.value ?? "";
+      if (typeof token !== "string") {
+        throw new TypeError(`tokens: expected a string, got ${typeof token}`);
+      }
+      this.#text.add(token);
+      if (performance.now() - pausedAt >= READING_MS_MAX) {
+        await sleep(0);
+        pausedAt = performance.now();
+      }
+    }
+  }
+  /** Appends until no more text is wanted. Returns the message if it needs no final text. */
+  async #appendAll() {
+    const { signal } = this.#ending;
+    let [received, appendedAt, pauseMs] = [this.#text.length, -Infinity, 0];
+    let isFirstWriter;
+    for (; ; ) {
+      try {
+        await sleep(pauseMs, signal);
+        pauseMs = APPEND_INTERVAL_MS;
+        if (isFirstWriter && received < this.#text.length || performance.now() - appendedAt >= IDLE_INTERVAL_MS) {
+          appendedAt = performance.now();
+          const body = isFirstWriter ? this.#text.from(received) : { offset: 0, text: "" };
+          const input = { path: this.#path, body, signal };
+          const answer = await this.#quorate.post("/v1/rooms/{room}/messages/{seq}/append", input);
+          if (answer.stop) {
+            return void 0;
+          }
+          isFirstWriter ??= answer.received <= received;
+          received = answer.received;
+        }
+      } catch (error) {
+        if (signal.aborted) {
+          return void 0;
+        }
+        if (error instanceof QuorateError && FATAL_STATUSES.includes(error.status)) {
+          throw error;
+        }
+        const finished = hasCode(error, "conflict") && await this.finishedMessage().catch(() => void 0);
+        if (finished) {
+          return finished;
+        }
+        pauseMs = IDLE_INTERVAL_MS;
+      }
+    }
+  }
+  async #finish() {
+    const body = { text: this.#text.from(0).text, streaming: false };
+    try {
+      return await this.#quorate.patch("/v1/rooms/{room}/messages/{seq}", { path: this.#path, body });
+    } catch (error) {
+      const finished = hasCode(error, "conflict") && await this.finishedMessage();
+      if (finished) {
+        return finished;
+      }
+      throw error;
+    }
+  }
+};
+
 // ../sdk/typescript/src/chat/thread.ts
 init_coalesce();
 init_error();
@@ -3902,7 +3625,7 @@ var Thread = class extends Store {
   }
   /** Sends a reply that grows by each token, like `Room.stream`. */
   stream(tokens, options = {}) {
-    return this.#context.quorate.stream(this.#path.room, tokens, { ...options, thread: this.seq });
+    return streamMessage(this.#context.quorate, this.#path.room, tokens, { ...options, thread: this.seq });
   }
   /** Marks the replies up to `seq` as read, by default all. Sends no request if they are already marked. */
   async markRead(seq = this.#lastSeq) {
@@ -4258,7 +3981,7 @@ var Room = class extends RoomRequests {
     this.#summary = summary;
     this.#outbox = new Outbox({
       me,
-      saved: context.saved?.of(summary),
+      saved: context.saved.of(me().id, summary),
       post: (body) => quorate.post("/v1/rooms/{room}/messages", { path, body }),
       lastSeq: () => this.#summary.last_message?.seq ?? 0,
       changed: () => {
@@ -4404,9 +4127,9 @@ var Room = class extends RoomRequests {
     return sent;
   }
   /** Sends a message that grows by each token. See `Quorate.stream`. It does not wait for pending messages. */
-  stream(tokens, options) {
+  stream(tokens, options = {}) {
     this.#typing.sent();
-    return this.#context.quorate.stream(this.name, tokens, options);
+    return streamMessage(this.#context.quorate, this.name, tokens, options);
   }
   /**
    * Reports that the user is typing. Call it on every keystroke; it sends at most one request every 3 s. Sending a
@@ -4593,96 +4316,6 @@ var Room = class extends RoomRequests {
   }
 };
 
-// ../sdk/typescript/src/chat/saved.ts
-var PREFIX = "quorate.outbox.";
-var MESSAGES_MAX = 200;
-var CHARS_MAX = 1e6;
-var AGE_MAX_MS = 7 * 864e5;
-var TOO_OLD = { detail: "the message has waited for more than a week", code: "conflict", retryable: false };
-var roomKeyOf = ({ id, created_at }) => `${id}@${created_at}`;
-var SavedMessages = class {
-  #storage;
-  #userId;
-  constructor(storage, userId) {
-    this.#storage = storage;
-    this.#userId = userId;
-  }
-  /** Returns the current user's messages in all rooms. */
-  list() {
-    return this.#list(this.#userPrefix());
-  }
-  /** Returns the current user's messages in a room. The result stays with that user if another one signs in. */
-  of(summary) {
-    const roomKey = roomKeyOf(summary);
-    const prefix = this.#roomPrefix(roomKey);
-    return {
-      list: () => this.#list(prefix),
-      add: (content) => {
-        const order = Math.max(Date.now(), ...this.#list(prefix).map((one) => one.order + 1));
-        return this.#write(prefix + content.client_id, { room: summary.room, roomKey, order, content });
-      },
-      refuse: (clientId, refusal) => {
-        const saved = this.#read(prefix + clientId);
-        if (saved) {
-          this.#write(prefix + clientId, { ...saved, refusal });
-        }
-      },
-      remove: (clientId) => {
-        this.#storage.removeItem(prefix + clientId);
-      }
-    };
-  }
-  removeRoom(roomKey) {
-    this.#remove(this.#keys(this.#roomPrefix(roomKey)));
-  }
-  removeOtherUsers() {
-    this.#remove(this.#keys(PREFIX).filter((key) => !key.startsWith(this.#userPrefix())));
-  }
-  clear() {
-    this.#remove(this.#keys(PREFIX));
-  }
-  #userPrefix() {
-    return `${PREFIX}${this.#userId()}/`;
-  }
-  #roomPrefix(roomKey) {
-    return `${this.#userPrefix()}${roomKey}/`;
-  }
-  #keys(prefix) {
-    const keys = Array.from({ length: this.#storage.length }, (_, index) => this.#storage.key(index) ?? "");
-    return keys.filter((key) => key.startsWith(prefix));
-  }
-  #list(prefix) {
-    return this.#keys(prefix).flatMap((key) => this.#read(key) ?? []).map((one) => Date.now() - one.order > AGE_MAX_MS ? { refusal: TOO_OLD, ...one } : one).sort((a, b) => a.order - b.order);
-  }
-  #read(key) {
-    try {
-      const saved = JSON.parse(this.#storage.getItem(key) ?? "null");
-      return typeof saved?.content?.client_id === "string" ? saved : void 0;
-    } catch {
-      return void 0;
-    }
-  }
-  #write(key, saved) {
-    const text = JSON.stringify(saved);
-    const others = this.#keys(PREFIX).filter((other) => other !== key);
-    const chars = others.reduce((sum, other) => sum + (this.#storage.getItem(other)?.length ?? 0), text.length);
-    if (others.length >= MESSAGES_MAX || chars > CHARS_MAX) {
-      return false;
-    }
-    try {
-      this.#storage.setItem(key, text);
-      return true;
-    } catch {
-      return false;
-    }
-  }
-  #remove(keys) {
-    for (const key of keys) {
-      this.#storage.removeItem(key);
-    }
-  }
-};
-
 // ../sdk/typescript/src/chat/rooms.ts
 var BUFFERED_EVENTS_MAX2 = 1e3;
 var PEER_REQUESTS_MAX = 3;
@@ -4697,6 +4330,7 @@ var Rooms = class {
   #requests = /* @__PURE__ */ new Map();
   #list;
   #unread;
+  #hasEnded = false;
   constructor(context) {
     this.#context = context;
     this.#roomContext = {
@@ -4740,6 +4374,9 @@ var Rooms = class {
   }
   /** Returns the room, and loads it if it is not in memory. Rejects if the user is not a member. */
   async find(name) {
+    if (this.#hasEnded) {
+      throw new QuorateError({ detail: "the chat was closed before the room was loaded" });
+    }
     return this.#rooms.get(name) ?? this.#request(name);
   }
   /**
@@ -4810,26 +4447,29 @@ var Rooms = class {
   }
   /** Sends the saved messages that still wait, and removes those of rooms that the user is no longer in. */
   sendSaved() {
-    const messages = this.#context.saved?.list() ?? [];
+    const { saved } = this.#context;
+    const userId = this.#context.me().id;
+    const messages = saved.list(userId);
     for (const [roomKey, name] of new Map(messages.map(({ roomKey: roomKey2, room }) => [roomKey2, room]))) {
       const isWaiting = messages.some((one) => one.roomKey === roomKey && !one.refusal);
       this.find(name).then(
         (room) => {
           if (roomKeyOf(room.summary) !== roomKey) {
-            this.#context.saved?.removeRoom(roomKey);
+            saved.removeRoom(userId, roomKey);
           } else if (isWaiting) {
             room.connected();
           }
         },
         (error) => {
           if (isRefusal(error) && ["not_found", "not_a_member", "banned"].includes(error.code)) {
-            this.#context.saved?.removeRoom(roomKey);
+            saved.removeRoom(userId, roomKey);
           }
         }
       );
     }
   }
-  clear() {
+  end() {
+    this.#hasEnded = true;
     for (const name of [...this.#rooms.keys()]) {
       this.#remove(name);
     }
@@ -4877,7 +4517,10 @@ var Rooms = class {
   }
   async #reloadUnlisted(room) {
     try {
-      await room.reload(await this.#fetchSummary(room.name));
+      const summary = await this.#fetchSummary(room.name);
+      if (this.#rooms.get(room.name) === room) {
+        await room.reload(summary);
+      }
     } catch (error) {
       if (isRefusal(error)) {
         this.#remove(room.name);
@@ -4922,78 +4565,1120 @@ var Rooms = class {
   }
 };
 
-// ../sdk/typescript/src/chat/chat.ts
-init_time();
-var PAUSE_MAX_MS4 = 1e4;
+// ../sdk/typescript/src/chat/view.ts
+var NOBODY = { user: "", id: -1, role: "user" };
+var View = class {
+  api;
+  rooms;
+  people;
+  invitations;
+  /** Its id is negative before `load()` and after `end()`. */
+  me = NOBODY;
+  #context;
+  constructor(api, context) {
+    this.api = api;
+    this.#context = context;
+    this.people = new People(api, context.changed);
+    this.invitations = new Invitations(api, context.changed);
+    const senderErased = (id) => {
+      this.people.forget(id);
+    };
+    this.rooms = new Rooms({ ...context, quorate: api, me: () => this.me, senderErased });
+  }
+  /** Loads the user and the overview of their rooms. Returns the position at which the feed continues. */
+  async load(signal) {
+    const { changes: changes2, roomsMax, saved } = this.#context;
+    const me = await this.api.get("/v1/me", { signal });
+    const { position, rooms, invitations } = await readOverview(this.api, roomsMax, signal);
+    signal.throwIfAborted();
+    this.me = me;
+    this.api.owner.id = me.id;
+    saved.hideOtherUsers(me.id);
+    this.invitations.set(invitations);
+    changes2.batch(() => {
+      this.rooms.reload(rooms);
+    });
+    return position;
+  }
+  apply(event) {
+    if (event.event === "member") {
+      this.people.forgetMissing();
+    }
+    switch (event.event) {
+      case "invitation":
+        this.invitations.apply(event.data);
+        break;
+      case "user":
+        if ("user" in event.data && event.data.id === this.me.id) {
+          this.me = { ...this.me, user: event.data.user, guest: event.data.guest };
+          this.#reloadRole().catch(() => void 0);
+        }
+        this.people.apply(event.data);
+        break;
+      default:
+        this.rooms.apply(event);
+    }
+  }
+  end() {
+    this.api.stop(new QuorateError({ detail: "the chat was closed before a node answered" }));
+    this.rooms.end();
+    this.people.clear();
+    this.invitations.set([]);
+    this.me = NOBODY;
+  }
+  /** The event has the account's role. A session without a required second factor has a lower one. */
+  #reloadRole = coalesce(async () => {
+    if (this.me === NOBODY) {
+      return;
+    }
+    const { id, role } = await this.api.get("/v1/me");
+    if (id === this.me.id) {
+      this.me = { ...this.me, role };
+      this.#context.changed();
+    }
+  });
+};
+
+// ../sdk/typescript/src/chat/connection.ts
+var PAUSE_MAX_MS3 = 1e4;
 var RESEND_INTERVAL_MS = 15e3;
+var Connection = class {
+  #quorate;
+  #changes = new ChangeBatcher();
+  #context;
+  /** Whether the app provides the token, with `getJwt` or `token`. */
+  #hasAppToken;
+  #onSessionLost;
+  presences = new Presences();
+  listeners = new Listeners();
+  view;
+  status = "closed";
+  suspension;
+  #signInError;
+  #feed;
+  /** Aborted when the chat stops or starts again. */
+  #running = new AbortController();
+  /** Whether the chat has a session, and loads or shows its user. */
+  #isFollowing = false;
+  /** Tells the call that has started the chat of an error, until the rooms are loaded. */
+  #rejectStart;
+  /** Withdraws the report of a lost session, once the app has reacted. */
+  #markHandled;
+  #resendTimer;
+  constructor(chat, quorate, options) {
+    const { roomsMax = 1e3, loadedRoomsMax = 20, messagesMax = 1e3 } = options;
+    const changed = () => {
+      this.#changes.add(chat);
+    };
+    const saved = new SavedMessages(options.outbox);
+    this.#quorate = quorate;
+    this.#context = { changes: this.#changes, roomsMax, loadedRoomsMax, messagesMax, saved, changed };
+    this.view = new View(userApi(quorate), this.#context);
+    this.#hasAppToken = options.getJwt !== void 0 || options.token !== void 0;
+    this.#onSessionLost = options.onSessionLost;
+    quorate.sessions.subscribe(() => {
+      this.#followSession();
+    });
+  }
+  get signInError() {
+    const { state } = this.#quorate.sessions;
+    return this.#isFollowing && state.name === "renewing" ? state.error : this.#signInError;
+  }
+  async resume() {
+    const { sessions } = this.#quorate;
+    try {
+      await this.start(async () => sessions.continueRenewal() || this.#quorate.resume());
+    } catch (error) {
+      if (!hasCode(error, "unauthenticated")) {
+        throw error;
+      }
+      const { state } = sessions;
+      const isOtherUser = error instanceof QuorateError && error.sessionFault === "user_changed";
+      return isOtherUser && state.name === "lost" && this.status === "signed-out" && this.resume();
+    }
+    return this.#quorate.isSignedIn;
+  }
+  async signOut() {
+    this.#context.saved.signOut(this.#quorate.sessions.owner.id);
+    this.#stop("signed-out");
+    await this.#quorate.signOut();
+  }
+  close() {
+    this.#stop("closed");
+  }
+  watchPresence(users) {
+    if (this.presences.watch(users)) {
+      this.#feed?.watch(this.presences.watched);
+    }
+  }
+  /** Drops all that is shown, and signs in. Resolves when the rooms are loaded, or when a later call stops the chat. */
+  async start(signIn) {
+    const signal = this.#stop("connecting");
+    const isStopped = () => signal.aborted;
+    try {
+      if (!isStopped()) {
+        await signIn();
+      }
+    } catch (error) {
+      if (!isStopped()) {
+        this.#changes.batch(() => {
+          this.#stop(this.#quorate.isSignedIn ? "closed" : "signed-out");
+          this.#signInError = this.#hasAppToken && hasCode(error, "unauthenticated") ? error : void 0;
+        });
+      }
+      throw error;
+    }
+    if (isStopped()) {
+      return;
+    }
+    if (!this.#quorate.isSignedIn && this.#quorate.sessions.state.name !== "renewing") {
+      this.#stop("signed-out");
+      return;
+    }
+    await new Promise((resolve, reject) => {
+      this.#rejectStart = reject;
+      void this.#run(signal, resolve).then(resolve);
+    });
+  }
+  /** Follows a transition of the session, also one that the app has made through `quorate`. */
+  #followSession() {
+    const { state, owner } = this.#quorate.sessions;
+    const isOtherUser = owner !== this.view.api.owner;
+    if (!this.#isFollowing) {
+      if (isOtherUser) {
+        this.#replaceView();
+      }
+    } else if (state.name === "lost") {
+      this.#fail(state.error);
+    } else if (isOtherUser && state.name === "signed-out") {
+      this.#stop("signed-out");
+    } else if (isOtherUser) {
+      void this.#run(this.#stop("connecting"), () => void 0);
+    } else {
+      this.#context.changed();
+    }
+  }
+  /** Loads the view, and keeps it up to date until the signal aborts. */
+  async #run(signal, loaded) {
+    const view = this.view;
+    const isStopped = () => signal.aborted;
+    let failures = 0;
+    const connected = (isConnected) => {
+      this.#setStatus(isConnected ? "online" : "connecting");
+      if (isConnected && !isStopped()) {
+        failures = 0;
+        view.rooms.connected();
+      }
+    };
+    const apply = (events) => {
+      this.#apply(events, signal);
+    };
+    this.#isFollowing ||= !isStopped();
+    while (!isStopped()) {
+      try {
+        if (!this.#feed) {
+          const position = await view.load(signal);
+          signal.throwIfAborted();
+          this.listeners.reset();
+          this.#feed = new Feed(this.#quorate, position, this.presences.watched, { apply, connected });
+          this.#rejectStart = void 0;
+          loaded();
+        }
+        await this.#feed.run(signal);
+      } catch (error) {
+        if (isStopped()) {
+          return;
+        }
+        const isFinal = this.#rejectStart !== void 0 && !hasCode(error, "unauthenticated");
+        if (isRefusal(error) && (isFinal || error.cause === "suspended")) {
+          this.#fail(error);
+          return;
+        }
+        if (hasCode(error, "position_expired")) {
+          this.#feed = void 0;
+        }
+        await sleep(backoffMs(failures++, Math.random(), PAUSE_MAX_MS3), signal).catch(() => void 0);
+      }
+    }
+  }
+  /** A subscriber or listener may stop the chat. The remaining events are then dropped. */
+  #apply(events, signal) {
+    this.#changes.batch(() => {
+      for (const event of signal.aborted ? [] : events) {
+        if (event.event === "presence") {
+          this.presences.apply(event.data);
+          this.#context.changed();
+        } else {
+          this.view.apply(event);
+        }
+      }
+    });
+    for (const event of events) {
+      if (!signal.aborted) {
+        this.listeners.emit(event);
+      }
+    }
+  }
+  /** Stops the chat for an error, and tells the call that is starting it, or else the app. */
+  #fail(error) {
+    const report = this.#rejectStart ?? this.#onSessionLost;
+    const suspension = isRefusal(error) && error.cause === "suspended" ? error : void 0;
+    const isSignedOut = this.#quorate.sessions.state.name === "lost" && !suspension;
+    this.#changes.batch(() => {
+      this.#stop(isSignedOut ? "signed-out" : "closed");
+      this.suspension = suspension;
+      this.#signInError = isSignedOut && this.#hasAppToken ? error : void 0;
+      if (report) {
+        runCallback(() => {
+          report(error);
+        });
+      } else {
+        this.#markHandled = reportUnhandled(error);
+      }
+    });
+  }
+  /** Ends all activity, and drops all that is shown. Returns a signal that aborts at the next stop. */
+  #stop(status) {
+    const [before, running] = [this.#running, new AbortController()];
+    this.#running = running;
+    this.#isFollowing = false;
+    this.#markHandled?.();
+    this.#feed = this.#rejectStart = this.#markHandled = this.suspension = this.#signInError = void 0;
+    before.abort();
+    this.#changes.batch(() => {
+      this.#replaceView();
+      this.#setStatus(status);
+      if (status === "closed") {
+        this.#quorate.sessions.pause();
+      }
+    });
+    return running.signal;
+  }
+  #replaceView() {
+    const before = this.view;
+    this.view = new View(userApi(this.#quorate), this.#context);
+    this.#changes.batch(() => {
+      before.end();
+      this.presences.clear();
+      this.#context.changed();
+    });
+  }
+  #setStatus(status) {
+    if (status !== this.status) {
+      this.status = status;
+      clearInterval(this.#resendTimer);
+      if (status === "online") {
+        this.#resendTimer = setInterval(() => {
+          this.view.rooms.sendSaved();
+        }, RESEND_INTERVAL_MS);
+      }
+      this.#context.changed();
+    }
+  }
+};
+
+// ../sdk/typescript/src/chat/chat.ts
+init_error();
+
+// ../sdk/typescript/src/client/admin.ts
+var Admin = class {
+  #quorate;
+  /** @internal */
+  constructor(quorate) {
+    this.#quorate = quorate;
+  }
+  policy(options = {}) {
+    return this.#quorate.get("/v1/policy", options);
+  }
+  /** Changes the given values and keeps the others. */
+  updatePolicy(change, options = {}) {
+    return this.#quorate.patch("/v1/policy", { ...options, body: change });
+  }
+  async setGuest(user, guest, options = {}) {
+    await this.#quorate.patch("/v1/users/{user}", { ...options, path: { user }, body: { guest } });
+  }
+  /** Marks a user as a bot, which may have a consumer group with its own name. */
+  async setBot(user, bot, options = {}) {
+    await this.#quorate.patch("/v1/users/{user}", { ...options, path: { user }, body: { bot } });
+  }
+  /** Pauses all that acts in the user's name. */
+  async suspend(user, { reason, until }, options = {}) {
+    const body = { reason, until: until instanceof Date ? until.toISOString() : until };
+    await this.#quorate.put("/v1/users/{user}/suspension", { ...options, path: { user }, body });
+  }
+  async unsuspend(user, options = {}) {
+    await this.#quorate.delete("/v1/users/{user}/suspension", { ...options, path: { user } });
+  }
+  suspensions(options = {}) {
+    return paginate(
+      (query) => this.#quorate.get("/v1/suspensions", { ...options, query }),
+      ({ suspensions }) => suspensions
+    );
+  }
+  /** Starts to remove the user and all that they made. `erasures()` shows the progress. */
+  async erase(user, { id, ...options } = {}) {
+    await this.#quorate.delete("/v1/users/{user}", { ...options, path: { user }, query: { erase: "true", id } });
+  }
+  /** Yields the running and the finished erasures. A finished one has `done_at`. */
+  erasures(options = {}) {
+    return paginate(
+      (query) => this.#quorate.get("/v1/erasures", { ...options, query }),
+      ({ erasures }) => erasures
+    );
+  }
+};
+
+// ../sdk/typescript/src/client/export.ts
+init_error();
+init_path();
+async function exportUser(quorate, user, { signal = new AbortController().signal }) {
+  const path = pathOf("/v1/users/{user}/export", { user });
+  const stream = await quorate.openStream(path, signal, { canResume: false });
+  return new ReadableStream({
+    async pull(zip) {
+      const { value } = await stream.chunks.read().catch((error) => {
+        stream.close();
+        signal.throwIfAborted();
+        throw new QuorateError({ detail: `the export is incomplete: ${String(error)}` });
+      });
+      if (value) {
+        zip.enqueue(value);
+      } else {
+        stream.close();
+        zip.close();
+      }
+    },
+    cancel() {
+      stream.close();
+    }
+  });
+}
+
+// ../sdk/typescript/src/util/has.ts
+function has(value, key) {
+  return (value?.[key] ?? null) !== null;
+}
+
+// ../sdk/typescript/src/client/notifications.ts
+var Notifications = class {
+  #quorate;
+  /** @internal */
+  constructor(quorate) {
+    this.#quorate = quorate;
+  }
+  rules() {
+    return this.#quorate.get("/v1/me/notifications");
+  }
+  /** Replaces the rules, for all devices. */
+  async setRules(rules) {
+    await this.#quorate.put("/v1/me/notifications", { body: rules });
+  }
+  /** Returns the `applicationServerKey` for `pushManager.subscribe()`. */
+  async publicKey() {
+    return (await this.#quorate.get("/v1/push/key")).public_key;
+  }
+  async devices() {
+    return (await this.#quorate.get("/v1/me/devices")).devices;
+  }
+  /**
+   * Registers a webhook or a browser for notifications. `device` is any name; an existing device with it is replaced.
+   */
+  async setDevice(device, target, options = {}) {
+    const body = {
+      ...has(target, "url") ? { url: target.url } : { web_push: subscriptionOf(target) },
+      ...options.exclusive ? { exclusive: true } : {},
+      ...options.atLeastOnce ? { at_least_once: true } : {}
+    };
+    await this.#quorate.put("/v1/me/devices/{device}/push", { path: { device }, body });
+  }
+  async removeDevice(device, options = {}) {
+    await this.#quorate.delete("/v1/me/devices/{device}/push", { ...options, path: { device } });
+  }
+};
+function subscriptionOf({ endpoint, keys: { p256dh, auth } = {} }) {
+  if (endpoint === void 0 || p256dh === void 0 || auth === void 0) {
+    throw new TypeError("a device needs { url }, or what toJSON() of a PushSubscription gives");
+  }
+  return { endpoint, keys: { p256dh, auth } };
+}
+
+// ../sdk/typescript/src/client/quorate.ts
+init_path();
+
+// ../sdk/typescript/src/client/position.ts
+function laterPosition(one, other) {
+  const [a, b] = [one, other].map((position) => position.split(".").map(Number));
+  for (let index = 0; index < 3; index += 1) {
+    const difference = (a?.[index] ?? 0) - (b?.[index] ?? 0);
+    if (difference !== 0) {
+      return difference > 0 ? one : other;
+    }
+  }
+  return other;
+}
+
+// ../sdk/typescript/src/client/quorate.ts
+init_random();
+
+// ../sdk/typescript/src/client/search.ts
+async function search(quorate, q, options) {
+  const { before, after, signal, ...rest } = options;
+  return quorate.get("/v1/search", { query: { ...rest, q, before: timeOf(before), after: timeOf(after) }, signal });
+}
+function timeOf(time) {
+  return time instanceof Date ? time.toISOString() : time;
+}
+
+// ../sdk/typescript/src/util/base64.ts
+function toBase64Url(bytes) {
+  const text = btoa(String.fromCharCode(...new Uint8Array(bytes)));
+  return text.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+}
+function fromBase64Url(text) {
+  const binary = atob(text.replaceAll("-", "+").replaceAll("_", "/"));
+  return Uint8Array.from(binary, (char) => char.charCodeAt(0));
+}
+
+// ../sdk/typescript/src/client/webauthn.ts
+async function createCredential(json) {
+  const { challenge, user, excludeCredentials } = json;
+  const publicKey = {
+    ...json,
+    challenge: fromBase64Url(challenge),
+    user: decodeId(user),
+    excludeCredentials: excludeCredentials.map(decodeId)
+  };
+  const credential = await navigator.credentials.create({ publicKey });
+  const response = credential.response;
+  return {
+    rawId: toBase64Url(credential.rawId),
+    response: {
+      clientDataJSON: toBase64Url(response.clientDataJSON),
+      attestationObject: toBase64Url(response.attestationObject)
+    }
+  };
+}
+async function getCredential(json) {
+  const { challenge, allowCredentials } = json;
+  const publicKey = {
+    ...json,
+    challenge: fromBase64Url(challenge),
+    allowCredentials: allowCredentials.map(decodeId)
+  };
+  const credential = await navigator.credentials.get({ publicKey });
+  const response = credential.response;
+  return {
+    rawId: toBase64Url(credential.rawId),
+    response: {
+      clientDataJSON: toBase64Url(response.clientDataJSON),
+      authenticatorData: toBase64Url(response.authenticatorData),
+      signature: toBase64Url(response.signature),
+      userHandle: response.userHandle && toBase64Url(response.userHandle)
+    }
+  };
+}
+function decodeId(item) {
+  return { ...item, id: fromBase64Url(item.id) };
+}
+
+// ../sdk/typescript/src/client/security.ts
+var Security = class {
+  #quorate;
+  /** @internal */
+  constructor(quorate) {
+    this.#quorate = quorate;
+  }
+  async factors(options = {}) {
+    const { user } = await this.#quorate.get("/v1/me", options);
+    return this.#quorate.get("/v1/users/{user}/factors", { ...options, path: { user } });
+  }
+  /** Confirms the session for five minutes. */
+  async confirm(shown, options = {}) {
+    const answer = async () => {
+      const { public_key } = await this.#quorate.post("/v1/me/confirmation/begin", options);
+      return { credential: await getCredential(public_key) };
+    };
+    await this.#quorate.post("/v1/me/confirmation", {
+      ...options,
+      body: has(shown, "passkey") ? await answer() : shown
+    });
+  }
+  /** Ends the user's other sessions and their keys. */
+  async changePassword(old, password, options = {}) {
+    await this.#quorate.put("/v1/me/password", { ...options, body: { old_password: old, password } });
+  }
+  /** Returns a new secret to show to the user's authenticator app. Pass it to `addTotp()` with the app's code. */
+  beginTotp(options = {}) {
+    return this.#quorate.post("/v1/me/totp/begin", options);
+  }
+  /** Returns recovery codes to show to the user, unless the user has some already. */
+  async addTotp(secret, code, options = {}) {
+    return (await this.#quorate.put("/v1/me/totp", { ...options, body: { secret, code } })).recovery_codes;
+  }
+  /** Lets the browser make a passkey. Returns recovery codes like `addTotp()`. */
+  async addPasskey(name, options = {}) {
+    const { public_key } = await this.#quorate.post("/v1/me/passkeys/begin", options);
+    const body = { name, credential: await createCredential(public_key) };
+    return (await this.#quorate.post("/v1/me/passkeys/finish", { ...options, body })).recovery_codes;
+  }
+};
+
+// ../sdk/typescript/src/client/session-requests.ts
+init_error();
+var DISCARD_MS = 2e3;
+var SessionRequests = class {
+  #send;
+  constructor(send) {
+    this.#send = send;
+  }
+  async signIn(credentials, until) {
+    const post = (path, body) => this.#send("post", path, { body, withoutKey: true }, void 0, until);
+    const withPasskey = async ({ user, password, device }) => {
+      const begin = "/v1/sessions/passkey/begin";
+      const { public_key } = await post(begin, { user, password });
+      return post("/v1/sessions/passkey/finish", { credential: await getCredential(public_key), device });
+    };
+    const answer = has(credentials, "passkey") ? withPasskey(credentials) : post("/v1/sessions", credentials);
+    const session = await answer;
+    try {
+      const { id } = await this.#send("get", "/v1/me", {}, session.token, until);
+      return { session, userId: id };
+    } catch (error) {
+      this.discard(session);
+      throw error;
+    }
+  }
+  /** A lagging node may briefly refuse a new token. This linearizable read shows whether the session has ended. */
+  async isValid(token, signal, until) {
+    return await unlessEnded(this.#send("get", "/v1/me", { signal }, token, until)) !== void 0;
+  }
+  /** Asks a node for the remaining lifetime, because this machine's clock may be wrong. */
+  async timeLeftMs({ token }, signal) {
+    const route = "/v1/sessions";
+    const { sessions } = await this.#send("get", route, { signal }, token);
+    return sessions.find(({ current }) => current)?.expires_in_ms ?? Infinity;
+  }
+  async extend(session, jwt, signal) {
+    const answer = await this.#send("post", "/v1/sessions", { body: { jwt }, signal }, session.token);
+    return { ...session, ...answer };
+  }
+  async end({ token }, input = {}) {
+    await unlessEnded(this.#send("delete", "/v1/sessions/current", input, token));
+  }
+  /** Ends a session that the client has not used. */
+  discard(session) {
+    this.end(session, { deadlineMs: DISCARD_MS }).catch(() => void 0);
+  }
+};
+function unlessEnded(request) {
+  return request.catch((error) => {
+    if (!hasCode(error, "unauthenticated")) {
+      throw error;
+    }
+  });
+}
+
+// ../sdk/typescript/src/client/transport.ts
+init_error();
+
+// ../sdk/typescript/src/client/leader.ts
+init_time();
+var SILENCE_MS2 = 400;
+var PAUSE_MIN_MS2 = 50;
+var PAUSE_MAX_MS4 = 1e3;
+function recordRole(node, headers) {
+  const id = headers.get("x-quorate-node");
+  node.leaderId = id !== null && id === headers.get("x-quorate-leader") ? id : void 0;
+}
+async function watchLeader(leaderId, others, isLongPoll, signal, onReplaced) {
+  const ask = async ({ url }) => {
+    const response = await fetch(`${url}/livez`, { cache: "no-store", credentials: "omit", signal });
+    await response.text();
+    const named = response.headers.get("x-quorate-leader");
+    if (named && named !== leaderId && named !== response.headers.get("x-quorate-node") && !signal.aborted) {
+      onReplaced();
+    }
+  };
+  try {
+    await sleep(isLongPoll ? PAUSE_MAX_MS4 : SILENCE_MS2, signal);
+    for (let pauseMs = isLongPoll ? PAUSE_MAX_MS4 : PAUSE_MIN_MS2; others.length > 0; pauseMs *= 2) {
+      void Promise.allSettled(others.map(ask));
+      await sleep(Math.min(pauseMs, PAUSE_MAX_MS4), signal);
+    }
+  } catch {
+  }
+}
+
+// ../sdk/typescript/src/client/transport.ts
+init_time();
+var GRACE_MS = 500;
+var REQUEST_TIMEOUT_MAX_MS = 6e4;
+var CHECKED_BEFORE_THE_KEY = [400, 401, 405, 413, 415];
+var NODE_SPECIFIC_CODES = ["no_leader", "not_ready", "shutting_down"];
+var TRANSFERS_MAX = 5;
+var Transport = class {
+  #nodes;
+  #random;
+  /** The function that closes each open stream that can resume at another node, and the stream's node. */
+  #streams = /* @__PURE__ */ new Map();
+  constructor(nodes, random) {
+    this.#nodes = nodes;
+    this.#random = random;
+  }
+  /** Sends the request, and returns the response's headers and its whole body as text. */
+  async call(request, timeouts, signal) {
+    return this.#perform(request, timeouts, signal, async (response) => ({
+      headers: response.headers,
+      text: await response.text()
+    }));
+  }
+  /** Like `call`, but returns the body as a `Blob`. */
+  async blob(request, timeouts, signal) {
+    return this.#perform(request, timeouts, signal, (response) => response.blob());
+  }
+  /**
+   * Opens a streaming response. The time limits apply only until its headers arrive. A stream that `canResume` is closed
+   * when its node is a leader that was replaced. Any other stream stays, because the node may still complete it.
+   */
+  async open(request, timeouts, signal, canResume) {
+    return this.#perform(request, timeouts, signal, (response, abort, node) => {
+      if (!response.body) {
+        throw new TypeError("this runtime cannot read the body of an answer as a stream");
+      }
+      signal.addEventListener("abort", abort, { once: true });
+      const close = () => {
+        this.#streams.delete(close);
+        signal.removeEventListener("abort", abort);
+        abort();
+      };
+      if (canResume) {
+        this.#streams.set(close, node);
+      }
+      const lost = () => {
+        this.#nodes.failed(node, performance.now(), 0, this.#random());
+      };
+      return { chunks: response.body.getReader(), close, lost };
+    });
+  }
+  #closeStreamsAt(node) {
+    for (const [close, at] of this.#streams) {
+      if (at === node) {
+        close();
+      }
+    }
+  }
+  async #perform(request, { deadlineMs, attemptMs, waitMs: pollMs = 0, attemptMaxMs = Infinity }, signal, read2) {
+    let deadline = performance.now() + deadlineMs;
+    let transfers = 0;
+    let uncertain = false;
+    let throttled = 0;
+    let pauseMs = 0;
+    let last = { detail: "" };
+    for (; ; ) {
+      signal?.throwIfAborted();
+      if (request.until?.aborted) {
+        throw withOutcome(request.until.reason, uncertain ? "unknown" : "not_applied");
+      }
+      const { node, waitMs } = this.#nodes.choose(performance.now());
+      const leftMs = deadline - performance.now();
+      pauseMs = Math.max(pauseMs, waitMs);
+      if (pauseMs >= leftMs) {
+        throw new QuorateError({
+          ...last,
+          detail: `no answer within ${deadlineMs / 1e3} s: ${last.detail}`,
+          outcome: uncertain ? "unknown" : "not_applied"
+        });
+      }
+      if (pauseMs > 0) {
+        await sleep(pauseMs, signal, request.until).catch(() => void 0);
+        pauseMs = 0;
+        continue;
+      }
+      const responseMs = Math.min(attemptMs + GRACE_MS, attemptMaxMs, leftMs);
+      const budgetMs = Math.min(responseMs + pollMs, leftMs);
+      const nodeMs = nodeTimeMs(responseMs);
+      const began = performance.now();
+      let movedAt = began;
+      const outcome = await this.#attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read2, () => {
+        movedAt = performance.now();
+      });
+      if (movedAt > began && transfers++ < TRANSFERS_MAX) {
+        deadline += movedAt - began;
+      }
+      if ("result" in outcome) {
+        this.#nodes.succeeded(node);
+        return outcome.result;
+      }
+      if ("refused" in outcome) {
+        this.#nodes.succeeded(node);
+        throw refusalError(request, outcome.refused, uncertain);
+      }
+      const { problem, retryAfterMs } = outcome.retry;
+      uncertain ||= outcome.retry.uncertain;
+      if (problem.cause !== void 0 && (problem.cause !== "quota" || retryAfterMs >= deadline - performance.now())) {
+        this.#nodes.succeeded(node);
+        throw new QuorateError(uncertain ? { ...problem, outcome: "unknown" } : problem, retryAfterMs || void 0);
+      }
+      const wasCutShort = outcome.retry.timedOut && budgetMs === leftMs && last.detail !== "";
+      if (problem.code !== void 0 || last.code === void 0 && !wasCutShort) {
+        last = { ...problem, detail: `${node.url}: ${problem.detail}` };
+      }
+      if (uncertain && request.isOnce) {
+        throw new QuorateError({ ...last, outcome: "unknown" });
+      }
+      if (problem.code === "rate_limited") {
+        pauseMs = Math.max(retryAfterMs, backoffMs(throttled++, this.#random()));
+      } else {
+        this.#nodes.failed(node, performance.now(), retryAfterMs, this.#random());
+      }
+    }
+  }
+  async #attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read2, moved) {
+    const isWrite = request.method !== "GET";
+    const abort = new AbortController();
+    const stop = () => {
+      abort.abort();
+    };
+    signal?.addEventListener("abort", stop, { once: true });
+    let timer = setTimeout(stop, budgetMs);
+    const restartTimer = () => {
+      if (!abort.signal.aborted) {
+        clearTimeout(timer);
+        timer = setTimeout(stop, budgetMs);
+        moved();
+      }
+    };
+    const answered = new AbortController();
+    let silence = `no answer within ${Math.round(budgetMs)} ms`;
+    if (node.leaderId !== void 0 && !request.isOnce && !request.transfer) {
+      void watchLeader(node.leaderId, this.#nodes.except(node), pollMs > 0, answered.signal, () => {
+        silence = "the leader did not answer, and another node has replaced it";
+        node.leaderId = void 0;
+        stop();
+        this.#closeStreamsAt(node);
+      });
+    }
+    try {
+      const url = node.url + request.path;
+      const attempt = {
+        method: request.method,
+        headers: { ...request.headers, "request-timeout-ms": String(nodeMs) },
+        body: request.body ?? null,
+        cache: "no-store",
+        credentials: "omit",
+        signal: abort.signal
+      };
+      const response = await (request.transfer ? request.transfer(url, attempt, restartTimer) : fetch(url, attempt));
+      answered.abort();
+      recordRole(node, response.headers);
+      const isPage = !request.transfer && response.headers.get("content-type")?.startsWith("text/html") === true;
+      if (response.ok && !isPage) {
+        return { result: await read2(response, stop, node) };
+      }
+      const problem = await problemOf(response, node);
+      const { status } = response;
+      if (status < 500 && status !== 408 && status !== 429 || status === 507) {
+        return { refused: problem };
+      }
+      const retryAfterMs = NODE_SPECIFIC_CODES.includes(problem.code) ? 0 : retryAfter(response.headers);
+      return { retry: { problem, retryAfterMs, uncertain: isWrite && problem.outcome !== "not_applied" } };
+    } catch (error) {
+      signal?.throwIfAborted();
+      const timedOut = abort.signal.aborted;
+      const problem = { detail: timedOut ? silence : describe(error) + corsHint(node) };
+      return { retry: { problem, retryAfterMs: 0, uncertain: isWrite && !wasNeverConnected(error), timedOut } };
+    } finally {
+      answered.abort();
+      if (request.transfer) {
+        stop();
+      }
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", stop);
+    }
+  }
+};
+function nodeTimeMs(budgetMs) {
+  const ms = Math.max(budgetMs - GRACE_MS, budgetMs / 2, 1);
+  return Math.min(Math.ceil(ms), REQUEST_TIMEOUT_MAX_MS);
+}
+function refusalError(request, problem, uncertain) {
+  const isKeyed = "idempotency-key" in request.headers;
+  const isUnknown = uncertain && !(isKeyed && !CHECKED_BEFORE_THE_KEY.includes(problem.status));
+  return new QuorateError(isUnknown ? { ...problem, outcome: "unknown" } : problem);
+}
+async function problemOf(response, node) {
+  const text = await response.text();
+  try {
+    const problem = JSON.parse(text);
+    if (typeof problem?.code === "string") {
+      return problem;
+    }
+  } catch {
+  }
+  const isRefused2 = response.status < 500;
+  const answer = `HTTP status ${response.status}: ${text.slice(0, 200).trim()}`.replace(/: $/, "");
+  return {
+    type: "about:blank",
+    title: response.statusText,
+    status: response.status,
+    detail: isRefused2 ? `the answer of ${node.url} is not from a Quorate node: ${answer}` : answer,
+    code: isRefused2 ? "bad_request" : "internal",
+    request_id: "",
+    retryable: !isRefused2,
+    outcome: isRefused2 ? "not_applied" : "unknown"
+  };
+}
+function retryAfter(headers) {
+  const seconds = Number(headers.get("retry-after") ?? 0);
+  return Number.isFinite(seconds) ? seconds * 1e3 : 0;
+}
+function wasNeverConnected(error) {
+  const cause = error instanceof Error ? error.cause : void 0;
+  return cause?.code === "ECONNREFUSED";
+}
+function corsHint(node) {
+  const page = globalThis;
+  const origin = page.location?.origin;
+  const isOtherOrigin = origin !== void 0 && origin !== new URL(node.url).origin;
+  return isOtherOrigin ? ` (the node is down, or runs without --cors-origin ${origin})` : "";
+}
+function describe(error) {
+  const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
+  return cause instanceof Error ? `${cause.name} ${cause.message}`.trim() : String(cause);
+}
+
+// ../sdk/typescript/src/client/quorate.ts
+var WITHOUT_KEY = [
+  "/v1/files/{file}/link",
+  "/v1/me/confirmation",
+  "/v1/me/password",
+  "/v1/presence",
+  "/v1/receipts",
+  "/v1/rooms/{room}/messages/{seq}/append",
+  "/v1/rooms/{room}/receipts",
+  "/v1/rooms/{room}/signals",
+  "/v1/rooms/{room}/threads/{seq}/follow",
+  "/v1/rooms/{room}/threads/{seq}/read",
+  "/v1/rooms/{room}/typing",
+  "/v1/sessions",
+  "/v1/sessions/current"
+];
+var NEVER_REPEATED = [
+  "/v1/me/passkeys/finish",
+  "/v1/me/recovery-codes",
+  "/v1/me/totp",
+  "/v1/rooms/{room}/incoming",
+  "/v1/users/{user}/keys"
+];
+var Quorate = class extends Store {
+  admin = new Admin(this);
+  files = new Files(this);
+  notifications = new Notifications(this);
+  security = new Security(this);
+  /** @internal */
+  sessions;
+  #timeouts;
+  #nodes;
+  #transport;
+  #sessionRequests;
+  /** The position of this client's newest write. */
+  #lastWritePosition = "";
+  constructor(options = {}) {
+    super();
+    const page = globalThis;
+    const { nodes = page.location ? [page.location.origin] : [], random = Math.random } = options;
+    this.#timeouts = { deadlineMs: options.deadlineMs ?? 3e4, attemptMs: options.attemptMs ?? 5e3 };
+    this.#nodes = new Nodes(nodes, random());
+    this.#transport = new Transport(this.#nodes, random);
+    const requests = new SessionRequests((...request) => this.#json(...request));
+    this.sessions = new Sessions(options, requests, () => {
+      this.notify();
+    });
+    this.#sessionRequests = requests;
+  }
+  /** The current session, or `undefined` if there is none. */
+  get session() {
+    return this.sessions.session;
+  }
+  get isSignedIn() {
+    return this.sessions.token !== void 0;
+  }
+  /** The URL of the node that responded last. */
+  get node() {
+    return this.#nodes.preferred;
+  }
+  /** Resumes the session in `storage`, or signs in with `getJwt`. Returns false if the user has to sign in. */
+  async resume() {
+    await this.sessions.resume();
+    return this.isSignedIn;
+  }
+  /** Returns the cluster's issuers for OpenID Connect, and whether it has passkeys and sign-up. */
+  async signInMethods() {
+    return await this.#json("get", "/v1/sign-in", {});
+  }
+  /**
+   * Starts a new session. A previous session stays valid, but this client stops using it. If the error's `cause` is
+   * `second_factor`, call it again with `code` or `passkey`.
+   */
+  signIn(credentials) {
+    return this.sessions.signIn(() => this.#sessionRequests.signIn(credentials));
+  }
+  /** Creates an account and signs in. The nodes must run with `--sign-up open`. */
+  signUp(user) {
+    return this.sessions.signIn(async () => {
+      await this.#json("post", "/v1/users", { body: user });
+      return this.#sessionRequests.signIn({ user: user.user, password: user.password });
+    });
+  }
+  /** Ends the session on all nodes. The client drops the session even if no node can be reached. */
+  signOut() {
+    return this.sessions.signOut();
+  }
+  get(path, ...input) {
+    return this.#call("get", path, input);
+  }
+  post(path, ...input) {
+    return this.#call("post", path, input);
+  }
+  put(path, ...input) {
+    return this.#call("put", path, input);
+  }
+  patch(path, ...input) {
+    return this.#call("patch", path, input);
+  }
+  delete(path, ...input) {
+    return this.#call("delete", path, input);
+  }
+  /** Finds messages in the user's rooms by words and "phrases". */
+  search(words, options = {}) {
+    return search(this, words, options);
+  }
+  /**
+   * Sends a message that grows by each token, and resolves with it when it has ended. A reader's stop, the `signal`, a
+   * redaction and the limit of 64 KiB end it early. If `tokens` throws, the message stays unfinished,
+   * and the error is rethrown. If a message with this `client_id` is finished already, no token is read.
+   */
+  stream(room, tokens, options = {}) {
+    return streamMessage(userApi(this), room, tokens, options);
+  }
+  /**
+   * Streams a zip of all that is stored about a user, for that user and for admins. The stream fails if the zip is
+   * incomplete.
+   */
+  exportUser(user, options = {}) {
+    return exportUser(this, user, options);
+  }
+  /** @internal Uploads or downloads a file. A node may be silent for `moreMs` longer than in other calls. */
+  transfer(method, path, input, transfer, moreMs) {
+    const request = { ...this.#request(method, path, input), transfer };
+    const timeouts = { deadlineMs: this.#timeouts.deadlineMs + moreMs, attemptMs: this.#timeouts.attemptMs + moreMs };
+    const terms = { isRead: method === "get", deadlineMs: timeouts.deadlineMs, signal: input.signal };
+    return this.sessions.call(
+      terms,
+      (token, until) => this.#transport.blob(withToken(request, token, until), timeouts, input.signal)
+    );
+  }
+  /** @internal Opens a streaming response. */
+  openStream(path, signal, { canResume = true } = {}) {
+    const request = this.#request("get", path, {});
+    return this.sessions.call(
+      { isRead: false, deadlineMs: this.#timeouts.deadlineMs, signal },
+      (token, until) => this.#transport.open(withToken(request, token, until), this.#timeouts, signal, canResume)
+    );
+  }
+  async #call(method, path, [input = {}]) {
+    const request = this.#request(method, path, input);
+    const { wait_ms: waitMs = 0 } = input.body ?? input.query ?? {};
+    const { deadlineMs = this.#timeouts.deadlineMs + waitMs, attemptMaxMs } = input;
+    const timeouts = { ...this.#timeouts, waitMs, deadlineMs, attemptMaxMs };
+    const terms = { isRead: method === "get", deadlineMs, signal: input.signal, scope: input.scope };
+    const send = (token, until) => this.#send(withToken(request, token, until), timeouts, input);
+    return await this.sessions.call(terms, send);
+  }
+  /** Sends a request with exactly this token. */
+  async #json(method, path, input, token, until) {
+    const timeouts = { ...this.#timeouts, deadlineMs: input.deadlineMs ?? this.#timeouts.deadlineMs };
+    return this.#send(withToken(this.#request(method, path, input), token, until), timeouts, input);
+  }
+  async #send(request, timeouts, options) {
+    const { headers, text } = await this.#transport.call(request, timeouts, options.signal);
+    options.onHeaders?.(headers);
+    if (request.method !== "GET") {
+      this.#lastWritePosition = laterPosition(this.#lastWritePosition, headers.get("x-quorate-position") ?? "");
+    }
+    return text === "" ? void 0 : JSON.parse(text);
+  }
+  #request(method, template, input) {
+    const { path, query, body } = input;
+    const headers = {};
+    const isOnce = (method === "post" || method === "put") && NEVER_REPEATED.includes(template);
+    if (body !== void 0) {
+      headers["content-type"] = "application/json";
+    }
+    if (method === "get") {
+      if (query?.level === "local" && this.#lastWritePosition !== "") {
+        headers["x-quorate-min-position"] = this.#lastWritePosition;
+      }
+    } else if (!isOnce && !input.withoutKey && !WITHOUT_KEY.includes(template) && !has(body, "client_id")) {
+      headers["idempotency-key"] = randomId();
+    }
+    for (const [name, value] of Object.entries(input.headers ?? {})) {
+      headers[name.toLowerCase()] = value;
+    }
+    return {
+      method: method.toUpperCase(),
+      path: pathOf(template, path, query),
+      headers,
+      isOnce,
+      body: body === void 0 ? void 0 : JSON.stringify(body)
+    };
+  }
+};
+function withToken(request, token, until) {
+  const headers = token === void 0 ? request.headers : { ...request.headers, authorization: `Bearer ${token}` };
+  return { ...request, headers, until };
+}
+
+// ../sdk/typescript/src/chat/chat.ts
 var Chat = class extends Store {
   /** The underlying client, for all other calls of docs/API.md. */
   quorate;
-  #changes = new ChangeBatcher();
-  #people;
-  #rooms;
-  #roomsMax;
-  /** Whether the app provides the token, with `getJwt` or `token`. */
-  #hasAppToken;
-  #saved;
-  #invitations;
-  #presences = new Presences();
-  #listeners = new Listeners();
-  #me = { user: "", id: -1, role: "user" };
-  #status = "closed";
-  #suspension;
-  #signInError;
-  #feed;
-  /** The number of failures since the last successful connection. */
-  #failures = 0;
-  #running = new AbortController();
-  #resendTimer;
+  #connection;
   constructor(options = {}) {
     super();
-    const { roomsMax = 1e3, loadedRoomsMax = 20, messagesMax = 1e3 } = options;
-    const quorate = new Quorate(options);
-    const changes2 = this.#changes;
-    const me = () => this.#me;
-    const changed = () => {
-      changes2.add(this);
-    };
-    this.quorate = quorate;
-    this.#roomsMax = roomsMax;
-    this.#hasAppToken = options.getJwt !== void 0 || options.token !== void 0;
-    this.#people = new People(quorate, changed);
-    this.#invitations = new Invitations(quorate, changed);
-    const senderErased = (id) => {
-      this.#people.forget(id);
-    };
-    const saved = options.outbox && new SavedMessages(options.outbox, () => this.#me.id);
-    const limits = { roomsMax, loadedRoomsMax, messagesMax };
-    this.#saved = saved;
-    this.#rooms = new Rooms({ quorate, changes: changes2, ...limits, saved, me, changed, senderErased });
+    this.quorate = new Quorate(options);
+    this.#connection = new Connection(this, this.quorate, options);
+  }
+  get #view() {
+    return this.#connection.view;
   }
   get status() {
-    return this.#status;
+    return this.#connection.status;
   }
   /**
    * The error that closed the chat because the user is suspended. The session stays, so `resume()` succeeds once the
    * suspension has ended.
    */
   get suspension() {
-    return this.#suspension;
+    return this.#connection.suspension;
   }
-  /** Why the chat is signed out, if the app's `token` or `getJwt` gave it no session. `resume()` tries again. */
+  /**
+   * Why the app's `token` or `getJwt` gave the chat no session. While the status is `connecting`, the chat tries again
+   * by itself. Otherwise `resume()` does.
+   */
   get signInError() {
-    return this.#signInError;
+    return this.#connection.signInError;
   }
   /** The signed-in user. */
   get me() {
-    return this.#me.id < 0 ? void 0 : this.#me;
+    return this.#view.me.id < 0 ? void 0 : this.#view.me;
   }
   /** The user's rooms, most recently active first. Returns a new array whenever any of them has changed. */
   get rooms() {
-    return this.#rooms.list;
+    return this.#view.rooms.list;
   }
   get unread() {
-    return this.#rooms.unread;
+    return this.#view.rooms.unread;
   }
   /** The unread replies in the threads that the user follows, without muted rooms. */
   get threadUnread() {
@@ -5005,7 +5690,7 @@ var Chat = class extends Store {
   }
   /** Rooms that the user may `join()` or `decline()`. */
   get invitations() {
-    return this.#invitations.all;
+    return this.#view.invitations.all;
   }
   get files() {
     return this.quorate.files;
@@ -5019,253 +5704,94 @@ var Chat = class extends Store {
   }
   /** Returns the room if it is in memory. */
   room(name) {
-    return this.#rooms.get(name);
+    return this.#view.rooms.get(name);
   }
   /**
    * Returns the profile for a message's `sender_id` or a current user name. The first call starts loading it and
    * returns `undefined`. Subscribers are notified when the profile arrives or changes.
    */
   person(idOrName) {
-    return this.#people.get(idOrName);
+    return this.#view.people.get(idOrName);
   }
   /** Returns the presence of a user that was passed to `watchPresence()`. */
   presence(user) {
-    return this.#presences.get(user);
+    return this.#connection.presences.get(user);
   }
   /** Resumes the session in `storage`, or signs in with `getJwt`. Returns false if the user has to sign in. */
-  async resume() {
-    try {
-      await this.#start(() => this.quorate.resume());
-    } catch (error) {
-      if (!hasCode(error, "unauthenticated")) {
-        throw error;
-      }
-      this.#signInError = this.#hasAppToken ? error : void 0;
-      this.#changes.add(this);
-    }
-    return this.quorate.isSignedIn;
+  resume() {
+    return this.#connection.resume();
   }
   /** Signs in, and resolves when the rooms are loaded. */
   async signIn(credentials) {
-    await this.#start(() => this.quorate.signIn(credentials));
+    await this.#connection.start(() => this.quorate.signIn(credentials));
   }
   /** Creates an account and signs in. The nodes must run with `--sign-up open`. */
   async signUp(user) {
-    await this.#start(() => this.quorate.signUp(user));
+    await this.#connection.start(() => this.quorate.signUp(user));
   }
-  async signOut() {
-    this.#stop("signed-out");
-    this.#saved?.clear();
-    await this.quorate.signOut();
+  signOut() {
+    return this.#connection.signOut();
   }
-  /** Closes the connection but stays signed in. Call `resume()` to reconnect. */
+  /** Closes the connection and ends all timers, but stays signed in. Call `resume()` to reconnect. */
   close() {
-    this.#stop("closed");
+    this.#connection.close();
   }
   /** Returns a room that the user is a member of, and loads it if it is not in memory. */
   open(name) {
-    return this.#rooms.find(name);
+    return this.#view.rooms.find(name);
   }
   /** Joins a room that is open to the user. With `create`, creates a public room if it does not exist. */
   async join(name, { create = false } = {}) {
-    const member = { path: { room: name, user: this.#me.user } };
+    const { api, me } = this.#view;
+    const member = { path: { room: name, user: me.user } };
     try {
-      await this.quorate.put("/v1/rooms/{room}/members/{user}", member);
+      await api.put("/v1/rooms/{room}/members/{user}", member);
     } catch (error) {
       if (!create || !hasCode(error, "not_found")) {
         throw error;
       }
       try {
-        await this.quorate.post("/v1/rooms", { body: { room: name, kind: "public" } });
+        await api.post("/v1/rooms", { body: { room: name, kind: "public" } });
       } catch (refusal) {
         if (!hasCode(refusal, "already_exists")) {
           throw refusal;
         }
-        await this.quorate.put("/v1/rooms/{room}/members/{user}", member);
+        await api.put("/v1/rooms/{room}/members/{user}", member);
       }
     }
-    return this.open(name);
+    return this.#openAs(api, name);
   }
   async create(room) {
-    await this.quorate.post("/v1/rooms", { body: room });
-    return this.open(room.room);
+    const { api } = this.#view;
+    await api.post("/v1/rooms", { body: room });
+    return this.#openAs(api, room.room);
   }
   /** Returns the room for direct messages with this user, and creates it if necessary. */
   async direct(user) {
-    const { room } = await this.quorate.put("/v1/direct/{user}", { path: { user } });
-    return this.open(room);
+    const { api } = this.#view;
+    const { room } = await api.put("/v1/direct/{user}", { path: { user } });
+    return this.#openAs(api, room);
   }
   /** Declines an invitation. */
   async decline(room) {
-    const path = { room, user: this.#me.user };
-    await this.quorate.delete("/v1/rooms/{room}/invitations/{user}", { path });
+    const { api, me } = this.#view;
+    const path = { room, user: me.user };
+    await api.delete("/v1/rooms/{room}/invitations/{user}", { path });
   }
   /** Sets the users whose presence the feed reports, at most 500. */
   watchPresence(users) {
-    if (this.#presences.watch(users)) {
-      this.#feed?.watch(this.#presences.watched);
-    }
+    this.#connection.watchPresence(users);
   }
   /**
    * Calls the listener for each event with this name, after the event has been applied. Returns a function that removes
    * the listener.
    */
   on(event, listener) {
-    return this.#listeners.add(event, listener);
+    return this.#connection.listeners.add(event, listener);
   }
-  /**
-   * Stops all activity of the previous user, so that no pending request is sent as the next user, and then signs in.
-   * Resolves when the user's list of rooms is loaded.
-   */
-  async #start(signIn) {
-    this.#stop("connecting");
-    const running = new AbortController();
-    this.#running = running;
-    try {
-      await signIn();
-      if (this.quorate.isSignedIn) {
-        await new Promise((resolve, reject) => {
-          this.#run(running.signal, resolve).then(resolve, reject);
-        });
-      }
-    } finally {
-      if (!this.#feed && !running.signal.aborted) {
-        this.#stop(this.quorate.isSignedIn ? "closed" : "signed-out");
-      }
-    }
-  }
-  async #run(signal, ready) {
-    let isReady = false;
-    const isAborted = () => signal.aborted;
-    while (!isAborted()) {
-      try {
-        if (!this.#feed) {
-          this.#feed = await this.#loadOverview(signal);
-          ready();
-          isReady = true;
-        }
-        await this.#feed.run(signal);
-      } catch (error) {
-        if (isAborted()) {
-          return;
-        }
-        if (!this.quorate.isSignedIn) {
-          this.#changes.batch(() => {
-            this.#stop("signed-out");
-            this.#signInError = this.#hasAppToken ? error : void 0;
-          });
-          throw error;
-        }
-        if (isRefusal(error) && error.cause === "suspended") {
-          this.#stop("closed", error);
-          throw error;
-        }
-        if (isRefusal(error) && !isReady) {
-          throw error;
-        }
-        if (hasCode(error, "position_expired")) {
-          this.#feed = void 0;
-        }
-        const pauseMs = backoffMs(this.#failures++, Math.random(), PAUSE_MAX_MS4);
-        await sleep(pauseMs, signal).catch(() => void 0);
-      }
-    }
-  }
-  /**
-   * Loads the user and the overview of their rooms. Returns an event feed that starts at the position at which the
-   * overview was read.
-   */
-  async #loadOverview(signal) {
-    const me = await this.quorate.get("/v1/me", { signal });
-    const { position, rooms, invitations } = await readOverview(this.quorate, this.#roomsMax, signal);
-    signal.throwIfAborted();
-    this.#me = me;
-    this.#saved?.removeOtherUsers();
-    this.#listeners.reset();
-    this.#invitations.set(invitations);
-    this.#changes.batch(() => {
-      this.#rooms.reload(rooms);
-    });
-    return new Feed(this.quorate, position, this.#presences.watched, {
-      apply: (events) => {
-        this.#applyBatch(events);
-      },
-      connected: (isConnected) => {
-        this.#setStatus(isConnected ? "online" : "connecting");
-        if (isConnected) {
-          this.#failures = 0;
-          this.#rooms.connected();
-        }
-      }
-    });
-  }
-  #applyBatch(events) {
-    this.#changes.batch(() => {
-      events.forEach((event) => {
-        this.#applyEvent(event);
-      });
-    });
-    for (const event of events) {
-      this.#listeners.emit(event);
-    }
-  }
-  #applyEvent(event) {
-    if (event.event === "member") {
-      this.#people.forgetMissing();
-    }
-    switch (event.event) {
-      case "invitation":
-        this.#invitations.apply(event.data);
-        break;
-      case "user":
-        if ("user" in event.data && event.data.id === this.#me.id) {
-          this.#me = { ...this.#me, user: event.data.user, guest: event.data.guest };
-          this.#reloadRole().catch(() => void 0);
-        }
-        this.#people.apply(event.data);
-        break;
-      case "presence":
-        this.#presences.apply(event.data);
-        this.#changes.add(this);
-        break;
-      default:
-        this.#rooms.apply(event);
-    }
-  }
-  /** The event has the account's role. A session without a required second factor has a lower one. */
-  #reloadRole = coalesce(async () => {
-    const { id, role } = await this.quorate.get("/v1/me", { signal: this.#running.signal });
-    if (id === this.#me.id) {
-      this.#me = { ...this.#me, role };
-      this.#changes.add(this);
-    }
-  });
-  #stop(status, suspension) {
-    this.#running.abort();
-    this.#feed = void 0;
-    this.#changes.batch(() => {
-      this.#rooms.clear();
-      this.#people.clear();
-      this.#presences.clear();
-      this.#invitations.set([]);
-      this.#me = { user: "", id: -1, role: "user" };
-      this.#suspension = suspension;
-      this.#signInError = void 0;
-      this.#changes.add(this);
-      this.#setStatus(status);
-    });
-  }
-  #setStatus(status) {
-    if (status !== this.#status) {
-      this.#status = status;
-      clearInterval(this.#resendTimer);
-      if (status === "online" && this.#saved) {
-        this.#resendTimer = setInterval(() => {
-          this.#rooms.sendSaved();
-        }, RESEND_INTERVAL_MS);
-      }
-      this.#changes.add(this);
-    }
+  /** Opens the room that an earlier request has joined, unless the user has changed since. */
+  #openAs({ owner }, name) {
+    return owner === this.#view.api.owner ? this.open(name) : Promise.reject(userChanged());
   }
 };
 
@@ -5274,7 +5800,7 @@ init_error();
 
 // ../sdk/typescript/src/client/oidc.ts
 init_random();
-var STORAGE_KEY2 = "quorate.sign-in";
+var STORAGE_KEY = "quorate.sign-in";
 var TICKET_PREFIX = "#quorate_ticket=";
 async function leaveForIssuer(issuer, returnTo = location.href) {
   const [url, back] = [new URL(issuer.url), new URL(returnTo, location.href)];
@@ -5286,7 +5812,7 @@ async function leaveForIssuer(issuer, returnTo = location.href) {
     const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(pending.verifier));
     url.search += `&challenge=${toBase64Url(hash)}`;
   }
-  sessionStorage.setItem(STORAGE_KEY2, JSON.stringify(pending));
+  sessionStorage.setItem(STORAGE_KEY, JSON.stringify(pending));
   location.assign(url);
 }
 function takeTicket() {
@@ -5294,8 +5820,8 @@ function takeTicket() {
     return void 0;
   }
   const ticket = location.hash.slice(TICKET_PREFIX.length);
-  const pending = JSON.parse(sessionStorage.getItem(STORAGE_KEY2) ?? "null");
-  sessionStorage.removeItem(STORAGE_KEY2);
+  const pending = JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? "null");
+  sessionStorage.removeItem(STORAGE_KEY);
   location.replace(`${location.href.slice(0, -location.hash.length)}#${pending?.hash.slice(1) ?? ""}`);
   return pending ? { ticket, verifier: pending.verifier } : void 0;
 }
@@ -6191,7 +6717,7 @@ init_path();
 init_time();
 var WAIT_MS_MAX = 36e5;
 var RETRY_PAUSE_MS = 100;
-var RENEWALS_MAX = 3;
+var RENEWALS_MAX2 = 3;
 async function acquire(quorate, lock, options) {
   const { owner = "javascript", ttlMs = TTL_MS, waitMs = 0, mode, data, signal } = options;
   const path = { lock };
@@ -6205,7 +6731,7 @@ async function acquire(quorate, lock, options) {
     const release = (call) => quorate.delete("/v1/locks/{lock}", { ...call, path, query: { token } }).catch(throwAsLockLost);
     sentAt -= ttlMs - expires_in_ms;
     try {
-      for (let renewals = 0; performance.now() - sentAt > ttlMs / 2 && renewals < RENEWALS_MAX; renewals += 1) {
+      for (let renewals = 0; performance.now() - sentAt > ttlMs / 2 && renewals < RENEWALS_MAX2; renewals += 1) {
         sentAt = performance.now();
         sentAt -= ttlMs - await renew({ signal, withoutKey: true });
       }

@@ -27,6 +27,8 @@ export const chat = new Chat({
   // All loaded messages are rendered, so keep few. The others are loaded again on scrolling.
   messagesMax: 300,
   random,
+  // The page shows the sign-in form or the suspension.
+  onSessionLost: () => undefined,
 });
 
 /** The context of the components. The page's own code uses its helpers directly. */

@@ -3,6 +3,9 @@ import type { Problem } from "./types.js";
 /** The error codes of docs/API.md, plus `unreachable`, which means that no node responded within the deadline. */
 export type ErrorCode = Problem["code"] | "unreachable";
 
+/** Why the client itself had no token for a call. */
+export type SessionFault = "user_changed" | "jwt_unavailable";
+
 /** A request was refused or timed out. Branch on `code`. */
 export class QuorateError extends Error {
   override readonly name = "QuorateError";
@@ -23,8 +26,16 @@ export class QuorateError extends Error {
   override readonly cause: string | undefined;
   /** For `quota`, `slow_mode` and `guesses`, how long to wait before the request can succeed. */
   readonly retryAfterMs: number | undefined;
+  /**
+   * `user_changed`: the call's user is no longer signed in, or `getJwt` gave another user's token. `jwt_unavailable`:
+   * `getJwt` failed.
+   */
+  readonly sessionFault?: SessionFault | undefined;
 
-  constructor(problem: Pick<Problem, "detail"> & Partial<Problem>, retryAfterMs?: number) {
+  constructor(
+    problem: Pick<Problem, "detail"> & Partial<Problem> & { sessionFault?: SessionFault },
+    retryAfterMs?: number,
+  ) {
     super(problem.detail === "" ? problem.title : problem.detail);
     this.code = problem.code ?? "unreachable";
     this.status = problem.status ?? 0;
@@ -34,6 +45,7 @@ export class QuorateError extends Error {
     this.outcome = problem.outcome === "unknown" ? "unknown" : "not_applied";
     this.cause = problem.cause ?? undefined;
     this.retryAfterMs = retryAfterMs;
+    this.sessionFault = problem.sessionFault;
   }
 }
 
@@ -47,4 +59,23 @@ export function hasCode(error: unknown, code: ErrorCode): boolean {
  */
 export function isRefusal(error: unknown): error is QuorateError {
   return error instanceof QuorateError && (!error.retryable || error.cause !== undefined);
+}
+
+/** Returns whether the answer came from another server than a node, such as a captive portal or a proxy. */
+export function isFromElsewhere(error: QuorateError): boolean {
+  return error.code === "bad_request" && error.requestId === "";
+}
+
+export function sessionError(sessionFault: SessionFault, detail: string): QuorateError {
+  return new QuorateError({ code: "unauthenticated", status: 401, retryable: false, detail, sessionFault });
+}
+
+/** Returns a copy of a `QuorateError` with this outcome, and any other error as it is. */
+export function withOutcome(error: unknown, outcome: QuorateError["outcome"]): unknown {
+  if (!(error instanceof QuorateError)) {
+    return error;
+  }
+  const { code, status, detail, requestId, retryable, cause, sessionFault } = error;
+  const problem = { code, status, detail, request_id: requestId, retryable, cause, outcome } as Problem;
+  return new QuorateError({ ...problem, sessionFault }, error.retryAfterMs);
 }

@@ -9,7 +9,7 @@ export type {
 } from "./client/admin.js";
 export type { CallOptions } from "./client/calls.js";
 export { Chat, type ChatOptions, type ChatStatus } from "./chat/chat.js";
-export { type ErrorCode, QuorateError } from "./error.js";
+export { type ErrorCode, QuorateError, type SessionFault } from "./error.js";
 export type { FeedEvents } from "./events.js";
 export type { ExportOptions } from "./client/export.js";
 export type { FileInfo, Files, LinkOptions, PictureSize, TransferOptions, UploadOptions } from "./client/files.js";
@@ -23,7 +23,8 @@ export type {
   WebPush,
 } from "./client/notifications.js";
 export { type SignInIssuer, type Ticket, leaveForIssuer, takeTicket } from "./client/oidc.js";
-export { Quorate, type QuorateOptions, type TokenStorage } from "./client/quorate.js";
+export { Quorate, type QuorateOptions } from "./client/quorate.js";
+export type { TokenStorage } from "./client/stored-session.js";
 export type { Posting, Room, RoomReport } from "./chat/room.js";
 export type { Unread } from "./chat/rooms.js";
 export type { OutboxStorage } from "./chat/saved.js";

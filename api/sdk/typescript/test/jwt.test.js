@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import { createHmac } from "node:crypto";
+import { once } from "node:events";
+import { text } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { Chat } from "../dist/index.js";
 import { startCluster } from "./cluster.js";
@@ -79,7 +82,7 @@ test("an app with its own sign-in decides who the user is, and a sign-out lasts 
 
 test("a refused token of the app gives the node's reason, at the start and at a renewal", async (t) => {
   let jwt = "<html>Bad gateway</html>";
-  const chat = new Chat({ nodes: cluster.urls, getJwt: async () => jwt });
+  const chat = new Chat({ nodes: cluster.urls, getJwt: async () => jwt, onSessionLost: () => undefined });
   t.after(() => chat.close());
   assert.equal(await chat.resume(), false);
   assert.match(chat.signInError.detail, /./);
@@ -94,4 +97,34 @@ test("a refused token of the app gives the node's reason, at the start and at a 
   const wrong = new Chat({ nodes: cluster.urls, token: "wrong" });
   await wrong.resume();
   assert.equal(wrong.signInError.code, "unauthenticated");
+});
+
+test("a renewal never turns the chat into another user's, not even one with the same name", async (t) => {
+  const lost = [];
+  const chat = new Chat({
+    nodes: cluster.urls,
+    getJwt: async () => jwtOf("di"),
+    onSessionLost: (one) => lost.push(one),
+  });
+  t.after(() => chat.close());
+  await chat.resume();
+  const { id } = chat.me;
+  await cluster.root.delete("/v1/users/{user}", { path: { user: "di" } });
+  await until(chat, () => chat.status === "signed-out");
+  assert.deepEqual([lost.length, lost[0].sessionFault], [1, "user_changed"]);
+  await chat.resume();
+  assert.deepEqual([chat.me.user, chat.me.id === id], ["di", false]);
+});
+
+test("a bot whose session is lost says why, and exits with 1", async (t) => {
+  const program = `
+    import { Chat } from "${new URL("../dist/index.js", import.meta.url)}";
+    const chat = new Chat({ nodes: ${JSON.stringify(cluster.urls)} });
+    await chat.signIn({ jwt: "${jwtOf("bot")}" });
+    await chat.quorate.delete("/v1/sessions/current");`;
+  const bot = spawn(process.execPath, ["--input-type=module", "--eval", program]);
+  t.after(() => bot.kill());
+  const [said, [code]] = await Promise.all([text(bot.stderr), once(bot, "exit")]);
+  assert.match(said, /chat has stopped.*unauthenticated/s);
+  assert.equal(code, 1);
 });

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { Chat } from "../dist/index.js";
 import { startCluster } from "./cluster.js";
+import { MemoryStorage } from "./memory-storage.js";
 import { startProxy } from "./tcp-proxy.js";
 import { eventually, until } from "./until.js";
 import { newUser } from "./users.js";
@@ -17,17 +18,6 @@ before(async () => {
 });
 
 after(() => Promise.all([cluster?.stop(), ...proxies.map((proxy) => proxy.close())]));
-
-/** Node 20 has no `localStorage`. */
-class MemoryStorage extends Map {
-  get length() {
-    return this.size;
-  }
-  key = (index) => [...this.keys()][index] ?? null;
-  getItem = (key) => this.get(key) ?? null;
-  setItem = (key, value) => this.set(key, value);
-  removeItem = (key) => this.delete(key);
-}
 
 /** Signs up a user in a new room. `open()` makes another chat with the same session and storage. */
 async function newBrowser(t, name) {

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { QuorateError } from "../dist/index.js";
 import { Nodes } from "../dist/client/nodes.js";
 import { Outbox } from "../dist/chat/outbox.js";
+import { SavedMessages } from "../dist/chat/saved.js";
 import { pathOf } from "../dist/client/path.js";
 import { laterPosition } from "../dist/client/position.js";
 import { SseDecoder } from "../dist/client/sse.js";
@@ -85,6 +86,7 @@ test("messages that reached no node are resent before the next one, and a refuse
   const posted = [];
   let problem;
   const outbox = new Outbox({
+    saved: new SavedMessages().of(1, {}),
     me: () => ({ user: "ann", id: 1 }),
     post: async ({ text }) => {
       if (problem) {

@@ -1,4 +1,4 @@
-import type { Quorate } from "../client/quorate.js";
+import type { UserApi } from "../client/user-api.js";
 import type { EventOf } from "../events.js";
 import type { Invitation } from "../types.js";
 import { coalesce } from "../util/coalesce.js";
@@ -6,14 +6,14 @@ import { coalesce } from "../util/coalesce.js";
 /** The user's open invitations. */
 export class Invitations {
   all: readonly Invitation[] = [];
-  readonly #quorate: Quorate;
+  readonly #quorate: UserApi;
   readonly #changed: () => void;
   /** Whether an event has announced an invitation that `all` does not have yet. */
   #isIncomplete = false;
   /** Counts the changes, because a response that is on its way may be older. */
   #version = 0;
 
-  constructor(quorate: Quorate, changed: () => void) {
+  constructor(quorate: UserApi, changed: () => void) {
     this.#quorate = quorate;
     this.#changed = changed;
   }

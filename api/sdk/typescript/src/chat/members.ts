@@ -1,5 +1,5 @@
 import { PAGE_MAX } from "../client/paginate.js";
-import type { Quorate } from "../client/quorate.js";
+import type { UserApi } from "../client/user-api.js";
 import type { EventOf } from "../events.js";
 import type { RoomMember } from "../types.js";
 
@@ -17,7 +17,7 @@ export class Members {
   first: readonly RoomMember[] = [];
   /** Whether `all` has every member of the room. */
   isComplete = false;
-  readonly #quorate: Quorate;
+  readonly #quorate: UserApi;
   readonly #room: string;
   readonly #changed: () => void;
   #max = FIRST_MAX;
@@ -27,7 +27,7 @@ export class Members {
   /** The events since the running load began, because its responses may be older. Their deadlines bound them. */
   #missed: MemberEvent[] | undefined;
 
-  constructor(quorate: Quorate, room: string, changed: () => void) {
+  constructor(quorate: UserApi, room: string, changed: () => void) {
     this.#quorate = quorate;
     this.#room = room;
     this.#changed = changed;

@@ -24,8 +24,8 @@ export interface OutboxRoom {
   /** Returns the seq of the last message that the feed has delivered. */
   lastSeq(): number;
   changed(): void;
-  /** Where unsent messages survive a reload, if the chat has the `outbox` option. */
-  readonly saved?: SavedInRoom | undefined;
+  /** Where unsent messages outlast this outbox. */
+  readonly saved: SavedInRoom;
 }
 
 /**
@@ -105,8 +105,8 @@ export class Outbox {
   }
 
   /**
-   * Closes the outbox and fails its pending messages, so that none is sent under the account of the next user who signs
-   * in.
+   * Closes the outbox and fails its pending messages. They stay saved, and the same user's next outbox for this room
+   * sends them.
    */
   end(): void {
     this.#isClosed = true;
@@ -130,7 +130,7 @@ export class Outbox {
       const { client_id } = next;
       try {
         const sent = this.#toStored(next, await this.#room.post(bodyOf(next)));
-        this.#room.saved?.remove(client_id);
+        this.#room.saved.remove(client_id);
         if (sent.seq > this.#room.lastSeq()) {
           this.#replace(client_id, () => sent);
         } else {
@@ -145,10 +145,14 @@ export class Outbox {
     this.#isSending = false;
   }
 
+  /** A room that was evicted from memory is not told that the chat has closed. */
+  get #hasEnded(): boolean {
+    return this.#isClosed || this.#room.me().id !== this.#userId;
+  }
+
   /** Returns the next message to send. */
   #next(): PendingMessage | undefined {
-    // A room that was evicted from memory is not told that its user has signed out.
-    if (this.#isClosed || this.#room.me().id !== this.#userId) {
+    if (this.#hasEnded) {
       this.end();
     } else {
       this.#followStorage();
@@ -156,29 +160,26 @@ export class Outbox {
     return this.#messages.find((one): one is PendingMessage => one.state === "pending");
   }
 
-  /** Applies what an earlier page or another tab has added to the storage, refused, or removed from it. */
+  /** Applies what an earlier outbox or another tab has saved, refused or removed. */
   #followStorage(): void {
-    const saved = this.#room.saved?.list();
-    if (!saved) {
-      return;
-    }
-    const ids = saved.map(({ content }) => content.client_id);
+    const saved = this.#room.saved.list();
+    const places = new Map(saved.map(({ content }, place) => [content.client_id, place]));
+    const byId = new Map(this.#messages.map((one) => [one.client_id, one]));
     const isAwaited = (one: PendingMessage) => this.#resolvers.has(one.client_id);
     const messages = this.#messages.filter(
-      (one) => one.state === "sent" || !one.isSaved || isAwaited(one) || ids.includes(one.client_id),
+      (one) => one.state === "sent" || !one.isSaved || isAwaited(one) || places.has(one.client_id),
     );
-    for (const [place, { content, refusal }] of saved.entries()) {
-      const index = messages.findIndex((one) => one.client_id === content.client_id);
-      const known = messages[index];
+    for (const [place, { content, refusal, isInMemory }] of saved.entries()) {
+      const known = byId.get(content.client_id);
       const restored = (): PendingMessage => ({
-        ...this.#pendingOf(content, true),
+        ...this.#pendingOf(content, !isInMemory),
         ...(refusal && { state: "failed", error: new QuorateError(refusal) }),
       });
       if (!known) {
-        const later = messages.findIndex((one) => ids.includes(one.client_id ?? "", place));
+        const later = messages.findIndex((one) => (places.get(one.client_id ?? "") ?? -1) >= place);
         messages.splice(later < 0 ? messages.length : later, 0, restored());
       } else if (refusal && known.state === "pending" && !isAwaited(known)) {
-        messages[index] = restored();
+        messages[messages.indexOf(known)] = restored();
       }
     }
     if (messages.length !== this.#messages.length || messages.some((one, index) => one !== this.#messages[index])) {
@@ -188,7 +189,7 @@ export class Outbox {
 
   /** Returns whether the message was saved. That of a closed outbox is not, because its user may have signed out. */
   #save(content: Content): boolean {
-    return !this.#isClosed && this.#room.saved?.add(content) === true;
+    return !this.#hasEnded && this.#room.saved.add(content);
   }
 
   #pendingOf(content: Content, isSaved: boolean): PendingMessage {
@@ -221,10 +222,9 @@ export class Outbox {
       return; // The feed has already delivered the message.
     }
     const { code, status, detail, retryable, outcome, cause } = error;
-    // The end of a session is no fault of the message. A saved one is sent when its user signs in again.
-    const isOwnFault = code !== "unauthenticated" && isRefused(error);
+    const isOwnFault = isRefused(error);
     if (isOwnFault) {
-      this.#room.saved?.refuse(message.client_id, { code, status, detail, retryable, outcome, cause } as Refusal);
+      this.#room.saved.refuse(message.client_id, { code, status, detail, retryable, outcome, cause } as Refusal);
     }
     const failed = isOwnFault
       ? [message]
@@ -267,7 +267,7 @@ export class Outbox {
   }
 
   #remove(clientId: string): void {
-    this.#room.saved?.remove(clientId);
+    this.#room.saved.remove(clientId);
     const rest = this.#messages.filter((one) => one.client_id !== clientId);
     if (rest.length < this.#messages.length) {
       this.#set(rest);
@@ -280,9 +280,16 @@ export class Outbox {
   }
 }
 
-/** A captive portal's page and a proxy's 404 say nothing about the message. A node's own 404 has another code. */
+/**
+ * Returns whether the message itself was refused. The end of a session, a captive portal's page and a proxy's 404 say
+ * nothing about the message. A node's own 404 has another code.
+ */
 function isRefused(error: QuorateError | undefined): boolean {
-  return isRefusal(error) && !(error.code === "bad_request" && [200, 404].includes(error.status));
+  return (
+    isRefusal(error)
+    && error.code !== "unauthenticated"
+    && !(error.code === "bad_request" && [200, 404].includes(error.status))
+  );
 }
 
 function failedUnreachable(message: RoomMessage): message is PendingMessage {

@@ -1,4 +1,4 @@
-import type { Quorate } from "../client/quorate.js";
+import type { UserApi } from "../client/user-api.js";
 import type { Invitation, Summary } from "../types.js";
 
 const PAGE = 200;
@@ -12,7 +12,7 @@ export interface Overview {
 }
 
 /** Reads the user's invitations, and up to `roomsMax` of their rooms. */
-export async function readOverview(quorate: Quorate, roomsMax: number, signal: AbortSignal): Promise<Overview> {
+export async function readOverview(quorate: UserApi, roomsMax: number, signal: AbortSignal): Promise<Overview> {
   const first = await quorate.get("/v1/overview", { query: { limit: PAGE }, signal });
   const rooms = [...first.rooms];
   for (let cursor = first.next_cursor; cursor !== undefined && rooms.length < roomsMax;) {

@@ -1,7 +1,7 @@
 import { coalesce } from "../util/coalesce.js";
 import { isRefusal } from "../error.js";
 import type { EventOf } from "../events.js";
-import type { Quorate } from "../client/quorate.js";
+import type { UserApi } from "../client/user-api.js";
 import type { User } from "../types.js";
 
 /** The maximum number of cached profiles, far more than a screen shows. The least recently used are evicted. */
@@ -20,12 +20,12 @@ interface Profile {
 
 /** Caches the profiles of the users that the app shows. */
 export class People {
-  readonly #quorate: Quorate;
+  readonly #quorate: UserApi;
   readonly #changed: () => void;
   readonly #profiles = new Map<Key, Profile>();
   readonly #queued = new Set<Key>();
 
-  constructor(quorate: Quorate, changed: () => void) {
+  constructor(quorate: UserApi, changed: () => void) {
     this.#quorate = quorate;
     this.#changed = changed;
   }

@@ -1,4 +1,4 @@
-import type { Quorate } from "../client/quorate.js";
+import type { UserApi } from "../client/user-api.js";
 import type { FeedEvent } from "../events.js";
 import type { Pin } from "../types.js";
 import { coalesce } from "../util/coalesce.js";
@@ -8,13 +8,13 @@ import { applyEdit } from "./message.js";
 export class Pins {
   all: readonly Pin[] = [];
   isWanted = false;
-  readonly #quorate: Quorate;
+  readonly #quorate: UserApi;
   readonly #room: string;
   readonly #changed: () => void;
   /** Stands for the newest request while it is running. */
   #request: object | undefined;
 
-  constructor(quorate: Quorate, room: string, changed: () => void) {
+  constructor(quorate: UserApi, room: string, changed: () => void) {
     this.#quorate = quorate;
     this.#room = room;
     this.#changed = changed;

@@ -1,6 +1,6 @@
 import { isRefusal } from "../error.js";
 import type { EventOf } from "../events.js";
-import type { Quorate } from "../client/quorate.js";
+import type { UserApi } from "../client/user-api.js";
 import type { Message } from "../types.js";
 
 interface Receipt {
@@ -10,7 +10,7 @@ interface Receipt {
 
 /** Tracks how far a room's members have read, and reports the user's own read position. */
 export class Receipts {
-  readonly #quorate: Quorate;
+  readonly #quorate: UserApi;
   readonly #path: { room: string };
   readonly #changed: () => void;
   #all: ReadonlyMap<string, Receipt> = new Map();
@@ -21,7 +21,7 @@ export class Receipts {
   #isFlushing = false;
   isLoaded = false;
 
-  constructor(quorate: Quorate, room: string, changed: () => void) {
+  constructor(quorate: UserApi, room: string, changed: () => void) {
     this.#quorate = quorate;
     this.#path = { room };
     this.#changed = changed;

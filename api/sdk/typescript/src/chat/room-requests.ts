@@ -1,7 +1,7 @@
 import type { BodyOf, ResponseOf } from "../client/calls.js";
 import { fileIds } from "../client/files.js";
 import { paginate } from "../client/paginate.js";
-import type { Quorate } from "../client/quorate.js";
+import type { UserApi } from "../client/user-api.js";
 import type { Ban, BanTerms, Role, RoomChange, RoomInvitation } from "../types.js";
 import { Store } from "../util/store.js";
 import type { MessageChange } from "./message.js";
@@ -12,10 +12,10 @@ export type RoomReport = ResponseOf<"get", "/v1/rooms/{room}/reports">["reports"
 /** The methods of a `Room` that only send a request. Their effects reach the room through the feed. */
 export class RoomRequests extends Store {
   readonly name: string;
-  readonly #quorate: Quorate;
+  readonly #quorate: UserApi;
 
   /** @internal */
-  constructor(quorate: Quorate, name: string) {
+  constructor(quorate: UserApi, name: string) {
     super();
     this.#quorate = quorate;
     this.name = name;

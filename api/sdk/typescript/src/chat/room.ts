@@ -5,7 +5,7 @@ import { Members } from "./members.js";
 import type { Draft, PendingMessage, RoomMessage, CurrentUser } from "./message.js";
 import { Outbox } from "./outbox.js";
 import { Pins } from "./pins.js";
-import type { Quorate } from "../client/quorate.js";
+import type { UserApi } from "../client/user-api.js";
 import { Receipts } from "./receipts.js";
 import { RoomRequests } from "./room-requests.js";
 import type { SavedMessages } from "./saved.js";
@@ -16,16 +16,16 @@ import { ThreadList } from "./thread-list.js";
 import type { Timeline } from "./timeline.js";
 import type { Message, Pin, Role, RoomMember, Summary } from "../types.js";
 import { TypingReporter, TypingUsers } from "./typing.js";
-import type { StreamOptions, Tokens } from "../client/writer.js";
+import { type StreamOptions, type Tokens, streamMessage } from "../client/writer.js";
 
 export type { Posting, RoomReport } from "./room-requests.js";
 
 /** The parts of the `Chat` that a room needs. */
 export interface RoomContext {
-  readonly quorate: Quorate;
+  readonly quorate: UserApi;
   readonly changes: ChangeBatcher;
   readonly messagesMax: number;
-  readonly saved: SavedMessages | undefined;
+  readonly saved: SavedMessages;
   /** Each direct room needs one request to learn its other member. */
   readonly limitPeerRequests: Limited;
   me(): CurrentUser;
@@ -78,7 +78,7 @@ export class Room extends RoomRequests {
     this.#summary = summary;
     this.#outbox = new Outbox({
       me,
-      saved: context.saved?.of(summary),
+      saved: context.saved.of(me().id, summary),
       post: (body) => quorate.post("/v1/rooms/{room}/messages", { path, body }),
       lastSeq: () => this.#summary.last_message?.seq ?? 0,
       changed: () => {
@@ -251,9 +251,9 @@ export class Room extends RoomRequests {
   }
 
   /** Sends a message that grows by each token. See `Quorate.stream`. It does not wait for pending messages. */
-  stream(tokens: Tokens, options?: StreamOptions): Promise<Message> {
+  stream(tokens: Tokens, options: StreamOptions = {}): Promise<Message> {
     this.#typing.sent();
-    return this.#context.quorate.stream(this.name, tokens, options);
+    return streamMessage(this.#context.quorate, this.name, tokens, options);
   }
 
   /**

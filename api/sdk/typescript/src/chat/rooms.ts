@@ -1,23 +1,23 @@
 import type { FeedEvent } from "../events.js";
-import { isRefusal } from "../error.js";
+import { QuorateError, isRefusal } from "../error.js";
 import { limitConcurrency } from "../util/limit.js";
 import type { CurrentUser } from "./message.js";
-import type { Quorate } from "../client/quorate.js";
+import type { UserApi } from "../client/user-api.js";
 import { Room, type RoomContext } from "./room.js";
 import { type SavedMessages, roomKeyOf } from "./saved.js";
 import { type ChangeBatcher, evictUnwatched } from "../util/store.js";
 import type { Summary } from "../types.js";
 
 export interface RoomsContext {
-  readonly quorate: Quorate;
+  readonly quorate: UserApi;
   readonly changes: ChangeBatcher;
   readonly roomsMax: number;
   readonly loadedRoomsMax: number;
   readonly messagesMax: number;
-  readonly saved: SavedMessages | undefined;
+  readonly saved: SavedMessages;
   me(): CurrentUser;
   /** Called when the room list, or data shown in it, has changed. */
-  changed(): void;
+  readonly changed: () => void;
   senderErased(id: number): void;
 }
 
@@ -45,6 +45,7 @@ export class Rooms {
   readonly #requests = new Map<string, { promise: Promise<Room>; events: FeedEvent[] }>();
   #list: readonly Room[] | undefined;
   #unread: Unread | undefined;
+  #hasEnded = false;
 
   constructor(context: RoomsContext) {
     this.#context = context;
@@ -93,6 +94,9 @@ export class Rooms {
 
   /** Returns the room, and loads it if it is not in memory. Rejects if the user is not a member. */
   async find(name: string): Promise<Room> {
+    if (this.#hasEnded) {
+      throw new QuorateError({ detail: "the chat was closed before the room was loaded" });
+    }
     return this.#rooms.get(name) ?? this.#request(name);
   }
 
@@ -171,27 +175,30 @@ export class Rooms {
 
   /** Sends the saved messages that still wait, and removes those of rooms that the user is no longer in. */
   sendSaved(): void {
-    const messages = this.#context.saved?.list() ?? [];
+    const { saved } = this.#context;
+    const userId = this.#context.me().id;
+    const messages = saved.list(userId);
     for (const [roomKey, name] of new Map(messages.map(({ roomKey, room }) => [roomKey, room]))) {
       const isWaiting = messages.some((one) => one.roomKey === roomKey && !one.refusal);
       this.find(name).then(
         (room) => {
           if (roomKeyOf(room.summary) !== roomKey) {
-            this.#context.saved?.removeRoom(roomKey);
+            saved.removeRoom(userId, roomKey);
           } else if (isWaiting) {
             room.connected();
           }
         },
         (error: unknown) => {
           if (isRefusal(error) && ["not_found", "not_a_member", "banned"].includes(error.code)) {
-            this.#context.saved?.removeRoom(roomKey);
+            saved.removeRoom(userId, roomKey);
           }
         },
       );
     }
   }
 
-  clear(): void {
+  end(): void {
+    this.#hasEnded = true;
     for (const name of [...this.#rooms.keys()]) {
       this.#remove(name);
     }
@@ -244,7 +251,10 @@ export class Rooms {
 
   async #reloadUnlisted(room: Room): Promise<void> {
     try {
-      await room.reload(await this.#fetchSummary(room.name));
+      const summary = await this.#fetchSummary(room.name);
+      if (this.#rooms.get(room.name) === room) {
+        await room.reload(summary);
+      }
     } catch (error) {
       if (isRefusal(error)) {
         this.#remove(room.name);

@@ -1,5 +1,6 @@
-// Keeps unsent messages in a storage, so that they survive a reload. Each message has a key of its own, so that two
-// tabs never overwrite each other's.
+// Keeps unsent messages for their own user, so that they outlast a session and a connection. They are in the app's
+// storage if it has space, and then survive a reload too. Otherwise they are in memory. Each message has a key of its
+// own, so that two tabs never overwrite each other's.
 
 import type { PendingMessage } from "./message.js";
 import type { Problem, Summary } from "../types.js";
@@ -29,50 +30,56 @@ export interface SavedMessage {
   readonly content: Content;
   /** Why a node has refused the message. It is then sent again only by `retry()`. */
   readonly refusal?: Refusal;
+  /** Set if the message is not in the storage. */
+  readonly isInMemory?: boolean;
 }
 
 /** The saved messages of one user in one room. */
 export interface SavedInRoom {
   /** Returns the messages in the order of sending. */
   list(): SavedMessage[];
-  /** Saves a message as the last one. Returns false if there is no space. */
+  /** Saves a message as the last one. Returns whether it is in the storage. */
   add(content: Content): boolean;
   refuse(clientId: string, refusal: Refusal): void;
   remove(clientId: string): void;
 }
 
 const PREFIX = "quorate.outbox.";
-/** The limits for all rooms together. A further message waits only in memory. */
+/** The storage's limits for all rooms together. A further message is kept in memory. */
 const MESSAGES_MAX = 200;
 const CHARS_MAX = 1_000_000;
+/** The limit in memory. A further message waits only in its room, and fails for good when the chat closes. */
+const IN_MEMORY_MAX = 10_000;
 /** An older message counts as refused, because the user may no longer want to send it. */
 const AGE_MAX_MS = 7 * 86_400_000;
 const TOO_OLD: Refusal = { detail: "the message has waited for more than a week", code: "conflict", retryable: false };
 
 export const roomKeyOf = ({ id, created_at }: Summary): string => `${id}@${created_at}`;
 
+const userPrefix = (userId: number) => `${PREFIX}${userId}/`;
+const roomPrefix = (userId: number, roomKey: string) => `${userPrefix(userId)}${roomKey}/`;
+
 export class SavedMessages {
-  readonly #storage: OutboxStorage;
-  readonly #userId: () => number;
+  readonly #storage: OutboxStorage | undefined;
+  readonly #memory = new Map<string, SavedMessage>();
 
-  constructor(storage: OutboxStorage, userId: () => number) {
+  constructor(storage: OutboxStorage | undefined) {
     this.#storage = storage;
-    this.#userId = userId;
   }
 
-  /** Returns the current user's messages in all rooms. */
-  list(): SavedMessage[] {
-    return this.#list(this.#userPrefix());
+  /** Returns a user's messages in all rooms. */
+  list(userId: number): SavedMessage[] {
+    return this.#list(userPrefix(userId));
   }
 
-  /** Returns the current user's messages in a room. The result stays with that user if another one signs in. */
-  of(summary: Summary): SavedInRoom {
+  /** Returns a user's messages in a room. */
+  of(userId: number, summary: Summary): SavedInRoom {
     const roomKey = roomKeyOf(summary);
-    const prefix = this.#roomPrefix(roomKey);
+    const prefix = roomPrefix(userId, roomKey);
     return {
       list: () => this.#list(prefix),
       add: (content) => {
-        const order = Math.max(Date.now(), ...this.#list(prefix).map((one) => one.order + 1));
+        const order = Math.max(Date.now(), (this.#list(prefix).at(-1)?.order ?? 0) + 1);
         return this.#write(prefix + content.client_id, { room: summary.room, roomKey, order, content });
       },
       refuse: (clientId, refusal) => {
@@ -82,34 +89,44 @@ export class SavedMessages {
         }
       },
       remove: (clientId) => {
-        this.#storage.removeItem(prefix + clientId);
+        this.#remove([prefix + clientId]);
       },
     };
   }
 
-  removeRoom(roomKey: string): void {
-    this.#remove(this.#keys(this.#roomPrefix(roomKey)));
+  removeRoom(userId: number, roomKey: string): void {
+    this.#remove(this.#keys(roomPrefix(userId, roomKey)));
   }
 
-  removeOtherUsers(): void {
-    this.#remove(this.#keys(PREFIX).filter((key) => !key.startsWith(this.#userPrefix())));
+  /** Moves the messages of other users from the storage into memory, where the person at this browser cannot read them. */
+  hideOtherUsers(userId: number): void {
+    for (const key of this.#storedKeys(PREFIX).filter((key) => !key.startsWith(userPrefix(userId)))) {
+      const saved = this.#read(key);
+      this.#storage?.removeItem(key);
+      if (saved) {
+        this.#keepInMemory(key, saved);
+      }
+    }
   }
 
-  clear(): void {
-    this.#remove(this.#keys(PREFIX));
+  /** Empties the storage, and removes the messages of the user who signs out. */
+  signOut(userId: number | undefined): void {
+    if (userId === undefined) {
+      this.#remove(this.#storedKeys(PREFIX));
+    } else {
+      this.hideOtherUsers(userId);
+      this.#remove(this.#keys(userPrefix(userId)));
+    }
   }
 
-  #userPrefix(): string {
-    return `${PREFIX}${this.#userId()}/`;
-  }
-
-  #roomPrefix(roomKey: string): string {
-    return `${this.#userPrefix()}${roomKey}/`;
+  #storedKeys(prefix: string): string[] {
+    const keys = Array.from({ length: this.#storage?.length ?? 0 }, (_, index) => this.#storage?.key(index) ?? "");
+    return keys.filter((key) => key.startsWith(prefix));
   }
 
   #keys(prefix: string): string[] {
-    const keys = Array.from({ length: this.#storage.length }, (_, index) => this.#storage.key(index) ?? "");
-    return keys.filter((key) => key.startsWith(prefix));
+    const inMemory = [...this.#memory.keys()].filter((key) => key.startsWith(prefix));
+    return [...inMemory, ...this.#storedKeys(prefix).filter((key) => !this.#memory.has(key))];
   }
 
   #list(prefix: string): SavedMessage[] {
@@ -121,22 +138,43 @@ export class SavedMessages {
 
   #read(key: string): SavedMessage | undefined {
     try {
-      const saved = JSON.parse(this.#storage.getItem(key) ?? "null") as Partial<SavedMessage> | null;
+      const saved =
+        this.#memory.get(key) ?? (JSON.parse(this.#storage?.getItem(key) ?? "null") as Partial<SavedMessage> | null);
       return typeof saved?.content?.client_id === "string" ? (saved as SavedMessage) : undefined;
     } catch {
       return undefined;
     }
   }
 
+  /** Returns whether the message is in the storage. */
   #write(key: string, saved: SavedMessage): boolean {
+    if (!saved.isInMemory && this.#store(key, saved)) {
+      this.#memory.delete(key);
+      return true;
+    }
+    this.#keepInMemory(key, saved);
+    return false;
+  }
+
+  #keepInMemory(key: string, saved: SavedMessage): void {
+    if (this.#memory.size < IN_MEMORY_MAX || this.#memory.has(key)) {
+      this.#memory.set(key, { ...saved, isInMemory: true });
+    }
+  }
+
+  #store(key: string, saved: SavedMessage): boolean {
+    const storage = this.#storage;
+    if (!storage) {
+      return false;
+    }
     const text = JSON.stringify(saved);
-    const others = this.#keys(PREFIX).filter((other) => other !== key);
-    const chars = others.reduce((sum, other) => sum + (this.#storage.getItem(other)?.length ?? 0), text.length);
+    const others = this.#storedKeys(PREFIX).filter((other) => other !== key);
+    const chars = others.reduce((sum, other) => sum + (storage.getItem(other)?.length ?? 0), text.length);
     if (others.length >= MESSAGES_MAX || chars > CHARS_MAX) {
       return false;
     }
     try {
-      this.#storage.setItem(key, text);
+      storage.setItem(key, text);
       return true;
     } catch {
       // The browser's quota is used up.
@@ -146,7 +184,8 @@ export class SavedMessages {
 
   #remove(keys: readonly string[]): void {
     for (const key of keys) {
-      this.#storage.removeItem(key);
+      this.#memory.delete(key);
+      this.#storage?.removeItem(key);
     }
   }
 }

@@ -1,4 +1,4 @@
-import type { StreamOptions, Tokens } from "../client/writer.js";
+import { type StreamOptions, type Tokens, streamMessage } from "../client/writer.js";
 import { coalesce } from "../util/coalesce.js";
 import { hasCode } from "../error.js";
 import type { FeedEvent } from "../events.js";
@@ -139,7 +139,7 @@ export class Thread extends Store {
 
   /** Sends a reply that grows by each token, like `Room.stream`. */
   stream(tokens: Tokens, options: StreamOptions = {}): Promise<Message> {
-    return this.#context.quorate.stream(this.#path.room, tokens, { ...options, thread: this.seq });
+    return streamMessage(this.#context.quorate, this.#path.room, tokens, { ...options, thread: this.seq });
   }
 
   /** Marks the replies up to `seq` as read, by default all. Sends no request if they are already marked. */

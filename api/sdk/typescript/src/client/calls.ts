@@ -1,4 +1,5 @@
 import type { paths } from "../schema.js";
+import type { Scope } from "./session.js";
 
 // The types of each route, derived from the OpenAPI document. Nothing here exists at run time.
 
@@ -65,6 +66,8 @@ export interface AnyInput extends CallOptions {
   path?: Readonly<Record<string, Value>>;
   query?: Readonly<Record<string, Value | readonly Value[] | undefined>>;
   body?: unknown;
+  /** @internal */
+  scope?: Scope;
 }
 
 export type Value = string | number | boolean;

@@ -1,6 +1,5 @@
 import { Admin } from "./admin.js";
 import type { ResponseOf, AnyInput, CallOptions, Inputs, Method, Path } from "./calls.js";
-import { hasCode } from "../error.js";
 import { type ExportOptions, exportUser } from "./export.js";
 import { Files } from "./files.js";
 import { has } from "../util/has.js";
@@ -11,19 +10,15 @@ import { laterPosition } from "./position.js";
 import { randomId } from "../util/random.js";
 import { type SearchOptions, type SearchPage, search } from "./search.js";
 import { type PasskeyCredentials, Security, type SignInMethods } from "./security.js";
+import { Sessions } from "./session.js";
+import { SessionRequests } from "./session-requests.js";
 import { Store } from "../util/store.js";
+import type { TokenStorage } from "./stored-session.js";
 import type { Transfer } from "./transfer.js";
 import { type Request, type Stream, type Timeouts, Transport } from "./transport.js";
 import type { Credentials, Message, NewUser, Session } from "../types.js";
-import { getCredential } from "./webauthn.js";
+import { userApi } from "./user-api.js";
 import { type StreamOptions, type Tokens, streamMessage } from "./writer.js";
-
-/** Storage for the session, such as `localStorage`. */
-export interface TokenStorage {
-  getItem(key: string): string | null | Promise<string | null>;
-  setItem(key: string, value: string): void | Promise<void>;
-  removeItem(key: string): void | Promise<void>;
-}
 
 export interface QuorateOptions {
   /** The URLs of the nodes, or of a proxy in front of them. Default: the page's origin. */
@@ -35,9 +30,12 @@ export interface QuorateOptions {
   storage?: TokenStorage;
   /**
    * Returns a JWT, for apps with their own sign-in. Called at the start, before the session expires, and when it has
-   * ended, but not after `signOut()`.
+   * ended, but not after `signOut()`. Return "" if nobody is signed in to the app. If it throws during a renewal, it is
+   * called again after a pause.
    */
   getJwt?: () => Promise<string>;
+  /** The time limit for one call of `getJwt`. Default 10,000. */
+  getJwtMs?: number;
   /** A fixed token, such as root's. The client neither renews nor revokes it. */
   token?: string;
   /** The time limit for a call, including retries. Default 30,000. */
@@ -47,13 +45,6 @@ export interface QuorateOptions {
   /** For tests: the random number generator that picks the first node and adds jitter to pauses. */
   random?: () => number;
 }
-
-const STORAGE_KEY = "quorate.session";
-/** The fraction of a session's remaining lifetime after which the client extends it with a new JWT. */
-const EXTEND_AFTER = 0.8;
-const EXTEND_PAUSE_MIN_MS = 1000;
-/** The longest delay that `setTimeout` supports. Longer timers fire immediately. */
-const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /** Routes that are safe to repeat. They get no idempotency key, which nodes would have to store for a day. */
 const WITHOUT_KEY: readonly string[] = [
@@ -93,20 +84,12 @@ export class Quorate extends Store {
   readonly files: Files = new Files(this);
   readonly notifications: Notifications = new Notifications(this);
   readonly security: Security = new Security(this);
-  readonly #options: QuorateOptions;
+  /** @internal */
+  readonly sessions: Sessions;
   readonly #timeouts: Timeouts;
   readonly #nodes: Nodes;
   readonly #transport: Transport;
-  /**
-   * Where the session is stored. It is not used with `getJwt`, because the app then decides who the user is, and a
-   * stored session may belong to another user.
-   */
-  readonly #storage: TokenStorage | undefined;
-  #session: Session | undefined;
-  /** True from `signOut()` until the next sign-in or `resume()`. */
-  #isSignedOut = false;
-  #renewal: Promise<boolean> | undefined;
-  #extendTimer: ReturnType<typeof setTimeout> | undefined;
+  readonly #sessionRequests: SessionRequests;
   /** The position of this client's newest write. */
   #lastWritePosition = "";
 
@@ -114,20 +97,23 @@ export class Quorate extends Store {
     super();
     const page: Partial<Pick<Window, "location">> = globalThis;
     const { nodes = page.location ? [page.location.origin] : [], random = Math.random } = options;
-    this.#options = options;
-    this.#storage = options.getJwt ? undefined : options.storage;
     this.#timeouts = { deadlineMs: options.deadlineMs ?? 30_000, attemptMs: options.attemptMs ?? 5000 };
     this.#nodes = new Nodes(nodes, random());
     this.#transport = new Transport(this.#nodes, random);
+    const requests = new SessionRequests((...request) => this.#json(...request));
+    this.sessions = new Sessions(options, requests, () => {
+      this.notify();
+    });
+    this.#sessionRequests = requests;
   }
 
   /** The current session, or `undefined` if there is none. */
   get session(): Session | undefined {
-    return this.#session;
+    return this.sessions.session;
   }
 
   get isSignedIn(): boolean {
-    return this.#session !== undefined || this.#options.token !== undefined;
+    return this.sessions.token !== undefined;
   }
 
   /** The URL of the node that responded last. */
@@ -137,52 +123,34 @@ export class Quorate extends Store {
 
   /** Resumes the session in `storage`, or signs in with `getJwt`. Returns false if the user has to sign in. */
   async resume(): Promise<boolean> {
-    this.#isSignedOut = false;
-    this.#session ??= await this.#loadSession();
-    if (this.#session) {
-      this.#scheduleExtension();
-      this.notify();
-    } else if (this.#options.getJwt && !this.isSignedIn) {
-      await this.#signIn({ jwt: await this.#options.getJwt() });
-    }
+    await this.sessions.resume();
     return this.isSignedIn;
   }
 
   /** Returns the cluster's issuers for OpenID Connect, and whether it has passkeys and sign-up. */
   async signInMethods(): Promise<SignInMethods> {
-    return JSON.parse(await this.#send(this.#request("get", "/v1/sign-in", {}, undefined))) as SignInMethods;
+    return (await this.#json("get", "/v1/sign-in", {})) as SignInMethods;
   }
 
   /**
    * Starts a new session. A previous session stays valid, but this client stops using it. If the error's `cause` is
    * `second_factor`, call it again with `code` or `passkey`.
    */
-  async signIn(credentials: Credentials | PasskeyCredentials): Promise<Session> {
-    this.#isSignedOut = false;
-    return this.#signIn(credentials);
+  signIn(credentials: Credentials | PasskeyCredentials): Promise<Session> {
+    return this.sessions.signIn(() => this.#sessionRequests.signIn(credentials));
   }
 
   /** Creates an account and signs in. The nodes must run with `--sign-up open`. */
-  async signUp(user: NewUser & { password: string }): Promise<Session> {
-    await this.#send(this.#request("post", "/v1/users", { body: user }, undefined));
-    return this.signIn({ user: user.user, password: user.password });
+  signUp(user: NewUser & { password: string }): Promise<Session> {
+    return this.sessions.signIn(async () => {
+      await this.#json("post", "/v1/users", { body: user });
+      return this.#sessionRequests.signIn({ user: user.user, password: user.password });
+    });
   }
 
   /** Ends the session on all nodes. The client drops the session even if no node can be reached. */
-  async signOut(): Promise<void> {
-    const token = this.#session?.token;
-    this.#isSignedOut = true;
-    await this.#setSession(undefined);
-    if (token !== undefined) {
-      try {
-        await this.#send(this.#request("delete", "/v1/sessions/current", {}, token));
-      } catch (error) {
-        // The session had already ended, possibly through an earlier attempt of this request.
-        if (!hasCode(error, "unauthenticated")) {
-          throw error;
-        }
-      }
-    }
+  signOut(): Promise<void> {
+    return this.sessions.signOut();
   }
 
   get<P extends Path<"get">>(path: P, ...input: Inputs<"get", P>): Promise<ResponseOf<"get", P>> {
@@ -216,7 +184,7 @@ export class Quorate extends Store {
    * and the error is rethrown. If a message with this `client_id` is finished already, no token is read.
    */
   stream(room: string, tokens: Tokens, options: StreamOptions = {}): Promise<Message> {
-    return streamMessage(this, room, tokens, options);
+    return streamMessage(userApi(this), room, tokens, options);
   }
 
   /**
@@ -229,36 +197,21 @@ export class Quorate extends Store {
 
   /** @internal Uploads or downloads a file. A node may be silent for `moreMs` longer than in other calls. */
   transfer(method: Method, path: string, input: AnyInput, transfer: Transfer, moreMs: number): Promise<Blob> {
-    const request = { ...this.#request(method, path, input, undefined), transfer };
+    const request = { ...this.#request(method, path, input), transfer };
     const timeouts = { deadlineMs: this.#timeouts.deadlineMs + moreMs, attemptMs: this.#timeouts.attemptMs + moreMs };
-    return this.#withSession((token) => this.#transport.blob(withToken(request, token), timeouts, input.signal));
+    const terms = { isRead: method === "get", deadlineMs: timeouts.deadlineMs, signal: input.signal };
+    return this.sessions.call(terms, (token, until) =>
+      this.#transport.blob(withToken(request, token, until), timeouts, input.signal),
+    );
   }
 
   /** @internal Opens a streaming response. */
   openStream(path: string, signal: AbortSignal, { canResume = true } = {}): Promise<Stream> {
-    return this.#withSession((token) =>
-      this.#transport.open(this.#request("get", path, {}, token), this.#timeouts, signal, canResume),
+    const request = this.#request("get", path, {});
+    // A stream that has opened is returned in any case, so that its caller can close it.
+    return this.sessions.call({ isRead: false, deadlineMs: this.#timeouts.deadlineMs, signal }, (token, until) =>
+      this.#transport.open(withToken(request, token, until), this.#timeouts, signal, canResume),
     );
-  }
-
-  async #signIn(credentials: Credentials | PasskeyCredentials): Promise<Session> {
-    const post = async (path: string, body: unknown): Promise<unknown> =>
-      JSON.parse(await this.#send(this.#request("post", path, { body, withoutKey: true }, undefined)));
-    const withPasskey = async ({ user, password, device }: PasskeyCredentials) => {
-      const begin = "/v1/sessions/passkey/begin";
-      const { public_key } = (await post(begin, { user, password })) as ResponseOf<"post", typeof begin>;
-      return post("/v1/sessions/passkey/finish", { credential: await getCredential(public_key), device });
-    };
-    const answer = has(credentials, "passkey") ? withPasskey(credentials) : post("/v1/sessions", credentials);
-    const session = (await answer) as Session;
-    if (this.#isSignedOut) {
-      // `signOut()` was called during the sign-in, so end this session too.
-      this.#session = session;
-      await this.signOut();
-    } else {
-      await this.#setSession(session);
-    }
-    return session;
   }
 
   async #call<M extends Method, P extends Path<M>>(
@@ -266,25 +219,33 @@ export class Quorate extends Store {
     path: P,
     [input = {}]: readonly [AnyInput?],
   ): Promise<ResponseOf<M, P>> {
-    const request = this.#request(method, path, input, undefined);
+    const request = this.#request(method, path, input);
     const { wait_ms: waitMs = 0 } = (input.body ?? input.query ?? {}) as { wait_ms?: number };
     const { deadlineMs = this.#timeouts.deadlineMs + waitMs, attemptMaxMs } = input;
     const timeouts = { ...this.#timeouts, waitMs, deadlineMs, attemptMaxMs };
+    const terms = { isRead: method === "get", deadlineMs, signal: input.signal, scope: input.scope };
     // All attempts use the same idempotency key.
-    const text = await this.#withSession((token) => this.#send(withToken(request, token), timeouts, input));
-    return (text === "" ? undefined : JSON.parse(text)) as ResponseOf<M, P>;
+    const send = (token: string | undefined, until: AbortSignal) =>
+      this.#send(withToken(request, token, until), timeouts, input);
+    return (await this.sessions.call(terms, send)) as ResponseOf<M, P>;
   }
 
-  async #send(request: Request, timeouts = this.#timeouts, options: CallOptions = {}): Promise<string> {
+  /** Sends a request with exactly this token. */
+  async #json(method: Method, path: string, input: AnyInput, token?: string, until?: AbortSignal): Promise<unknown> {
+    const timeouts = { ...this.#timeouts, deadlineMs: input.deadlineMs ?? this.#timeouts.deadlineMs };
+    return this.#send(withToken(this.#request(method, path, input), token, until), timeouts, input);
+  }
+
+  async #send(request: Request, timeouts: Timeouts, options: CallOptions): Promise<unknown> {
     const { headers, text } = await this.#transport.call(request, timeouts, options.signal);
     options.onHeaders?.(headers);
     if (request.method !== "GET") {
       this.#lastWritePosition = laterPosition(this.#lastWritePosition, headers.get("x-quorate-position") ?? "");
     }
-    return text;
+    return text === "" ? undefined : JSON.parse(text);
   }
 
-  #request(method: Method, template: string, input: AnyInput, token: string | undefined): Request {
+  #request(method: Method, template: string, input: AnyInput): Request {
     const { path, query, body } = input;
     const headers: Record<string, string> = {};
     const isOnce = (method === "post" || method === "put") && NEVER_REPEATED.includes(template);
@@ -303,129 +264,17 @@ export class Quorate extends Store {
     for (const [name, value] of Object.entries(input.headers ?? {})) {
       headers[name.toLowerCase()] = value;
     }
-    const request = {
+    return {
       method: method.toUpperCase(),
       path: pathOf(template, path, query),
       headers,
       isOnce,
       body: body === undefined ? undefined : JSON.stringify(body),
     };
-    return withToken(request, token);
-  }
-
-  /** Makes the call with the current token. On a 401, renews the session if possible and tries once more. */
-  async #withSession<T>(call: (token: string | undefined) => Promise<T>): Promise<T> {
-    const session = this.#session;
-    const token = session?.token ?? this.#options.token;
-    try {
-      return await call(token);
-    } catch (error) {
-      const isSameUser = () => !session || this.#session?.user === session.user;
-      if (!hasCode(error, "unauthenticated") || !(await this.#hasSession(token)) || !isSameUser()) {
-        throw error;
-      }
-      return call(this.#session?.token);
-    }
-  }
-
-  /** Returns whether a usable session exists after this token was refused, and renews the session if necessary. */
-  async #hasSession(refused: string | undefined): Promise<boolean> {
-    if (this.#session && this.#session.token !== refused) {
-      return true;
-    }
-    this.#renewal ??= this.#renew().finally(() => {
-      this.#renewal = undefined;
-    });
-    return this.#renewal;
-  }
-
-  async #renew(): Promise<boolean> {
-    if (this.#session) {
-      try {
-        // A lagging node may briefly refuse a new token. This linearizable read shows whether the session has ended.
-        await this.#send(this.#request("get", "/v1/me", {}, this.#session.token));
-        return true;
-      } catch (error) {
-        if (!hasCode(error, "unauthenticated")) {
-          throw error;
-        }
-      }
-      await this.#setSession(undefined);
-    }
-    if (!this.#options.getJwt || this.#options.token !== undefined || this.#isSignedOut) {
-      return false;
-    }
-    await this.#signIn({ jwt: await this.#options.getJwt() });
-    return this.isSignedIn;
-  }
-
-  async #loadSession(): Promise<Session | undefined> {
-    return parseSession((await this.#storage?.getItem(STORAGE_KEY)) ?? null);
-  }
-
-  async #setSession(session: Session | undefined): Promise<void> {
-    const before = this.#session;
-    this.#session = session;
-    this.#scheduleExtension();
-    if (session) {
-      await this.#storage?.setItem(STORAGE_KEY, JSON.stringify(session));
-    } else if ((await this.#loadSession())?.token === before?.token) {
-      // Remove only this client's session. Another tab may have stored a newer one.
-      await this.#storage?.removeItem(STORAGE_KEY);
-    }
-    this.notify();
-  }
-
-  /**
-   * Schedules the session's extension. Asks a node for the remaining lifetime, because this machine's clock may be
-   * wrong. If that fails, the next 401 renews the session.
-   */
-  #scheduleExtension(): void {
-    clearTimeout(this.#extendTimer);
-    const { getJwt } = this.#options;
-    const session = this.#session;
-    if (!getJwt || !session) {
-      return;
-    }
-    const extend = async () => {
-      const body = { jwt: await getJwt() };
-      const text = await this.#send(this.#request("post", "/v1/sessions", { body }, session.token));
-      if (this.#session === session) {
-        await this.#setSession({ ...session, ...(JSON.parse(text) as Session) });
-      }
-    };
-    const schedule = async () => {
-      const { sessions } = await this.get("/v1/sessions");
-      const current = sessions.find((one) => one.current);
-      if (current && this.#session === session) {
-        const waitMs = Math.max(current.expires_in_ms * EXTEND_AFTER, EXTEND_PAUSE_MIN_MS);
-        this.#extendTimer = setTimeout(
-          () => {
-            extend().catch(() => {
-              this.#scheduleExtension();
-            });
-          },
-          Math.min(waitMs, TIMER_MAX_MS),
-        );
-        // In Node, this timer must not keep the process alive.
-        (this.#extendTimer as { unref?: () => void }).unref?.();
-      }
-    };
-    schedule().catch(() => undefined);
   }
 }
 
-function withToken(request: Request, token: string | undefined): Request {
-  return token === undefined
-    ? request
-    : { ...request, headers: { ...request.headers, authorization: `Bearer ${token}` } };
-}
-
-function parseSession(text: string | null): Session | undefined {
-  try {
-    const session = JSON.parse(text ?? "null") as Partial<Session> | null;
-    return typeof session?.token === "string" ? (session as Session) : undefined;
-  } catch {
-    return undefined;
-  }
+function withToken(request: Request, token: string | undefined, until: AbortSignal | undefined): Request {
+  const headers = token === undefined ? request.headers : { ...request.headers, authorization: `Bearer ${token}` };
+  return { ...request, headers, until };
 }

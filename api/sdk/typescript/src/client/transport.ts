@@ -1,4 +1,4 @@
-import { QuorateError } from "../error.js";
+import { QuorateError, withOutcome } from "../error.js";
 import { recordRole, watchLeader } from "./leader.js";
 import { type Node, type Nodes, backoffMs } from "./nodes.js";
 import type { Problem } from "../types.js";
@@ -36,6 +36,8 @@ export interface Request {
   readonly isOnce?: boolean;
   /** Set for a file upload or download. */
   readonly transfer?: Transfer;
+  /** When this aborts, no further attempt starts, and the call fails with its reason. A running attempt goes on. */
+  readonly until?: AbortSignal | undefined;
 }
 
 export interface Timeouts {
@@ -137,6 +139,9 @@ export class Transport {
     let last: Retry["problem"] = { detail: "" };
     for (;;) {
       signal?.throwIfAborted();
+      if (request.until?.aborted) {
+        throw withOutcome(request.until.reason, uncertain ? "unknown" : "not_applied");
+      }
       const { node, waitMs } = this.#nodes.choose(performance.now());
       const leftMs = deadline - performance.now();
       pauseMs = Math.max(pauseMs, waitMs);
@@ -148,7 +153,7 @@ export class Transport {
         });
       }
       if (pauseMs > 0) {
-        await sleep(pauseMs, signal);
+        await sleep(pauseMs, signal, request.until).catch(() => undefined);
         pauseMs = 0;
         // Choose again, because other requests may have found a working node during the pause.
         continue;

@@ -4,7 +4,7 @@ import { QuorateError, hasCode } from "../error.js";
 import type { Message, NewMessage } from "../types.js";
 import { sleep } from "../util/time.js";
 import { type FileInfo, fileIds } from "./files.js";
-import type { Quorate } from "./quorate.js";
+import type { UserApi } from "./user-api.js";
 import { TextBuffer } from "./text-buffer.js";
 
 /** The shortest time between two appends. Nodes pass text on less often than this. */
@@ -31,7 +31,7 @@ export interface StreamOptions extends Partial<Omit<NewMessage, "files" | "strea
 type TokenIterator = Iterator<unknown> | AsyncIterator<unknown>;
 
 export async function streamMessage(
-  quorate: Quorate,
+  quorate: UserApi,
   room: string,
   tokens: Tokens,
   { signal, onStart, files, text: beginning = "", ...fields }: StreamOptions,
@@ -58,13 +58,13 @@ export async function streamMessage(
 
 /** Reads tokens and appends them concurrently, so that a slow node does not hold up the source. */
 class Writer {
-  readonly #quorate: Quorate;
+  readonly #quorate: UserApi;
   readonly #path: { room: string; seq: number };
   readonly #text: TextBuffer;
   /** Aborted when no more text is wanted. */
   readonly #ending = new AbortController();
 
-  constructor(quorate: Quorate, path: { room: string; seq: number }, text: TextBuffer) {
+  constructor(quorate: UserApi, path: { room: string; seq: number }, text: TextBuffer) {
     this.#quorate = quorate;
     this.#path = path;
     this.#text = text;

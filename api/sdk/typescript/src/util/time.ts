@@ -1,16 +1,33 @@
-/** Waits for `ms` milliseconds. Throws the signal's reason as soon as the signal aborts. */
-export async function sleep(ms: number, signal?: AbortSignal): Promise<void> {
-  signal?.throwIfAborted();
+/** The longest delay that `setTimeout` supports. Longer timers fire immediately. */
+const TIMER_MAX_MS = 2 ** 31 - 1;
+
+type Signals = readonly (AbortSignal | undefined)[];
+
+/** Waits for `ms` milliseconds. Throws a signal's reason as soon as that signal aborts. */
+export function sleep(ms: number, ...signals: Signals): Promise<void> {
+  return wait(ms, signals, false);
+}
+
+/** Like `sleep`, but does not keep a process of Node alive. */
+export function sleepInBackground(ms: number, ...signals: Signals): Promise<void> {
+  return wait(ms, signals, true);
+}
+
+async function wait(ms: number, signals: Signals, isInBackground: boolean): Promise<void> {
+  signals.forEach((signal) => signal?.throwIfAborted());
   await new Promise<void>((resolve) => {
     const done = () => {
       clearTimeout(timer);
-      signal?.removeEventListener("abort", done);
+      signals.forEach((signal) => signal?.removeEventListener("abort", done));
       resolve();
     };
-    const timer = setTimeout(done, ms);
-    signal?.addEventListener("abort", done, { once: true });
+    const timer = setTimeout(done, Math.min(ms, TIMER_MAX_MS));
+    if (isInBackground) {
+      (timer as { unref?: () => void }).unref?.();
+    }
+    signals.forEach((signal) => signal?.addEventListener("abort", done));
   });
-  signal?.throwIfAborted();
+  signals.forEach((signal) => signal?.throwIfAborted());
 }
 
 /** Calls the listener when the browser comes back online, until the returned function is called. */

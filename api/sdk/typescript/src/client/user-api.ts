@@ -1,0 +1,30 @@
+import type { QuorateError } from "../error.js";
+import type { AnyInput, Method } from "./calls.js";
+import type { Quorate } from "./quorate.js";
+import { type Owner, type Scope, abortAll } from "./session.js";
+
+/** The calls of a client, tied to one user. Once another user has signed in, they fail without a request. */
+export interface UserApi extends Pick<Quorate, Method> {
+  readonly owner: Owner;
+  /** Keeps the running calls from being repeated. Later calls are not affected. */
+  stop(reason: QuorateError): void;
+}
+
+/** Returns the calls of the client's current user. */
+export function userApi(quorate: Quorate): UserApi {
+  const scope: Scope = { owner: quorate.sessions.owner, calls: new Set() };
+  const bound = <M extends Method>(method: M) =>
+    ((path: string, input?: AnyInput) =>
+      (quorate[method] as (path: string, input: AnyInput) => unknown)(path, { ...input, scope })) as Quorate[M];
+  return {
+    owner: scope.owner,
+    get: bound("get"),
+    post: bound("post"),
+    put: bound("put"),
+    patch: bound("patch"),
+    delete: bound("delete"),
+    stop: (reason) => {
+      abortAll(scope.calls, reason);
+    },
+  };
+}
