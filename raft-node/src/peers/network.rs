@@ -48,6 +48,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
             target,
             heartbeats: false,
             link: None,
+            snapshots: snapshot::Sender::default(),
         }
     }
 
@@ -57,6 +58,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
             target,
             heartbeats: true,
             link: None,
+            snapshots: snapshot::Sender::default(),
         }
     }
 }
@@ -69,6 +71,7 @@ pub struct PeerClient {
     heartbeats: bool,
     /// The connection for streams of appends, which carries one stream at a time.
     link: Option<AppendLink>,
+    snapshots: snapshot::Sender,
 }
 
 impl PeerClient {
@@ -267,7 +270,8 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         cancel: impl Future<Output = ReplicationClosed> + Send + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
-        let sent = snapshot::send(&self.pool, self.target, to_stored_vote(vote), snapshot);
+        let (pool, vote) = (self.pool.clone(), to_stored_vote(vote));
+        let sent = self.snapshots.send(pool, self.target, vote, snapshot);
         let sent = tokio::select! {
             closed = cancel => return Err(StreamingError::Closed(closed)),
             sent = sent => sent,

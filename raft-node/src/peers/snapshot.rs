@@ -15,6 +15,7 @@ use openraft::StoredMembership;
 use quorate_storage::log::{LogId, Vote};
 use quorate_storage::state::StateStore;
 use quorate_storage::transfer::{Chunk, Manifest, SnapshotReader, SnapshotWriter};
+use tokio::task::JoinSet;
 
 use super::connection::CallError;
 use super::frame::{Blob, PROTOCOL_REPORTS, Purpose, Reply, Request};
@@ -64,6 +65,43 @@ pub enum SendError {
 impl From<CallError> for SendError {
     fn from(error: CallError) -> Self {
         Self::Unreachable(error.to_string())
+    }
+}
+
+/// Sends snapshots to one peer, in a task that runs until the transfer ends or this value is dropped.
+///
+/// While a leader has no majority, openraft drops its call every few seconds and repeats it later. The majority may
+/// depend on the receiver, so a transfer that started over each time would stop all writes for good.
+#[derive(Default)]
+pub(super) struct Sender {
+    /// The vote and the last entry of the snapshot that `task` sends.
+    current: Option<(Vote, Option<LogId>)>,
+    task: JoinSet<Result<Vote, SendError>>,
+}
+
+impl Sender {
+    /// Like [`send`], but takes over the transfer of a dropped call if it is for the same vote and snapshot.
+    pub(super) async fn send(
+        &mut self,
+        pool: Arc<Pool>,
+        to: u64,
+        vote: Vote,
+        snapshot: Snapshot,
+    ) -> Result<Vote, SendError> {
+        let wanted = Some((vote, snapshot.meta.last_log_id.map(to_stored_log_id)));
+        if self.current != wanted {
+            self.current = None;
+            // The earlier transfer uses the same connection, so it must end first.
+            self.task.shutdown().await;
+            self.task.spawn(async move { send(&pool, to, vote, snapshot).await });
+            self.current = wanted;
+        }
+        let ended = self.task.join_next().await;
+        self.current = None;
+        match ended {
+            Some(Ok(sent)) => sent,
+            _ => Err(SendError::Failed("the task of the transfer was stopped".to_owned())),
+        }
     }
 }
 

@@ -28,9 +28,9 @@ pub fn raft_config(config: &Config) -> anyhow::Result<Arc<RaftConfig>> {
         install_snapshot_timeout: 600_000,
         // An entry holds many commands (see `proposer`), and an append is also limited by bytes (see `log_store`).
         max_payload_entries: 1024,
-        // A leader that has lost its majority alternates: for this long it sends neither heartbeats, entries nor
-        // snapshots, and then it sends for as long. So followers that can hear the leader but cannot reach it time out
-        // and can elect another leader.
+        // A leader that has lost its majority alternates: for this long it sends neither heartbeats nor entries and
+        // begins no snapshot, and then it sends for as long. So followers that can hear the leader but cannot reach it
+        // time out and can elect another leader.
         quorum_loss_probe_interval: Some(3 * config.election_timeout_max_ms),
         // A short backoff reconnects quickly to a peer that is back. Dialling a dead one is cheap, because it is
         // refused at once.

@@ -2,9 +2,10 @@
 //! transfer.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use quorate_torture::chat::{Chat, fill};
-use quorate_torture::cluster::{Cluster, JOIN_TIMEOUT, NewNode};
+use quorate_torture::cluster::{Cluster, Impairment, JOIN_TIMEOUT, NewNode};
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
@@ -127,4 +128,45 @@ async fn a_follower_that_missed_what_was_purged_catches_up_by_snapshot() {
     cluster.wait_all_ready().await.unwrap();
     let verdict = chat.drain_and_check().await.unwrap();
     assert!(verdict.acknowledged >= 100, "too little happened: {verdict}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_transfer_goes_on_while_the_leader_has_no_majority() {
+    let options = Cluster::options().breakable_links().serve_args(&LOG_ARGS);
+    let cluster = options.start().await.unwrap();
+    let late = cluster.others(cluster.leader().await.unwrap())[0];
+    let others = cluster.others(late);
+    cluster.kill(late).await.unwrap();
+    cluster.create_room(others[0], "archive").await.unwrap();
+    fill(&cluster, others[0], "archive", ARCHIVE_BYTES, 1).await.unwrap();
+    for _ in 0..ENOUGH_ENTRIES {
+        cluster.wait_writable(others[0], "archive").await.unwrap();
+    }
+    purge(&cluster, &others).await;
+
+    // The replies of the receiver are too late to count as heartbeats, and the transfer takes several seconds.
+    let leader = cluster.leader().await.unwrap();
+    let delay = Duration::from_millis(300);
+    let slow = Impairment {
+        delay: delay..delay,
+        corrupt: 0.0,
+    };
+    cluster.network().set_link_quality(late, leader, slow);
+    cluster.restart(late).unwrap();
+    wait_received(&cluster, late).await;
+    for id in others.into_iter().filter(|id| *id != leader) {
+        cluster.kill(id).await.unwrap();
+    }
+
+    eventually("the transfer ends", WAIT_LIMIT, async || {
+        let log = cluster.node(leader).process().log_since(0);
+        match log.contains("a snapshot was installed") {
+            true => Ok(()),
+            false => Err(format!("{} transfers began", log.matches("sending a snapshot").count())),
+        }
+    })
+    .await
+    .unwrap();
+    cluster.network().reset_link_quality();
+    cluster.wait_writable(leader, "archive").await.unwrap();
 }
