@@ -661,7 +661,9 @@ impl Cluster {
             let node = self.node(*id);
             // A node that has exited will never become ready, so fail without waiting for the time-out.
             tokio::select! {
-                ready = waited => ready.with_context(|| format!("node {id}")),
+                ready = waited => {
+                    ready.with_context(|| format!("node {id}, with this log: {}", node.process.log_tail(TAIL_BYTES)))
+                }
                 ended = node.process.wait_exit(READY_TIMEOUT * 2) => {
                     bail!("node {id} ended ({}); its log: {}", ended?, node.process.log_tail(TAIL_BYTES))
                 }
