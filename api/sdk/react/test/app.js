@@ -64,8 +64,9 @@ export function useApp() {
     const [, install, ...sources] = codeBlocks();
     await cp(new URL("app/", import.meta.url), folder, { recursive: true });
     const { dependencies } = JSON.parse(await readFile(join(REPO, "docs/examples/support/package.json")));
-    const types = { "@types/react": dependencies.react.replace(/\d+$/, "x") };
-    const manifest = { type: "module", dependencies: { ...dependencies, ...types } };
+    const react = process.env.QUORATE_TEST_REACT ?? dependencies.react;
+    const versions = { react, "react-dom": react, "@types/react": react.replace(/\..*/, ".x") };
+    const manifest = { type: "module", dependencies: { ...dependencies, ...versions } };
     await writeFile(join(folder, "package.json"), JSON.stringify(manifest));
     await app.run(install.code);
 

@@ -17,6 +17,18 @@ const button = (page, name) => page.getByRole("button", { name, exact: true });
 const hasFocus = (locator) => locator.and(locator.page().locator(":focus")).waitFor();
 const styleOf = (locator, name) => locator.evaluate((element, name) => window.getComputedStyle(element)[name], name);
 
+/** Loads the page again, and returns the set of its open event streams and WebSockets. */
+async function openFeeds(page) {
+  const [url, feeds] = [page.url(), new Set()];
+  await page.goto("about:blank");
+  page.on("request", (request) => request.url().includes("/v1/stream") && feeds.add(request));
+  page.on("requestfailed", (request) => feeds.delete(request));
+  page.on("requestfinished", (request) => feeds.delete(request));
+  page.on("websocket", (socket) => feeds.add(socket.on("close", () => feeds.delete(socket))));
+  await page.goto(url);
+  return feeds;
+}
+
 /** Creates a room for `user` and an agent, and opens it in the bubble. Returns the page and the agent's room. */
 async function openBubble(t, user, options) {
   const [agent] = [await app.newUser(t, `agent-${user}`), await app.newUser(t, user)];
@@ -36,7 +48,8 @@ test("the README's code type-checks against the package, and the tests below run
 });
 
 test("a server renders the components without connecting", async () => {
-  const html = await app.run("node render.js");
+  const html = await app.run("node render.js 2>&1");
+  assert.match(html, /^<div/, "React prints no warning");
   assert.match(html, /<button[^>]* aria-label="Chat"/);
   assert.equal(html.match(/Loading/g).length, 2);
 });
@@ -322,7 +335,7 @@ test("in an app, a message is quoted, pinned, linked and given any emoji", async
 test("the provider closes the chats that it has connected, and connects again in strict mode", async (t) => {
   await (await (await app.newUser(t, "ned")).create({ room: "own", kind: "group" })).send("Hello");
   const page = await app.open(t, `switch#${app.cluster.urls[0]}`, "ned");
-  // A browser has six connections to a node, so the seventh chat loads only if earlier ones were closed.
+  const feeds = await openFeeds(page);
   for (let chats = 0; chats < 8; chats += 1) {
     await page.getByText("You: Hello").waitFor();
     await button(page, "Switch").click();
@@ -330,6 +343,7 @@ test("the provider closes the chats that it has connected, and connects again in
   await page.getByText("You: Hello").waitFor();
   await button(page, "Close").click();
   await page.getByText("The chat is not connected.").waitFor();
+  await until(() => feeds.size === 0, "all chats are closed");
   await button(page, "Try again").click();
   await page.getByText("You: Hello").waitFor();
 });
@@ -387,13 +401,7 @@ test(`the list follows ${ROOMS} rooms over one connection, and opens one`, async
     ),
   );
   const page = await app.open(t, "inbox", "gus");
-  // Leave the page and load it again, so that all its streams are counted.
-  const [url, streams] = [page.url(), new Set()];
-  await page.goto("about:blank");
-  page.on("request", (request) => request.url().includes("/v1/stream") && streams.add(request));
-  page.on("requestfailed", (request) => streams.delete(request));
-  page.on("requestfinished", (request) => streams.delete(request));
-  await page.goto(url);
+  const streams = await openFeeds(page);
   const items = page.getByRole("navigation").getByRole("button");
   await until(async () => (await items.count()) === ROOMS, "all rooms are in the list");
   const requests = [];

@@ -6,6 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { REPO, codeBlocks } from "./readme.js";
 
+const OLDEST_REACT = "18.2.0";
+
 const folder = mkdtempSync(join(tmpdir(), "quorate-react-"));
 const clone = join(folder, "quorate");
 // Leave out the variables of `npm test`, which would make other npm commands act on this package.
@@ -29,11 +31,16 @@ try {
 
   const all = readdirSync("test").flatMap((name) => (name.endsWith(".test.js") ? `test/${name}` : []));
   const files = process.argv.length > 2 ? process.argv.slice(2) : all;
-  process.exitCode =
+  const run = (files, more) =>
     spawnSync(process.execPath, ["--test", "--test-concurrency=2", "--test-force-exit", ...files], {
-      env,
+      env: { ...env, ...more },
       stdio: "inherit",
     }).status ?? 1;
+  process.exitCode = run(files);
+  if (process.env.QUORATE_TEST_LONG) {
+    rmSync(join(folder, "app"), { recursive: true, force: true });
+    process.exitCode ||= run(["test/components.test.js"], { QUORATE_TEST_REACT: OLDEST_REACT });
+  }
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }

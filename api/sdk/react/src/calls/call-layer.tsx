@@ -1,9 +1,10 @@
 import type { Call, CallEnd } from "@quorate/client";
-import { type ReactNode, useEffect, useLayoutEffect, useState } from "react";
+import { type ReactNode, useEffect, useState } from "react";
 import { useChat } from "../context/hooks.js";
 import { useUi } from "../context/ui.js";
 import { useCalls, useLayerCount } from "./hooks.js";
 import { Ringing } from "./ringing.js";
+import { useLayoutEffect } from "../ui/layout-effect.js";
 
 type ViewModule = typeof import("./call-view.js");
 

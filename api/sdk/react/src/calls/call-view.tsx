@@ -1,5 +1,5 @@
 import type { Call } from "@quorate/client";
-import { type CSSProperties, type ReactNode, useEffect, useLayoutEffect, useRef, useState } from "react";
+import { type CSSProperties, type ReactNode, useEffect, useRef, useState } from "react";
 import { useUi } from "../context/ui.js";
 import { useStore } from "../ui/observable.js";
 import { durationOf } from "./duration.js";
@@ -7,6 +7,7 @@ import { callErrorText, useCalls } from "./hooks.js";
 import { IconButton } from "./icons.js";
 import { Sound, Tile } from "./tile.js";
 import { useTone } from "./tone.js";
+import { useLayoutEffect } from "../ui/layout-effect.js";
 
 /** The current call: its controls, and a tile for each person. */
 export function CallView({ call }: { call: Call }): ReactNode {

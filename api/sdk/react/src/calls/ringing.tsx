@@ -1,11 +1,12 @@
 import type { IncomingCall } from "@quorate/client";
-import { type ReactNode, useLayoutEffect, useRef } from "react";
+import { type ReactNode, useRef } from "react";
 import { useUi } from "../context/ui.js";
 import { UserAvatar } from "../ui/avatar.js";
 import { useStore } from "../ui/observable.js";
 import { useCallAction, useCalls } from "./hooks.js";
 import { CallIcon } from "./icons.js";
 import { useTone } from "./tone.js";
+import { useLayoutEffect } from "../ui/layout-effect.js";
 
 /** The dialog of an incoming call. Escape declines. */
 export function Ringing({ call }: { call: IncomingCall }): ReactNode {

@@ -1,9 +1,10 @@
-import { type KeyboardEvent, type ReactNode, useLayoutEffect, useRef, useState } from "react";
+import { type KeyboardEvent, type ReactNode, useRef, useState } from "react";
 import { useUi } from "../context/ui.js";
 import { moveFocus, updateTabStop } from "../ui/list-navigation.js";
 import { storage } from "../ui/storage.js";
 import { focusField, isComposing } from "../ui/text-field.js";
 import { type Emoji, search, textOf } from "./data.js";
+import { useLayoutEffect } from "../ui/layout-effect.js";
 
 export { loadEmoji } from "./data.js";
 

@@ -1,6 +1,6 @@
 // Attaches files to a draft by button, paste or drop, and lists the attached files.
 
-import { type ReactNode, type RefObject, useLayoutEffect, useRef, useState } from "react";
+import { type ReactNode, type RefObject, useRef, useState } from "react";
 import { useUi } from "../context/ui.js";
 import { Icon, IconButton } from "../ui/icons.js";
 import { useStore } from "../ui/observable.js";
@@ -9,6 +9,7 @@ import type { Attachment, Attachments } from "./attachments.js";
 import { kindOf } from "./format.js";
 import { Player } from "./message-files.js";
 import { Thumbnail } from "./thumbnail.js";
+import { useLayoutEffect } from "../ui/layout-effect.js";
 
 interface Properties {
   attachments: Attachments;

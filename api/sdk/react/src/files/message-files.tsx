@@ -1,12 +1,13 @@
 // Shows the files of a message. Each reserves its space before it loads, so that the layout does not shift.
 
 import type { FileInfo } from "@quorate/client";
-import { type ReactNode, type SyntheticEvent, useLayoutEffect, useRef } from "react";
+import { type ReactNode, type SyntheticEvent, useRef } from "react";
 import { useUi } from "../context/ui.js";
 import { Dialog } from "../ui/dialog.js";
 import { Icon } from "../ui/icons.js";
 import { kindOf } from "./format.js";
 import { useLink } from "./link.js";
+import { useLayoutEffect } from "../ui/layout-effect.js";
 
 /**
  * The maximum width and height of a picture in a conversation. It is loaded at twice this size for high-DPI screens.

@@ -1,6 +1,7 @@
-import { type ReactNode, useEffect, useLayoutEffect, useRef, useState } from "react";
+import { type ReactNode, useEffect, useRef, useState } from "react";
 import { useUi } from "../context/ui.js";
 import { IconButton } from "../ui/icons.js";
+import { useLayoutEffect } from "../ui/layout-effect.js";
 
 /** The maximum length of a recording (about 4 MB), in case the user forgets to stop it. */
 const RECORDING_MAX_S = 900;

@@ -1,5 +1,5 @@
 import type { Draft, Room } from "@quorate/client";
-import { type KeyboardEvent, type ReactNode, useEffect, useId, useLayoutEffect, useRef, useState } from "react";
+import { type KeyboardEvent, type ReactNode, useEffect, useId, useRef, useState } from "react";
 import { isCallMessage } from "../calls/index.js";
 import { type Ui, useUi } from "../context/ui.js";
 import { EmojiButton } from "../emoji/button.js";
@@ -14,6 +14,7 @@ import { loadDraft, saveDraft } from "./drafts.js";
 import { mentionsIn, partialMentionAt } from "./parse-text.js";
 import { Quote } from "./quote.js";
 import { TooLong, excessOf } from "./text-limit.js";
+import { useLayoutEffect } from "../ui/layout-effect.js";
 
 const SUGGESTED_MAX = 6;
 /** The name that mentions everybody in the room. */
@@ -28,12 +29,12 @@ export interface ComposerProps {
 
 /** The field in which the user writes, with mentions, files and voice messages. Each room and thread has its draft. */
 export function Composer(props: ComposerProps): ReactNode {
-  const { t } = useUi();
+  const { chat, t } = useUi();
   const { room, thread } = props;
   useStore(room);
   const draftId = thread === undefined ? room.name : `${room.name}/${thread}`;
   return room.maySend ? (
-    <Form key={draftId} {...props} draftId={draftId} />
+    <Form key={`${chat.me?.id}/${room.summary.id}/${draftId}`} {...props} draftId={draftId} />
   ) : (
     <p className="quorate qr-hint">{t.readOnly}</p>
   );

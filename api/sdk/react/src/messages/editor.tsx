@@ -1,7 +1,8 @@
-import { type ReactNode, useLayoutEffect, useRef, useState } from "react";
+import { type ReactNode, useRef, useState } from "react";
 import { useUi } from "../context/ui.js";
 import { fitToText, isComposing, isSubmit } from "../ui/text-field.js";
 import { TooLong, excessOf } from "./text-limit.js";
+import { useLayoutEffect } from "../ui/layout-effect.js";
 
 interface Properties {
   text: string;

@@ -1,5 +1,5 @@
 import type { Room, RoomMessage, Thread } from "@quorate/client";
-import { type ReactNode, useEffect, useLayoutEffect, useRef, useState } from "react";
+import { type ReactNode, useEffect, useRef, useState } from "react";
 import { Link } from "../context/navigation.js";
 import { useUi } from "../context/ui.js";
 import { Icon } from "../ui/icons.js";
@@ -8,6 +8,7 @@ import { ambiguousIds } from "../ui/names.js";
 import { useStore } from "../ui/observable.js";
 import { MessageRow } from "./message-row.js";
 import { rowsOf } from "./rows.js";
+import { useLayoutEffect } from "../ui/layout-effect.js";
 
 /** More messages are loaded when the view is within this many pixels of either end. */
 const PRELOAD_PX = 800;

@@ -1,4 +1,4 @@
-import { type KeyboardEvent, type ReactNode, useLayoutEffect, useRef, useState } from "react";
+import { type KeyboardEvent, type ReactNode, useRef, useState } from "react";
 import { useChat } from "../context/hooks.js";
 import { useUi } from "../context/ui.js";
 import { Icon, IconButton } from "../ui/icons.js";
@@ -6,6 +6,7 @@ import { useStore } from "../ui/observable.js";
 import { isComposing } from "../ui/text-field.js";
 import { Conversation } from "./conversation.js";
 import { RoomList } from "./room-list.js";
+import { useLayoutEffect } from "../ui/layout-effect.js";
 
 export interface ChatBubbleProps {
   /** The name of the room to show. By default, the bubble shows the user's only room, or else the list of rooms. */

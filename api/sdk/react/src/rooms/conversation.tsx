@@ -1,5 +1,5 @@
 import type { Room, StoredMessage } from "@quorate/client";
-import { type KeyboardEvent, type ReactNode, useLayoutEffect, useMemo, useRef, useState } from "react";
+import { type KeyboardEvent, type ReactNode, useMemo, useRef, useState } from "react";
 import { useRoom } from "../context/hooks.js";
 import { type Destination, NavigationContext } from "../context/navigation.js";
 import { useUi } from "../context/ui.js";
@@ -12,6 +12,7 @@ import { Thread } from "../messages/thread.js";
 import { Typing } from "../messages/typing.js";
 import { focusField, isComposing } from "../ui/text-field.js";
 import { Unavailable } from "./unavailable.js";
+import { useLayoutEffect } from "../ui/layout-effect.js";
 
 export interface ConversationProps {
   /** The name of a room that the user is in. */

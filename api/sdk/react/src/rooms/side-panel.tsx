@@ -1,9 +1,10 @@
 import type { Room } from "@quorate/client";
-import { type ReactNode, useContext, useLayoutEffect, useRef } from "react";
+import { type ReactNode, useContext, useRef } from "react";
 import { Link, NavigationContext } from "../context/navigation.js";
 import { useUi } from "../context/ui.js";
 import { Icon } from "../ui/icons.js";
 import { focusField } from "../ui/text-field.js";
+import { useLayoutEffect } from "../ui/layout-effect.js";
 
 interface Properties {
   room: Room;

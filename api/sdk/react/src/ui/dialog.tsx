@@ -1,8 +1,9 @@
-import { type ReactNode, useLayoutEffect, useState } from "react";
+import { type ReactNode, useState } from "react";
 import { useUi } from "../context/ui.js";
 import { IconButton } from "./icons.js";
 import { useModal } from "./modal.js";
 import { focusField } from "./text-field.js";
+import { useLayoutEffect } from "./layout-effect.js";
 
 interface Properties {
   title: string;

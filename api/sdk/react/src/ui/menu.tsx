@@ -1,8 +1,9 @@
-import { type KeyboardEvent, type ReactNode, useLayoutEffect } from "react";
+import type { KeyboardEvent, ReactNode } from "react";
 import { useUi } from "../context/ui.js";
 import { Icon } from "./icons.js";
 import { moveFocus } from "./list-navigation.js";
 import { useModal } from "./modal.js";
+import { useLayoutEffect } from "./layout-effect.js";
 
 /** The distance that a menu keeps from the edges of the window. */
 const MARGIN_PX = 8;

@@ -1,5 +1,6 @@
-import { type MouseEvent, type SyntheticEvent, useLayoutEffect, useRef } from "react";
+import { type MouseEvent, type SyntheticEvent, useRef } from "react";
 import { useUi } from "../context/ui.js";
+import { useLayoutEffect } from "./layout-effect.js";
 
 /**
  * Returns the attributes that make a `<dialog>` modal while it is rendered. The browser traps the focus in it, and

@@ -1,4 +1,5 @@
-import { useLayoutEffect, useState } from "react";
+import { useState } from "react";
+import { useLayoutEffect } from "./layout-effect.js";
 
 interface Subscribable {
   readonly subscribe: (listener: () => void) => () => void;
