@@ -1076,6 +1076,9 @@ var Nodes = class {
   get preferred() {
     return this.#preferred.url;
   }
+  get preferredNode() {
+    return this.#preferred;
+  }
   /**
    * Returns the next node and how long to wait for it: the node that responded last, else the first to leave back-off.
    */
@@ -1563,7 +1566,9 @@ function abortAll(calls, reason) {
 
 // ../sdk/typescript/src/client/user-api.ts
 function userApi(quorate) {
-  const scope = { owner: quorate.sessions.owner, calls: /* @__PURE__ */ new Set() };
+  return within(quorate, { owner: quorate.sessions.owner, calls: /* @__PURE__ */ new Set() });
+}
+function within(quorate, scope) {
   const bound = (method) => ((path, input) => quorate[method](path, { ...input, scope }));
   return {
     owner: scope.owner,
@@ -1572,6 +1577,7 @@ function userApi(quorate) {
     put: bound("put"),
     patch: bound("patch"),
     delete: bound("delete"),
+    checking: (check) => within(quorate, { ...scope, check }),
     stop: (reason) => {
       abortAll(scope.calls, reason);
     }
@@ -1584,6 +1590,9 @@ init_time();
 
 // ../sdk/typescript/src/chat/feed.ts
 init_error();
+init_time();
+
+// ../sdk/typescript/src/chat/feed-stream.ts
 init_path();
 
 // ../sdk/typescript/src/client/sse.ts
@@ -1633,12 +1642,139 @@ var SseDecoder = class {
   }
 };
 
+// ../sdk/typescript/src/chat/feed-stream.ts
+init_error();
+
+// ../sdk/typescript/src/chat/feed-socket.ts
+init_error();
+var OPEN_MS_MAX = 1e4;
+async function openFeedSocket(quorate, request, signal) {
+  await quorate.get("/v1/me", { signal });
+  signal.throwIfAborted();
+  const { token } = quorate.sessions;
+  let socket;
+  try {
+    socket = new WebSocket(`${quorate.node.replace(/^http/, "ws")}/v1/ws`, ["quorate.v1", `bearer.${token ?? ""}`]);
+  } catch {
+    return void 0;
+  }
+  const frames = [];
+  let wake = () => void 0;
+  let isClosed = false;
+  const close = () => {
+    isClosed = true;
+    signal.removeEventListener("abort", close);
+    tracked.forget();
+    socket.close();
+    wake();
+  };
+  const next = async () => {
+    if (frames.length === 0 && !isClosed) {
+      await new Promise((resolve) => wake = resolve);
+    }
+    return frames.shift();
+  };
+  const tracked = quorate.trackStream(close);
+  signal.addEventListener("abort", close);
+  socket.onopen = () => {
+    socket.send(JSON.stringify({ id: "feed", type: "follow", ...request }));
+  };
+  socket.onmessage = ({ data }) => {
+    frames.push(JSON.parse(String(data)));
+    wake();
+  };
+  socket.onclose = socket.onerror = close;
+  const timer = setTimeout(close, OPEN_MS_MAX);
+  let answer = await next();
+  const isNode = answer?.type === "hello";
+  answer = isNode ? await next() : void 0;
+  clearTimeout(timer);
+  if (answer?.type === "following") {
+    const read2 = async () => {
+      const frame = await next();
+      return frame?.type === "event" ? [frame] : frame && frame.type !== "error" ? [] : void 0;
+    };
+    return { isConfirmed: true, read: read2, close, lost: tracked.lost };
+  }
+  close();
+  const problem = answer?.type === "error" ? answer.problem : { detail: "the node did not start the feed" };
+  const error = new QuorateError(problem);
+  if (!isNode || error.code === "bad_request") {
+    return void 0;
+  }
+  if (error.retryable) {
+    tracked.lost();
+  }
+  throw error;
+}
+
+// ../sdk/typescript/src/chat/feed-stream.ts
+var SLOTS = ["quorate.stream.1", "quorate.stream.2"];
+async function openFeedStream(quorate, request, signal) {
+  const release = await takeSlot();
+  try {
+    const socket = release ? void 0 : await openFeedSocket(quorate, request, signal);
+    return socket ?? await openEventStream(quorate, request, signal, release);
+  } catch (error) {
+    release?.();
+    throw error;
+  }
+}
+async function takeSlot() {
+  const page = globalThis;
+  if (!page.location || !page.WebSocket) {
+    return () => void 0;
+  }
+  const locks = page.navigator?.locks;
+  for (const slot of locks ? SLOTS : []) {
+    const release = await new Promise((taken) => {
+      const hold = (lock) => new Promise((release2) => {
+        taken(lock ? release2 : void 0);
+        if (!lock) {
+          release2();
+        }
+      });
+      locks?.request(slot, { ifAvailable: true }, hold).catch(() => {
+        taken(void 0);
+      });
+    });
+    if (release) {
+      return release;
+    }
+  }
+  return void 0;
+}
+async function openEventStream(quorate, { position, presence, with: extras }, signal, closed) {
+  const open = (extras2) => quorate.openStream(pathOf("/v1/stream", {}, { position, presence, with: extras2 }), signal);
+  const stream = await open(extras.join()).catch((error) => {
+    if (!hasCode(error, "bad_request")) {
+      throw error;
+    }
+    return open();
+  });
+  const [text, frames] = [new TextDecoder(), new SseDecoder()];
+  return {
+    isConfirmed: false,
+    async read() {
+      const chunk = await stream.chunks.read().catch(() => void 0);
+      return chunk?.value && frames.push(text.decode(chunk.value, { stream: true })).map(({ event, id, data }) => ({ event, position: id, data: JSON.parse(data) }));
+    },
+    close() {
+      stream.close();
+      closed?.();
+    },
+    lost() {
+      stream.lost();
+    }
+  };
+}
+
 // ../sdk/typescript/src/chat/feed.ts
-init_time();
 var SILENT_MS_MAX = 2e4;
 var CHECK_INTERVAL_MS = 2e3;
 var PAUSE_MAX_MS2 = 1e4;
 var RECONNECT_JITTER_MS = 300;
+var EXTRAS = ["deltas", "signals"];
 var Feed = class {
   #quorate;
   #handlers;
@@ -1695,12 +1831,12 @@ var Feed = class {
       stopFreezing();
     }
   }
-  /** Reads one connection until it ends. Returns whether any event arrived. */
+  /** Reads one connection until it ends. Returns whether the node had confirmed it. */
   async #readConnection(signal) {
     const presence = this.#presence;
     let stream;
     try {
-      stream = await this.#open(presence, signal);
+      stream = await openFeedStream(this.#quorate, { position: this.#position, presence, with: EXTRAS }, signal);
     } catch (error) {
       if (isRefusal(error) || !(error instanceof QuorateError)) {
         throw error;
@@ -1719,22 +1855,18 @@ var Feed = class {
       }
     }, CHECK_INTERVAL_MS);
     try {
-      const [text, frames] = [new TextDecoder(), new SseDecoder()];
-      for (; ; ) {
-        const chunk = await stream.chunks.read().catch(() => void 0);
-        if (!chunk?.value || signal.aborted) {
-          return hasReceived;
-        }
+      let events = [];
+      for (; events && !signal.aborted; events = await stream.read()) {
         receivedAt = Date.now();
-        const events = frames.push(text.decode(chunk.value, { stream: true })).map(({ event, id, data }) => ({ event, position: id, data: JSON.parse(data) }));
+        if (!hasReceived && (events.length > 0 || stream.isConfirmed)) {
+          hasReceived = true;
+          this.#handlers.connected(true);
+        }
         if (events.length > 0) {
-          if (!hasReceived) {
-            hasReceived = true;
-            this.#handlers.connected(true);
-          }
           this.#deliver(events);
         }
       }
+      return hasReceived;
     } finally {
       clearInterval(silenceCheck);
       this.#stream = void 0;
@@ -1742,17 +1874,6 @@ var Feed = class {
       if (!this.#pause.signal.aborted) {
         stream.lost();
       }
-    }
-  }
-  async #open(presence, signal) {
-    const open = (extras) => this.#quorate.openStream(pathOf("/v1/stream", {}, { position: this.#position, presence, with: extras }), signal);
-    try {
-      return await open("deltas,signals");
-    } catch (error) {
-      if (!hasCode(error, "bad_request")) {
-        throw error;
-      }
-      return open();
     }
   }
   #deliver(events) {
@@ -1774,8 +1895,11 @@ var Feed = class {
 // ../sdk/typescript/src/chat/listeners.ts
 var Listeners = class {
   #byEvent = /* @__PURE__ */ new Map();
-  /** For each room, the seq of the last message that was passed on. It filters out messages that arrive twice. */
-  #lastSeq = /* @__PURE__ */ new Map();
+  /**
+   * For each room, the seq of the last message that was passed on. It filters out messages that arrive twice. It starts
+   * again when the user joins, because a new room may have the name of a deleted one.
+   */
+  #passed = /* @__PURE__ */ new Map();
   /** Adds a listener, and returns a function that removes it. */
   add(event, listener) {
     const listeners = this.#byEvent.get(event) ?? /* @__PURE__ */ new Set();
@@ -1786,11 +1910,18 @@ var Listeners = class {
     };
   }
   emit({ event, data }) {
-    if (event === "message") {
-      if (data.seq <= (this.#lastSeq.get(data.room) ?? 0)) {
-        return;
+    if (event === "message" || event === "member" && data.summary) {
+      const passed = this.#passed.get(data.room) ?? { seq: 0, joinedRev: 0 };
+      if (event === "message") {
+        if (data.seq <= passed.seq) {
+          return;
+        }
+        this.#passed.set(data.room, { ...passed, seq: data.seq });
+      } else if (data.rev > passed.joinedRev) {
+        this.#passed.set(data.room, { seq: 0, joinedRev: data.rev });
       }
-      this.#lastSeq.set(data.room, data.seq);
+    } else if (event === "left") {
+      this.#passed.delete(data.room);
     }
     for (const { callback } of this.#byEvent.get(event) ?? []) {
       runCallback(() => {
@@ -1800,7 +1931,7 @@ var Listeners = class {
   }
   /** Forgets which messages were passed on. Call it when a new feed begins. */
   reset() {
-    this.#lastSeq.clear();
+    this.#passed.clear();
   }
 };
 
@@ -2131,6 +2262,21 @@ var People = class {
 
 // ../sdk/typescript/src/chat/rooms.ts
 init_error();
+
+// ../sdk/typescript/src/client/position.ts
+function laterPosition(one, other) {
+  const [a, b] = [one, other].map((position) => position.split(".").map(Number));
+  for (let index = 0; index < 3; index += 1) {
+    const difference = (a?.[index] ?? 0) - (b?.[index] ?? 0);
+    if (difference !== 0) {
+      return difference > 0 ? one : other;
+    }
+  }
+  return other;
+}
+function revisionOf(position) {
+  return Number(position.split(".")[2]);
+}
 
 // ../sdk/typescript/src/client/paginate.ts
 var PAGE_MAX = 500;
@@ -4187,9 +4333,12 @@ var Room = class extends RoomRequests {
     this.threadList.unload();
     this.unreadThreadList.unload();
   }
-  /** @internal Resends unsent messages and receipts after the feed has connected, and refreshes the threads. */
-  connected() {
+  /** @internal Sends the messages that are saved, or have reached no node. */
+  resend() {
     void this.#outbox.send();
+  }
+  /** @internal Resends receipts after the feed has connected, and refreshes the threads. */
+  connected() {
     void this.#receipts.flush();
     this.#refreshThreads();
   }
@@ -4328,6 +4477,11 @@ var Rooms = class {
   #loaded = /* @__PURE__ */ new Map();
   /** The rooms that are being loaded, each with the feed events buffered in the meantime. */
   #requests = /* @__PURE__ */ new Map();
+  /**
+   * For a room that was loaded by itself, the revision of its summary. The feed may be behind, and its earlier events may
+   * concern a deleted room of the same name.
+   */
+  #loadedAt = /* @__PURE__ */ new WeakMap();
   #list;
   #unread;
   #hasEnded = false;
@@ -4379,6 +4533,14 @@ var Rooms = class {
     }
     return this.#rooms.get(name) ?? this.#request(name);
   }
+  /** Like `find`, but asks a node whether the room in memory was deleted and made again. */
+  async findNewest(name) {
+    const known = this.#rooms.get(name);
+    if (known && known.summary.id !== (await this.#fetchSummary(name)).summary.id && this.#rooms.get(name) === known) {
+      this.#remove(name);
+    }
+    return this.find(name);
+  }
   /**
    * Replaces the rooms with those of a reloaded room list. `summaries` has the most recently active room first.
    * Existing `Room` objects reload their data.
@@ -4406,7 +4568,7 @@ var Rooms = class {
         void room.reload(summary);
       } else {
         room?.end();
-        this.#rooms.set(summary.room, new Room(this.#roomContext, summary));
+        this.#rooms.set(summary.room, this.#newRoom(summary));
       }
     }
     this.#changed();
@@ -4419,6 +4581,9 @@ var Rooms = class {
     const { room: name } = event.data;
     const pending = this.#requests.get(name);
     const room = this.#rooms.get(name);
+    if (room && this.#isBeforeLoading(event, room)) {
+      return;
+    }
     if (event.event === "left") {
       this.#requests.delete(name);
       this.#remove(name);
@@ -4443,6 +4608,16 @@ var Rooms = class {
   connected() {
     for (const room of this.#rooms.values()) {
       room.connected();
+      if (room.unsent.length === 0) {
+        room.resend();
+      } else {
+        this.findNewest(room.name).then(
+          (newest) => {
+            newest.resend();
+          },
+          () => void 0
+        );
+      }
     }
   }
   /** Sends the saved messages that still wait, and removes those of rooms that the user is no longer in. */
@@ -4457,7 +4632,7 @@ var Rooms = class {
           if (roomKeyOf(room.summary) !== roomKey) {
             saved.removeRoom(userId, roomKey);
           } else if (isWaiting) {
-            room.connected();
+            room.resend();
           }
         },
         (error) => {
@@ -4488,13 +4663,17 @@ var Rooms = class {
   async #fetchRoom(name, events) {
     const isCurrent = () => this.#requests.get(name)?.events === events;
     try {
-      const summary = await this.#fetchSummary(name);
+      const { summary, revision } = await this.#fetchSummary(name);
       if (!isCurrent()) {
         return await this.find(name);
       }
       this.#requests.delete(name);
       return this.#context.changes.batch(() => {
+        const known = this.#rooms.get(name);
         const room = this.#add(summary);
+        if (room !== known) {
+          this.#loadedAt.set(room, revision);
+        }
         for (const event of events) {
           this.apply(event);
         }
@@ -4508,24 +4687,37 @@ var Rooms = class {
     }
   }
   async #fetchSummary(name) {
-    const { rooms } = await this.#context.quorate.get("/v1/overview", { query: { room: name } });
+    const { rooms, position } = await this.#context.quorate.get("/v1/overview", { query: { room: name } });
     const [summary] = rooms;
     if (!summary) {
       throw new TypeError(`the overview of room ${JSON.stringify(name)} is empty`);
     }
-    return summary;
+    return { summary, revision: revisionOf(position) };
   }
   async #reloadUnlisted(room) {
     try {
-      const summary = await this.#fetchSummary(room.name);
+      const { summary } = await this.#fetchSummary(room.name);
       if (this.#rooms.get(room.name) === room) {
-        await room.reload(summary);
+        await (summary.id === room.summary.id ? room : this.#add(summary)).reload(summary);
       }
     } catch (error) {
-      if (isRefusal(error)) {
+      if (isRefusal(error) && this.#rooms.get(room.name) === room) {
         this.#remove(room.name);
       }
     }
+  }
+  /** Read positions and receipts may be newer than their event's revision says. */
+  #isBeforeLoading({ event, data }, room) {
+    return event !== "read" && event !== "receipt" && "rev" in data && data.rev <= (this.#loadedAt.get(room) ?? -1);
+  }
+  /** Requests name a room only by its name, so those of a deleted room must not reach its successor. */
+  #newRoom(summary) {
+    const { room: name, id } = summary;
+    const detail = `the room ${JSON.stringify(name)} was deleted, and another one has its name`;
+    const quorate = this.#context.quorate.checking(
+      () => (this.#rooms.get(name)?.summary.id ?? id) === id ? void 0 : new QuorateError({ code: "not_found", status: 404, retryable: false, detail })
+    );
+    return new Room({ ...this.#roomContext, quorate }, summary);
   }
   #add(summary) {
     let room = this.#rooms.get(summary.room);
@@ -4533,7 +4725,7 @@ var Rooms = class {
       room.refresh(summary);
     } else {
       room?.end();
-      room = new Room(this.#roomContext, summary);
+      room = this.#newRoom(summary);
     }
     this.#rooms.delete(room.name);
     this.#rooms.set(room.name, room);
@@ -5004,20 +5196,6 @@ function subscriptionOf({ endpoint, keys: { p256dh, auth } = {} }) {
 
 // ../sdk/typescript/src/client/quorate.ts
 init_path();
-
-// ../sdk/typescript/src/client/position.ts
-function laterPosition(one, other) {
-  const [a, b] = [one, other].map((position) => position.split(".").map(Number));
-  for (let index = 0; index < 3; index += 1) {
-    const difference = (a?.[index] ?? 0) - (b?.[index] ?? 0);
-    if (difference !== 0) {
-      return difference > 0 ? one : other;
-    }
-  }
-  return other;
-}
-
-// ../sdk/typescript/src/client/quorate.ts
 init_random();
 
 // ../sdk/typescript/src/client/search.ts
@@ -5260,6 +5438,17 @@ var Transport = class {
       return { chunks: response.body.getReader(), close, lost };
     });
   }
+  /** Treats a connection that the caller opens to the preferred node like a stream that can resume. */
+  track(close) {
+    const node = this.#nodes.preferredNode;
+    this.#streams.set(close, node);
+    return {
+      forget: () => this.#streams.delete(close),
+      lost: () => {
+        this.#nodes.failed(node, performance.now(), 0, this.#random());
+      }
+    };
+  }
   #closeStreamsAt(node) {
     for (const [close, at] of this.#streams) {
       if (at === node) {
@@ -5276,8 +5465,9 @@ var Transport = class {
     let last = { detail: "" };
     for (; ; ) {
       signal?.throwIfAborted();
-      if (request.until?.aborted) {
-        throw withOutcome(request.until.reason, uncertain ? "unknown" : "not_applied");
+      const obstacle = request.until?.reason ?? request.check?.();
+      if (obstacle) {
+        throw withOutcome(obstacle, uncertain ? "unknown" : "not_applied");
       }
       const { node, waitMs } = this.#nodes.choose(performance.now());
       const leftMs = deadline - performance.now();
@@ -5586,8 +5776,12 @@ var Quorate = class extends Store {
       (token, until) => this.#transport.open(withToken(request, token, until), this.#timeouts, signal, canResume)
     );
   }
+  /** @internal Registers a connection to `node`, which is closed if that node leads and is replaced. */
+  trackStream(close) {
+    return this.#transport.track(close);
+  }
   async #call(method, path, [input = {}]) {
-    const request = this.#request(method, path, input);
+    const request = { ...this.#request(method, path, input), check: input.scope?.check };
     const { wait_ms: waitMs = 0 } = input.body ?? input.query ?? {};
     const { deadlineMs = this.#timeouts.deadlineMs + waitMs, attemptMaxMs } = input;
     const timeouts = { ...this.#timeouts, waitMs, deadlineMs, attemptMaxMs };
@@ -5791,7 +5985,7 @@ var Chat = class extends Store {
   }
   /** Opens the room that an earlier request has joined, unless the user has changed since. */
   #openAs({ owner }, name) {
-    return owner === this.#view.api.owner ? this.open(name) : Promise.reject(userChanged());
+    return owner === this.#view.api.owner ? this.#view.rooms.findNewest(name) : Promise.reject(userChanged());
   }
 };
 

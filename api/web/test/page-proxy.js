@@ -3,6 +3,8 @@
 
 import { readFile } from "node:fs/promises";
 import { createServer, request } from "node:http";
+import { connect } from "node:net";
+import { pipeline } from "node:stream";
 
 const MEDIA_TYPES = {
   js: "text/javascript; charset=utf-8",
@@ -77,22 +79,41 @@ export async function startPageProxy() {
       forward(incoming, response);
     }
   });
+  const sockets = new Set();
+  server.on("upgrade", ({ url, headers }, client) => {
+    if (proxy.fault || proxy.blocksSockets) {
+      client.destroy();
+      return;
+    }
+    const { hostname, port } = new URL(node);
+    const upstream = connect(Number(port), hostname);
+    const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+    upstream.write(`GET ${url} HTTP/1.1\r\n${lines.join("")}\r\n`);
+    sockets.add(client);
+    pipeline(client, upstream, client, () => sockets.delete(client));
+  });
+  const closeConnections = () => {
+    server.closeAllConnections();
+    sockets.forEach((socket) => socket.destroy());
+  };
   await new Promise((done) => server.listen(0, "127.0.0.1", done));
 
   const proxy = {
     /** The folder of the page's files. */
     dist: DIST,
+    /** If true, WebSockets are refused. */
+    blocksSockets: false,
     /** Lets `fault` answer all requests from now on, and closes the open connections. Without it, ends the fault. */
     fail(fault) {
       proxy.fault = fault;
-      server.closeAllConnections();
+      closeConnections();
     },
     url: `http://127.0.0.1:${server.address().port}`,
     at(one, all) {
       [node, nodes] = [one, all];
     },
     async close() {
-      server.closeAllConnections();
+      closeConnections();
       await new Promise((done) => server.close(done));
     },
   };

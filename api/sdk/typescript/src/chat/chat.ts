@@ -235,6 +235,6 @@ export class Chat extends Store {
 
   /** Opens the room that an earlier request has joined, unless the user has changed since. */
   #openAs({ owner }: UserApi, name: string): Promise<Room> {
-    return owner === this.#view.api.owner ? this.open(name) : Promise.reject(userChanged());
+    return owner === this.#view.api.owner ? this.#view.rooms.findNewest(name) : Promise.reject(userChanged());
   }
 }

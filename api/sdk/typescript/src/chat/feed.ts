@@ -1,11 +1,9 @@
-import { QuorateError, hasCode, isRefusal } from "../error.js";
+import { QuorateError, isRefusal } from "../error.js";
 import type { FeedEvent } from "../events.js";
 import { backoffMs } from "../client/nodes.js";
-import { pathOf } from "../client/path.js";
 import type { Quorate } from "../client/quorate.js";
-import { SseDecoder } from "../client/sse.js";
 import { sleep, onFreezeChange, onOnline } from "../util/time.js";
-import type { Stream } from "../client/transport.js";
+import { type FeedStream, openFeedStream } from "./feed-stream.js";
 
 /** Nodes send a frame at least every 15 s, so a connection that is silent for this long is dead. */
 const SILENT_MS_MAX = 20_000;
@@ -15,6 +13,7 @@ const CHECK_INTERVAL_MS = 2000;
 const PAUSE_MAX_MS = 10_000;
 /** The maximum random delay before reconnecting, so that a stopped node's clients do not all reconnect at once. */
 const RECONNECT_JITTER_MS = 300;
+const EXTRAS = ["deltas", "signals"];
 
 export interface FeedHandlers {
   /** Receives events in order. The feed's position advances after this returns. */
@@ -29,7 +28,7 @@ export class Feed {
   readonly #handlers: FeedHandlers;
   #position: string;
   #presence: readonly string[];
-  #stream: Stream | undefined;
+  #stream: FeedStream | undefined;
   #isFrozen = false;
   /** Aborted to cut short the pause before the next connection. */
   #pause = new AbortController();
@@ -89,12 +88,12 @@ export class Feed {
     }
   }
 
-  /** Reads one connection until it ends. Returns whether any event arrived. */
+  /** Reads one connection until it ends. Returns whether the node had confirmed it. */
   async #readConnection(signal: AbortSignal): Promise<boolean> {
     const presence = this.#presence;
-    let stream: Stream;
+    let stream: FeedStream;
     try {
-      stream = await this.#open(presence, signal);
+      stream = await openFeedStream(this.#quorate, { position: this.#position, presence, with: EXTRAS }, signal);
     } catch (error) {
       if (isRefusal(error) || !(error instanceof QuorateError)) {
         throw error;
@@ -114,25 +113,19 @@ export class Feed {
       }
     }, CHECK_INTERVAL_MS);
     try {
-      const [text, frames] = [new TextDecoder(), new SseDecoder()];
-      for (;;) {
-        // Treat the end of the stream, an error and silence alike: the next connection delivers the remaining events.
-        const chunk = await stream.chunks.read().catch(() => undefined);
-        if (!chunk?.value || signal.aborted) {
-          return hasReceived;
-        }
+      // Treat the end of the stream, an error and silence alike: the next connection delivers the remaining events.
+      let events: readonly FeedEvent[] | undefined = [];
+      for (; events && !signal.aborted; events = await stream.read()) {
         receivedAt = Date.now();
-        const events = frames
-          .push(text.decode(chunk.value, { stream: true }))
-          .map(({ event, id, data }) => ({ event, position: id, data: JSON.parse(data) as unknown }) as FeedEvent);
+        if (!hasReceived && (events.length > 0 || stream.isConfirmed)) {
+          hasReceived = true;
+          this.#handlers.connected(true);
+        }
         if (events.length > 0) {
-          if (!hasReceived) {
-            hasReceived = true;
-            this.#handlers.connected(true);
-          }
           this.#deliver(events);
         }
       }
+      return hasReceived;
     } finally {
       clearInterval(silenceCheck);
       this.#stream = undefined;
@@ -140,20 +133,6 @@ export class Feed {
       if (!this.#pause.signal.aborted) {
         stream.lost();
       }
-    }
-  }
-
-  async #open(presence: readonly string[], signal: AbortSignal): Promise<Stream> {
-    const open = (extras?: string) =>
-      this.#quorate.openStream(pathOf("/v1/stream", {}, { position: this.#position, presence, with: extras }), signal);
-    try {
-      return await open("deltas,signals");
-    } catch (error) {
-      if (!hasCode(error, "bad_request")) {
-        throw error;
-      }
-      // Nodes of an earlier release refuse `with`. The next connection asks again, because it may reach a newer node.
-      return open();
     }
   }
 

@@ -322,9 +322,13 @@ export class Room extends RoomRequests {
     this.unreadThreadList.unload();
   }
 
-  /** @internal Resends unsent messages and receipts after the feed has connected, and refreshes the threads. */
-  connected(): void {
+  /** @internal Sends the messages that are saved, or have reached no node. */
+  resend(): void {
     void this.#outbox.send();
+  }
+
+  /** @internal Resends receipts after the feed has connected, and refreshes the threads. */
+  connected(): void {
     void this.#receipts.flush();
     this.#refreshThreads();
   }

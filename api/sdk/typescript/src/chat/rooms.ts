@@ -3,6 +3,7 @@ import { QuorateError, isRefusal } from "../error.js";
 import { limitConcurrency } from "../util/limit.js";
 import type { CurrentUser } from "./message.js";
 import type { UserApi } from "../client/user-api.js";
+import { revisionOf } from "../client/position.js";
 import { Room, type RoomContext } from "./room.js";
 import { type SavedMessages, roomKeyOf } from "./saved.js";
 import { type ChangeBatcher, evictUnwatched } from "../util/store.js";
@@ -43,6 +44,11 @@ export class Rooms {
   readonly #loaded = new Map<string, Room>();
   /** The rooms that are being loaded, each with the feed events buffered in the meantime. */
   readonly #requests = new Map<string, { promise: Promise<Room>; events: FeedEvent[] }>();
+  /**
+   * For a room that was loaded by itself, the revision of its summary. The feed may be behind, and its earlier events may
+   * concern a deleted room of the same name.
+   */
+  readonly #loadedAt = new WeakMap<Room, number>();
   #list: readonly Room[] | undefined;
   #unread: Unread | undefined;
   #hasEnded = false;
@@ -100,6 +106,15 @@ export class Rooms {
     return this.#rooms.get(name) ?? this.#request(name);
   }
 
+  /** Like `find`, but asks a node whether the room in memory was deleted and made again. */
+  async findNewest(name: string): Promise<Room> {
+    const known = this.#rooms.get(name);
+    if (known && known.summary.id !== (await this.#fetchSummary(name)).summary.id && this.#rooms.get(name) === known) {
+      this.#remove(name);
+    }
+    return this.find(name);
+  }
+
   /**
    * Replaces the rooms with those of a reloaded room list. `summaries` has the most recently active room first.
    * Existing `Room` objects reload their data.
@@ -129,7 +144,7 @@ export class Rooms {
         void room.reload(summary);
       } else {
         room?.end();
-        this.#rooms.set(summary.room, new Room(this.#roomContext, summary));
+        this.#rooms.set(summary.room, this.#newRoom(summary));
       }
     }
     this.#changed();
@@ -143,6 +158,9 @@ export class Rooms {
     const { room: name } = event.data;
     const pending = this.#requests.get(name);
     const room = this.#rooms.get(name);
+    if (room && this.#isBeforeLoading(event, room)) {
+      return;
+    }
     if (event.event === "left") {
       this.#requests.delete(name);
       this.#remove(name);
@@ -170,6 +188,17 @@ export class Rooms {
   connected(): void {
     for (const room of this.#rooms.values()) {
       room.connected();
+      if (room.unsent.length === 0) {
+        room.resend();
+      } else {
+        // The feed has not caught up yet, and the room may have been made again. After an error, `sendSaved` follows.
+        this.findNewest(room.name).then(
+          (newest) => {
+            newest.resend();
+          },
+          () => undefined,
+        );
+      }
     }
   }
 
@@ -185,7 +214,7 @@ export class Rooms {
           if (roomKeyOf(room.summary) !== roomKey) {
             saved.removeRoom(userId, roomKey);
           } else if (isWaiting) {
-            room.connected();
+            room.resend();
           }
         },
         (error: unknown) => {
@@ -219,14 +248,18 @@ export class Rooms {
   async #fetchRoom(name: string, events: readonly FeedEvent[]): Promise<Room> {
     const isCurrent = () => this.#requests.get(name)?.events === events;
     try {
-      const summary = await this.#fetchSummary(name);
+      const { summary, revision } = await this.#fetchSummary(name);
       if (!isCurrent()) {
         // The request is obsolete, because the user has left the room or the whole room list has been reloaded.
         return await this.find(name);
       }
       this.#requests.delete(name);
       return this.#context.changes.batch(() => {
+        const known = this.#rooms.get(name);
         const room = this.#add(summary);
+        if (room !== known) {
+          this.#loadedAt.set(room, revision);
+        }
         for (const event of events) {
           this.apply(event);
         }
@@ -240,26 +273,43 @@ export class Rooms {
     }
   }
 
-  async #fetchSummary(name: string): Promise<Summary> {
-    const { rooms } = await this.#context.quorate.get("/v1/overview", { query: { room: name } });
+  async #fetchSummary(name: string): Promise<{ summary: Summary; revision: number }> {
+    const { rooms, position } = await this.#context.quorate.get("/v1/overview", { query: { room: name } });
     const [summary] = rooms;
     if (!summary) {
       throw new TypeError(`the overview of room ${JSON.stringify(name)} is empty`);
     }
-    return summary;
+    return { summary, revision: revisionOf(position) };
   }
 
   async #reloadUnlisted(room: Room): Promise<void> {
     try {
-      const summary = await this.#fetchSummary(room.name);
+      const { summary } = await this.#fetchSummary(room.name);
       if (this.#rooms.get(room.name) === room) {
-        await room.reload(summary);
+        await (summary.id === room.summary.id ? room : this.#add(summary)).reload(summary);
       }
     } catch (error) {
-      if (isRefusal(error)) {
+      if (isRefusal(error) && this.#rooms.get(room.name) === room) {
         this.#remove(room.name);
       }
     }
+  }
+
+  /** Read positions and receipts may be newer than their event's revision says. */
+  #isBeforeLoading({ event, data }: FeedEvent, room: Room): boolean {
+    return event !== "read" && event !== "receipt" && "rev" in data && data.rev <= (this.#loadedAt.get(room) ?? -1);
+  }
+
+  /** Requests name a room only by its name, so those of a deleted room must not reach its successor. */
+  #newRoom(summary: Summary): Room {
+    const { room: name, id } = summary;
+    const detail = `the room ${JSON.stringify(name)} was deleted, and another one has its name`;
+    const quorate = this.#context.quorate.checking(() =>
+      (this.#rooms.get(name)?.summary.id ?? id) === id
+        ? undefined
+        : new QuorateError({ code: "not_found", status: 404, retryable: false, detail }),
+    );
+    return new Room({ ...this.#roomContext, quorate }, summary);
   }
 
   #add(summary: Summary): Room {
@@ -268,7 +318,7 @@ export class Rooms {
       room.refresh(summary);
     } else {
       room?.end();
-      room = new Room(this.#roomContext, summary);
+      room = this.#newRoom(summary);
     }
     this.#rooms.delete(room.name);
     this.#rooms.set(room.name, room);

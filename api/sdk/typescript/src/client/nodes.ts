@@ -34,6 +34,10 @@ export class Nodes {
     return this.#preferred.url;
   }
 
+  get preferredNode(): Node {
+    return this.#preferred;
+  }
+
   /**
    * Returns the next node and how long to wait for it: the node that responded last, else the first to leave back-off.
    */

@@ -9,3 +9,8 @@ export function laterPosition(one: string, other: string): string {
   }
   return other;
 }
+
+/** Returns the store's revision at a position. */
+export function revisionOf(position: string): number {
+  return Number(position.split(".")[2]);
+}

@@ -15,7 +15,7 @@ import { SessionRequests } from "./session-requests.js";
 import { Store } from "../util/store.js";
 import type { TokenStorage } from "./stored-session.js";
 import type { Transfer } from "./transfer.js";
-import { type Request, type Stream, type Timeouts, Transport } from "./transport.js";
+import { type Request, type Stream, type Timeouts, type Tracked, Transport } from "./transport.js";
 import type { Credentials, Message, NewUser, Session } from "../types.js";
 import { userApi } from "./user-api.js";
 import { type StreamOptions, type Tokens, streamMessage } from "./writer.js";
@@ -214,12 +214,17 @@ export class Quorate extends Store {
     );
   }
 
+  /** @internal Registers a connection to `node`, which is closed if that node leads and is replaced. */
+  trackStream(close: () => void): Tracked {
+    return this.#transport.track(close);
+  }
+
   async #call<M extends Method, P extends Path<M>>(
     method: M,
     path: P,
     [input = {}]: readonly [AnyInput?],
   ): Promise<ResponseOf<M, P>> {
-    const request = this.#request(method, path, input);
+    const request = { ...this.#request(method, path, input), check: input.scope?.check };
     const { wait_ms: waitMs = 0 } = (input.body ?? input.query ?? {}) as { wait_ms?: number };
     const { deadlineMs = this.#timeouts.deadlineMs + waitMs, attemptMaxMs } = input;
     const timeouts = { ...this.#timeouts, waitMs, deadlineMs, attemptMaxMs };

@@ -57,6 +57,8 @@ export class Owner {
 export interface Scope {
   readonly owner: Owner;
   readonly calls: Set<AbortController>;
+  /** Called before each attempt. If it returns an error, the call fails with that. */
+  readonly check?: () => QuorateError | undefined;
 }
 
 export interface CallTerms {

@@ -38,6 +38,8 @@ export interface Request {
   readonly transfer?: Transfer;
   /** When this aborts, no further attempt starts, and the call fails with its reason. A running attempt goes on. */
   readonly until?: AbortSignal | undefined;
+  /** Called before each attempt. If it returns an error, the call fails with that. */
+  readonly check?: (() => QuorateError | undefined) | undefined;
 }
 
 export interface Timeouts {
@@ -56,6 +58,11 @@ export interface Stream {
   close(): void;
   /** Reports that the stream broke, so that the next one opens on another node if there is one. */
   lost(): void;
+}
+
+export interface Tracked {
+  readonly forget: () => void;
+  readonly lost: () => void;
 }
 
 /** A failed attempt that should be retried. */
@@ -117,6 +124,18 @@ export class Transport {
     });
   }
 
+  /** Treats a connection that the caller opens to the preferred node like a stream that can resume. */
+  track(close: () => void): Tracked {
+    const node = this.#nodes.preferredNode;
+    this.#streams.set(close, node);
+    return {
+      forget: () => this.#streams.delete(close),
+      lost: () => {
+        this.#nodes.failed(node, performance.now(), 0, this.#random());
+      },
+    };
+  }
+
   #closeStreamsAt(node: Node): void {
     for (const [close, at] of this.#streams) {
       if (at === node) {
@@ -139,8 +158,9 @@ export class Transport {
     let last: Retry["problem"] = { detail: "" };
     for (;;) {
       signal?.throwIfAborted();
-      if (request.until?.aborted) {
-        throw withOutcome(request.until.reason, uncertain ? "unknown" : "not_applied");
+      const obstacle: unknown = request.until?.reason ?? request.check?.();
+      if (obstacle) {
+        throw withOutcome(obstacle, uncertain ? "unknown" : "not_applied");
       }
       const { node, waitMs } = this.#nodes.choose(performance.now());
       const leftMs = deadline - performance.now();

@@ -8,11 +8,16 @@ export interface UserApi extends Pick<Quorate, Method> {
   readonly owner: Owner;
   /** Keeps the running calls from being repeated. Later calls are not affected. */
   stop(reason: QuorateError): void;
+  /** Returns the same calls with a check before each attempt. */
+  checking(check: Scope["check"]): UserApi;
 }
 
 /** Returns the calls of the client's current user. */
 export function userApi(quorate: Quorate): UserApi {
-  const scope: Scope = { owner: quorate.sessions.owner, calls: new Set() };
+  return within(quorate, { owner: quorate.sessions.owner, calls: new Set() });
+}
+
+function within(quorate: Quorate, scope: Scope): UserApi {
   const bound = <M extends Method>(method: M) =>
     ((path: string, input?: AnyInput) =>
       (quorate[method] as (path: string, input: AnyInput) => unknown)(path, { ...input, scope })) as Quorate[M];
@@ -23,6 +28,7 @@ export function userApi(quorate: Quorate): UserApi {
     put: bound("put"),
     patch: bound("patch"),
     delete: bound("delete"),
+    checking: (check) => within(quorate, { ...scope, check }),
     stop: (reason) => {
       abortAll(scope.calls, reason);
     },
