@@ -1588,11 +1588,11 @@ function within(quorate, scope) {
 init_error();
 init_time();
 
-// ../sdk/typescript/src/chat/feed.ts
+// ../sdk/typescript/src/chat/feed/feed.ts
 init_error();
 init_time();
 
-// ../sdk/typescript/src/chat/feed-stream.ts
+// ../sdk/typescript/src/chat/feed/stream.ts
 init_path();
 
 // ../sdk/typescript/src/client/sse.ts
@@ -1642,10 +1642,10 @@ var SseDecoder = class {
   }
 };
 
-// ../sdk/typescript/src/chat/feed-stream.ts
+// ../sdk/typescript/src/chat/feed/stream.ts
 init_error();
 
-// ../sdk/typescript/src/chat/feed-socket.ts
+// ../sdk/typescript/src/chat/feed/socket.ts
 init_error();
 var OPEN_MS_MAX = 1e4;
 async function openFeedSocket(quorate, request, signal) {
@@ -1708,7 +1708,7 @@ async function openFeedSocket(quorate, request, signal) {
   throw error;
 }
 
-// ../sdk/typescript/src/chat/feed-stream.ts
+// ../sdk/typescript/src/chat/feed/stream.ts
 var SLOTS = ["quorate.stream.1", "quorate.stream.2"];
 async function openFeedStream(quorate, request, signal) {
   const release = await takeSlot();
@@ -1769,7 +1769,7 @@ async function openEventStream(quorate, { position, presence, with: extras }, si
   };
 }
 
-// ../sdk/typescript/src/chat/feed.ts
+// ../sdk/typescript/src/chat/feed/feed.ts
 var SILENT_MS_MAX = 2e4;
 var CHECK_INTERVAL_MS = 2e3;
 var PAUSE_MAX_MS2 = 1e4;
@@ -1892,7 +1892,7 @@ var Feed = class {
   }
 };
 
-// ../sdk/typescript/src/chat/listeners.ts
+// ../sdk/typescript/src/chat/feed/listeners.ts
 var Listeners = class {
   #byEvent = /* @__PURE__ */ new Map();
   /**

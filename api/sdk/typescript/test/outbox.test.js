@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { Chat } from "../dist/index.js";
 import { startCluster } from "./cluster.js";
-import { MemoryStorage } from "./memory-storage.js";
+import { MemoryStorage } from "./session/memory-storage.js";
 import { startProxy } from "./tcp-proxy.js";
 import { eventually, until } from "./until.js";
 import { newUser } from "./users.js";

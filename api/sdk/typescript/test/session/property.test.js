@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Chat } from "../../dist/index.js";
-import { MemoryStorage } from "../memory-storage.js";
+import { MemoryStorage } from "./memory-storage.js";
 import { IS_LONG } from "../until.js";
 import { seeded, withClock } from "./clock.js";
 import { ModelNode, USERS, jwtOf } from "./model-node.js";

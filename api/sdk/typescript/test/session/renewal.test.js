@@ -6,7 +6,7 @@ import { Chat } from "../../dist/index.js";
 import { seeded, withClock } from "./clock.js";
 import { ModelNode, jwtOf } from "./model-node.js";
 
-/** Connects ada. Then her session ends, she types a message, and `getJwt` begins to call `app.getJwt`. */
+/** Connects ada. Then the session ends, a message is typed, and `getJwt` begins to call `app.getJwt`. */
 function scenario(name, getJwt, work) {
   test(name, () =>
     withClock(seeded(1), async (clock) => {

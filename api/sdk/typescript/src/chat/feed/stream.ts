@@ -2,12 +2,12 @@
 // stream occupies one of them. A WebSocket does not, but some proxies and content security policies block it. So the
 // first tabs use event streams, and further tabs use WebSockets where they can.
 
-import { pathOf } from "../client/path.js";
-import type { Quorate } from "../client/quorate.js";
-import { SseDecoder } from "../client/sse.js";
-import { hasCode } from "../error.js";
-import type { FeedEvent } from "../events.js";
-import { openFeedSocket } from "./feed-socket.js";
+import { pathOf } from "../../client/path.js";
+import type { Quorate } from "../../client/quorate.js";
+import { SseDecoder } from "../../client/sse.js";
+import { hasCode } from "../../error.js";
+import type { FeedEvent } from "../../events.js";
+import { openFeedSocket } from "./socket.js";
 
 /** The Web Locks that the tabs with an event stream hold. The other four connections stay free for requests. */
 const SLOTS = ["quorate.stream.1", "quorate.stream.2"];

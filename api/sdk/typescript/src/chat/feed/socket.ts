@@ -1,10 +1,10 @@
 // The feed over a WebSocket. docs/api/websocket.md has the protocol.
 
-import type { Quorate } from "../client/quorate.js";
-import { QuorateError } from "../error.js";
-import type { FeedEvent } from "../events.js";
-import type { Problem } from "../types.js";
-import type { FeedRequest, FeedStream } from "./feed-stream.js";
+import type { Quorate } from "../../client/quorate.js";
+import { QuorateError } from "../../error.js";
+import type { FeedEvent } from "../../events.js";
+import type { Problem } from "../../types.js";
+import type { FeedRequest, FeedStream } from "./stream.js";
 
 /** A browser opens its WebSockets to a host one after another, and pauses for up to 5 s after failed ones. */
 const OPEN_MS_MAX = 10_000;

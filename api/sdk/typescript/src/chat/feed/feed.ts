@@ -1,9 +1,9 @@
-import { QuorateError, isRefusal } from "../error.js";
-import type { FeedEvent } from "../events.js";
-import { backoffMs } from "../client/nodes.js";
-import type { Quorate } from "../client/quorate.js";
-import { sleep, onFreezeChange, onOnline } from "../util/time.js";
-import { type FeedStream, openFeedStream } from "./feed-stream.js";
+import { QuorateError, isRefusal } from "../../error.js";
+import type { FeedEvent } from "../../events.js";
+import { backoffMs } from "../../client/nodes.js";
+import type { Quorate } from "../../client/quorate.js";
+import { sleep, onFreezeChange, onOnline } from "../../util/time.js";
+import { type FeedStream, openFeedStream } from "./stream.js";
 
 /** Nodes send a frame at least every 15 s, so a connection that is silent for this long is dead. */
 const SILENT_MS_MAX = 20_000;

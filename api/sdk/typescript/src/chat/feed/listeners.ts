@@ -1,5 +1,5 @@
-import type { FeedEvent, FeedEvents } from "../events.js";
-import { runCallback } from "../util/store.js";
+import type { FeedEvent, FeedEvents } from "../../events.js";
+import { runCallback } from "../../util/store.js";
 
 /** The app's listeners for the events of the feed. */
 export class Listeners {
