@@ -111,10 +111,14 @@ pub(super) fn routes(mut table: Table) -> Table {
 
 /// Ignores the query string, because mail programs and other sites append parameters to links.
 async fn index(call: Call) -> Result<Response, Problem> {
-    let nodes = call.app.replica.client_urls().join(" ");
+    let urls = call.app.replica.client_urls();
+    // In a policy, an `http` or `https` URL does not allow a WebSocket to the same host.
+    let sockets: Vec<String> = urls.iter().map(|url| url.replacen("http", "ws", 1)).collect();
+    let (nodes, sockets) = (urls.join(" "), sockets.join(" "));
     let policy = format!(
         "default-src 'none'; script-src 'self'; style-src 'self'; manifest-src 'self'; img-src 'self' data: {nodes}; \
-         media-src 'self' {nodes}; connect-src 'self' {nodes}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+         media-src 'self' {nodes}; connect-src 'self' {nodes} {sockets}; base-uri 'none'; form-action 'none'; \
+         frame-ancestors 'none'"
     );
     // No escaping is needed, because a node's URL contains no special HTML characters.
     let html = INDEX.replacen(NODES, &format!("{NODES}{nodes}"), 1);

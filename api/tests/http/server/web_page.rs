@@ -18,7 +18,8 @@ async fn the_page_has_a_strict_content_security_policy() {
         policy.contains("default-src 'none'") && !policy.contains("unsafe"),
         "{policy}"
     );
-    assert!(policy.contains(&format!("connect-src 'self' {urls};")), "{policy}");
+    let connect = format!("connect-src 'self' {urls} ws://127.0.0.1:7101 ws://127.0.0.1:7102;");
+    assert!(policy.contains(&connect), "{policy}");
     let html = String::from_utf8(page.body).unwrap();
     assert!(
         html.contains(&format!(r#"name="quorate-nodes" content="{urls}""#)),
