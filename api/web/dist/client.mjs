@@ -3019,9 +3019,12 @@ var Outbox = class {
       this.#set(messages);
     }
   }
-  /** Returns whether the message was saved. That of a closed outbox is not, because its user may have signed out. */
+  /**
+   * Returns whether the message is in the storage. A closed outbox saves nothing, because its user may have signed out.
+   * A chat that has loaded no user saves nothing either, because the next user would send the message.
+   */
   #save(content) {
-    return !this.#hasEnded && this.#room.saved.add(content);
+    return !this.#hasEnded && this.#userId >= 0 && this.#room.saved.add(content);
   }
   #pendingOf(content, isSaved) {
     const { client_id } = content;

@@ -96,3 +96,19 @@ scenario("the answer to a read is dropped if the user has changed", down, async 
   await clock.pass(200);
   await dropped;
 });
+
+scenario("a chat that has loaded no user keeps no message for the next one", down, async ({ clock, chat, stored }) => {
+  chat.close();
+  await chat.quorate.signIn({ jwt: jwtOf("ada") });
+  const room = await chat.open("all");
+  const { fetch } = clock;
+  clock.fetch = down;
+  void room.send("from ada");
+  await clock.pass(60_000);
+  clock.fetch = fetch;
+  await clock.pass(10_000);
+  await chat.quorate.signIn({ jwt: jwtOf("bob") });
+  void (await chat.open("all")).send("from bob");
+  await clock.pass(1000);
+  assert.deepEqual(stored(), ["bob: from bob"]);
+});
