@@ -189,7 +189,7 @@ use_shipped_profile() {
 lint_while_building() { export RUSTC_WORKSPACE_WRAPPER=clippy-driver; }
 
 # Roughly the CPU seconds of a first build with RocksDB, on the machine of the figures in README.md.
-declare -A PROGRAM_CPU_SECONDS=([dev]=1600 [release]=3000 [dist]=4500)
+declare -A PROGRAM_CPU_SECONDS=([dev]=1600 [release]=3700 [dist]=4500)
 # The percentage of a build that cannot run in parallel.
 SERIAL_PERCENT=10
 PROGRESS_SECONDS=60
