@@ -29,7 +29,7 @@ export async function startPageProxy() {
       "manifest-src 'self'",
       `img-src 'self' data: ${nodes.join(" ")}`,
       `media-src 'self' ${nodes.join(" ")}`,
-      `connect-src 'self' ${nodes.join(" ")}`,
+      `connect-src 'self' ${[...nodes, ...nodes.map((url) => url.replace("http", "ws"))].join(" ")}`,
       "base-uri 'none'",
       "form-action 'none'",
       "frame-ancestors 'none'",
