@@ -1568,6 +1568,18 @@ function abortAll(calls, reason) {
 function userApi(quorate) {
   return within(quorate, { owner: quorate.sessions.owner, calls: /* @__PURE__ */ new Set() });
 }
+function busApi(quorate) {
+  let { owner } = quorate.sessions;
+  return within(quorate, {
+    get owner() {
+      if (owner.id === void 0 || owner.id === quorate.sessions.owner.id) {
+        owner = quorate.sessions.owner;
+      }
+      return owner;
+    },
+    calls: /* @__PURE__ */ new Set()
+  });
+}
 function within(quorate, scope) {
   const bound = (method) => ((path, input) => quorate[method](path, { ...input, scope }));
   return {
@@ -1577,6 +1589,7 @@ function within(quorate, scope) {
     put: bound("put"),
     patch: bound("patch"),
     delete: bound("delete"),
+    openStream: (path, signal) => quorate.openStream(path, signal, { scope }),
     checking: (check) => within(quorate, { ...scope, check }),
     stop: (reason) => {
       abortAll(scope.calls, reason);
@@ -1973,6 +1986,7 @@ var Presences = class {
 
 // ../sdk/typescript/src/chat/saved.ts
 var PREFIX = "quorate.outbox.";
+var MOVED_KEY = "quorate.outbox-moved";
 var MESSAGES_MAX = 200;
 var CHARS_MAX = 1e6;
 var IN_MEMORY_MAX = 1e4;
@@ -1984,6 +1998,8 @@ var roomPrefix = (userId, roomKey) => `${userPrefix(userId)}${roomKey}/`;
 var SavedMessages = class {
   #storage;
   #memory = /* @__PURE__ */ new Map();
+  /** The messages that this chat has last seen in the storage. */
+  #seen = /* @__PURE__ */ new Map();
   constructor(storage) {
     this.#storage = storage;
   }
@@ -2002,6 +2018,7 @@ var SavedMessages = class {
         return this.#write(prefix + content.client_id, { room: summary.room, roomKey, order, content });
       },
       refuse: (clientId, refusal) => {
+        this.#keepMoved();
         const saved = this.#read(prefix + clientId);
         if (saved) {
           this.#write(prefix + clientId, { ...saved, refusal });
@@ -2017,15 +2034,25 @@ var SavedMessages = class {
   }
   /** Moves the messages of other users from the storage into memory, where the person at this browser cannot read them. */
   hideOtherUsers(userId) {
-    for (const key of this.#storedKeys(PREFIX).filter((key2) => !key2.startsWith(userPrefix(userId)))) {
+    const keys = this.#storedKeys(PREFIX).filter((key) => !key.startsWith(userPrefix(userId)));
+    const mark = () => this.#setItem(MOVED_KEY, JSON.stringify([...keys, ...this.#movedKeys()].slice(0, MESSAGES_MAX)));
+    const isMarked = keys.length === 0 || mark();
+    for (const key of keys) {
       const saved = this.#read(key);
-      this.#storage?.removeItem(key);
+      this.#remove([key]);
       if (saved) {
         this.#keepInMemory(key, saved);
       }
     }
+    if (!isMarked) {
+      mark();
+    }
   }
-  /** Empties the storage, and removes the messages of the user who signs out. */
+  /** Removes a user's refused messages from memory. Nobody would retry or discard them after the chat has closed. */
+  removeRefusedFromMemory(userId) {
+    this.#remove(this.#keys(userPrefix(userId)).filter((key) => this.#memory.get(key)?.refusal));
+  }
+  /** Removes all messages from the storage, and those of the user who signs out from memory too. */
   signOut(userId) {
     if (userId === void 0) {
       this.#remove(this.#storedKeys(PREFIX));
@@ -2038,7 +2065,27 @@ var SavedMessages = class {
     const keys = Array.from({ length: this.#storage?.length ?? 0 }, (_, index) => this.#storage?.key(index) ?? "");
     return keys.filter((key) => key.startsWith(prefix));
   }
+  #movedKeys() {
+    try {
+      const keys = JSON.parse(this.#storage?.getItem(MOVED_KEY) ?? "[]");
+      return Array.isArray(keys) ? keys.map(String) : [];
+    } catch {
+      return [];
+    }
+  }
+  /** A message that has left the storage was sent or discarded by another tab, unless that tab has moved it. */
+  #keepMoved() {
+    const gone = [...this.#seen].filter(([key]) => this.#storage?.getItem(key) === null);
+    const moved = gone.length > 0 ? this.#movedKeys() : [];
+    for (const [key, saved] of gone) {
+      this.#seen.delete(key);
+      if (moved.includes(key)) {
+        this.#keepInMemory(key, saved);
+      }
+    }
+  }
   #keys(prefix) {
+    this.#keepMoved();
     const inMemory = [...this.#memory.keys()].filter((key) => key.startsWith(prefix));
     return [...inMemory, ...this.#storedKeys(prefix).filter((key) => !this.#memory.has(key))];
   }
@@ -2046,9 +2093,16 @@ var SavedMessages = class {
     return this.#keys(prefix).flatMap((key) => this.#read(key) ?? []).map((one) => Date.now() - one.order > AGE_MAX_MS ? { refusal: TOO_OLD, ...one } : one).sort((a, b) => a.order - b.order);
   }
   #read(key) {
+    return this.#memory.get(key) ?? this.#readStored(key);
+  }
+  #readStored(key) {
     try {
-      const saved = this.#memory.get(key) ?? JSON.parse(this.#storage?.getItem(key) ?? "null");
-      return typeof saved?.content?.client_id === "string" ? saved : void 0;
+      const saved = JSON.parse(this.#storage?.getItem(key) ?? "null");
+      if (typeof saved?.content?.client_id !== "string") {
+        return void 0;
+      }
+      this.#seen.set(key, saved);
+      return saved;
     } catch {
       return void 0;
     }
@@ -2057,6 +2111,7 @@ var SavedMessages = class {
   #write(key, saved) {
     if (!saved.isInMemory && this.#store(key, saved)) {
       this.#memory.delete(key);
+      this.#seen.set(key, saved);
       return true;
     }
     this.#keepInMemory(key, saved);
@@ -2075,11 +2130,11 @@ var SavedMessages = class {
     const text = JSON.stringify(saved);
     const others = this.#storedKeys(PREFIX).filter((other) => other !== key);
     const chars = others.reduce((sum, other) => sum + (storage.getItem(other)?.length ?? 0), text.length);
-    if (others.length >= MESSAGES_MAX || chars > CHARS_MAX) {
-      return false;
-    }
+    return others.length < MESSAGES_MAX && chars <= CHARS_MAX && this.#setItem(key, text);
+  }
+  #setItem(key, text) {
     try {
-      storage.setItem(key, text);
+      this.#storage?.setItem(key, text);
       return true;
     } catch {
       return false;
@@ -2088,6 +2143,7 @@ var SavedMessages = class {
   #remove(keys) {
     for (const key of keys) {
       this.#memory.delete(key);
+      this.#seen.delete(key);
       this.#storage?.removeItem(key);
     }
   }
@@ -2883,14 +2939,14 @@ init_random();
 var WAITING_MAX = 1e3;
 var Outbox = class {
   #room;
-  #userId;
   #resolvers = /* @__PURE__ */ new Map();
   #messages = [];
+  #loadedUserId;
   #isSending = false;
   #isClosed = false;
   constructor(room) {
     this.#room = room;
-    this.#userId = room.me().id;
+    this.#loadedUserId = room.me().id;
   }
   /** Returns the outbox's messages that are not in `arrived`. */
   excluding(arrived) {
@@ -2967,7 +3023,7 @@ var Outbox = class {
       const { client_id } = next;
       try {
         const sent = this.#toStored(next, await this.#room.post(bodyOf(next)));
-        this.#room.saved.remove(client_id);
+        this.#saved.remove(client_id);
         if (sent.seq > this.#room.lastSeq()) {
           this.#replace(client_id, () => sent);
         } else {
@@ -2979,6 +3035,16 @@ var Outbox = class {
       }
     }
     this.#isSending = false;
+  }
+  /** It is negative until the chat has loaded its user, which a room that was opened early may precede. */
+  get #userId() {
+    if (this.#loadedUserId < 0) {
+      this.#loadedUserId = this.#room.me().id;
+    }
+    return this.#loadedUserId;
+  }
+  get #saved() {
+    return this.#room.saved(this.#userId);
   }
   /** A room that was evicted from memory is not told that the chat has closed. */
   get #hasEnded() {
@@ -2995,7 +3061,7 @@ var Outbox = class {
   }
   /** Applies what an earlier outbox or another tab has saved, refused or removed. */
   #followStorage() {
-    const saved = this.#room.saved.list();
+    const saved = this.#saved.list();
     const places = new Map(saved.map(({ content }, place) => [content.client_id, place]));
     const byId = new Map(this.#messages.map((one) => [one.client_id, one]));
     const isAwaited = (one) => this.#resolvers.has(one.client_id);
@@ -3013,6 +3079,9 @@ var Outbox = class {
         messages.splice(later < 0 ? messages.length : later, 0, restored());
       } else if (refusal && known.state === "pending" && !isAwaited(known)) {
         messages[messages.indexOf(known)] = restored();
+      } else if (isInMemory && known.state !== "sent" && known.isSaved) {
+        const { isSaved: _, ...unsaved } = known;
+        messages[messages.indexOf(known)] = unsaved;
       }
     }
     if (messages.length !== this.#messages.length || messages.some((one, index) => one !== this.#messages[index])) {
@@ -3024,7 +3093,7 @@ var Outbox = class {
    * A chat that has loaded no user saves nothing either, because the next user would send the message.
    */
   #save(content) {
-    return !this.#hasEnded && this.#userId >= 0 && this.#room.saved.add(content);
+    return !this.#hasEnded && this.#userId >= 0 && this.#saved.add(content);
   }
   #pendingOf(content, isSaved) {
     const { client_id } = content;
@@ -3057,7 +3126,7 @@ var Outbox = class {
     const { code, status, detail, retryable, outcome, cause } = error;
     const isOwnFault = isRefused(error);
     if (isOwnFault) {
-      this.#room.saved.refuse(message.client_id, { code, status, detail, retryable, outcome, cause });
+      this.#saved.refuse(message.client_id, { code, status, detail, retryable, outcome, cause });
     }
     const failed = isOwnFault ? [message] : this.#messages.filter((one) => one.state === "pending");
     for (const { client_id } of failed) {
@@ -3093,7 +3162,7 @@ var Outbox = class {
     this.#set(this.#messages.map((one) => one.client_id === clientId ? change(one) : one));
   }
   #remove(clientId) {
-    this.#room.saved.remove(clientId);
+    this.#saved.remove(clientId);
     const rest = this.#messages.filter((one) => one.client_id !== clientId);
     if (rest.length < this.#messages.length) {
       this.#set(rest);
@@ -4130,7 +4199,7 @@ var Room = class extends RoomRequests {
     this.#summary = summary;
     this.#outbox = new Outbox({
       me,
-      saved: context.saved.of(me().id, summary),
+      saved: (userId) => context.saved.of(userId, summary),
       post: (body) => quorate.post("/v1/rooms/{room}/messages", { path, body }),
       lastSeq: () => this.#summary.last_message?.seq ?? 0,
       changed: () => {
@@ -4899,6 +4968,7 @@ var Connection = class {
     await this.#quorate.signOut();
   }
   close() {
+    this.#context.saved.removeRefusedFromMemory(this.#quorate.sessions.owner.id ?? -1);
     this.#stop("closed");
   }
   watchPresence(users) {
@@ -5772,10 +5842,11 @@ var Quorate = class extends Store {
     );
   }
   /** @internal Opens a streaming response. */
-  openStream(path, signal, { canResume = true } = {}) {
+  openStream(path, signal, options = {}) {
+    const { canResume = true, scope } = options;
     const request = this.#request("get", path, {});
     return this.sessions.call(
-      { isRead: false, deadlineMs: this.#timeouts.deadlineMs, signal },
+      { isRead: false, deadlineMs: this.#timeouts.deadlineMs, signal, scope },
       (token, until) => this.#transport.open(withToken(request, token, until), this.#timeouts, signal, canResume)
     );
   }
@@ -6354,7 +6425,8 @@ var Guard = class {
     try {
       await this.#grant.release(options);
     } catch (error) {
-      if (!hasCode(error, "lock_lost") && !hasCode(error, "not_found")) {
+      const isOtherUser = error instanceof QuorateError && error.sessionFault === "user_changed";
+      if (!hasCode(error, "lock_lost") && !hasCode(error, "not_found") && !isOtherUser) {
         throw error;
       }
     }
@@ -6861,7 +6933,7 @@ var Group = class {
    * for example because the group was deleted.
    */
   consume(handler, options = {}) {
-    return new Consumer(this.#quorate, this.#path.group, handler, options).run();
+    return new Consumer(busApi(this.#quorate), this.#path.group, handler, options).run();
   }
   /** Lists the dead letters: changes that failed too many times. */
   dead(options = {}) {
@@ -7143,7 +7215,7 @@ var Bus = class {
   }
   /** Yields every change after a position, in order. Throws `position_expired` if the position is too old. */
   changes(options = {}) {
-    return changes(this.quorate, options);
+    return changes(busApi(this.quorate), options);
   }
   group(name) {
     return new Group(this.quorate, name);
@@ -7159,23 +7231,23 @@ var Bus = class {
   }
   /** Acquires the lock and renews it until `release()`. Throws `lock_held` if the wait times out. */
   lock(name, options = {}) {
-    return acquire(this.quorate, name, options);
+    return acquire(busApi(this.quorate), name, options);
   }
   /** Yields the lock's state now and after each change. Intermediate states may be skipped. */
   watchLock(name, { signal } = {}) {
-    return watchLock(this.quorate, name, signal);
+    return watchLock(busApi(this.quorate), name, signal);
   }
   /** Joins the election and resolves when this candidate becomes the leader. It leads until `release()`. */
   campaign(election, options = {}) {
-    return campaign(this.quorate, election, options);
+    return campaign(busApi(this.quorate), election, options);
   }
   /** Yields the election's state now and after each change. Intermediate states may be skipped. */
   watchElection(election, { signal } = {}) {
-    return watchElection(this.quorate, election, signal);
+    return watchElection(busApi(this.quorate), election, signal);
   }
   /** Registers a service instance and sends its heartbeats until `close()`. */
   register(service, instance, state, options = {}) {
-    return Registration.create(this.quorate, { service, instance }, state, options);
+    return Registration.create(busApi(this.quorate), { service, instance }, state, options);
   }
   /** Returns the healthy instances of a service. */
   async discover(service, options = {}) {
@@ -7184,7 +7256,7 @@ var Bus = class {
   }
   /** Yields the healthy instances now and after each change. */
   watchService(service, { signal } = {}) {
-    return watchService(this.quorate, service, signal);
+    return watchService(busApi(this.quorate), service, signal);
   }
   /** Returns a collection of records. `T` is the type of its values, which is not checked at run time. */
   records(collection) {

@@ -149,7 +149,8 @@ test("saved messages are bounded, outlast a session, and are never sent as anoth
   t.after(() => next.close());
   await next.signIn({ ...credentials, user: other.me.user });
   await next.room("shared").send("Mine");
-  assert.deepEqual([await browser.stored(), outbox.size], [["First", "Second", "Mine"], 0]);
+  assert.deepEqual(await browser.stored(), ["First", "Second", "Mine"]);
+  assert.doesNotMatch([...outbox.values()].join(), /Private/);
   proxy.isCut = false;
   await signingOut;
 });

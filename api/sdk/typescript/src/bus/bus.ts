@@ -1,5 +1,6 @@
 import type { CallOptions } from "../client/calls.js";
 import { Quorate, type QuorateOptions } from "../client/quorate.js";
+import { busApi } from "../client/user-api.js";
 import { type Change, type ChangesOptions, changes } from "./changes.js";
 import { Check, type CheckInfo } from "./check.js";
 import { type CampaignOptions, type Election, campaign, watchElection } from "./elections.js";
@@ -14,6 +15,7 @@ import type { Transaction, TransactionResult } from "./txn.js";
 
 /**
  * The client for back-end services (see docs/BUS.md). Its endless loops end without an error when their signal aborts.
+ * Loops, locks and registrations belong to the user who started them.
  */
 export class Bus {
   /** The underlying client, for all other API calls. */
@@ -25,7 +27,7 @@ export class Bus {
 
   /** Yields every change after a position, in order. Throws `position_expired` if the position is too old. */
   changes(options: ChangesOptions = {}): AsyncGenerator<Change, void> {
-    return changes(this.quorate, options);
+    return changes(busApi(this.quorate), options);
   }
 
   group(name: string): Group {
@@ -46,22 +48,22 @@ export class Bus {
 
   /** Acquires the lock and renews it until `release()`. Throws `lock_held` if the wait times out. */
   lock(name: string, options: LockOptions = {}): Promise<Guard> {
-    return acquire(this.quorate, name, options);
+    return acquire(busApi(this.quorate), name, options);
   }
 
   /** Yields the lock's state now and after each change. Intermediate states may be skipped. */
   watchLock(name: string, { signal }: AbortOptions = {}): AsyncGenerator<LockInfo, void> {
-    return watchLock(this.quorate, name, signal);
+    return watchLock(busApi(this.quorate), name, signal);
   }
 
   /** Joins the election and resolves when this candidate becomes the leader. It leads until `release()`. */
   campaign(election: string, options: CampaignOptions = {}): Promise<Guard> {
-    return campaign(this.quorate, election, options);
+    return campaign(busApi(this.quorate), election, options);
   }
 
   /** Yields the election's state now and after each change. Intermediate states may be skipped. */
   watchElection(election: string, { signal }: AbortOptions = {}): AsyncGenerator<Election, void> {
-    return watchElection(this.quorate, election, signal);
+    return watchElection(busApi(this.quorate), election, signal);
   }
 
   /** Registers a service instance and sends its heartbeats until `close()`. */
@@ -71,7 +73,7 @@ export class Bus {
     state: InstanceState,
     options: RegisterOptions = {},
   ): Promise<Registration> {
-    return Registration.create(this.quorate, { service, instance }, state, options);
+    return Registration.create(busApi(this.quorate), { service, instance }, state, options);
   }
 
   /** Returns the healthy instances of a service. */
@@ -82,7 +84,7 @@ export class Bus {
 
   /** Yields the healthy instances now and after each change. */
   watchService(service: string, { signal }: AbortOptions = {}): AsyncGenerator<Instance[], void> {
-    return watchService(this.quorate, service, signal);
+    return watchService(busApi(this.quorate), service, signal);
   }
 
   /** Returns a collection of records. `T` is the type of its values, which is not checked at run time. */

@@ -1,4 +1,4 @@
-import type { Quorate } from "../client/quorate.js";
+import type { UserApi } from "../client/user-api.js";
 import type { components } from "../schema.js";
 import type { User } from "../types.js";
 import { POLL_MS, type AbortOptions, withRetries } from "./retry.js";
@@ -32,7 +32,7 @@ export interface ChangesOptions extends AbortOptions {
   events?: readonly (keyof ChangeData)[];
 }
 
-export async function* changes(quorate: Quorate, options: ChangesOptions): AsyncGenerator<Change, void> {
+export async function* changes(quorate: UserApi, options: ChangesOptions): AsyncGenerator<Change, void> {
   const { room, events, signal } = options;
   let { position = "now" } = options;
   for (;;) {

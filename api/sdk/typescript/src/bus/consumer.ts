@@ -1,5 +1,5 @@
 import { QuorateError } from "../error.js";
-import type { Quorate } from "../client/quorate.js";
+import type { UserApi } from "../client/user-api.js";
 import { randomId } from "../util/random.js";
 import { runCallback } from "../util/store.js";
 import type { Change } from "./changes.js";
@@ -67,7 +67,7 @@ interface Batch {
 
 /** One member of a consumer group. */
 export class Consumer {
-  readonly #quorate: Quorate;
+  readonly #quorate: UserApi;
   readonly #path: { group: string };
   readonly #handler: Handler;
   readonly #options: ConsumeOptions;
@@ -85,7 +85,7 @@ export class Consumer {
   /** True once an `ack` has failed to reach any node during shutdown. No later `ack` is sent. */
   #hasGivenUp = false;
 
-  constructor(quorate: Quorate, group: string, handler: Handler, options: ConsumeOptions) {
+  constructor(quorate: UserApi, group: string, handler: Handler, options: ConsumeOptions) {
     this.#quorate = quorate;
     this.#path = { group };
     this.#handler = handler;

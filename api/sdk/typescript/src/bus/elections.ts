@@ -1,6 +1,6 @@
 import type { ResponseOf, BodyOf, CallOptions } from "../client/calls.js";
 import { pathOf } from "../client/path.js";
-import type { Quorate } from "../client/quorate.js";
+import type { UserApi } from "../client/user-api.js";
 import { randomId } from "../util/random.js";
 import { Guard, ifLock, lockLost } from "./guard.js";
 import { TTL_MS, heartbeatOptions } from "./heartbeat.js";
@@ -24,7 +24,7 @@ export interface CampaignOptions extends AbortOptions {
 }
 
 /** Waits until the candidate leads. If the signal aborts first, withdraws it and throws the signal's reason. */
-export async function campaign(quorate: Quorate, election: string, options: CampaignOptions): Promise<Guard> {
+export async function campaign(quorate: UserApi, election: string, options: CampaignOptions): Promise<Guard> {
   const { id = randomId(), ttlMs = TTL_MS, data, signal } = options;
   const path = { election, id };
   const putCandidate = (call: CallOptions) => quorate.put(CANDIDATE, { ...call, path, body: { ttl_ms: ttlMs, data } });
@@ -94,7 +94,7 @@ export async function campaign(quorate: Quorate, election: string, options: Camp
 }
 
 export function watchElection(
-  quorate: Quorate,
+  quorate: UserApi,
   election: string,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Election, void> {

@@ -1,5 +1,6 @@
 import type { ResponseOf, BodyOf, CallOptions } from "../client/calls.js";
 import type { Quorate } from "../client/quorate.js";
+import { busApi } from "../client/user-api.js";
 import type { Change } from "./changes.js";
 import { type ConsumeOptions, Consumer, type Handler } from "./consumer.js";
 import { paginate } from "../client/paginate.js";
@@ -41,7 +42,7 @@ export class Group {
    * for example because the group was deleted.
    */
   consume(handler: Handler, options: ConsumeOptions = {}): Promise<void> {
-    return new Consumer(this.#quorate, this.#path.group, handler, options).run();
+    return new Consumer(busApi(this.#quorate), this.#path.group, handler, options).run();
   }
 
   /** Lists the dead letters: changes that failed too many times. */

@@ -94,7 +94,9 @@ export class Guard {
     try {
       await this.#grant.release(options);
     } catch (error) {
-      if (!hasCode(error, "lock_lost") && !hasCode(error, "not_found")) {
+      // Another user cannot release the grant, which then ends after its ttl.
+      const isOtherUser = error instanceof QuorateError && error.sessionFault === "user_changed";
+      if (!hasCode(error, "lock_lost") && !hasCode(error, "not_found") && !isOtherUser) {
         throw error;
       }
     }

@@ -1,4 +1,4 @@
-import type { Quorate } from "../client/quorate.js";
+import type { UserApi } from "../client/user-api.js";
 import { Deadline } from "./deadline.js";
 import { isRetryable } from "./retry.js";
 
@@ -13,7 +13,7 @@ const EXTEND_FRACTION = 0.5;
 const RETRY_FRACTION = 0.1;
 
 export interface LeaseTerms {
-  readonly quorate: Quorate;
+  readonly quorate: UserApi;
   readonly group: string;
   readonly visibilityMs: number;
   /** The time after which a running handler gets no more extensions. */

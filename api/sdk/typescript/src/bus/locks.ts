@@ -1,7 +1,7 @@
 import type { ResponseOf, BodyOf, CallOptions } from "../client/calls.js";
 import { hasCode } from "../error.js";
 import { pathOf } from "../client/path.js";
-import type { Quorate } from "../client/quorate.js";
+import type { UserApi } from "../client/user-api.js";
 import { sleep } from "../util/time.js";
 import { Guard, lockLost } from "./guard.js";
 import { TTL_MS, heartbeatOptions } from "./heartbeat.js";
@@ -45,7 +45,7 @@ export interface LockOptions extends AbortOptions {
   data?: BodyOf<"put", "/v1/locks/{lock}">["data"];
 }
 
-export async function acquire(quorate: Quorate, lock: string, options: LockOptions): Promise<Guard> {
+export async function acquire(quorate: UserApi, lock: string, options: LockOptions): Promise<Guard> {
   const { owner = "javascript", ttlMs = TTL_MS, waitMs = 0, mode, data, signal } = options;
   const path = { lock };
   const endsAt = performance.now() + waitMs;
@@ -97,7 +97,7 @@ function throwAsLockLost(error: unknown): never {
 }
 
 export function watchLock(
-  quorate: Quorate,
+  quorate: UserApi,
   lock: string,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<LockInfo, void> {

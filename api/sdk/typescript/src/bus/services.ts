@@ -1,6 +1,6 @@
 import type { ResponseOf, BodyOf, CallOptions } from "../client/calls.js";
 import { hasCode } from "../error.js";
-import type { Quorate } from "../client/quorate.js";
+import type { UserApi } from "../client/user-api.js";
 import { runCallback } from "../util/store.js";
 import { Heartbeat, TTL_MS } from "./heartbeat.js";
 import { POLL_MS, logError, withRetries } from "./retry.js";
@@ -27,7 +27,7 @@ interface InstancePath {
 
 /** An instance that is listed for as long as this process sends its heartbeats. */
 export class Registration {
-  readonly #quorate: Quorate;
+  readonly #quorate: UserApi;
   readonly #path: InstancePath;
   readonly #heartbeat: Heartbeat;
   #body: InstanceState & { ttl_ms: number };
@@ -37,7 +37,7 @@ export class Registration {
 
   /** @internal */
   static async create(
-    quorate: Quorate,
+    quorate: UserApi,
     path: InstancePath,
     state: InstanceState,
     options: RegisterOptions,
@@ -49,7 +49,7 @@ export class Registration {
   }
 
   private constructor(
-    quorate: Quorate,
+    quorate: UserApi,
     path: InstancePath,
     body: InstanceState & { ttl_ms: number },
     sentAt: number,
@@ -100,7 +100,7 @@ export class Registration {
 }
 
 export async function* watchService(
-  quorate: Quorate,
+  quorate: UserApi,
   service: string,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Instance[], void> {

@@ -1,5 +1,5 @@
 import { backoffMs } from "../client/nodes.js";
-import type { Quorate } from "../client/quorate.js";
+import type { UserApi } from "../client/user-api.js";
 import { SseDecoder } from "../client/sse.js";
 import type { Stream } from "../client/transport.js";
 import { withRetries, sleepUnlessAborted } from "./retry.js";
@@ -9,7 +9,7 @@ const SILENT_MS_MAX = 20_000;
 
 /** Yields the states from a stream that starts with the current state, and reconnects whenever the stream breaks. */
 export async function* streamStates<T>(
-  quorate: Quorate,
+  quorate: UserApi,
   path: string,
   event: string,
   signal: AbortSignal = new AbortController().signal,

@@ -90,6 +90,7 @@ export class Connection {
   }
 
   close(): void {
+    this.#context.saved.removeRefusedFromMemory(this.#quorate.sessions.owner.id ?? -1);
     this.#stop("closed");
   }
 

@@ -24,8 +24,8 @@ export interface OutboxRoom {
   /** Returns the seq of the last message that the feed has delivered. */
   lastSeq(): number;
   changed(): void;
-  /** Where unsent messages outlast this outbox. */
-  readonly saved: SavedInRoom;
+  /** Returns where this user's unsent messages outlast the outbox. */
+  saved(userId: number): SavedInRoom;
 }
 
 /**
@@ -37,15 +37,15 @@ export interface OutboxRoom {
  */
 export class Outbox {
   readonly #room: OutboxRoom;
-  readonly #userId: number;
   readonly #resolvers = new Map<string, (message: RoomMessage) => void>();
   #messages: readonly RoomMessage[] = [];
+  #loadedUserId: number;
   #isSending = false;
   #isClosed = false;
 
   constructor(room: OutboxRoom) {
     this.#room = room;
-    this.#userId = room.me().id;
+    this.#loadedUserId = room.me().id;
   }
 
   /** Returns the outbox's messages that are not in `arrived`. */
@@ -130,7 +130,7 @@ export class Outbox {
       const { client_id } = next;
       try {
         const sent = this.#toStored(next, await this.#room.post(bodyOf(next)));
-        this.#room.saved.remove(client_id);
+        this.#saved.remove(client_id);
         if (sent.seq > this.#room.lastSeq()) {
           this.#replace(client_id, () => sent);
         } else {
@@ -143,6 +143,18 @@ export class Outbox {
       }
     }
     this.#isSending = false;
+  }
+
+  /** It is negative until the chat has loaded its user, which a room that was opened early may precede. */
+  get #userId(): number {
+    if (this.#loadedUserId < 0) {
+      this.#loadedUserId = this.#room.me().id;
+    }
+    return this.#loadedUserId;
+  }
+
+  get #saved(): SavedInRoom {
+    return this.#room.saved(this.#userId);
   }
 
   /** A room that was evicted from memory is not told that the chat has closed. */
@@ -162,7 +174,7 @@ export class Outbox {
 
   /** Applies what an earlier outbox or another tab has saved, refused or removed. */
   #followStorage(): void {
-    const saved = this.#room.saved.list();
+    const saved = this.#saved.list();
     const places = new Map(saved.map(({ content }, place) => [content.client_id, place]));
     const byId = new Map(this.#messages.map((one) => [one.client_id, one]));
     const isAwaited = (one: PendingMessage) => this.#resolvers.has(one.client_id);
@@ -180,6 +192,9 @@ export class Outbox {
         messages.splice(later < 0 ? messages.length : later, 0, restored());
       } else if (refusal && known.state === "pending" && !isAwaited(known)) {
         messages[messages.indexOf(known)] = restored();
+      } else if (isInMemory && known.state !== "sent" && known.isSaved) {
+        const { isSaved: _, ...unsaved } = known;
+        messages[messages.indexOf(known)] = unsaved;
       }
     }
     if (messages.length !== this.#messages.length || messages.some((one, index) => one !== this.#messages[index])) {
@@ -192,7 +207,7 @@ export class Outbox {
    * A chat that has loaded no user saves nothing either, because the next user would send the message.
    */
   #save(content: Content): boolean {
-    return !this.#hasEnded && this.#userId >= 0 && this.#room.saved.add(content);
+    return !this.#hasEnded && this.#userId >= 0 && this.#saved.add(content);
   }
 
   #pendingOf(content: Content, isSaved: boolean): PendingMessage {
@@ -227,7 +242,7 @@ export class Outbox {
     const { code, status, detail, retryable, outcome, cause } = error;
     const isOwnFault = isRefused(error);
     if (isOwnFault) {
-      this.#room.saved.refuse(message.client_id, { code, status, detail, retryable, outcome, cause } as Refusal);
+      this.#saved.refuse(message.client_id, { code, status, detail, retryable, outcome, cause } as Refusal);
     }
     const failed = isOwnFault
       ? [message]
@@ -270,7 +285,7 @@ export class Outbox {
   }
 
   #remove(clientId: string): void {
-    this.#room.saved.remove(clientId);
+    this.#saved.remove(clientId);
     const rest = this.#messages.filter((one) => one.client_id !== clientId);
     if (rest.length < this.#messages.length) {
       this.#set(rest);

@@ -78,7 +78,7 @@ export class Room extends RoomRequests {
     this.#summary = summary;
     this.#outbox = new Outbox({
       me,
-      saved: context.saved.of(me().id, summary),
+      saved: (userId) => context.saved.of(userId, summary),
       post: (body) => quorate.post("/v1/rooms/{room}/messages", { path, body }),
       lastSeq: () => this.#summary.last_message?.seq ?? 0,
       changed: () => {

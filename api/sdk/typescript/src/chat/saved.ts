@@ -45,6 +45,8 @@ export interface SavedInRoom {
 }
 
 const PREFIX = "quorate.outbox.";
+/** Lists the keys that a tab of another user has moved out of the storage, so that their own tab keeps those messages. */
+const MOVED_KEY = "quorate.outbox-moved";
 /** The storage's limits for all rooms together. A further message is kept in memory. */
 const MESSAGES_MAX = 200;
 const CHARS_MAX = 1_000_000;
@@ -62,6 +64,8 @@ const roomPrefix = (userId: number, roomKey: string) => `${userPrefix(userId)}${
 export class SavedMessages {
   readonly #storage: OutboxStorage | undefined;
   readonly #memory = new Map<string, SavedMessage>();
+  /** The messages that this chat has last seen in the storage. */
+  readonly #seen = new Map<string, SavedMessage>();
 
   constructor(storage: OutboxStorage | undefined) {
     this.#storage = storage;
@@ -83,6 +87,7 @@ export class SavedMessages {
         return this.#write(prefix + content.client_id, { room: summary.room, roomKey, order, content });
       },
       refuse: (clientId, refusal) => {
+        this.#keepMoved();
         const saved = this.#read(prefix + clientId);
         if (saved) {
           this.#write(prefix + clientId, { ...saved, refusal });
@@ -100,16 +105,28 @@ export class SavedMessages {
 
   /** Moves the messages of other users from the storage into memory, where the person at this browser cannot read them. */
   hideOtherUsers(userId: number): void {
-    for (const key of this.#storedKeys(PREFIX).filter((key) => !key.startsWith(userPrefix(userId)))) {
+    const keys = this.#storedKeys(PREFIX).filter((key) => !key.startsWith(userPrefix(userId)));
+    const mark = () => this.#setItem(MOVED_KEY, JSON.stringify([...keys, ...this.#movedKeys()].slice(0, MESSAGES_MAX)));
+    // Another tab must find the mark as soon as it misses a message. A full storage has space for it only afterwards.
+    const isMarked = keys.length === 0 || mark();
+    for (const key of keys) {
       const saved = this.#read(key);
-      this.#storage?.removeItem(key);
+      this.#remove([key]);
       if (saved) {
         this.#keepInMemory(key, saved);
       }
     }
+    if (!isMarked) {
+      mark();
+    }
   }
 
-  /** Empties the storage, and removes the messages of the user who signs out. */
+  /** Removes a user's refused messages from memory. Nobody would retry or discard them after the chat has closed. */
+  removeRefusedFromMemory(userId: number): void {
+    this.#remove(this.#keys(userPrefix(userId)).filter((key) => this.#memory.get(key)?.refusal));
+  }
+
+  /** Removes all messages from the storage, and those of the user who signs out from memory too. */
   signOut(userId: number | undefined): void {
     if (userId === undefined) {
       this.#remove(this.#storedKeys(PREFIX));
@@ -124,7 +141,29 @@ export class SavedMessages {
     return keys.filter((key) => key.startsWith(prefix));
   }
 
+  #movedKeys(): string[] {
+    try {
+      const keys: unknown = JSON.parse(this.#storage?.getItem(MOVED_KEY) ?? "[]");
+      return Array.isArray(keys) ? keys.map(String) : [];
+    } catch {
+      return [];
+    }
+  }
+
+  /** A message that has left the storage was sent or discarded by another tab, unless that tab has moved it. */
+  #keepMoved(): void {
+    const gone = [...this.#seen].filter(([key]) => this.#storage?.getItem(key) === null);
+    const moved = gone.length > 0 ? this.#movedKeys() : [];
+    for (const [key, saved] of gone) {
+      this.#seen.delete(key);
+      if (moved.includes(key)) {
+        this.#keepInMemory(key, saved);
+      }
+    }
+  }
+
   #keys(prefix: string): string[] {
+    this.#keepMoved();
     const inMemory = [...this.#memory.keys()].filter((key) => key.startsWith(prefix));
     return [...inMemory, ...this.#storedKeys(prefix).filter((key) => !this.#memory.has(key))];
   }
@@ -137,10 +176,17 @@ export class SavedMessages {
   }
 
   #read(key: string): SavedMessage | undefined {
+    return this.#memory.get(key) ?? this.#readStored(key);
+  }
+
+  #readStored(key: string): SavedMessage | undefined {
     try {
-      const saved =
-        this.#memory.get(key) ?? (JSON.parse(this.#storage?.getItem(key) ?? "null") as Partial<SavedMessage> | null);
-      return typeof saved?.content?.client_id === "string" ? (saved as SavedMessage) : undefined;
+      const saved = JSON.parse(this.#storage?.getItem(key) ?? "null") as Partial<SavedMessage> | null;
+      if (typeof saved?.content?.client_id !== "string") {
+        return undefined;
+      }
+      this.#seen.set(key, saved as SavedMessage);
+      return saved as SavedMessage;
     } catch {
       return undefined;
     }
@@ -150,6 +196,7 @@ export class SavedMessages {
   #write(key: string, saved: SavedMessage): boolean {
     if (!saved.isInMemory && this.#store(key, saved)) {
       this.#memory.delete(key);
+      this.#seen.set(key, saved);
       return true;
     }
     this.#keepInMemory(key, saved);
@@ -170,11 +217,12 @@ export class SavedMessages {
     const text = JSON.stringify(saved);
     const others = this.#storedKeys(PREFIX).filter((other) => other !== key);
     const chars = others.reduce((sum, other) => sum + (storage.getItem(other)?.length ?? 0), text.length);
-    if (others.length >= MESSAGES_MAX || chars > CHARS_MAX) {
-      return false;
-    }
+    return others.length < MESSAGES_MAX && chars <= CHARS_MAX && this.#setItem(key, text);
+  }
+
+  #setItem(key: string, text: string): boolean {
     try {
-      storage.setItem(key, text);
+      this.#storage?.setItem(key, text);
       return true;
     } catch {
       // The browser's quota is used up.
@@ -185,6 +233,7 @@ export class SavedMessages {
   #remove(keys: readonly string[]): void {
     for (const key of keys) {
       this.#memory.delete(key);
+      this.#seen.delete(key);
       this.#storage?.removeItem(key);
     }
   }

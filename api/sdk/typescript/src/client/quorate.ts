@@ -10,7 +10,7 @@ import { laterPosition } from "./position.js";
 import { randomId } from "../util/random.js";
 import { type SearchOptions, type SearchPage, search } from "./search.js";
 import { type PasskeyCredentials, Security, type SignInMethods } from "./security.js";
-import { Sessions } from "./session.js";
+import { type Scope, Sessions } from "./session.js";
 import { SessionRequests } from "./session-requests.js";
 import { Store } from "../util/store.js";
 import type { TokenStorage } from "./stored-session.js";
@@ -206,10 +206,11 @@ export class Quorate extends Store {
   }
 
   /** @internal Opens a streaming response. */
-  openStream(path: string, signal: AbortSignal, { canResume = true } = {}): Promise<Stream> {
+  openStream(path: string, signal: AbortSignal, options: { canResume?: boolean; scope?: Scope } = {}): Promise<Stream> {
+    const { canResume = true, scope } = options;
     const request = this.#request("get", path, {});
     // A stream that has opened is returned in any case, so that its caller can close it.
-    return this.sessions.call({ isRead: false, deadlineMs: this.#timeouts.deadlineMs, signal }, (token, until) =>
+    return this.sessions.call({ isRead: false, deadlineMs: this.#timeouts.deadlineMs, signal, scope }, (token, until) =>
       this.#transport.open(withToken(request, token, until), this.#timeouts, signal, canResume),
     );
   }

@@ -55,7 +55,12 @@ export class ModelNode {
         return respond({ position: String(this.messages.length), rooms: names.map((room) => this.#summary(room)) });
       }
       case "POST /v1/rooms/{room}/messages":
+        if (body.text === "") {
+          return respond({ ...UNAUTHENTICATED, status: 400, code: "bad_request" }, 400);
+        }
         return respond(this.#store(user, pathname.split("/")[3], body));
+      case "GET /v1/changes":
+        return respond({ changes: [{ user }], position: "1" });
       case "PUT /v1/rooms/{room}/settings":
         return respond({});
       case "GET /v1/stream":

@@ -1,0 +1,106 @@
+// What stays with a user when a chat starts, closes or shares a browser, in simulated time.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Bus, Chat } from "../../dist/index.js";
+import { seeded, withClock } from "./clock.js";
+import { MemoryStorage } from "./memory-storage.js";
+import { ModelNode, jwtOf } from "./model-node.js";
+
+/** `chatOf(user, options)` makes a chat that has not started. Requests for which `network.drops(init)` holds fail. */
+function scenario(name, work) {
+  test(name, () =>
+    withClock(seeded(1), async (clock) => {
+      const node = new ModelNode();
+      const network = { drops: () => false };
+      clock.fetch = async (url, init) => {
+        const { method, headers, body, signal } = init;
+        if (network.drops({ ...init, url })) {
+          throw new TypeError("fetch failed");
+        }
+        return node.answer(method, new URL(url), headers.authorization?.slice(7), JSON.parse(body), signal);
+      };
+      const chatOf = (user, options) =>
+        new Chat({ nodes: ["http://node.invalid"], getJwt: async () => jwtOf(user), ...options });
+      const stored = () => node.messages.map(({ sender, text }) => `${sender}: ${text}`);
+      await work({ clock, network, chatOf, stored });
+    }),
+  );
+}
+
+scenario("a room that was opened while the chat was loading can send", async ({ clock, network, chatOf, stored }) => {
+  const chat = chatOf("ada");
+  await chat.quorate.resume();
+  network.drops = ({ url }) => url.endsWith("/v1/me");
+  const resumed = chat.resume();
+  const opened = chat.open("all");
+  await clock.pass(3000);
+  const room = await opened;
+  assert.equal(chat.me, undefined);
+  network.drops = () => false;
+  await clock.pass(5000);
+  await resumed;
+  assert.equal((await room.send("hello")).state, "sent");
+  assert.deepEqual(stored(), ["ada: hello"]);
+});
+
+scenario("another user's sign-in in a second tab takes no message from the first", async (world) => {
+  const { clock, network, chatOf, stored } = world;
+  const outbox = new MemoryStorage();
+  const [first, second] = [chatOf("ada", { outbox }), chatOf("bob", { outbox })];
+  await first.resume();
+  network.drops = ({ url }) => url.endsWith("/messages");
+  const sending = ["one", "two"].map((text) => first.room("all").send(text));
+  await clock.pass(35_000);
+  assert.deepEqual(
+    (await Promise.all(sending)).map(({ state }) => state),
+    ["failed", "failed"],
+  );
+  await second.resume();
+  second.close();
+  assert.doesNotMatch([...outbox.values()].join(), /one|two/);
+  await clock.pass(15_000);
+  assert.deepEqual(
+    first.room("all").unsent.map(({ isSaved }) => isSaved),
+    [undefined, undefined],
+  );
+  network.drops = () => false;
+  await clock.pass(35_000);
+  assert.deepEqual(stored(), ["ada: one", "ada: two"]);
+});
+
+scenario("close() drops the refused messages in memory, and keeps the others", async (world) => {
+  const { clock, network, chatOf, stored } = world;
+  const chat = chatOf("ada");
+  await chat.resume();
+  assert.equal((await chat.room("all").send("")).state, "failed");
+  network.drops = () => true;
+  void chat.room("all").send("waiting");
+  chat.close();
+  network.drops = () => false;
+  void chat.resume();
+  await clock.pass(3000);
+  assert.deepEqual([chat.room("all").unsent, stored()], [[], ["ada: waiting"]]);
+});
+
+scenario("a loop of the bus does not go on as another user", async ({ chatOf }) => {
+  const { quorate } = chatOf("ada");
+  const changes = new Bus(quorate).changes();
+  assert.equal((await changes.next()).value.user, "ada");
+  await quorate.signOut();
+  await quorate.signIn({ jwt: jwtOf("ada") });
+  assert.equal((await changes.next()).value.user, "ada");
+  await quorate.signIn({ jwt: jwtOf("bob") });
+  await assert.rejects(changes.next(), { sessionFault: "user_changed" });
+});
+
+scenario("a loop that began with a stored session outlasts a new sign-in", async ({ chatOf }) => {
+  const options = { getJwt: undefined, storage: new MemoryStorage() };
+  await chatOf("ada", options).quorate.signIn({ user: "ada" });
+  const { quorate } = chatOf("ada", options);
+  await quorate.resume();
+  const changes = new Bus(quorate).changes();
+  await changes.next();
+  await quorate.signIn({ user: "ada" });
+  assert.equal((await changes.next()).value.user, "ada");
+});
