@@ -11,6 +11,10 @@ use crate::terminal::exit::Failure;
 use crate::terminal::output::Format;
 
 const DEFAULT_ENDPOINTS: &str = "http://127.0.0.1:7101,http://127.0.0.1:7102,http://127.0.0.1:7103";
+/// The default time-out for interactive commands.
+pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
+/// The default time-out for imports, exports and backups. It must outlast a failover or a restart.
+pub const UNATTENDED_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Flags that are accepted anywhere on the command line.
 #[derive(Debug, Clone, clap::Args)]

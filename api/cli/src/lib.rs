@@ -1,6 +1,7 @@
 //! The commands of `quorate` that need only a client of the HTTP API. Most are thin layers over `quorate-client`.
 //!
-//! This crate links neither the server nor the storage. The parser that lists all commands is in `raft-node/src/cli`.
+//! This crate links neither the server nor the storage. `commands.rs` lists most of its commands, for the parser in
+//! `raft-node/src/cli`.
 //! The items here are public only for `raft-node`, and may change in any release.
 //!
 //! Start reading at [`global`], then [`terminal::exit`] (errors and exit codes) and [`terminal::output`] (printing).
@@ -12,6 +13,8 @@ pub mod bench;
 pub mod bus;
 pub mod chat;
 pub mod cluster;
+#[doc(hidden)]
+pub mod commands;
 mod follow;
 pub mod global;
 pub mod import;

@@ -15,17 +15,12 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use quorate_cli::accounts::{factors, keys, login, notify, policy, sessions, user};
-use quorate_cli::bus::{changes, consumer, elect, hook, lock, record, service, txn};
-use quorate_cli::chat::{
-    edit, export, file, history, inbox, moderation, pins, reactions, receipts, redact, revisions, room, search, send,
-    tail, threads,
-};
+use quorate_cli::bench;
 use quorate_cli::cluster::{doctor, status};
-use quorate_cli::global::{Global, block_on, first_token};
+use quorate_cli::commands::ClientCommand;
+use quorate_cli::global::{DEFAULT_TIMEOUT, Global, UNATTENDED_TIMEOUT, block_on, first_token};
 use quorate_cli::terminal::exit::{self, Failure};
 use quorate_cli::terminal::output::{Format, Output};
-use quorate_cli::{bench, import};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -78,109 +73,8 @@ enum Command {
     /// List, add, replace and remove nodes, transfer leadership, and take snapshots
     #[command(subcommand)]
     Node(node::Node),
-    /// Create, show, list, update and delete users
-    #[command(subcommand)]
-    User(user::User),
-    /// Show and change what users and guests may do (admins only)
-    #[command(subcommand)]
-    Policy(policy::Policy),
-    /// Let people use these rooms with Matrix clients (admins only)
-    #[command(subcommand)]
-    Matrix(quorate_cli::cluster::matrix::Matrix),
-    /// Have a service check messages before they are stored (admins only)
-    #[command(subcommand)]
-    Check(quorate_cli::chat::check::Check),
-    /// Sign in with a password, and print a session token for use with --token
-    Login(login::Login),
-    /// Sign out by ending the session of the current token
-    #[command(after_help = login::LOGOUT_EXAMPLES)]
-    Logout,
-    /// List and end your sessions, including those on other devices
-    #[command(subcommand)]
-    Session(sessions::Session),
-    /// Show, add and remove second factors: an authenticator app, passkeys and recovery codes
-    #[command(subcommand)]
-    Factor(factors::Factor),
-    /// Create, list and revoke keys, which are tokens for programs
-    #[command(subcommand)]
-    Key(keys::Key),
-    /// Manage notifications: devices, which messages to be notified of, and quiet hours
-    #[command(subcommand)]
-    Notify(notify::Notify),
-    /// Create, show, list, update and delete rooms, and manage their members
-    #[command(subcommand)]
-    Room(room::Room),
-    /// Invite and ban users, redact all of a user's messages, and file and handle reports
-    #[command(subcommand)]
-    Moderate(moderation::Moderate),
-    /// Send a message, or send each line of standard input as a message
-    Send(send::Send),
-    /// Upload and download files, and create download links
-    #[command(subcommand)]
-    File(file::File),
-    /// Replace the text of a message
-    Edit(edit::Edit),
-    /// Remove the content of a message
-    Redact(redact::Redact),
-    /// Show the earlier texts of an edited message
-    Revisions(revisions::Revisions),
-    /// React to a message with an emoji or a short word
-    React(reactions::React),
-    /// Show who has reacted to a message
-    Reactions(reactions::Reactions),
-    /// Pin a message
-    Pin(pins::Pin),
-    /// Unpin a message
-    Unpin(pins::Pin),
-    /// Show a room's pinned messages
-    Pins(pins::Pins),
-    /// List the threads of a room
-    Threads(threads::Threads),
-    /// Show a message and the replies in its thread
-    Thread(threads::Thread),
-    /// Follow a thread, to be notified of its replies
-    Follow(threads::Follow),
-    /// Stop following a thread
-    Unfollow(threads::Follow),
-    /// Mark a room's messages as read
-    Read(receipts::Read),
-    /// Show how far the members of a room have read
-    Receipts(receipts::Receipts),
-    /// Show a room's messages, one page at a time
-    History(history::History),
-    /// Search messages for words
-    Search(search::Search),
-    /// List your rooms with their unread counts, most recently active first
-    Inbox(inbox::Inbox),
-    /// Print new messages of one room or of all your rooms as they arrive, until ctrl-c
-    Tail(tail::Tail),
-    /// Acquire, renew and release locks, or run a command while holding one
-    #[command(subcommand)]
-    Lock(lock::Lock),
-    /// Elect a leader among your own processes: run a command only while this process is the leader, or show the
-    /// current leader
-    Elect(elect::Elect),
-    /// Print every change to the store as it happens, in order
-    Changes(changes::Changes),
-    /// Manage consumer groups, which share the store's changes among worker programs
-    #[command(subcommand)]
-    Consumer(consumer::Consumer),
-    /// Manage web hooks: post changes to a URL, or create URLs that post messages to a room
-    #[command(subcommand)]
-    Hook(hook::Hook),
-    /// Register and look up service instances, and generate HAProxy and Prometheus files from them
-    #[command(subcommand)]
-    Service(service::Service),
-    /// Get, put, delete and list records (JSON values stored under keys)
-    #[command(subcommand)]
-    Record(record::Record),
-    /// Apply several writes as one transaction: all of them or none
-    Txn(txn::Txn),
-    /// Export a room's messages as JSON lines
-    Export(export::Export),
-    /// Import the export of another chat system, IRC logs, or the output of `quorate export`
-    #[command(subcommand)]
-    Import(import::Import),
+    #[command(flatten)]
+    Client(ClientCommand),
     /// Back up a running cluster, and verify and restore backups
     #[command(subcommand)]
     Backup(backup::Backup),
@@ -262,112 +156,8 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
             let timeout = global.timeout;
             block_on(erase.run(global.client(DEFAULT_TIMEOUT)?, timeout, output))
         }
-        Command::User(user) => {
-            // `set-password` ignores the token: a user who has lost their password may still have an expired one set.
-            let token = global.token.take().filter(|_| !user.ignores_token());
-            let global = Global { token, ..global };
-            block_on(user.run(global.client(DEFAULT_TIMEOUT)?, output))
-        }
-        Command::Matrix(matrix) => block_on(matrix.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Policy(policy) => block_on(policy.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Check(check) => block_on(check.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Login(login) => {
-            if global.acting.is_some() || global.idempotency_key.is_some() {
-                return Err(Failure::Usage(
-                    "login does not accept --as or --idempotency-key: use `quorate login USER`".into(),
-                ));
-            }
-            // Ignore the token: a user who signs in again often still has an expired one set.
-            let global = Global { token: None, ..global };
-            block_on(login.run(global.client(DEFAULT_TIMEOUT)?, output))
-        }
-        Command::Session(session) => block_on(session.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Factor(factor) => block_on(factor.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Key(key) => block_on(key.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Notify(notify) => block_on(notify.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Logout => {
-            if global.token.is_none() {
-                return Err(Failure::Usage(
-                    "logout needs the token of the session to end: pass --token or set QUORATE_TOKEN".into(),
-                ));
-            }
-            block_on(login::logout(global.client(DEFAULT_TIMEOUT)?, output))
-        }
-        Command::Room(room) => {
-            let who = match (&global.acting, &global.token) {
-                (Some(user), _) => room::Caller::User(user.clone()),
-                (None, Some(_)) => room::Caller::HasToken,
-                (None, None) => room::Caller::Root,
-            };
-            block_on(room.run(global.client(DEFAULT_TIMEOUT)?, who, output))
-        }
-        Command::Send(send) => {
-            let key = global.idempotency_key.clone();
-            block_on(send.run(global.client(DEFAULT_TIMEOUT)?, key, output))
-        }
-        Command::File(file) => block_on(file.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Moderate(moderate) => block_on(moderate.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Edit(edit) => block_on(edit.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Redact(redact) => block_on(redact.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Revisions(revisions) => block_on(revisions.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::React(react) => block_on(react.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Reactions(reactions) => block_on(reactions.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Pin(pin) => block_on(pin.run(global.client(DEFAULT_TIMEOUT)?, true, output)),
-        Command::Unpin(pin) => block_on(pin.run(global.client(DEFAULT_TIMEOUT)?, false, output)),
-        Command::Pins(pins) => block_on(pins.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Threads(threads) => block_on(threads.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Thread(thread) => block_on(thread.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Follow(follow) => block_on(follow.run(global.client(DEFAULT_TIMEOUT)?, true, output)),
-        Command::Unfollow(follow) => block_on(follow.run(global.client(DEFAULT_TIMEOUT)?, false, output)),
-        Command::Read(read) => block_on(read.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Receipts(receipts) => block_on(receipts.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::History(history) => block_on(history.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Search(search) => block_on(search.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Inbox(inbox) => block_on(inbox.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Tail(tail) => block_on(tail.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Lock(lock) => {
-            let keyed = global.idempotency_key.is_some();
-            let token = lock.take_token(&mut global.token);
-            block_on(lock.run(global.client(DEFAULT_TIMEOUT)?, token, keyed, output))
-        }
-        Command::Elect(elect) => {
-            global.reject_idempotency_key("elect")?;
-            block_on(elect.run(global.client(DEFAULT_TIMEOUT)?, output))
-        }
-        Command::Changes(changes) => block_on(changes.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Consumer(consumer) => {
-            if matches!(consumer, consumer::Consumer::Read { .. }) {
-                global.reject_idempotency_key("consumer read")?;
-            }
-            block_on(consumer.run(global.client(DEFAULT_TIMEOUT)?, output))
-        }
-        Command::Hook(hook) => {
-            if matches!(hook, hook::Hook::Incoming(hook::Incoming::Create { .. })) {
-                global.reject_idempotency_key("hook incoming create")?;
-            }
-            block_on(hook.run(global.client(DEFAULT_TIMEOUT)?, output))
-        }
-        Command::Service(service) => {
-            if matches!(service, service::Service::Register(_)) {
-                global.reject_idempotency_key("service register")?;
-            }
-            block_on(service.run(global.client(DEFAULT_TIMEOUT)?, output))
-        }
-        Command::Record(record) => block_on(record.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Txn(txn) => block_on(txn.run(global.client(DEFAULT_TIMEOUT)?, output)),
-        Command::Import(import) => {
-            if global.acting.is_some() || global.idempotency_key.is_some() {
-                return Err(Failure::Usage(
-                    "import acts as root and generates its own idempotency keys: omit --as and --idempotency-key"
-                        .into(),
-                ));
-            }
-            // An import runs unattended for a long time, so its time-out must outlast a failover or a restart.
-            block_on(import.run(global.client(Duration::from_secs(120))?, output))
-        }
-        // Export and backup use the same long time-out as import, to outlast a failover or a restart.
-        Command::Export(export) => block_on(export.run(global.client(Duration::from_secs(120))?, output)),
-        Command::Backup(backup) => block_on(backup.run(global.client(Duration::from_secs(120))?, output)),
+        Command::Client(command) => command.execute(global, output),
+        Command::Backup(backup) => block_on(backup.run(global.client(UNATTENDED_TIMEOUT)?, output)),
         Command::Recover(recover) => block_on(recover.run(output)),
         Command::Cert(cert) => cert.run(output),
         Command::Bench(bench) => {
@@ -388,9 +178,6 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
         }
     }
 }
-
-/// The default time-out for interactive commands.
-const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[cfg(test)]
 mod tests {
