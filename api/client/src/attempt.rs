@@ -6,6 +6,7 @@ mod limits;
 mod one_node;
 mod probes;
 mod request;
+mod session;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
@@ -19,10 +20,11 @@ use crate::error::Error;
 use crate::route::{Choice, Hints, backoff};
 use crate::tls;
 use crate::wire::{Cluster, Problem};
-use final_error::{LastFailures, error_after_refusal, give_up};
+use final_error::{LastFailures, error_after_refusal, error_without_session, give_up};
 pub(crate) use limits::Limits;
 use probes::{LIVENESS_PROBES, READINESS_PROBES};
 pub(crate) use request::Request;
+pub(crate) use session::RenewingSession;
 
 /// The maximum size of a response body: a page of 500 messages of 64 KiB, with space for JSON escapes.
 const BODY_BYTES_MAX: usize = 256 << 20;
@@ -76,6 +78,8 @@ struct Retry {
     throttled: bool,
     /// Whether the node's certificate was rejected, which retrying will not fix.
     untrusted: bool,
+    /// Whether the response came from something other than a node.
+    foreign: bool,
 }
 
 /// The minimum time that must be left to start an attempt.
@@ -112,7 +116,14 @@ impl Client {
         let mut uncertain = false;
         let mut throttles = 0;
         let mut words = LastFailures::default();
+        let mut may_renew = true;
         loop {
+            let mut session = None;
+            if let Some(renewing) = &self.session {
+                let generation = renewing.ready(self, deadline).await;
+                let generation = generation.map_err(|error| error_without_session(request, error, uncertain))?;
+                session = Some((renewing, generation));
+            }
             let now = Instant::now();
             let choice = self.shared.route().choose(request.is_write(), now);
             // Give up now, because too little time is left. The deadline would cut the next attempt off, which would
@@ -135,6 +146,13 @@ impl Client {
                 }
                 Verdict::Final(error) => {
                     self.shared.route().served(choice.index, request.is_write());
+                    if let Some((renewing, generation)) = session
+                        && error.code() == Some("unauthenticated")
+                        && std::mem::take(&mut may_renew)
+                    {
+                        renewing.refused(generation);
+                        continue;
+                    }
                     return Err(error_after_refusal(request, error, uncertain));
                 }
                 Verdict::Retry(again) => again,
@@ -161,6 +179,12 @@ impl Client {
                 return Err(Error::Refused(problem));
             }
             words.record(choice.index, again);
+            // A stream waits for the end of a proxy's maintenance, as for any outage.
+            if take == ReadMode::Whole
+                && let Some(detail) = words.foreign_answer_of_all(self.shared.route().nodes())
+            {
+                return Err(bad_response(request, detail));
+            }
             if uncertain && !request.is_repeatable() {
                 self.shared.route().failed(choice.index, now, retry_after, jitter);
                 return Err(give_up(request, words, uncertain, now - begun));
@@ -209,7 +233,7 @@ impl Client {
             .shared
             .http
             .request(request.method.clone(), format!("{url}{}", request.path))
-            .headers(self.identity.clone())
+            .headers(self.identity_headers())
             .headers(request.headers.clone())
             .header(REQUEST_TIMEOUT_MS, asked.as_millis().max(1) as u64);
         if let Some(key) = request.key() {
@@ -245,11 +269,7 @@ impl Client {
                 self.discover_nodes_in_background(url);
             }
             if response.status().is_success() && take == ReadMode::Headers {
-                return Verdict::Done(Box::new(OpenResponse {
-                    response,
-                    node,
-                    body: Bytes::new(),
-                }));
+                return classify_response(request, response, node, Bytes::new(), uncertain);
             }
             match read_body(&mut response, &received).await {
                 Ok(body) => classify_response(request, response, node, body, uncertain),
@@ -311,8 +331,9 @@ impl Client {
     }
 
     /// Returns the cluster as seen by the node at `url`, one of [`Client::endpoints`]. The request is not retried, and
-    /// does not update this client's list of nodes.
+    /// does not update this client's list of nodes. With [`Client::with_jwt_source`], any node checks the session first.
     pub async fn cluster_at(&self, url: &str) -> Result<Cluster, Error> {
+        self.check_session().await?;
         let body = self.request_once(url, &Request::read("/v1/cluster".to_owned())).await?;
         decode(&body, false)
     }
@@ -325,7 +346,7 @@ impl Client {
                 .shared
                 .http
                 .request(request.method.clone(), format!("{url}{}", request.path))
-                .headers(self.identity.clone())
+                .headers(self.identity_headers())
                 .send()
                 .await;
             let mut response = sent.map_err(|error| cause(&error))?;
@@ -346,6 +367,7 @@ fn outcome(request: &Request, response: reqwest::Response, body: Bytes) -> Resul
     match classify_response(request, response, 0, body, false) {
         Verdict::Done(opened) => Ok((opened.response.headers().clone(), opened.body)),
         Verdict::Final(error) => Err(error),
+        Verdict::Retry(again) if again.foreign => Err(bad_response(request, again.detail)),
         Verdict::Retry(again) => Err(Error::Unavailable {
             detail: again.detail,
             problem: again.problem,
@@ -364,8 +386,14 @@ impl Retry {
             cut_short: false,
             throttled: false,
             untrusted: false,
+            foreign: false,
         }
     }
+}
+
+fn bad_response(request: &Request, detail: String) -> Error {
+    let write = request.is_write();
+    Error::BadResponse { detail, write }
 }
 
 /// Parses a JSON response body.
@@ -385,15 +413,18 @@ fn classify_response(
     uncertain: bool,
 ) -> Verdict {
     let status = response.status();
+    if status.is_success() && is_foreign(request, &response, &body) {
+        let detail = format!("the status is {status}, but the body is not from a node");
+        return Verdict::Retry(Retry {
+            foreign: true,
+            ..Retry::no_response(detail, true)
+        });
+    }
     if status.is_success() || request.implies_earlier_success(status, uncertain) {
         return Verdict::Done(Box::new(OpenResponse { response, node, body }));
     }
     if status.is_redirection() || status.is_informational() {
-        let detail = format!("unexpected status {status}");
-        return Verdict::Final(Error::BadResponse {
-            detail,
-            write: request.is_write(),
-        });
+        return Verdict::Final(bad_response(request, format!("unexpected status {status}")));
     }
     let problem = problem(status, &body);
     let again = match status {
@@ -414,8 +445,23 @@ fn classify_response(
         cut_short: false,
         throttled: status == StatusCode::TOO_MANY_REQUESTS,
         untrusted: false,
+        foreign: false,
         problem: Some(Box::new(problem)),
     })
+}
+
+/// Returns whether a successful response is from another server, such as a proxy's maintenance page. Nodes mark their
+/// responses with a header, but a proxy may remove it.
+fn is_foreign(request: &Request, response: &reqwest::Response, body: &[u8]) -> bool {
+    let headers = response.headers();
+    if hints(headers).node.is_some() || !request.path.starts_with("/v1/") {
+        return false;
+    }
+    let is_page = headers
+        .get(CONTENT_TYPE)
+        .is_some_and(|kind| kind.as_bytes().starts_with(b"text/html"));
+    let is_json = || serde_json::from_slice::<serde::de::IgnoredAny>(body).is_ok();
+    is_page || (request.is_write() && response.status() == StatusCode::OK && !is_json())
 }
 
 /// Parses the problem in an error response. For any other body (from the node's HTTP layer or a proxy), builds a

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use reqwest::Url;
 use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue};
 
-use crate::attempt::Limits;
+use crate::attempt::{Limits, RenewingSession};
 use crate::error::Error;
 use crate::path;
 use crate::route::Route;
@@ -65,8 +65,9 @@ impl Default for Options {
 pub struct Client {
     pub(crate) shared: Arc<Shared>,
     pub(crate) options: Arc<Options>,
-    /// The headers that identify the caller.
+    /// The fixed headers that identify the caller. Requests use `identity_headers`, which adds those of `session`.
     pub(crate) identity: HeaderMap,
+    pub(crate) session: Option<Arc<RenewingSession>>,
     /// The idempotency key for writes, if the caller chose one.
     pub(crate) key: Option<String>,
     pub(crate) limits: Limits,
@@ -159,6 +160,7 @@ impl Client {
             }),
             options: Arc::new(options),
             identity,
+            session: None,
             key: None,
             limits: Limits::default(),
             probe_time_min: Duration::ZERO,
@@ -183,16 +185,24 @@ impl Client {
     /// # Errors
     /// [`Error::Invalid`] if the token is malformed.
     pub fn with_token(&self, token: Option<&str>) -> Result<Self, Error> {
+        let mut client = self.without_credentials();
+        client.identity = identity(None, token)?;
+        Arc::make_mut(&mut client.options).token = token.map(str::to_owned);
+        Ok(client)
+    }
+
+    pub(crate) fn without_credentials(&self) -> Self {
         let options = Options {
             user: None,
-            token: token.map(str::to_owned),
+            token: None,
             ..(*self.options).clone()
         };
-        Ok(Self {
-            identity: identity(None, token)?,
+        Self {
+            identity: HeaderMap::new(),
+            session: None,
             options: Arc::new(options),
             ..self.clone()
-        })
+        }
     }
 
     /// Returns a client that sends `key` as its idempotency key. Use it for one write and its retries; a different
@@ -255,12 +265,19 @@ impl Client {
     }
 
     /// Returns one client for each of the [`Client::endpoints`], which tries that node first. The clients use
-    /// `options`, and trust the same certificates as this one.
+    /// `options`, and trust the same certificates as this one. If `options` has no user or token, they share the
+    /// session of [`Client::with_jwt_source`].
     ///
     /// # Errors
     /// The same as for [`Client::new`].
     pub fn for_each_node(&self, options: &Options) -> Result<Vec<Self>, Error> {
-        let build = |url| Self::build(&[url], options.clone(), self.shared.trust.clone());
+        let has_credentials = options.user.is_some() || options.token.is_some();
+        let build = |url| {
+            Ok(Self {
+                session: self.session.clone().filter(|_| !has_credentials),
+                ..Self::build(&[url], options.clone(), self.shared.trust.clone())?
+            })
+        };
         self.endpoints().into_iter().map(build).collect()
     }
 
@@ -269,7 +286,10 @@ impl Client {
     /// # Errors
     /// The same as for [`Client::new`].
     pub fn with_endpoints<E: AsRef<str>>(&self, endpoints: &[E]) -> Result<Self, Error> {
-        Self::build(endpoints, (*self.options).clone(), self.shared.trust.clone())
+        Ok(Self {
+            session: self.session.clone(),
+            ..Self::build(endpoints, (*self.options).clone(), self.shared.trust.clone())?
+        })
     }
 
     pub fn options(&self) -> &Options {

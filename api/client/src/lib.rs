@@ -5,6 +5,8 @@
 //! [`RoomStream`] resumes on any node after the last event that it returned. A [`Socket`] sends many messages
 //! concurrently over one WebSocket, also without duplicates.
 //!
+//! With [`Client::with_jwt_source`], a client signs in with your application's tokens and renews its session.
+//!
 //! For backend services (docs/BUS.md), the crate has [`Consumer`], [`Discovery`], [`Breaker`], [`HookSecret`], and the
 //! self-renewing guards [`RenewingLock`], [`Candidacy`] and [`Registration`].
 //!

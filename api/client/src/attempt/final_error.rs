@@ -18,6 +18,14 @@ pub(super) fn error_after_refusal(request: &Request, error: Error, uncertain: bo
     outcome_unknown(request, format!("a retry was refused: {error}"))
 }
 
+/// Returns the final error for a call that has no session for its next attempt.
+pub(super) fn error_without_session(request: &Request, error: Error, uncertain: bool) -> Error {
+    match uncertain {
+        true => outcome_unknown(request, format!("a retry had no session: {error}")),
+        false => error,
+    }
+}
+
 /// Builds the error for a write that may have been applied. Without a key, the detail says whether to repeat it.
 fn outcome_unknown(request: &Request, detail: String) -> Error {
     let key = request.key().cloned();
@@ -49,6 +57,12 @@ impl LastFailures {
     /// Returns whether the certificates of all `nodes` nodes were rejected.
     pub(super) fn are_untrusted(&self, nodes: usize) -> bool {
         self.0.len() == nodes && self.0.iter().all(|(_, again)| again.untrusted)
+    }
+
+    /// Describes the last answer, if something other than a node has answered at each of the `nodes` URLs.
+    pub(super) fn foreign_answer_of_all(&self, nodes: usize) -> Option<String> {
+        let (_, last) = self.0.last()?;
+        (self.0.len() == nodes && self.0.iter().all(|(_, again)| again.foreign)).then(|| last.detail.clone())
     }
 
     /// Returns the latest failure, preferring one with a response. The reason why a live node cannot serve is more

@@ -29,6 +29,7 @@ impl Client {
     /// Sends a request without a body to `node`, trying each URL that may lead to it. The attempt time-out applies to
     /// each period of silence, not to the whole response.
     pub(crate) async fn request_node(&self, node: u64, request: &Request) -> Result<(HeaderMap, Bytes), Error> {
+        self.check_session().await?;
         // Send a write only to URLs that are known to lead to the node.
         let urls = self.shared.route().urls_for(node, !request.is_write());
         let mut failed = None;
@@ -68,7 +69,7 @@ impl Client {
                 .shared
                 .http
                 .request(request.method.clone(), format!("{url}{}", request.path))
-                .headers(self.identity.clone())
+                .headers(self.identity_headers())
                 .header(FOR_NODE, node);
             if misses > 0 {
                 // Close the connection after this request, because a TCP load balancer picks another node only for a

@@ -651,6 +651,24 @@ async fn a_malformed_response_gives_bad_response() {
 }
 
 #[tokio::test]
+async fn a_maintenance_page_is_no_success_and_another_node_is_tried() {
+    let page = || Reply::Whole(200, vec![("Content-Type", "text/html".into())], "<html>".into());
+    for reply in [page, || Reply::Whole(200, Vec::new(), "OK".into())] {
+        let proxy = FakeNode::start(move |_, _| reply()).await;
+        let error = client(&[&proxy.url]).redact("r", 7).await.unwrap_err();
+        assert!(matches!(error, Error::BadResponse { write: true, .. }), "{error:?}");
+
+        let node = FakeNode::start(|_, _| Reply::Whole(204, Vec::new(), String::new())).await;
+        client(&[&proxy.url, &node.url]).redact("r", 7).await.unwrap();
+        assert_eq!(key(&node.received()[0]), key(&proxy.received()[1]));
+    }
+    let proxy = FakeNode::start(move |_, _| page()).await;
+    let hurried = client(&[&proxy.url]).with_deadline(Instant::now() + Duration::from_millis(200));
+    let error = hurried.feed(None).unwrap().next().await.unwrap_err();
+    assert!(matches!(error, Error::Unavailable { .. }), "{error:?}");
+}
+
+#[tokio::test]
 async fn edits_and_redactions_are_repeated_under_their_key() {
     let message = value!({"room": "r", "seq": 7, "rev": 9, "sender": "alice", "kind": "text", "text": "b",
                           "sent_at": "2026-01-01T00:00:00.000Z", "edited_at": "2026-01-01T00:00:01.000Z"});

@@ -13,6 +13,7 @@ use super::connection::{Connection, Event, OpenError};
 use super::pending::{Pending, QueuedSend, Verdict};
 use crate::client::Client;
 use crate::error::Error;
+use crate::route::Hints;
 use crate::wire::Sent;
 use crate::wire::socket::SocketProblem;
 
@@ -125,9 +126,7 @@ impl Driver {
                 tokio::time::sleep_until(until.into()).await;
                 continue;
             }
-            let options = &self.client.options;
-            let (trust, identity) = (self.client.shared.trust.as_ref(), &self.client.identity);
-            let opened = Connection::open(&choice.url, trust, identity, options.connect, options.attempt).await;
+            let opened = self.open(&choice.url).await;
             match opened {
                 Ok((connection, hints)) => {
                     let (unknown, better) = {
@@ -171,6 +170,17 @@ impl Driver {
                 }
             }
         }
+    }
+
+    async fn open(&self, url: &str) -> Result<(Connection, Hints), OpenError> {
+        let deadline = self.pending.values().map(Pending::deadline).min();
+        let client = self.client.with_deadline(deadline.unwrap_or_else(Instant::now));
+        client.check_session().await.map_err(|error| match error {
+            Error::Refused(problem) => OpenError::Refused(problem),
+            other => OpenError::Failed(other.to_string()),
+        })?;
+        let (trust, options) = (client.shared.trust.as_ref(), &client.options);
+        Connection::open(url, trust, &client.identity_headers(), options.connect, options.attempt).await
     }
 
     /// Fails the sends whose deadline has passed.
@@ -272,6 +282,10 @@ impl Driver {
                     }
                 };
                 let pending = self.pending.get_mut(&id)?;
+                if problem.problem.code == "unauthenticated" && self.client.session.is_some() {
+                    pending.on_ended_session();
+                    return Some("the session has ended".to_owned());
+                }
                 match pending.on_problem(&problem, now, rand::random_range(0.0..=1.0)) {
                     Verdict::Final => {
                         self.pending.remove(&id)?.refuse(problem.problem);

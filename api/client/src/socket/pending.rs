@@ -81,12 +81,21 @@ impl Pending {
         next.map_or(self.send.deadline, |next| next.min(self.send.deadline))
     }
 
+    pub(super) fn deadline(&self) -> Instant {
+        self.send.deadline
+    }
+
     pub(super) fn is_overdue(&self, now: Instant, timeout: Duration) -> bool {
         self.sent_at.is_some_and(|at| now >= at + timeout)
     }
 
     pub(super) fn has_expired(&self, now: Instant) -> bool {
         now >= self.send.deadline
+    }
+
+    /// Records that the node has refused the attempt in flight, so that it is sent again on the next connection.
+    pub(super) fn on_ended_session(&mut self) {
+        self.sent_at = None;
     }
 
     /// Records that the connection was lost. If an attempt was in flight, its outcome is unknown.

@@ -5,4 +5,5 @@ mod export;
 mod factors;
 pub(crate) mod identities;
 mod policy;
+mod renewal;
 mod sessions;
