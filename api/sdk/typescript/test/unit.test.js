@@ -85,8 +85,9 @@ test("an edit with the known revision applies, and an older one does not", () =>
 test("messages that reached no node are resent before the next one, and a refused one only on retry()", async () => {
   const posted = [];
   let problem;
+  const saved = new SavedMessages();
   const outbox = new Outbox({
-    saved: new SavedMessages().of(1, {}),
+    saved: (userId) => saved.of(userId, {}),
     me: () => ({ user: "ann", id: 1 }),
     post: async ({ text }) => {
       if (problem) {
