@@ -150,6 +150,7 @@ test("saved messages are bounded, outlast a session, and are never sent as anoth
   await next.signIn({ ...credentials, user: other.me.user });
   await next.room("shared").send("Mine");
   assert.deepEqual(await browser.stored(), ["First", "Second", "Mine"]);
+  assert.deepEqual([...outbox.keys()], ["quorate.outbox-moved"]);
   assert.doesNotMatch([...outbox.values()].join(), /Private/);
   proxy.isCut = false;
   await signingOut;
