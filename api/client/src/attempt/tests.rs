@@ -660,7 +660,9 @@ async fn a_maintenance_page_is_no_success_and_another_node_is_tried() {
 
         let node = FakeNode::start(|_, _| Reply::Whole(204, Vec::new(), String::new())).await;
         client(&[&proxy.url, &node.url]).redact("r", 7).await.unwrap();
-        assert_eq!(key(&node.received()[0]), key(&proxy.received()[1]));
+        // A slow answer also causes health checks, which have no key.
+        let last_key = |at: &FakeNode| key(at.received().iter().rfind(|it| it.method == "DELETE").unwrap());
+        assert_eq!(last_key(&node), last_key(&proxy));
     }
     let proxy = FakeNode::start(move |_, _| page()).await;
     let hurried = client(&[&proxy.url]).with_deadline(Instant::now() + Duration::from_millis(200));
