@@ -70,6 +70,10 @@ export function sessionError(sessionFault: SessionFault, detail: string): Quorat
   return new QuorateError({ code: "unauthenticated", status: 401, retryable: false, detail, sessionFault });
 }
 
+export function isUserChange(error: unknown): boolean {
+  return error instanceof QuorateError && error.sessionFault === "user_changed";
+}
+
 /** Returns a copy of a `QuorateError` with this outcome, and any other error as it is. */
 export function withOutcome(error: unknown, outcome: QuorateError["outcome"]): unknown {
   if (!(error instanceof QuorateError)) {

@@ -1,3 +1,4 @@
+import { userChanged } from "../client/session.js";
 import type { UserApi } from "../client/user-api.js";
 import type { components } from "../schema.js";
 import type { User } from "../types.js";
@@ -46,6 +47,9 @@ export async function* changes(quorate: UserApi, options: ChangesOptions): Async
     for (const change of page.changes) {
       if (signal?.aborted) {
         return;
+      }
+      if (!quorate.isCurrent()) {
+        throw userChanged();
       }
       yield change as Change;
     }

@@ -204,8 +204,8 @@ export class Consumer {
     lease.start();
     for (const delivery of [...deliveries]) {
       // The deadline has passed, so the room's changes may have been redelivered to another group member. Continuing
-      // here could handle them out of order.
-      if (lease.deadline.leftMs === 0) {
+      // here could handle them out of order. After a change of user, the handler would write as the next user.
+      if (lease.deadline.leftMs === 0 || !this.#quorate.isCurrent()) {
         break;
       }
       try {

@@ -1,5 +1,5 @@
 import type { CallOptions } from "../client/calls.js";
-import { QuorateError, hasCode } from "../error.js";
+import { QuorateError, hasCode, isUserChange } from "../error.js";
 import { Heartbeat } from "./heartbeat.js";
 import { isRetryable } from "./retry.js";
 
@@ -95,8 +95,7 @@ export class Guard {
       await this.#grant.release(options);
     } catch (error) {
       // Another user cannot release the grant, which then ends after its ttl.
-      const isOtherUser = error instanceof QuorateError && error.sessionFault === "user_changed";
-      if (!hasCode(error, "lock_lost") && !hasCode(error, "not_found") && !isOtherUser) {
+      if (!hasCode(error, "lock_lost") && !hasCode(error, "not_found") && !isUserChange(error)) {
         throw error;
       }
     }

@@ -1,5 +1,5 @@
 import type { ResponseOf, BodyOf, CallOptions } from "../client/calls.js";
-import { hasCode } from "../error.js";
+import { hasCode, isUserChange } from "../error.js";
 import type { UserApi } from "../client/user-api.js";
 import { runCallback } from "../util/store.js";
 import { Heartbeat, TTL_MS } from "./heartbeat.js";
@@ -14,8 +14,8 @@ export interface RegisterOptions {
   /** How long the instance is listed after this process has died. Default 10,000. */
   ttlMs?: number;
   /**
-   * Called when a heartbeat fails. Heartbeats continue, and register the instance again if it was removed. Default:
-   * `console.error`.
+   * Called when a heartbeat fails. Heartbeats continue, and register the instance again if it was removed. A change
+   * of user is reported once, and pauses them until their user is back. Default: `console.error`.
    */
   onError?: (error: unknown) => void;
 }
@@ -34,6 +34,8 @@ export class Registration {
   /** The last request. Requests are sent one at a time, so that an older state cannot overwrite a newer one. */
   #last: Promise<unknown> = Promise.resolve();
   #isClosed = false;
+  /** Whether the last heartbeat has found that the user has changed. */
+  #isPaused = false;
 
   /** @internal */
   static async create(
@@ -59,9 +61,13 @@ export class Registration {
     this.#path = path;
     this.#body = body;
     const failed = (error: unknown) => {
-      runCallback(() => {
-        onError(error);
-      });
+      const isRepeated = this.#isPaused && isUserChange(error);
+      this.#isPaused = isUserChange(error);
+      if (!isRepeated) {
+        runCallback(() => {
+          onError(error);
+        });
+      }
     };
     this.#heartbeat = new Heartbeat(body.ttl_ms, sentAt, (options) => this.#send({}, options), failed);
   }
@@ -82,7 +88,8 @@ export class Registration {
     try {
       await this.#quorate.delete(INSTANCE, { ...options, path: this.#path });
     } catch (error) {
-      if (!hasCode(error, "not_found")) {
+      // Another user cannot remove the instance, which then expires too.
+      if (!hasCode(error, "not_found") && !isUserChange(error)) {
         throw error;
       }
     }
@@ -93,6 +100,7 @@ export class Registration {
       const body = { ...this.#body, ...change };
       await this.#quorate.put(INSTANCE, { ...options, path: this.#path, body });
       this.#body = body;
+      this.#isPaused = false;
     });
     this.#last = sent.catch(() => undefined);
     return sent;

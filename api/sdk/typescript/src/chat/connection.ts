@@ -1,7 +1,7 @@
 import { backoffMs } from "../client/nodes.js";
 import type { Quorate } from "../client/quorate.js";
 import { userApi } from "../client/user-api.js";
-import { QuorateError, hasCode, isRefusal } from "../error.js";
+import { type QuorateError, hasCode, isRefusal, isUserChange } from "../error.js";
 import type { FeedEvent } from "../events.js";
 import { ChangeBatcher, type Store, runCallback } from "../util/store.js";
 import { sleep } from "../util/time.js";
@@ -77,8 +77,7 @@ export class Connection {
       }
       // The earlier session has ended, and another user is signed in to the app.
       const { state } = sessions;
-      const isOtherUser = error instanceof QuorateError && error.sessionFault === "user_changed";
-      return isOtherUser && state.name === "lost" && this.status === "signed-out" && this.resume();
+      return isUserChange(error) && state.name === "lost" && this.status === "signed-out" && this.resume();
     }
     return this.#quorate.isSignedIn;
   }

@@ -48,9 +48,17 @@ export class Owner {
   id: number | undefined;
   /** The calls that are running. */
   readonly calls = new Set<AbortController>();
-
   /** A vacant owner has had no token yet, and becomes the first user who signs in. */
-  constructor(public isVacant: boolean) {}
+  isVacant: boolean;
+
+  constructor(readonly source: "nothing" | "token" | "session") {
+    this.isVacant = source === "nothing";
+  }
+
+  /** Returns whether both are known to be the same user, also across a sign-out. */
+  isSameUser(other: Owner): boolean {
+    return (this.id !== undefined && this.id === other.id) || (this.source === "token" && other.source === "token");
+  }
 }
 
 /** Ties a call to an owner, and lets the caller stop it through `calls`. */
@@ -93,7 +101,7 @@ export class Sessions extends Store {
     // With `getJwt` the app decides who the user is, and a stored session may belong to another user.
     this.#stored = new StoredSession(options.getJwt ? undefined : options.storage);
     this.#sessionChanged = sessionChanged;
-    this.#owner = new Owner(options.token === undefined);
+    this.#owner = this.#ownerWithoutSession();
   }
 
   get state(): State {
@@ -162,7 +170,7 @@ export class Sessions extends Store {
     this.#lastApplied = ++this.#lastStarted;
     abortAll(this.#resumes, userChanged());
     const removed = this.#stored.remove(session);
-    this.#set({ name: "signed-out" }, new Owner(this.#options.token === undefined));
+    this.#set({ name: "signed-out" }, this.#ownerWithoutSession());
     await Promise.all([removed, session && this.#requests.end(session)]);
   }
 
@@ -245,7 +253,8 @@ export class Sessions extends Store {
       this.#set({ name: "renewing", failures: 0, notBefore: 0 });
     } else if (token !== undefined) {
       // The calls of the session's user must not go on with the `token` option.
-      this.#set({ name: "lost", error }, session && this.#options.token !== undefined ? new Owner(false) : this.#owner);
+      const owner = session && this.#options.token !== undefined ? new Owner("token") : this.#owner;
+      this.#set({ name: "lost", error }, owner);
     }
   }
 
@@ -334,10 +343,14 @@ export class Sessions extends Store {
     await saved;
   }
 
+  #ownerWithoutSession(): Owner {
+    return new Owner(this.#options.token === undefined ? "nothing" : "token");
+  }
+
   /** Returns the owner for a new session. The user of a stored session is not known. */
   #ownerFor(userId: number | undefined): Owner {
     const isSame = this.#owner.isVacant || (userId !== undefined && userId === this.#owner.id);
-    return Object.assign(isSame ? this.#owner : new Owner(false), { id: userId, isVacant: false });
+    return Object.assign(isSame ? this.#owner : new Owner("session"), { id: userId, isVacant: false });
   }
 
   #set(state: State, owner = this.#owner): void {

@@ -1,5 +1,5 @@
 import type { QuorateError } from "../error.js";
-import type { AnyInput, Method } from "./calls.js";
+import type { AnyInput, CallOptions, Method } from "./calls.js";
 import type { Quorate } from "./quorate.js";
 import { type Owner, type Scope, abortAll } from "./session.js";
 import type { Stream } from "./transport.js";
@@ -7,6 +7,9 @@ import type { Stream } from "./transport.js";
 /** The calls of a client, tied to one user. Once another user has signed in, they fail without a request. */
 export interface UserApi extends Pick<Quorate, Method> {
   readonly owner: Owner;
+  /** Returns whether the user is still the client's user. */
+  isCurrent(): boolean;
+  /** The stream is closed when the user changes. */
   openStream(path: string, signal: AbortSignal): Promise<Stream>;
   /** Keeps the running calls from being repeated. Later calls are not affected. */
   stop(reason: QuorateError): void;
@@ -19,36 +22,66 @@ export function userApi(quorate: Quorate): UserApi {
   return within(quorate, { owner: quorate.sessions.owner, calls: new Set() });
 }
 
-/**
- * Returns the calls for a loop or a lock of the bus. They go on when the same user signs in again after a sign-out, or if
- * the client has not learnt who the user was.
- */
+/** Returns the calls for a loop or a lock of the bus. They go on when the same user signs in again after a sign-out. */
 export function busApi(quorate: Quorate): UserApi {
   let { owner } = quorate.sessions;
-  return within(quorate, {
+  const scope: Scope = {
     get owner() {
-      if (owner.id === undefined || owner.id === quorate.sessions.owner.id) {
+      if (owner.isVacant || owner.isSameUser(quorate.sessions.owner)) {
         owner = quorate.sessions.owner;
       }
       return owner;
     },
     calls: new Set(),
-  });
+  };
+  // The call does not wait for the question, because a loop that starts later would miss changes.
+  return within(quorate, scope, async (call, options) => (await Promise.all([call, learnUser(quorate, options)]))[0]);
 }
 
-function within(quorate: Quorate, scope: Scope): UserApi {
+/** Asks who the user of a `token` or a stored session is. After an error, the next call asks again. */
+async function learnUser(quorate: Quorate, { signal, deadlineMs, attemptMaxMs }: CallOptions): Promise<void> {
+  const { owner } = quorate.sessions;
+  if (owner.id === undefined && !owner.isVacant) {
+    const me = await quorate.get("/v1/me", { signal, deadlineMs, attemptMaxMs }).catch(() => undefined);
+    owner.id ??= me?.id;
+  }
+}
+
+/** Each call passes through `started`. */
+function within(
+  quorate: Quorate,
+  scope: Scope,
+  started: <T>(call: Promise<T>, options: CallOptions) => Promise<T> = (call) => call,
+): UserApi {
+  type Call = (path: string, input: AnyInput) => Promise<unknown>;
   const bound = <M extends Method>(method: M) =>
-    ((path: string, input?: AnyInput) =>
-      (quorate[method] as (path: string, input: AnyInput) => unknown)(path, { ...input, scope })) as Quorate[M];
+    ((path: string, input: AnyInput = {}) =>
+      started((quorate[method] as Call)(path, { ...input, scope }), input)) as Quorate[M];
+  const isCurrent = () => scope.owner === quorate.sessions.owner;
   return {
     owner: scope.owner,
+    isCurrent,
     get: bound("get"),
     post: bound("post"),
     put: bound("put"),
     patch: bound("patch"),
     delete: bound("delete"),
-    openStream: (path, signal) => quorate.openStream(path, signal, { scope }),
-    checking: (check) => within(quorate, { ...scope, check }),
+    async openStream(path, signal) {
+      const stream = await started(quorate.openStream(path, signal, { scope }), { signal });
+      const check = () => {
+        if (!isCurrent()) {
+          stream.close();
+        }
+      };
+      const unsubscribe = quorate.sessions.subscribe(check);
+      check();
+      const close = () => {
+        unsubscribe();
+        stream.close();
+      };
+      return { ...stream, close };
+    },
+    checking: (check) => within(quorate, { ...scope, check }, started),
     stop: (reason) => {
       abortAll(scope.calls, reason);
     },

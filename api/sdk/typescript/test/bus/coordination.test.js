@@ -247,3 +247,13 @@ test("consumers, guards, waiters and watchers continue when the leader is killed
   }
   await nextWhere(states, ({ holders }) => holders[0]?.owner === "next");
 });
+
+test("an open watch ends when another user signs in", SLOW, async (t) => {
+  const [watcher, name] = [await newBus(cluster), newName()];
+  const states = watcher.watchLock(name, { signal: t.signal });
+  await states.next();
+  const ended = assert.rejects(states.next(), { sessionFault: "user_changed" });
+  await watcher.quorate.signUp({ user: newName(), password: "correct horse" });
+  await releaseAfterTest(t, bus.lock(name));
+  await ended;
+});

@@ -60,7 +60,12 @@ export class ModelNode {
         }
         return respond(this.#store(user, pathname.split("/")[3], body));
       case "GET /v1/changes":
-        return respond({ changes: [{ user }], position: "1" });
+        return respond({ changes: Array(searchParams.has("room") ? 2 : 1).fill({ user }), position: "1" });
+      case "GET /v1/consumers/bots":
+        return respond({ visibility_ms: 30_000 });
+      case "POST /v1/consumers/bots/next":
+        return respond({ deliveries: [{ id: "1" }, { id: "2" }] });
+      case "PUT /v1/services/shop/one":
       case "PUT /v1/rooms/{room}/settings":
         return respond({});
       case "GET /v1/stream":

@@ -94,13 +94,61 @@ scenario("a loop of the bus does not go on as another user", async ({ chatOf }) 
   await assert.rejects(changes.next(), { sessionFault: "user_changed" });
 });
 
-scenario("a loop that began with a stored session outlasts a new sign-in", async ({ chatOf }) => {
-  const options = { getJwt: undefined, storage: new MemoryStorage() };
-  await chatOf("ada", options).quorate.signIn({ user: "ada" });
-  const { quorate } = chatOf("ada", options);
-  await quorate.resume();
+for (const source of ["token", "stored session"]) {
+  scenario(`a loop that began with a ${source} outlasts only its own user's sign-in`, async ({ chatOf }) => {
+    const options = { getJwt: undefined, storage: new MemoryStorage() };
+    const { token } = await chatOf("ada", options).quorate.signIn({ user: "ada" });
+    const { quorate } = chatOf("ada", source === "token" ? { getJwt: undefined, token } : options);
+    await quorate.resume();
+    const [first, second] = [new Bus(quorate).changes(), new Bus(quorate).changes()];
+    await Promise.all([first.next(), second.next()]);
+    await quorate.signIn({ user: "ada" });
+    assert.equal((await first.next()).value.user, "ada");
+    await quorate.signIn({ user: "bob" });
+    await assert.rejects(second.next(), { sessionFault: "user_changed" });
+  });
+}
+
+scenario("a loop with a token outlasts a sign-out, which leaves the token", async ({ chatOf }) => {
+  const { token } = await chatOf("ada").quorate.signIn({ user: "ada" });
+  const { quorate } = chatOf("ada", { token });
   const changes = new Bus(quorate).changes();
   await changes.next();
-  await quorate.signIn({ user: "ada" });
+  await quorate.signOut();
   assert.equal((await changes.next()).value.user, "ada");
+});
+
+scenario("a loop drops the rest of its page when the user changes", async ({ chatOf }) => {
+  const { quorate } = chatOf("ada");
+  const changes = new Bus(quorate).changes({ room: "all" });
+  await changes.next();
+  await quorate.signIn({ user: "bob" });
+  await assert.rejects(changes.next(), { sessionFault: "user_changed" });
+});
+
+scenario("a consumer starts no handler after the user has changed", async ({ chatOf }) => {
+  const { quorate } = chatOf("ada");
+  const handled = [];
+  const handle = async ({ id }) => {
+    handled.push(id);
+    await quorate.signIn({ user: "bob" });
+  };
+  const consuming = new Bus(quorate).group("bots").consume(handle, { max: 2, onError() {} });
+  await assert.rejects(consuming, { sessionFault: "user_changed" });
+  assert.deepEqual(handled, ["1"]);
+});
+
+scenario("a registration reports each change of user once, and waits for its user", async (world) => {
+  const { clock, network, chatOf } = world;
+  const { quorate } = chatOf("ada");
+  const events = [];
+  const onError = (error) => events.push(error.sessionFault);
+  const registration = await new Bus(quorate).register("shop", "one", {}, { ttlMs: 3000, onError });
+  network.drops = ({ url, method }) => void (url.includes("/services/") && events.push(method));
+  for (const user of ["bob", "ada", "bob"]) {
+    await quorate.signIn({ user });
+    await clock.pass(2100);
+  }
+  assert.deepEqual(events, ["user_changed", "PUT", "PUT", "user_changed"]);
+  await registration.close();
 });
