@@ -116,6 +116,28 @@ test("messages that reached no node are resent before the next one, and a refuse
   assert.equal(await state("the room is over"), "failed");
 });
 
+test("a backlog is not read again for each of its messages, and fails in one change", async (t) => {
+  const count = 100;
+  const saved = new SavedMessages();
+  let [isDown, changes, seq] = [true, 0, 0];
+  const outbox = new Outbox({
+    saved: (userId) => saved.of(userId, {}),
+    me: () => ({ user: "ann", id: 1 }),
+    post: async () => (isDown ? assert.fail("no node answers") : { seq: ++seq }),
+    lastSeq: () => count,
+    changed: () => (changes += 1),
+  });
+  // A listing reads the clock for the age of each message.
+  const clock = t.mock.method(Date, "now").mock;
+  await Promise.all(Array.from({ length: count }, () => outbox.add({ text: "waiting" })));
+  const changesUntilFailed = changes;
+  isDown = false;
+  await outbox.send();
+  assert.equal(seq, count);
+  assert.ok(clock.callCount() < 5 * count, `${clock.callCount()} messages were read`);
+  assert.equal(changesUntilFailed, count + 1);
+});
+
 test("the clients of a dead node spread over all other nodes", () => {
   const moved = { "http://b": 0, "http://c": 0, "http://d": 0 };
   for (let client = 0.5; client < 120; client++) {

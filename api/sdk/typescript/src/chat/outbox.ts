@@ -81,7 +81,9 @@ export class Outbox {
       this.#resolvers.set(client_id, resolve);
     });
     this.#set([...this.#messages, pending]);
-    void this.send();
+    if (!this.#isSending || this.#hasEnded || this.#messages.some(failedUnreachable)) {
+      void this.send();
+    }
     return settled;
   }
 
@@ -110,7 +112,7 @@ export class Outbox {
    */
   end(): void {
     this.#isClosed = true;
-    const waiting = this.#messages.find((one): one is PendingMessage => one.state === "pending");
+    const waiting = this.#messages.find(isPending);
     if (waiting) {
       this.#failed(waiting, new QuorateError({ detail: "the room was closed before the message was sent" }));
     }
@@ -126,13 +128,13 @@ export class Outbox {
       return;
     }
     this.#isSending = true;
-    for (; next; next = this.#next()) {
+    for (; next; next = this.#nextInMemory() ?? this.#next()) {
       const { client_id } = next;
       try {
         const sent = this.#toStored(next, await this.#room.post(bodyOf(next)));
         this.#saved.remove(client_id);
         if (sent.seq > this.#room.lastSeq()) {
-          this.#replace(client_id, () => sent);
+          this.#set(this.#messages.map((one) => (one.client_id === client_id ? sent : one)));
         } else {
           // An earlier attempt had already succeeded, and the feed will not deliver the message again.
           this.#remove(client_id);
@@ -169,7 +171,13 @@ export class Outbox {
     } else {
       this.#followStorage();
     }
-    return this.#messages.find((one): one is PendingMessage => one.state === "pending");
+    return this.#messages.find(isPending);
+  }
+
+  /** No other tab can change a message in memory, so a backlog there is sent without listing it again each time. */
+  #nextInMemory(): PendingMessage | undefined {
+    const next = this.#messages.find(isPending);
+    return this.#hasEnded || next?.isSaved ? undefined : next;
   }
 
   /** Applies what an earlier outbox or another tab has saved, refused or removed. */
@@ -244,16 +252,16 @@ export class Outbox {
     if (isOwnFault) {
       this.#saved.refuse(message.client_id, { code, status, detail, retryable, outcome, cause } as Refusal);
     }
-    const failed = isOwnFault
-      ? [message]
-      : this.#messages.filter((one): one is PendingMessage => one.state === "pending");
-    for (const { client_id } of failed) {
-      this.#replace(client_id, (one) => {
-        const now: RoomMessage = one.state === "sent" ? one : { ...one, state: "failed", error };
-        this.#settle(client_id, now);
-        return now;
-      });
-    }
+    this.#set(
+      this.#messages.map((one) => {
+        if (one.state === "sent" || (isOwnFault ? one.client_id !== message.client_id : one.state === "failed")) {
+          return one;
+        }
+        const failed: RoomMessage = { ...one, state: "failed", error };
+        this.#settle(one.client_id, failed);
+        return failed;
+      }),
+    );
   }
 
   #retry(clientId: string): void {
@@ -280,10 +288,6 @@ export class Outbox {
     this.#resolvers.delete(clientId);
   }
 
-  #replace(clientId: string, change: (message: RoomMessage) => RoomMessage): void {
-    this.#set(this.#messages.map((one) => (one.client_id === clientId ? change(one) : one)));
-  }
-
   #remove(clientId: string): void {
     this.#saved.remove(clientId);
     const rest = this.#messages.filter((one) => one.client_id !== clientId);
@@ -308,6 +312,10 @@ function isRefused(error: QuorateError | undefined): boolean {
     && error.code !== "unauthenticated"
     && !(error.code === "bad_request" && [200, 404].includes(error.status))
   );
+}
+
+function isPending(message: RoomMessage): message is PendingMessage {
+  return message.state === "pending";
 }
 
 function failedUnreachable(message: RoomMessage): message is PendingMessage {

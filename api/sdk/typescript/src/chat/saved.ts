@@ -66,6 +66,8 @@ export class SavedMessages {
   readonly #memory = new Map<string, SavedMessage>();
   /** The messages that this chat has last seen in the storage. */
   readonly #seen = new Map<string, SavedMessage>();
+  /** The latest `order` that this chat has given or read. */
+  #lastOrder = 0;
 
   constructor(storage: OutboxStorage | undefined) {
     this.#storage = storage;
@@ -83,7 +85,9 @@ export class SavedMessages {
     return {
       list: () => this.#list(prefix),
       add: (content) => {
-        const order = Math.max(Date.now(), (this.#list(prefix).at(-1)?.order ?? 0) + 1);
+        // Another tab may have saved a later message.
+        this.#storedKeys(prefix).forEach((key) => this.#readStored(key));
+        const order = (this.#lastOrder = Math.max(Date.now(), this.#lastOrder + 1));
         return this.#write(prefix + content.client_id, { room: summary.room, roomKey, order, content });
       },
       refuse: (clientId, refusal) => {
@@ -186,6 +190,7 @@ export class SavedMessages {
         return undefined;
       }
       this.#seen.set(key, saved as SavedMessage);
+      this.#lastOrder = Math.max(this.#lastOrder, saved.order ?? 0);
       return saved as SavedMessage;
     } catch {
       return undefined;
