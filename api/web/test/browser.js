@@ -74,8 +74,13 @@ export async function openPage(browser, url, options = {}) {
   const defaults = { locale: "en-GB", viewport: { width: 1200, height: 800 }, serviceWorkers: "block" };
   const context = await browser.newContext({ ...defaults, ...options });
   context.setDefaultTimeout(WAIT_MS_MAX);
+  return openTab(context, url, []);
+}
+
+/** Opens a page in a context that may have others. Its errors are added to `problems`. */
+export async function openTab(context, url, problems) {
   const page = await context.newPage();
-  page.problems = [];
+  page.problems = problems;
   page.on("pageerror", (error) => page.problems.push(String(error)));
   page.on("console", (message) => {
     // Ignore other console errors, because lost connections are expected during a failover.

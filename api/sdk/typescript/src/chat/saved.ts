@@ -56,6 +56,8 @@ const IN_MEMORY_MAX = 10_000;
 const AGE_MAX_MS = 7 * 86_400_000;
 const TOO_OLD: Refusal = { detail: "the message has waited for more than a week", code: "conflict", retryable: false };
 
+const page: Partial<Pick<Window, "addEventListener" | "removeEventListener">> = globalThis;
+
 export const roomKeyOf = ({ id, created_at }: Summary): string => `${id}@${created_at}`;
 
 const userPrefix = (userId: number) => `${PREFIX}${userId}/`;
@@ -138,6 +140,7 @@ export class SavedMessages {
       this.hideOtherUsers(userId);
       this.#remove(this.#keys(userPrefix(userId)));
     }
+    this.#storage?.removeItem(MOVED_KEY);
   }
 
   #storedKeys(prefix: string): string[] {
@@ -145,9 +148,9 @@ export class SavedMessages {
     return keys.filter((key) => key.startsWith(prefix));
   }
 
-  #movedKeys(): string[] {
+  #movedKeys(mark = this.#storage?.getItem(MOVED_KEY)): string[] {
     try {
-      const keys: unknown = JSON.parse(this.#storage?.getItem(MOVED_KEY) ?? "[]");
+      const keys: unknown = JSON.parse(mark ?? "[]");
       return Array.isArray(keys) ? keys.map(String) : [];
     } catch {
       return [];
@@ -159,10 +162,35 @@ export class SavedMessages {
     const gone = [...this.#seen].filter(([key]) => this.#storage?.getItem(key) === null);
     const moved = gone.length > 0 ? this.#movedKeys() : [];
     for (const [key, saved] of gone) {
-      this.#seen.delete(key);
+      this.#forget(key);
       if (moved.includes(key)) {
         this.#keepInMemory(key, saved);
       }
+    }
+  }
+
+  /** A sign-out may remove the mark before this tab looks for it. The browser's event still has its value. */
+  readonly #storageChanged = (event: StorageEvent): void => {
+    for (const key of event.key === MOVED_KEY ? this.#movedKeys(event.newValue) : []) {
+      const saved = this.#seen.get(key);
+      if (saved) {
+        this.#forget(key);
+        this.#keepInMemory(key, saved);
+      }
+    }
+  };
+
+  #see(key: string, saved: SavedMessage): void {
+    if (this.#seen.size === 0) {
+      page.addEventListener?.("storage", this.#storageChanged);
+    }
+    this.#seen.set(key, saved);
+    this.#lastOrder = saved.order > this.#lastOrder ? saved.order : this.#lastOrder;
+  }
+
+  #forget(key: string): void {
+    if (this.#seen.delete(key) && this.#seen.size === 0) {
+      page.removeEventListener?.("storage", this.#storageChanged);
     }
   }
 
@@ -189,8 +217,7 @@ export class SavedMessages {
       if (typeof saved?.content?.client_id !== "string") {
         return undefined;
       }
-      this.#seen.set(key, saved as SavedMessage);
-      this.#lastOrder = Math.max(this.#lastOrder, saved.order ?? 0);
+      this.#see(key, saved as SavedMessage);
       return saved as SavedMessage;
     } catch {
       return undefined;
@@ -201,7 +228,7 @@ export class SavedMessages {
   #write(key: string, saved: SavedMessage): boolean {
     if (!saved.isInMemory && this.#store(key, saved)) {
       this.#memory.delete(key);
-      this.#seen.set(key, saved);
+      this.#see(key, saved);
       return true;
     }
     this.#keepInMemory(key, saved);
@@ -238,7 +265,7 @@ export class SavedMessages {
   #remove(keys: readonly string[]): void {
     for (const key of keys) {
       this.#memory.delete(key);
-      this.#seen.delete(key);
+      this.#forget(key);
       this.#storage?.removeItem(key);
     }
   }
