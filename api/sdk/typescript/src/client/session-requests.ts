@@ -36,12 +36,15 @@ export class SessionRequests {
     const answer = has(credentials, "passkey") ? withPasskey(credentials) : post("/v1/sessions", credentials);
     const session = (await answer) as Session;
     try {
-      const { id } = (await this.#send("get", "/v1/me", {}, session.token, until)) as Me;
-      return { session, userId: id };
+      return { session, userId: await this.userId(session.token, {}, until) };
     } catch (error) {
       this.discard(session);
       throw error;
     }
+  }
+
+  async userId(token: string, input: AnyInput, until?: AbortSignal): Promise<number> {
+    return ((await this.#send("get", "/v1/me", input, token, until)) as Me).id;
   }
 
   /** A lagging node may briefly refuse a new token. This linearizable read shows whether the session has ended. */

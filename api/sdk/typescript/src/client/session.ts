@@ -27,6 +27,8 @@ const EXTEND_PAUSE_MIN_MS = 1000;
 const RENEW_PAUSE_MAX_MS = 5000;
 /** After this many failed renewals in a row, which take about five minutes, the session is lost. */
 const RENEWALS_MAX = 80;
+/** No call waits for the request for a token's user, so it must not keep a process alive for long. */
+const LEARN_USER_MS = 5000;
 
 export type State =
   | { readonly name: "none" | "signed-out" }
@@ -46,6 +48,7 @@ interface Renewing {
 export class Owner {
   /** The user's id, once it is known. Names do not tell users apart, because they can change hands. */
   id: number | undefined;
+  isIdRequested = false;
   /** The calls that are running. */
   readonly calls = new Set<AbortController>();
   /** A vacant owner has had no token yet, and becomes the first user who signs in. */
@@ -65,6 +68,8 @@ export class Owner {
 export interface Scope {
   readonly owner: Owner;
   readonly calls: Set<AbortController>;
+  /** If true, the client finds out who its user is, so that it recognises that user's next session. */
+  readonly needsUserId?: boolean;
   /** Called before each attempt. If it returns an error, the call fails with that. */
   readonly check?: () => QuorateError | undefined;
 }
@@ -193,7 +198,10 @@ export class Sessions extends Store {
    * user changes, `until` aborts, and the answer to a read is dropped. A write that is on its way gets its answer.
    */
   async call<T>(terms: CallTerms, send: (token: string | undefined, until: AbortSignal) => Promise<T>): Promise<T> {
-    const { owner = this.#owner, calls } = terms.scope ?? {};
+    const { owner = this.#owner, calls, needsUserId } = terms.scope ?? {};
+    if (needsUserId) {
+      void this.#learnUser(terms.signal);
+    }
     const stop = new AbortController();
     const checkOwner = () => {
       if (owner !== this.#owner) {
@@ -232,6 +240,17 @@ export class Sessions extends Store {
     } finally {
       owner.calls.delete(stop);
       calls?.delete(stop);
+    }
+  }
+
+  /** Asks for the user of a `token` or a stored session. After an error, the next call asks again. */
+  async #learnUser(signal: AbortSignal | undefined): Promise<void> {
+    const { owner, token } = this;
+    if (owner.id === undefined && token !== undefined && !owner.isIdRequested) {
+      owner.isIdRequested = true;
+      const id = await this.#requests.userId(token, { signal, deadlineMs: LEARN_USER_MS }).catch(() => undefined);
+      owner.id ??= id;
+      owner.isIdRequested = false;
     }
   }
 

@@ -1,5 +1,5 @@
 import type { QuorateError } from "../error.js";
-import type { AnyInput, CallOptions, Method } from "./calls.js";
+import type { AnyInput, Method } from "./calls.js";
 import type { Quorate } from "./quorate.js";
 import { type Owner, type Scope, abortAll } from "./session.js";
 import type { Stream } from "./transport.js";
@@ -25,7 +25,7 @@ export function userApi(quorate: Quorate): UserApi {
 /** Returns the calls for a loop or a lock of the bus. They go on when the same user signs in again after a sign-out. */
 export function busApi(quorate: Quorate): UserApi {
   let { owner } = quorate.sessions;
-  const scope: Scope = {
+  return within(quorate, {
     get owner() {
       if (owner.isVacant || owner.isSameUser(quorate.sessions.owner)) {
         owner = quorate.sessions.owner;
@@ -33,30 +33,14 @@ export function busApi(quorate: Quorate): UserApi {
       return owner;
     },
     calls: new Set(),
-  };
-  // The call does not wait for the question, because a loop that starts later would miss changes.
-  return within(quorate, scope, async (call, options) => (await Promise.all([call, learnUser(quorate, options)]))[0]);
+    needsUserId: true,
+  });
 }
 
-/** Asks who the user of a `token` or a stored session is. After an error, the next call asks again. */
-async function learnUser(quorate: Quorate, { signal, deadlineMs, attemptMaxMs }: CallOptions): Promise<void> {
-  const { owner } = quorate.sessions;
-  if (owner.id === undefined && !owner.isVacant) {
-    const me = await quorate.get("/v1/me", { signal, deadlineMs, attemptMaxMs }).catch(() => undefined);
-    owner.id ??= me?.id;
-  }
-}
-
-/** Each call passes through `started`. */
-function within(
-  quorate: Quorate,
-  scope: Scope,
-  started: <T>(call: Promise<T>, options: CallOptions) => Promise<T> = (call) => call,
-): UserApi {
-  type Call = (path: string, input: AnyInput) => Promise<unknown>;
+function within(quorate: Quorate, scope: Scope): UserApi {
   const bound = <M extends Method>(method: M) =>
-    ((path: string, input: AnyInput = {}) =>
-      started((quorate[method] as Call)(path, { ...input, scope }), input)) as Quorate[M];
+    ((path: string, input?: AnyInput) =>
+      (quorate[method] as (path: string, input: AnyInput) => unknown)(path, { ...input, scope })) as Quorate[M];
   const isCurrent = () => scope.owner === quorate.sessions.owner;
   return {
     owner: scope.owner,
@@ -67,7 +51,7 @@ function within(
     patch: bound("patch"),
     delete: bound("delete"),
     async openStream(path, signal) {
-      const stream = await started(quorate.openStream(path, signal, { scope }), { signal });
+      const stream = await quorate.openStream(path, signal, { scope });
       const check = () => {
         if (!isCurrent()) {
           stream.close();
@@ -81,7 +65,7 @@ function within(
       };
       return { ...stream, close };
     },
-    checking: (check) => within(quorate, { ...scope, check }, started),
+    checking: (check) => within(quorate, { ...scope, check }),
     stop: (reason) => {
       abortAll(scope.calls, reason);
     },
