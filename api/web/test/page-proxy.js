@@ -85,11 +85,15 @@ export async function startPageProxy() {
       client.destroy();
       return;
     }
+    sockets.add(client);
+    if (proxy.holdsSockets) {
+      client.on("error", () => sockets.delete(client));
+      return;
+    }
     const { hostname, port } = new URL(node);
     const upstream = connect(Number(port), hostname);
     const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
     upstream.write(`GET ${url} HTTP/1.1\r\n${lines.join("")}\r\n`);
-    sockets.add(client);
     pipeline(client, upstream, client, () => sockets.delete(client));
   });
   const closeConnections = () => {
@@ -103,6 +107,8 @@ export async function startPageProxy() {
     dist: DIST,
     /** If true, WebSockets are refused. */
     blocksSockets: false,
+    /** If true, new WebSockets get no answer. */
+    holdsSockets: false,
     /** Lets `fault` answer all requests from now on, and closes the open connections. Without it, ends the fault. */
     fail(fault) {
       proxy.fault = fault;

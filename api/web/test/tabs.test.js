@@ -70,6 +70,26 @@ test("ten tabs catch up after an outage, watch presence, and notice the end of t
   await all((chat) => chat.status === "signed-out");
 });
 
+test("ten tabs work after their node has died while their WebSockets were opening", LONG, async (t) => {
+  const { page, all, talk } = await openTabs(t, "flo", 10);
+  await all((chat) => chat.status === "online");
+  fixture.proxy.holdsSockets = true;
+  await page.evaluate(() => {
+    window.sockets = [];
+    window.WebSocket = class extends window.WebSocket {
+      number = window.sockets.push(this);
+    };
+    // This makes each chat connect again.
+    window.tabs.forEach((chat) => chat.watchPresence(["flo"]));
+  });
+  await until(() => page.evaluate(() => window.sockets.length >= 7), "the sockets are opening");
+  fixture.proxy.fail((response) => response.destroy());
+  fixture.proxy.holdsSockets = false;
+  await until(() => page.evaluate(() => window.sockets.every((one) => one.readyState === one.CLOSED)), "all fail");
+  fixture.proxy.fail();
+  await talk();
+});
+
 test("a third tab uses an event stream if the proxy blocks WebSockets", LONG, async (t) => {
   fixture.proxy.blocksSockets = true;
   t.after(() => (fixture.proxy.blocksSockets = false));

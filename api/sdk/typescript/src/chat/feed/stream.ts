@@ -31,7 +31,10 @@ export interface FeedStream {
 export async function openFeedStream(quorate: Quorate, request: FeedRequest, signal: AbortSignal): Promise<FeedStream> {
   const release = await takeSlot();
   try {
-    const socket = release ? undefined : await openFeedSocket(quorate, request, signal);
+    // A WebSocket whose node dies while it opens looks like a blocked one. So try twice, or all tabs that were
+    // connecting would take event streams, and leave no connection for requests.
+    const openSocket = () => openFeedSocket(quorate, request, signal);
+    const socket = release ? undefined : ((await openSocket()) ?? (await openSocket()));
     return socket ?? (await openEventStream(quorate, request, signal, release));
   } catch (error) {
     release?.();
