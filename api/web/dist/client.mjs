@@ -27,6 +27,9 @@ function isFromElsewhere(error) {
 function sessionError(sessionFault, detail) {
   return new QuorateError({ code: "unauthenticated", status: 401, retryable: false, detail, sessionFault });
 }
+function isUserChange(error) {
+  return error instanceof QuorateError && error.sessionFault === "user_changed";
+}
 function withOutcome(error, outcome) {
   if (!(error instanceof QuorateError)) {
     return error;
@@ -103,15 +106,15 @@ async function wait(ms, signals, isInBackground) {
   signals.forEach((signal) => signal?.throwIfAborted());
 }
 function onOnline(listener) {
-  const page = globalThis;
-  page.addEventListener?.("online", listener);
-  return () => page.removeEventListener?.("online", listener);
+  const page2 = globalThis;
+  page2.addEventListener?.("online", listener);
+  return () => page2.removeEventListener?.("online", listener);
 }
 function onFreezeChange(listener) {
-  const page = globalThis;
+  const page2 = globalThis;
   const listening = new AbortController();
   for (const name of ["freeze", "resume"]) {
-    page.document?.addEventListener(
+    page2.document?.addEventListener(
       name,
       () => {
         listener(name === "freeze");
@@ -932,10 +935,10 @@ var init_call = __esm({
         const unload = () => {
           this.#close("left", { isUnloading: true });
         };
-        const page = globalThis;
-        page.addEventListener?.("pagehide", unload);
+        const page2 = globalThis;
+        page2.addEventListener?.("pagehide", unload);
         return [
-          () => page.removeEventListener?.("pagehide", unload),
+          () => page2.removeEventListener?.("pagehide", unload),
           chat.subscribe(() => {
             if (chat.me?.id !== this.#userId) {
               this.leave();
@@ -1272,16 +1275,24 @@ var EXTEND_AFTER = 0.8;
 var EXTEND_PAUSE_MIN_MS = 1e3;
 var RENEW_PAUSE_MAX_MS = 5e3;
 var RENEWALS_MAX = 80;
+var LEARN_USER_MS = 5e3;
 var Owner = class {
-  /** A vacant owner has had no token yet, and becomes the first user who signs in. */
-  constructor(isVacant) {
-    this.isVacant = isVacant;
+  constructor(source) {
+    this.source = source;
+    this.isVacant = source === "nothing";
   }
-  isVacant;
+  source;
   /** The user's id, once it is known. Names do not tell users apart, because they can change hands. */
   id;
+  isIdRequested = false;
   /** The calls that are running. */
   calls = /* @__PURE__ */ new Set();
+  /** A vacant owner has had no token yet, and becomes the first user who signs in. */
+  isVacant;
+  /** Returns whether both are known to be the same user, also across a sign-out. */
+  isSameUser(other) {
+    return this.id !== void 0 && this.id === other.id || this.source === "token" && other.source === "token";
+  }
 };
 var Sessions = class extends Store {
   #options;
@@ -1304,7 +1315,7 @@ var Sessions = class extends Store {
     this.#requests = requests;
     this.#stored = new StoredSession(options.getJwt ? void 0 : options.storage);
     this.#sessionChanged = sessionChanged;
-    this.#owner = new Owner(options.token === void 0);
+    this.#owner = this.#ownerWithoutSession();
   }
   get state() {
     return this.#state;
@@ -1365,7 +1376,7 @@ var Sessions = class extends Store {
     this.#lastApplied = ++this.#lastStarted;
     abortAll(this.#resumes, userChanged());
     const removed = this.#stored.remove(session);
-    this.#set({ name: "signed-out" }, new Owner(this.#options.token === void 0));
+    this.#set({ name: "signed-out" }, this.#ownerWithoutSession());
     await Promise.all([removed, session && this.#requests.end(session)]);
   }
   /** Ends all timers until the next `resume()` or sign-in. A call that needs a session still renews it. */
@@ -1385,7 +1396,10 @@ var Sessions = class extends Store {
    * user changes, `until` aborts, and the answer to a read is dropped. A write that is on its way gets its answer.
    */
   async call(terms, send) {
-    const { owner = this.#owner, calls } = terms.scope ?? {};
+    const { owner = this.#owner, calls, needsUserId } = terms.scope ?? {};
+    if (needsUserId) {
+      void this.#learnUser(terms.signal);
+    }
     const stop = new AbortController();
     const checkOwner = () => {
       if (owner !== this.#owner) {
@@ -1426,6 +1440,16 @@ var Sessions = class extends Store {
       calls?.delete(stop);
     }
   }
+  /** Asks for the user of a `token` or a stored session. After an error, the next call asks again. */
+  async #learnUser(signal) {
+    const { owner, token } = this;
+    if (owner.id === void 0 && token !== void 0 && !owner.isIdRequested) {
+      owner.isIdRequested = true;
+      const id = await this.#requests.userId(token, { signal, deadlineMs: LEARN_USER_MS }).catch(() => void 0);
+      owner.id ??= id;
+      owner.isIdRequested = false;
+    }
+  }
   /** Makes the transition for a token that a node has refused, unless the token is valid or was replaced meanwhile. */
   async #refused(token, error, signal, until) {
     const isCurrent = () => token === this.token && this.#state.name !== "renewing";
@@ -1442,7 +1466,8 @@ var Sessions = class extends Store {
     if (this.#canRenew && this.#state.name !== "signed-out") {
       this.#set({ name: "renewing", failures: 0, notBefore: 0 });
     } else if (token !== void 0) {
-      this.#set({ name: "lost", error }, session && this.#options.token !== void 0 ? new Owner(false) : this.#owner);
+      const owner = session && this.#options.token !== void 0 ? new Owner("token") : this.#owner;
+      this.#set({ name: "lost", error }, owner);
     }
   }
   /** The waiting calls start the attempts and share them. So nothing runs once no call waits. */
@@ -1522,10 +1547,13 @@ var Sessions = class extends Store {
     this.#set({ name: "active", session }, this.#ownerFor(userId));
     await saved;
   }
+  #ownerWithoutSession() {
+    return new Owner(this.#options.token === void 0 ? "nothing" : "token");
+  }
   /** Returns the owner for a new session. The user of a stored session is not known. */
   #ownerFor(userId) {
     const isSame = this.#owner.isVacant || userId !== void 0 && userId === this.#owner.id;
-    return Object.assign(isSame ? this.#owner : new Owner(false), { id: userId, isVacant: false });
+    return Object.assign(isSame ? this.#owner : new Owner("session"), { id: userId, isVacant: false });
   }
   #set(state, owner = this.#owner) {
     const [ownerBefore, sessionBefore] = [this.#owner, this.session];
@@ -1572,24 +1600,41 @@ function busApi(quorate) {
   let { owner } = quorate.sessions;
   return within(quorate, {
     get owner() {
-      if (owner.id === void 0 || owner.id === quorate.sessions.owner.id) {
+      if (owner.isVacant || owner.isSameUser(quorate.sessions.owner)) {
         owner = quorate.sessions.owner;
       }
       return owner;
     },
-    calls: /* @__PURE__ */ new Set()
+    calls: /* @__PURE__ */ new Set(),
+    needsUserId: true
   });
 }
 function within(quorate, scope) {
   const bound = (method) => ((path, input) => quorate[method](path, { ...input, scope }));
+  const isCurrent = () => scope.owner === quorate.sessions.owner;
   return {
     owner: scope.owner,
+    isCurrent,
     get: bound("get"),
     post: bound("post"),
     put: bound("put"),
     patch: bound("patch"),
     delete: bound("delete"),
-    openStream: (path, signal) => quorate.openStream(path, signal, { scope }),
+    async openStream(path, signal) {
+      const stream = await quorate.openStream(path, signal, { scope });
+      const check = () => {
+        if (!isCurrent()) {
+          stream.close();
+        }
+      };
+      const unsubscribe = quorate.sessions.subscribe(check);
+      check();
+      const close = () => {
+        unsubscribe();
+        stream.close();
+      };
+      return { ...stream, close };
+    },
     checking: (check) => within(quorate, { ...scope, check }),
     stop: (reason) => {
       abortAll(scope.calls, reason);
@@ -1726,7 +1771,8 @@ var SLOTS = ["quorate.stream.1", "quorate.stream.2"];
 async function openFeedStream(quorate, request, signal) {
   const release = await takeSlot();
   try {
-    const socket = release ? void 0 : await openFeedSocket(quorate, request, signal);
+    const openSocket = () => openFeedSocket(quorate, request, signal);
+    const socket = release ? void 0 : await openSocket() ?? await openSocket();
     return socket ?? await openEventStream(quorate, request, signal, release);
   } catch (error) {
     release?.();
@@ -1734,11 +1780,11 @@ async function openFeedStream(quorate, request, signal) {
   }
 }
 async function takeSlot() {
-  const page = globalThis;
-  if (!page.location || !page.WebSocket) {
+  const page2 = globalThis;
+  if (!page2.location || !page2.WebSocket) {
     return () => void 0;
   }
-  const locks = page.navigator?.locks;
+  const locks = page2.navigator?.locks;
   for (const slot of locks ? SLOTS : []) {
     const release = await new Promise((taken) => {
       const hold = (lock) => new Promise((release2) => {
@@ -1992,6 +2038,7 @@ var CHARS_MAX = 1e6;
 var IN_MEMORY_MAX = 1e4;
 var AGE_MAX_MS = 7 * 864e5;
 var TOO_OLD = { detail: "the message has waited for more than a week", code: "conflict", retryable: false };
+var page = globalThis;
 var roomKeyOf = ({ id, created_at }) => `${id}@${created_at}`;
 var userPrefix = (userId) => `${PREFIX}${userId}/`;
 var roomPrefix = (userId, roomKey) => `${userPrefix(userId)}${roomKey}/`;
@@ -2000,6 +2047,8 @@ var SavedMessages = class {
   #memory = /* @__PURE__ */ new Map();
   /** The messages that this chat has last seen in the storage. */
   #seen = /* @__PURE__ */ new Map();
+  /** The latest `order` that this chat has given or read. */
+  #lastOrder = 0;
   constructor(storage) {
     this.#storage = storage;
   }
@@ -2014,7 +2063,8 @@ var SavedMessages = class {
     return {
       list: () => this.#list(prefix),
       add: (content) => {
-        const order = Math.max(Date.now(), (this.#list(prefix).at(-1)?.order ?? 0) + 1);
+        this.#storedKeys(prefix).forEach((key) => this.#readStored(key));
+        const order = this.#lastOrder = Math.max(Date.now(), this.#lastOrder + 1);
         return this.#write(prefix + content.client_id, { room: summary.room, roomKey, order, content });
       },
       refuse: (clientId, refusal) => {
@@ -2060,14 +2110,15 @@ var SavedMessages = class {
       this.hideOtherUsers(userId);
       this.#remove(this.#keys(userPrefix(userId)));
     }
+    this.#storage?.removeItem(MOVED_KEY);
   }
   #storedKeys(prefix) {
     const keys = Array.from({ length: this.#storage?.length ?? 0 }, (_, index) => this.#storage?.key(index) ?? "");
     return keys.filter((key) => key.startsWith(prefix));
   }
-  #movedKeys() {
+  #movedKeys(mark = this.#storage?.getItem(MOVED_KEY)) {
     try {
-      const keys = JSON.parse(this.#storage?.getItem(MOVED_KEY) ?? "[]");
+      const keys = JSON.parse(mark ?? "[]");
       return Array.isArray(keys) ? keys.map(String) : [];
     } catch {
       return [];
@@ -2078,10 +2129,32 @@ var SavedMessages = class {
     const gone = [...this.#seen].filter(([key]) => this.#storage?.getItem(key) === null);
     const moved = gone.length > 0 ? this.#movedKeys() : [];
     for (const [key, saved] of gone) {
-      this.#seen.delete(key);
+      this.#forget(key);
       if (moved.includes(key)) {
         this.#keepInMemory(key, saved);
       }
+    }
+  }
+  /** A sign-out may remove the mark before this tab looks for it. The browser's event still has its value. */
+  #storageChanged = (event) => {
+    for (const key of event.key === MOVED_KEY ? this.#movedKeys(event.newValue) : []) {
+      const saved = this.#seen.get(key);
+      if (saved) {
+        this.#forget(key);
+        this.#keepInMemory(key, saved);
+      }
+    }
+  };
+  #see(key, saved) {
+    if (this.#seen.size === 0) {
+      page.addEventListener?.("storage", this.#storageChanged);
+    }
+    this.#seen.set(key, saved);
+    this.#lastOrder = saved.order > this.#lastOrder ? saved.order : this.#lastOrder;
+  }
+  #forget(key) {
+    if (this.#seen.delete(key) && this.#seen.size === 0) {
+      page.removeEventListener?.("storage", this.#storageChanged);
     }
   }
   #keys(prefix) {
@@ -2101,7 +2174,7 @@ var SavedMessages = class {
       if (typeof saved?.content?.client_id !== "string") {
         return void 0;
       }
-      this.#seen.set(key, saved);
+      this.#see(key, saved);
       return saved;
     } catch {
       return void 0;
@@ -2111,7 +2184,7 @@ var SavedMessages = class {
   #write(key, saved) {
     if (!saved.isInMemory && this.#store(key, saved)) {
       this.#memory.delete(key);
-      this.#seen.set(key, saved);
+      this.#see(key, saved);
       return true;
     }
     this.#keepInMemory(key, saved);
@@ -2143,7 +2216,7 @@ var SavedMessages = class {
   #remove(keys) {
     for (const key of keys) {
       this.#memory.delete(key);
-      this.#seen.delete(key);
+      this.#forget(key);
       this.#storage?.removeItem(key);
     }
   }
@@ -2218,9 +2291,9 @@ async function readOverview(quorate, roomsMax, signal) {
   const first = await quorate.get("/v1/overview", { query: { limit: PAGE }, signal });
   const rooms = [...first.rooms];
   for (let cursor = first.next_cursor; cursor !== void 0 && rooms.length < roomsMax; ) {
-    const page = await quorate.get("/v1/overview", { query: { limit: PAGE, cursor }, signal });
-    rooms.push(...page.rooms);
-    cursor = page.next_cursor;
+    const page2 = await quorate.get("/v1/overview", { query: { limit: PAGE, cursor }, signal });
+    rooms.push(...page2.rooms);
+    cursor = page2.next_cursor;
   }
   return { position: first.position, rooms: rooms.slice(0, roomsMax), invitations: first.invitations ?? [] };
 }
@@ -2339,9 +2412,9 @@ var PAGE_MAX = 500;
 async function* paginate(read2, entriesOf, limit = PAGE_MAX) {
   let cursor;
   do {
-    const page = await read2({ cursor, limit });
-    yield* entriesOf(page);
-    cursor = page.next_cursor;
+    const page2 = await read2({ cursor, limit });
+    yield* entriesOf(page2);
+    cursor = page2.next_cursor;
   } while (cursor !== void 0);
 }
 
@@ -2485,32 +2558,32 @@ var Timeline = class {
     return done;
   }
   async #load(join, fetchPage) {
-    let page;
+    let page2;
     do {
       this.#buffered = [];
-      page = await fetchPage();
+      page2 = await fetchPage();
     } while (this.#buffered.length > BUFFERED_EVENTS_MAX);
     if (join !== "replace" && !this.isLoaded) {
       return;
     }
-    const messages = page.messages.filter(({ thread }) => thread === this.#thread).map((message) => toStored(message, this.#me())).map((message) => message.streaming ? keepLongerText(message, this.find(message.seq)) : message);
-    const [first, last] = [page.messages[0]?.seq, page.messages.at(-1)?.seq];
+    const messages = page2.messages.filter(({ thread }) => thread === this.#thread).map((message) => toStored(message, this.#me())).map((message) => message.streaming ? keepLongerText(message, this.find(message.seq)) : message);
+    const [first, last] = [page2.messages[0]?.seq, page2.messages.at(-1)?.seq];
     if (join === "before") {
       this.#messages = [...messages.filter(({ seq }) => seq < this.first), ...this.#messages];
       this.first = first ?? this.first;
-      this.hasOlder = page.hasOlder;
+      this.hasOlder = page2.hasOlder;
       this.#dropNewest();
     } else if (join === "after") {
       this.#messages = [...this.#messages, ...messages.filter(({ seq }) => seq > this.last)];
       this.last = last ?? this.last;
-      this.hasNewer = page.hasNewer;
+      this.hasNewer = page2.hasNewer;
       this.#dropOldest();
     } else {
       this.#messages = messages;
       [this.first, this.last] = [first ?? 0, last ?? 0];
       this.isLoaded = true;
-      this.hasOlder = page.hasOlder;
-      this.hasNewer = page.hasNewer;
+      this.hasOlder = page2.hasOlder;
+      this.hasNewer = page2.hasNewer;
     }
     for (const event of this.#buffered) {
       this.#applyEvent(event);
@@ -2646,15 +2719,15 @@ var History = class {
     await timeline.load(`${join} ${around}`, join, async () => {
       const start = { replace: { around }, before: { before: timeline.first }, after: { after: timeline.last } }[join];
       const limit = this.#isSparse && join !== "replace" ? PAGE_MAX : PAGE2;
-      const page = await this.#context.quorate.get("/v1/rooms/{room}/messages", {
+      const page2 = await this.#context.quorate.get("/v1/rooms/{room}/messages", {
         path: { room: this.#room },
         query: { ...start, limit, with: "reactions,replies" }
       });
-      arrived = page.messages;
+      arrived = page2.messages;
       const shown = arrived.filter(({ thread }) => thread === void 0);
       this.#isSparse = shown.length < arrived.length / 2;
       if (shown.length <= PAGE2) {
-        return { messages: arrived, hasOlder: page.more_before, hasNewer: page.more_after };
+        return { messages: arrived, hasOlder: page2.more_before, hasNewer: page2.more_after };
       }
       return {
         messages: join === "before" ? shown.slice(-PAGE2) : shown.slice(0, PAGE2),
@@ -2746,9 +2819,9 @@ var Members = class {
       let cursor;
       do {
         const request = { path: { room: this.#room }, query: { limit: PAGE_MAX, cursor } };
-        const page = await this.#quorate.get("/v1/rooms/{room}/members", request);
-        members.push(...page.members);
-        cursor = page.next_cursor;
+        const page2 = await this.#quorate.get("/v1/rooms/{room}/members", request);
+        members.push(...page2.members);
+        cursor = page2.next_cursor;
       } while (cursor !== void 0 && members.length < this.#max && this.#missed === missed);
       if (this.#missed === missed) {
         this.#missed = void 0;
@@ -2978,7 +3051,9 @@ var Outbox = class {
       this.#resolvers.set(client_id, resolve);
     });
     this.#set([...this.#messages, pending]);
-    void this.send();
+    if (!this.#isSending || this.#hasEnded || this.#messages.some(failedUnreachable)) {
+      void this.send();
+    }
     return settled;
   }
   /**
@@ -3004,7 +3079,7 @@ var Outbox = class {
    */
   end() {
     this.#isClosed = true;
-    const waiting = this.#messages.find((one) => one.state === "pending");
+    const waiting = this.#messages.find(isPending);
     if (waiting) {
       this.#failed(waiting, new QuorateError({ detail: "the room was closed before the message was sent" }));
     }
@@ -3019,13 +3094,13 @@ var Outbox = class {
       return;
     }
     this.#isSending = true;
-    for (; next; next = this.#next()) {
+    for (; next; next = this.#nextInMemory() ?? this.#next()) {
       const { client_id } = next;
       try {
         const sent = this.#toStored(next, await this.#room.post(bodyOf(next)));
         this.#saved.remove(client_id);
         if (sent.seq > this.#room.lastSeq()) {
-          this.#replace(client_id, () => sent);
+          this.#set(this.#messages.map((one) => one.client_id === client_id ? sent : one));
         } else {
           this.#remove(client_id);
         }
@@ -3057,7 +3132,12 @@ var Outbox = class {
     } else {
       this.#followStorage();
     }
-    return this.#messages.find((one) => one.state === "pending");
+    return this.#messages.find(isPending);
+  }
+  /** No other tab can change a message in memory, so a backlog there is sent without listing it again each time. */
+  #nextInMemory() {
+    const next = this.#messages.find(isPending);
+    return this.#hasEnded || next?.isSaved ? void 0 : next;
   }
   /** Applies what an earlier outbox or another tab has saved, refused or removed. */
   #followStorage() {
@@ -3128,14 +3208,16 @@ var Outbox = class {
     if (isOwnFault) {
       this.#saved.refuse(message.client_id, { code, status, detail, retryable, outcome, cause });
     }
-    const failed = isOwnFault ? [message] : this.#messages.filter((one) => one.state === "pending");
-    for (const { client_id } of failed) {
-      this.#replace(client_id, (one) => {
-        const now = one.state === "sent" ? one : { ...one, state: "failed", error };
-        this.#settle(client_id, now);
-        return now;
-      });
-    }
+    this.#set(
+      this.#messages.map((one) => {
+        if (one.state === "sent" || (isOwnFault ? one.client_id !== message.client_id : one.state === "failed")) {
+          return one;
+        }
+        const failed = { ...one, state: "failed", error };
+        this.#settle(one.client_id, failed);
+        return failed;
+      })
+    );
   }
   #retry(clientId) {
     const message = this.#messages.find((one) => one.client_id === clientId);
@@ -3158,9 +3240,6 @@ var Outbox = class {
     this.#resolvers.get(clientId)?.(message);
     this.#resolvers.delete(clientId);
   }
-  #replace(clientId, change) {
-    this.#set(this.#messages.map((one) => one.client_id === clientId ? change(one) : one));
-  }
   #remove(clientId) {
     this.#saved.remove(clientId);
     const rest = this.#messages.filter((one) => one.client_id !== clientId);
@@ -3175,6 +3254,9 @@ var Outbox = class {
 };
 function isRefused(error) {
   return isRefusal(error) && error.code !== "unauthenticated" && !(error.code === "bad_request" && [200, 404].includes(error.status));
+}
+function isPending(message) {
+  return message.state === "pending";
 }
 function failedUnreachable(message) {
   return message.state === "failed" && !isRefused(message.error);
@@ -3681,20 +3763,20 @@ var Replies = class {
     this.#cursors.clear();
   }
   async after(seq) {
-    const page = await this.#reach(seq + 1);
-    return slice(page, indexOf(page, seq + 1));
+    const page2 = await this.#reach(seq + 1);
+    return slice(page2, indexOf(page2, seq + 1));
   }
   async before(seq) {
-    let page = await this.#reach(seq - 1);
-    if (indexOf(page, seq) === 0 && page.hasOlder) {
-      page = await this.#reach(page.after);
+    let page2 = await this.#reach(seq - 1);
+    if (indexOf(page2, seq) === 0 && page2.hasOlder) {
+      page2 = await this.#reach(page2.after);
     }
-    const end = indexOf(page, seq);
-    return end === 0 ? { messages: [], hasOlder: false, hasNewer: true } : slice(page, Math.max(end - PAGE3, 0), end);
+    const end = indexOf(page2, seq);
+    return end === 0 ? { messages: [], hasOlder: false, hasNewer: true } : slice(page2, Math.max(end - PAGE3, 0), end);
   }
   async around(seq) {
-    const page = await this.#reach(seq);
-    return slice(page, Math.max(Math.min(indexOf(page, seq) - CONTEXT, page.messages.length - PAGE3), 0));
+    const page2 = await this.#reach(seq);
+    return slice(page2, Math.max(Math.min(indexOf(page2, seq) - CONTEXT, page2.messages.length - PAGE3), 0));
   }
   /** Returns the page with the first reply from `seq` on, or else the last page. It begins after the seq `after`. */
   async #reach(seq) {
@@ -3979,22 +4061,22 @@ var Thread = class extends Store {
   /** Fetches a page of replies, and takes the thread's state from it. */
   async #page(cursor, limit) {
     const version = this.#version;
-    const page = await this.#fetchPage({ cursor, limit });
+    const page2 = await this.#fetchPage({ cursor, limit });
     if (version !== this.#version) {
       this.#fetchState().catch(() => void 0);
     }
     if (version === this.#version || !this.#root) {
-      this.#root = keepLongerText(page.message, this.#root);
-      this.#lastSeq = Math.max(this.#lastSeq, page.last_seq);
-      this.#replyCount = page.replies;
-      this.#isFollowing = page.last_seq === 0 ? void 0 : page.following;
-      this.#confirmedRead = Math.max(this.#confirmedRead, page.read);
-      if (page.read >= this.#read) {
-        [this.#read, this.#unread, this.#mentions] = [page.read, page.unread, page.mentions || 0];
+      this.#root = keepLongerText(page2.message, this.#root);
+      this.#lastSeq = Math.max(this.#lastSeq, page2.last_seq);
+      this.#replyCount = page2.replies;
+      this.#isFollowing = page2.last_seq === 0 ? void 0 : page2.following;
+      this.#confirmedRead = Math.max(this.#confirmedRead, page2.read);
+      if (page2.read >= this.#read) {
+        [this.#read, this.#unread, this.#mentions] = [page2.read, page2.unread, page2.mentions || 0];
       }
       this.#context.changes.add(this);
     }
-    return page;
+    return page2;
   }
   async #fetchPage(query) {
     const { quorate } = this.#context;
@@ -4093,12 +4175,12 @@ var ThreadList = class extends Store {
     let hasMore = this.#hasUnread?.() ?? true;
     while (hasMore && threads.length < this.#count) {
       const limit = Math.min(this.#count - threads.length, PAGE_MAX);
-      const page = await this.#context.quorate.get("/v1/rooms/{room}/threads", {
+      const page2 = await this.#context.quorate.get("/v1/rooms/{room}/threads", {
         path: { room: this.#room },
         query: { cursor, limit, unread: this.#hasUnread && "true" }
       });
-      threads.push(...page.threads);
-      cursor = page.next_cursor;
+      threads.push(...page2.threads);
+      cursor = page2.next_cursor;
       hasMore = cursor !== void 0;
     }
     if (threads.length > 0 || this.#threads?.length !== 0) {
@@ -4957,8 +5039,7 @@ var Connection = class {
         throw error;
       }
       const { state } = sessions;
-      const isOtherUser = error instanceof QuorateError && error.sessionFault === "user_changed";
-      return isOtherUser && state.name === "lost" && this.status === "signed-out" && this.resume();
+      return isUserChange(error) && state.name === "lost" && this.status === "signed-out" && this.resume();
     }
     return this.#quorate.isSignedIn;
   }
@@ -5392,12 +5473,14 @@ var SessionRequests = class {
     const answer = has(credentials, "passkey") ? withPasskey(credentials) : post("/v1/sessions", credentials);
     const session = await answer;
     try {
-      const { id } = await this.#send("get", "/v1/me", {}, session.token, until);
-      return { session, userId: id };
+      return { session, userId: await this.userId(session.token, {}, until) };
     } catch (error) {
       this.discard(session);
       throw error;
     }
+  }
+  async userId(token, input, until) {
+    return (await this.#send("get", "/v1/me", input, token, until)).id;
   }
   /** A lagging node may briefly refuse a new token. This linearizable read shows whether the session has ended. */
   async isValid(token, signal, until) {
@@ -5700,8 +5783,8 @@ function wasNeverConnected(error) {
   return cause?.code === "ECONNREFUSED";
 }
 function corsHint(node) {
-  const page = globalThis;
-  const origin = page.location?.origin;
+  const page2 = globalThis;
+  const origin = page2.location?.origin;
   const isOtherOrigin = origin !== void 0 && origin !== new URL(node.url).origin;
   return isOtherOrigin ? ` (the node is down, or runs without --cors-origin ${origin})` : "";
 }
@@ -5748,8 +5831,8 @@ var Quorate = class extends Store {
   #lastWritePosition = "";
   constructor(options = {}) {
     super();
-    const page = globalThis;
-    const { nodes = page.location ? [page.location.origin] : [], random = Math.random } = options;
+    const page2 = globalThis;
+    const { nodes = page2.location ? [page2.location.origin] : [], random = Math.random } = options;
     this.#timeouts = { deadlineMs: options.deadlineMs ?? 3e4, attemptMs: options.attemptMs ?? 5e3 };
     this.#nodes = new Nodes(nodes, random());
     this.#transport = new Transport(this.#nodes, random);
@@ -6211,17 +6294,20 @@ async function* changes(quorate, options) {
   let { position = "now" } = options;
   for (; ; ) {
     const query = { position, room, events: events?.join(","), wait_ms: position === "now" ? 0 : POLL_MS };
-    const page = await withRetries(() => quorate.get("/v1/changes", { query, signal }), signal);
-    if (!page) {
+    const page2 = await withRetries(() => quorate.get("/v1/changes", { query, signal }), signal);
+    if (!page2) {
       return;
     }
-    for (const change of page.changes) {
+    for (const change of page2.changes) {
       if (signal?.aborted) {
         return;
       }
+      if (!quorate.isCurrent()) {
+        throw userChanged();
+      }
       yield change;
     }
-    position = page.position;
+    position = page2.position;
   }
 }
 
@@ -6425,8 +6511,7 @@ var Guard = class {
     try {
       await this.#grant.release(options);
     } catch (error) {
-      const isOtherUser = error instanceof QuorateError && error.sessionFault === "user_changed";
-      if (!hasCode(error, "lock_lost") && !hasCode(error, "not_found") && !isOtherUser) {
+      if (!hasCode(error, "lock_lost") && !hasCode(error, "not_found") && !isUserChange(error)) {
         throw error;
       }
     }
@@ -6816,7 +6901,7 @@ var Consumer = class {
   async #handleInOrder({ deliveries, lease }) {
     lease.start();
     for (const delivery of [...deliveries]) {
-      if (lease.deadline.leftMs === 0) {
+      if (lease.deadline.leftMs === 0 || !this.#quorate.isCurrent()) {
         break;
       }
       try {
@@ -6970,7 +7055,7 @@ var Hook = class {
   }
   deliveries(state, options = {}) {
     return paginate(
-      (page) => this.#quorate.get("/v1/hooks/{hook}/deliveries", { ...options, path: this.#path, query: { ...page, state } }),
+      (page2) => this.#quorate.get("/v1/hooks/{hook}/deliveries", { ...options, path: this.#path, query: { ...page2, state } }),
       ({ deliveries }) => deliveries
     );
   }
@@ -7094,7 +7179,7 @@ var Records = class {
   list({ prefix, ...options } = {}) {
     const path = { collection: this.#collection };
     return paginate(
-      (page) => this.#quorate.get("/v1/records/{collection}", { ...options, path, query: { ...page, prefix } }),
+      (page2) => this.#quorate.get("/v1/records/{collection}", { ...options, path, query: { ...page2, prefix } }),
       ({ records }) => records
     );
   }
@@ -7131,6 +7216,8 @@ var Registration = class _Registration {
   /** The last request. Requests are sent one at a time, so that an older state cannot overwrite a newer one. */
   #last = Promise.resolve();
   #isClosed = false;
+  /** Whether the last heartbeat has found that the user has changed. */
+  #isPaused = false;
   /** @internal */
   static async create(quorate, path, state, options) {
     const body = { ...state, ttl_ms: options.ttlMs ?? TTL_MS };
@@ -7143,9 +7230,13 @@ var Registration = class _Registration {
     this.#path = path;
     this.#body = body;
     const failed = (error) => {
-      runCallback(() => {
-        onError(error);
-      });
+      const isRepeated = this.#isPaused && isUserChange(error);
+      this.#isPaused = isUserChange(error);
+      if (!isRepeated) {
+        runCallback(() => {
+          onError(error);
+        });
+      }
     };
     this.#heartbeat = new Heartbeat(body.ttl_ms, sentAt, (options) => this.#send({}, options), failed);
   }
@@ -7164,7 +7255,7 @@ var Registration = class _Registration {
     try {
       await this.#quorate.delete(INSTANCE, { ...options, path: this.#path });
     } catch (error) {
-      if (!hasCode(error, "not_found")) {
+      if (!hasCode(error, "not_found") && !isUserChange(error)) {
         throw error;
       }
     }
@@ -7174,6 +7265,7 @@ var Registration = class _Registration {
       const body = { ...this.#body, ...change };
       await this.#quorate.put(INSTANCE, { ...options, path: this.#path, body });
       this.#body = body;
+      this.#isPaused = false;
     });
     this.#last = sent.catch(() => void 0);
     return sent;
