@@ -106,15 +106,15 @@ async function wait(ms, signals, isInBackground) {
   signals.forEach((signal) => signal?.throwIfAborted());
 }
 function onOnline(listener) {
-  const page2 = globalThis;
-  page2.addEventListener?.("online", listener);
-  return () => page2.removeEventListener?.("online", listener);
+  const page = globalThis;
+  page.addEventListener?.("online", listener);
+  return () => page.removeEventListener?.("online", listener);
 }
 function onFreezeChange(listener) {
-  const page2 = globalThis;
+  const page = globalThis;
   const listening = new AbortController();
   for (const name of ["freeze", "resume"]) {
-    page2.document?.addEventListener(
+    page.document?.addEventListener(
       name,
       () => {
         listener(name === "freeze");
@@ -935,10 +935,10 @@ var init_call = __esm({
         const unload = () => {
           this.#close("left", { isUnloading: true });
         };
-        const page2 = globalThis;
-        page2.addEventListener?.("pagehide", unload);
+        const page = globalThis;
+        page.addEventListener?.("pagehide", unload);
         return [
-          () => page2.removeEventListener?.("pagehide", unload),
+          () => page.removeEventListener?.("pagehide", unload),
           chat.subscribe(() => {
             if (chat.me?.id !== this.#userId) {
               this.leave();
@@ -1780,11 +1780,11 @@ async function openFeedStream(quorate, request, signal) {
   }
 }
 async function takeSlot() {
-  const page2 = globalThis;
-  if (!page2.location || !page2.WebSocket) {
+  const page = globalThis;
+  if (!page.location || !page.WebSocket) {
     return () => void 0;
   }
-  const locks = page2.navigator?.locks;
+  const locks = page.navigator?.locks;
   for (const slot of locks ? SLOTS : []) {
     const release = await new Promise((taken) => {
       const hold = (lock) => new Promise((release2) => {
@@ -2038,7 +2038,6 @@ var CHARS_MAX = 1e6;
 var IN_MEMORY_MAX = 1e4;
 var AGE_MAX_MS = 7 * 864e5;
 var TOO_OLD = { detail: "the message has waited for more than a week", code: "conflict", retryable: false };
-var page = globalThis;
 var roomKeyOf = ({ id, created_at }) => `${id}@${created_at}`;
 var userPrefix = (userId) => `${PREFIX}${userId}/`;
 var roomPrefix = (userId, roomKey) => `${userPrefix(userId)}${roomKey}/`;
@@ -2110,15 +2109,14 @@ var SavedMessages = class {
       this.hideOtherUsers(userId);
       this.#remove(this.#keys(userPrefix(userId)));
     }
-    this.#storage?.removeItem(MOVED_KEY);
   }
   #storedKeys(prefix) {
     const keys = Array.from({ length: this.#storage?.length ?? 0 }, (_, index) => this.#storage?.key(index) ?? "");
     return keys.filter((key) => key.startsWith(prefix));
   }
-  #movedKeys(mark = this.#storage?.getItem(MOVED_KEY)) {
+  #movedKeys() {
     try {
-      const keys = JSON.parse(mark ?? "[]");
+      const keys = JSON.parse(this.#storage?.getItem(MOVED_KEY) ?? "[]");
       return Array.isArray(keys) ? keys.map(String) : [];
     } catch {
       return [];
@@ -2129,32 +2127,10 @@ var SavedMessages = class {
     const gone = [...this.#seen].filter(([key]) => this.#storage?.getItem(key) === null);
     const moved = gone.length > 0 ? this.#movedKeys() : [];
     for (const [key, saved] of gone) {
-      this.#forget(key);
+      this.#seen.delete(key);
       if (moved.includes(key)) {
         this.#keepInMemory(key, saved);
       }
-    }
-  }
-  /** A sign-out may remove the mark before this tab looks for it. The browser's event still has its value. */
-  #storageChanged = (event) => {
-    for (const key of event.key === MOVED_KEY ? this.#movedKeys(event.newValue) : []) {
-      const saved = this.#seen.get(key);
-      if (saved) {
-        this.#forget(key);
-        this.#keepInMemory(key, saved);
-      }
-    }
-  };
-  #see(key, saved) {
-    if (this.#seen.size === 0) {
-      page.addEventListener?.("storage", this.#storageChanged);
-    }
-    this.#seen.set(key, saved);
-    this.#lastOrder = saved.order > this.#lastOrder ? saved.order : this.#lastOrder;
-  }
-  #forget(key) {
-    if (this.#seen.delete(key) && this.#seen.size === 0) {
-      page.removeEventListener?.("storage", this.#storageChanged);
     }
   }
   #keys(prefix) {
@@ -2174,7 +2150,8 @@ var SavedMessages = class {
       if (typeof saved?.content?.client_id !== "string") {
         return void 0;
       }
-      this.#see(key, saved);
+      this.#seen.set(key, saved);
+      this.#lastOrder = Math.max(this.#lastOrder, Number(saved.order) || 0);
       return saved;
     } catch {
       return void 0;
@@ -2184,7 +2161,7 @@ var SavedMessages = class {
   #write(key, saved) {
     if (!saved.isInMemory && this.#store(key, saved)) {
       this.#memory.delete(key);
-      this.#see(key, saved);
+      this.#seen.set(key, saved);
       return true;
     }
     this.#keepInMemory(key, saved);
@@ -2216,7 +2193,7 @@ var SavedMessages = class {
   #remove(keys) {
     for (const key of keys) {
       this.#memory.delete(key);
-      this.#forget(key);
+      this.#seen.delete(key);
       this.#storage?.removeItem(key);
     }
   }
@@ -2291,9 +2268,9 @@ async function readOverview(quorate, roomsMax, signal) {
   const first = await quorate.get("/v1/overview", { query: { limit: PAGE }, signal });
   const rooms = [...first.rooms];
   for (let cursor = first.next_cursor; cursor !== void 0 && rooms.length < roomsMax; ) {
-    const page2 = await quorate.get("/v1/overview", { query: { limit: PAGE, cursor }, signal });
-    rooms.push(...page2.rooms);
-    cursor = page2.next_cursor;
+    const page = await quorate.get("/v1/overview", { query: { limit: PAGE, cursor }, signal });
+    rooms.push(...page.rooms);
+    cursor = page.next_cursor;
   }
   return { position: first.position, rooms: rooms.slice(0, roomsMax), invitations: first.invitations ?? [] };
 }
@@ -2412,9 +2389,9 @@ var PAGE_MAX = 500;
 async function* paginate(read2, entriesOf, limit = PAGE_MAX) {
   let cursor;
   do {
-    const page2 = await read2({ cursor, limit });
-    yield* entriesOf(page2);
-    cursor = page2.next_cursor;
+    const page = await read2({ cursor, limit });
+    yield* entriesOf(page);
+    cursor = page.next_cursor;
   } while (cursor !== void 0);
 }
 
@@ -2558,32 +2535,32 @@ var Timeline = class {
     return done;
   }
   async #load(join, fetchPage) {
-    let page2;
+    let page;
     do {
       this.#buffered = [];
-      page2 = await fetchPage();
+      page = await fetchPage();
     } while (this.#buffered.length > BUFFERED_EVENTS_MAX);
     if (join !== "replace" && !this.isLoaded) {
       return;
     }
-    const messages = page2.messages.filter(({ thread }) => thread === this.#thread).map((message) => toStored(message, this.#me())).map((message) => message.streaming ? keepLongerText(message, this.find(message.seq)) : message);
-    const [first, last] = [page2.messages[0]?.seq, page2.messages.at(-1)?.seq];
+    const messages = page.messages.filter(({ thread }) => thread === this.#thread).map((message) => toStored(message, this.#me())).map((message) => message.streaming ? keepLongerText(message, this.find(message.seq)) : message);
+    const [first, last] = [page.messages[0]?.seq, page.messages.at(-1)?.seq];
     if (join === "before") {
       this.#messages = [...messages.filter(({ seq }) => seq < this.first), ...this.#messages];
       this.first = first ?? this.first;
-      this.hasOlder = page2.hasOlder;
+      this.hasOlder = page.hasOlder;
       this.#dropNewest();
     } else if (join === "after") {
       this.#messages = [...this.#messages, ...messages.filter(({ seq }) => seq > this.last)];
       this.last = last ?? this.last;
-      this.hasNewer = page2.hasNewer;
+      this.hasNewer = page.hasNewer;
       this.#dropOldest();
     } else {
       this.#messages = messages;
       [this.first, this.last] = [first ?? 0, last ?? 0];
       this.isLoaded = true;
-      this.hasOlder = page2.hasOlder;
-      this.hasNewer = page2.hasNewer;
+      this.hasOlder = page.hasOlder;
+      this.hasNewer = page.hasNewer;
     }
     for (const event of this.#buffered) {
       this.#applyEvent(event);
@@ -2719,15 +2696,15 @@ var History = class {
     await timeline.load(`${join} ${around}`, join, async () => {
       const start = { replace: { around }, before: { before: timeline.first }, after: { after: timeline.last } }[join];
       const limit = this.#isSparse && join !== "replace" ? PAGE_MAX : PAGE2;
-      const page2 = await this.#context.quorate.get("/v1/rooms/{room}/messages", {
+      const page = await this.#context.quorate.get("/v1/rooms/{room}/messages", {
         path: { room: this.#room },
         query: { ...start, limit, with: "reactions,replies" }
       });
-      arrived = page2.messages;
+      arrived = page.messages;
       const shown = arrived.filter(({ thread }) => thread === void 0);
       this.#isSparse = shown.length < arrived.length / 2;
       if (shown.length <= PAGE2) {
-        return { messages: arrived, hasOlder: page2.more_before, hasNewer: page2.more_after };
+        return { messages: arrived, hasOlder: page.more_before, hasNewer: page.more_after };
       }
       return {
         messages: join === "before" ? shown.slice(-PAGE2) : shown.slice(0, PAGE2),
@@ -2819,9 +2796,9 @@ var Members = class {
       let cursor;
       do {
         const request = { path: { room: this.#room }, query: { limit: PAGE_MAX, cursor } };
-        const page2 = await this.#quorate.get("/v1/rooms/{room}/members", request);
-        members.push(...page2.members);
-        cursor = page2.next_cursor;
+        const page = await this.#quorate.get("/v1/rooms/{room}/members", request);
+        members.push(...page.members);
+        cursor = page.next_cursor;
       } while (cursor !== void 0 && members.length < this.#max && this.#missed === missed);
       if (this.#missed === missed) {
         this.#missed = void 0;
@@ -3763,20 +3740,20 @@ var Replies = class {
     this.#cursors.clear();
   }
   async after(seq) {
-    const page2 = await this.#reach(seq + 1);
-    return slice(page2, indexOf(page2, seq + 1));
+    const page = await this.#reach(seq + 1);
+    return slice(page, indexOf(page, seq + 1));
   }
   async before(seq) {
-    let page2 = await this.#reach(seq - 1);
-    if (indexOf(page2, seq) === 0 && page2.hasOlder) {
-      page2 = await this.#reach(page2.after);
+    let page = await this.#reach(seq - 1);
+    if (indexOf(page, seq) === 0 && page.hasOlder) {
+      page = await this.#reach(page.after);
     }
-    const end = indexOf(page2, seq);
-    return end === 0 ? { messages: [], hasOlder: false, hasNewer: true } : slice(page2, Math.max(end - PAGE3, 0), end);
+    const end = indexOf(page, seq);
+    return end === 0 ? { messages: [], hasOlder: false, hasNewer: true } : slice(page, Math.max(end - PAGE3, 0), end);
   }
   async around(seq) {
-    const page2 = await this.#reach(seq);
-    return slice(page2, Math.max(Math.min(indexOf(page2, seq) - CONTEXT, page2.messages.length - PAGE3), 0));
+    const page = await this.#reach(seq);
+    return slice(page, Math.max(Math.min(indexOf(page, seq) - CONTEXT, page.messages.length - PAGE3), 0));
   }
   /** Returns the page with the first reply from `seq` on, or else the last page. It begins after the seq `after`. */
   async #reach(seq) {
@@ -4061,22 +4038,22 @@ var Thread = class extends Store {
   /** Fetches a page of replies, and takes the thread's state from it. */
   async #page(cursor, limit) {
     const version = this.#version;
-    const page2 = await this.#fetchPage({ cursor, limit });
+    const page = await this.#fetchPage({ cursor, limit });
     if (version !== this.#version) {
       this.#fetchState().catch(() => void 0);
     }
     if (version === this.#version || !this.#root) {
-      this.#root = keepLongerText(page2.message, this.#root);
-      this.#lastSeq = Math.max(this.#lastSeq, page2.last_seq);
-      this.#replyCount = page2.replies;
-      this.#isFollowing = page2.last_seq === 0 ? void 0 : page2.following;
-      this.#confirmedRead = Math.max(this.#confirmedRead, page2.read);
-      if (page2.read >= this.#read) {
-        [this.#read, this.#unread, this.#mentions] = [page2.read, page2.unread, page2.mentions || 0];
+      this.#root = keepLongerText(page.message, this.#root);
+      this.#lastSeq = Math.max(this.#lastSeq, page.last_seq);
+      this.#replyCount = page.replies;
+      this.#isFollowing = page.last_seq === 0 ? void 0 : page.following;
+      this.#confirmedRead = Math.max(this.#confirmedRead, page.read);
+      if (page.read >= this.#read) {
+        [this.#read, this.#unread, this.#mentions] = [page.read, page.unread, page.mentions || 0];
       }
       this.#context.changes.add(this);
     }
-    return page2;
+    return page;
   }
   async #fetchPage(query) {
     const { quorate } = this.#context;
@@ -4175,12 +4152,12 @@ var ThreadList = class extends Store {
     let hasMore = this.#hasUnread?.() ?? true;
     while (hasMore && threads.length < this.#count) {
       const limit = Math.min(this.#count - threads.length, PAGE_MAX);
-      const page2 = await this.#context.quorate.get("/v1/rooms/{room}/threads", {
+      const page = await this.#context.quorate.get("/v1/rooms/{room}/threads", {
         path: { room: this.#room },
         query: { cursor, limit, unread: this.#hasUnread && "true" }
       });
-      threads.push(...page2.threads);
-      cursor = page2.next_cursor;
+      threads.push(...page.threads);
+      cursor = page.next_cursor;
       hasMore = cursor !== void 0;
     }
     if (threads.length > 0 || this.#threads?.length !== 0) {
@@ -5783,8 +5760,8 @@ function wasNeverConnected(error) {
   return cause?.code === "ECONNREFUSED";
 }
 function corsHint(node) {
-  const page2 = globalThis;
-  const origin = page2.location?.origin;
+  const page = globalThis;
+  const origin = page.location?.origin;
   const isOtherOrigin = origin !== void 0 && origin !== new URL(node.url).origin;
   return isOtherOrigin ? ` (the node is down, or runs without --cors-origin ${origin})` : "";
 }
@@ -5831,8 +5808,8 @@ var Quorate = class extends Store {
   #lastWritePosition = "";
   constructor(options = {}) {
     super();
-    const page2 = globalThis;
-    const { nodes = page2.location ? [page2.location.origin] : [], random = Math.random } = options;
+    const page = globalThis;
+    const { nodes = page.location ? [page.location.origin] : [], random = Math.random } = options;
     this.#timeouts = { deadlineMs: options.deadlineMs ?? 3e4, attemptMs: options.attemptMs ?? 5e3 };
     this.#nodes = new Nodes(nodes, random());
     this.#transport = new Transport(this.#nodes, random);
@@ -6294,11 +6271,11 @@ async function* changes(quorate, options) {
   let { position = "now" } = options;
   for (; ; ) {
     const query = { position, room, events: events?.join(","), wait_ms: position === "now" ? 0 : POLL_MS };
-    const page2 = await withRetries(() => quorate.get("/v1/changes", { query, signal }), signal);
-    if (!page2) {
+    const page = await withRetries(() => quorate.get("/v1/changes", { query, signal }), signal);
+    if (!page) {
       return;
     }
-    for (const change of page2.changes) {
+    for (const change of page.changes) {
       if (signal?.aborted) {
         return;
       }
@@ -6307,7 +6284,7 @@ async function* changes(quorate, options) {
       }
       yield change;
     }
-    position = page2.position;
+    position = page.position;
   }
 }
 
@@ -7055,7 +7032,7 @@ var Hook = class {
   }
   deliveries(state, options = {}) {
     return paginate(
-      (page2) => this.#quorate.get("/v1/hooks/{hook}/deliveries", { ...options, path: this.#path, query: { ...page2, state } }),
+      (page) => this.#quorate.get("/v1/hooks/{hook}/deliveries", { ...options, path: this.#path, query: { ...page, state } }),
       ({ deliveries }) => deliveries
     );
   }
@@ -7179,7 +7156,7 @@ var Records = class {
   list({ prefix, ...options } = {}) {
     const path = { collection: this.#collection };
     return paginate(
-      (page2) => this.#quorate.get("/v1/records/{collection}", { ...options, path, query: { ...page2, prefix } }),
+      (page) => this.#quorate.get("/v1/records/{collection}", { ...options, path, query: { ...page, prefix } }),
       ({ records }) => records
     );
   }

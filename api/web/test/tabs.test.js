@@ -3,22 +3,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LONG } from "../../sdk/typescript/test/until.js";
-import { openTab, until } from "./browser.js";
+import { until } from "./browser.js";
 import { useFixture } from "./fixture.js";
 
 const fixture = useFixture();
-
-const serveClient = (pages) =>
-  pages.route("**/page/client.js", (route) =>
-    route.fulfill({ path: new URL("../dist/client.mjs", import.meta.url).pathname, contentType: "text/javascript" }),
-  );
 
 /** Opens the page, which has one chat, and adds further chats with its session. */
 async function openTabs(t, user, count) {
   const owner = await fixture.newUser(t, user);
   await owner.create({ room: user, kind: "group" });
   const page = await fixture.open(t, owner, "");
-  await serveClient(page);
+  await page.route("**/page/client.js", (route) =>
+    route.fulfill({ path: new URL("../dist/client.mjs", import.meta.url).pathname, contentType: "text/javascript" }),
+  );
   await page.evaluate(async (count) => {
     const { Chat } = await import("/page/client.js");
     window.tabs = Array.from({ length: count - 1 }, () => {
@@ -96,28 +93,4 @@ test("a third tab uses an event stream if the proxy blocks WebSockets", LONG, as
   const { page, talk } = await openTabs(t, "bob", 3);
   await talk();
   assert.equal(await page.evaluate(() => window.tabs[1].heard.length), 2);
-});
-
-test("another user's sign-out leaves nothing in the storage, and takes no message from an open tab", async (t) => {
-  const [di, ed] = [await fixture.newUser(t, "di"), await fixture.newUser(t, "ed")];
-  await di.create({ room: "di", kind: "group" });
-  const page = await fixture.open(t, di, "");
-  await serveClient(page.context());
-  const start = async (token) => {
-    const { Chat } = await import("/page/client.js");
-    window.chat = new Chat({ token, outbox: window.localStorage });
-    await window.chat.resume();
-  };
-  await page.evaluate(start, di.quorate.session.token);
-  // A refused message stays in the storage.
-  await page.evaluate(() => window.chat.room("di").send({ text: "Kept", reply_to: 99 }));
-  const other = await openTab(page.context(), `${fixture.proxy.url}/page/licences.txt`, page.problems);
-  await other.evaluate(start, ed.quorate.session.token);
-  await other.evaluate(() => window.chat.signOut());
-  await until(() => page.evaluate(() => !Object.keys(window.localStorage).join().includes("outbox")), "no key is left");
-  const unsent = await page.evaluate(async () => {
-    await window.chat.room("di").send("Next");
-    return window.chat.room("di").unsent.map(({ text }) => text);
-  });
-  assert.deepEqual(unsent, ["Kept"]);
 });

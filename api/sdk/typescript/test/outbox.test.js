@@ -152,8 +152,6 @@ test("saved messages are bounded, outlast a session, and are never sent as anoth
   assert.deepEqual(await browser.stored(), ["First", "Second", "Mine"]);
   assert.deepEqual([...outbox.keys()], ["quorate.outbox-moved"]);
   assert.doesNotMatch([...outbox.values()].join(), /Private/);
-  await next.signOut();
-  assert.equal(outbox.size, 0);
   proxy.isCut = false;
   await signingOut;
 });

@@ -56,8 +56,6 @@ const IN_MEMORY_MAX = 10_000;
 const AGE_MAX_MS = 7 * 86_400_000;
 const TOO_OLD: Refusal = { detail: "the message has waited for more than a week", code: "conflict", retryable: false };
 
-const page: Partial<Pick<Window, "addEventListener" | "removeEventListener">> = globalThis;
-
 export const roomKeyOf = ({ id, created_at }: Summary): string => `${id}@${created_at}`;
 
 const userPrefix = (userId: number) => `${PREFIX}${userId}/`;
@@ -140,7 +138,6 @@ export class SavedMessages {
       this.hideOtherUsers(userId);
       this.#remove(this.#keys(userPrefix(userId)));
     }
-    this.#storage?.removeItem(MOVED_KEY);
   }
 
   #storedKeys(prefix: string): string[] {
@@ -148,9 +145,9 @@ export class SavedMessages {
     return keys.filter((key) => key.startsWith(prefix));
   }
 
-  #movedKeys(mark = this.#storage?.getItem(MOVED_KEY)): string[] {
+  #movedKeys(): string[] {
     try {
-      const keys: unknown = JSON.parse(mark ?? "[]");
+      const keys: unknown = JSON.parse(this.#storage?.getItem(MOVED_KEY) ?? "[]");
       return Array.isArray(keys) ? keys.map(String) : [];
     } catch {
       return [];
@@ -162,35 +159,10 @@ export class SavedMessages {
     const gone = [...this.#seen].filter(([key]) => this.#storage?.getItem(key) === null);
     const moved = gone.length > 0 ? this.#movedKeys() : [];
     for (const [key, saved] of gone) {
-      this.#forget(key);
+      this.#seen.delete(key);
       if (moved.includes(key)) {
         this.#keepInMemory(key, saved);
       }
-    }
-  }
-
-  /** A sign-out may remove the mark before this tab looks for it. The browser's event still has its value. */
-  readonly #storageChanged = (event: StorageEvent): void => {
-    for (const key of event.key === MOVED_KEY ? this.#movedKeys(event.newValue) : []) {
-      const saved = this.#seen.get(key);
-      if (saved) {
-        this.#forget(key);
-        this.#keepInMemory(key, saved);
-      }
-    }
-  };
-
-  #see(key: string, saved: SavedMessage): void {
-    if (this.#seen.size === 0) {
-      page.addEventListener?.("storage", this.#storageChanged);
-    }
-    this.#seen.set(key, saved);
-    this.#lastOrder = saved.order > this.#lastOrder ? saved.order : this.#lastOrder;
-  }
-
-  #forget(key: string): void {
-    if (this.#seen.delete(key) && this.#seen.size === 0) {
-      page.removeEventListener?.("storage", this.#storageChanged);
     }
   }
 
@@ -217,7 +189,8 @@ export class SavedMessages {
       if (typeof saved?.content?.client_id !== "string") {
         return undefined;
       }
-      this.#see(key, saved as SavedMessage);
+      this.#seen.set(key, saved as SavedMessage);
+      this.#lastOrder = Math.max(this.#lastOrder, Number(saved.order) || 0);
       return saved as SavedMessage;
     } catch {
       return undefined;
@@ -228,7 +201,7 @@ export class SavedMessages {
   #write(key: string, saved: SavedMessage): boolean {
     if (!saved.isInMemory && this.#store(key, saved)) {
       this.#memory.delete(key);
-      this.#see(key, saved);
+      this.#seen.set(key, saved);
       return true;
     }
     this.#keepInMemory(key, saved);
@@ -265,7 +238,7 @@ export class SavedMessages {
   #remove(keys: readonly string[]): void {
     for (const key of keys) {
       this.#memory.delete(key);
-      this.#forget(key);
+      this.#seen.delete(key);
       this.#storage?.removeItem(key);
     }
   }
