@@ -128,7 +128,8 @@ pub async fn serve_with(
 ) -> io::Result<()> {
     let app = App::new(service);
     let server = Arc::new(Server {
-        router: routes::build(Arc::clone(&app)).merge(other_routes),
+        // Without `with_state`, axum builds a route's service and its layers anew for each request.
+        router: routes::build(Arc::clone(&app)).merge(other_routes).with_state(()),
         permits: Arc::new(Semaphore::new(app.limits.connections_max)),
         connections: TaskTracker::new(),
         force_close: CancellationToken::new(),
