@@ -10,7 +10,9 @@ const composer = (tab) => tab.locator("main .qr-composer textarea");
 const textsOf = (tab) => tab.locator("main .qr-messages .qr-text").allTextContents();
 
 describe("ten tabs over HTTP/1.1", LONG, () => {
-  const fixture = useFixture({ nodes: 3 });
+  // Loading ten tabs must cause no election. A killed leader is replaced without these time-outs.
+  const settings = ["--election-timeout-min-ms", "3000", "--election-timeout-max-ms", "6000"];
+  const fixture = useFixture({ nodes: 3, settings });
 
   test("lose and double nothing when the leader that serves them is killed", async (t) => {
     const { cluster, proxy } = fixture;
@@ -36,6 +38,7 @@ describe("ten tabs over HTTP/1.1", LONG, () => {
         written.push(`${word} ${index}`);
         await composer(tab).fill(written.at(-1));
         await composer(tab).press("Enter");
+        await until(async () => (await stored()).includes(written.at(-1)), `"${written.at(-1)}" is stored`);
       }
     };
     const stored = async () => {
