@@ -1284,7 +1284,8 @@ var Owner = class {
   source;
   /** The user's id, once it is known. Names do not tell users apart, because they can change hands. */
   id;
-  isIdRequested = false;
+  /** The running request for `id`. */
+  idRequest;
   /** The calls that are running. */
   calls = /* @__PURE__ */ new Set();
   /** A vacant owner has had no token yet, and becomes the first user who signs in. */
@@ -1382,6 +1383,7 @@ var Sessions = class extends Store {
   /** Ends all timers until the next `resume()` or sign-in. A call that needs a session still renews it. */
   pause() {
     this.#isPaused = true;
+    this.#owner.idRequest?.abort();
     abortAll(this.#resumes, new QuorateError({ detail: "the client was closed" }));
     this.#set(this.#state);
   }
@@ -1443,11 +1445,12 @@ var Sessions = class extends Store {
   /** Asks for the user of a `token` or a stored session. After an error, the next call asks again. */
   async #learnUser(signal) {
     const { owner, token } = this;
-    if (owner.id === void 0 && token !== void 0 && !owner.isIdRequested) {
-      owner.isIdRequested = true;
-      const id = await this.#requests.userId(token, { signal, deadlineMs: LEARN_USER_MS }).catch(() => void 0);
+    if (owner.id === void 0 && token !== void 0 && !owner.idRequest) {
+      owner.idRequest = new AbortController();
+      const options = { signal, deadlineMs: LEARN_USER_MS };
+      const id = await this.#requests.userId(token, options, owner.idRequest.signal).catch(() => void 0);
       owner.id ??= id;
-      owner.isIdRequested = false;
+      owner.idRequest = void 0;
     }
   }
   /** Makes the transition for a token that a node has refused, unless the token is valid or was replaced meanwhile. */
@@ -1562,6 +1565,7 @@ var Sessions = class extends Store {
     this.#work?.abort();
     this.#work = void 0;
     if (owner !== ownerBefore) {
+      ownerBefore.idRequest?.abort();
       abortAll(ownerBefore.calls, userChanged());
     }
     const hasChanged = this.session !== sessionBefore;
@@ -2061,6 +2065,7 @@ var SavedMessages = class {
     const prefix = roomPrefix(userId, roomKey);
     return {
       list: () => this.#list(prefix),
+      hasStored: () => this.#storedKeys(prefix).length > 0,
       add: (content) => {
         this.#storedKeys(prefix).forEach((key) => this.#readStored(key));
         const order = this.#lastOrder = Math.max(Date.now(), this.#lastOrder + 1);
@@ -3114,7 +3119,7 @@ var Outbox = class {
   /** No other tab can change a message in memory, so a backlog there is sent without listing it again each time. */
   #nextInMemory() {
     const next = this.#messages.find(isPending);
-    return this.#hasEnded || next?.isSaved ? void 0 : next;
+    return this.#hasEnded || next?.isSaved || this.#saved.hasStored() ? void 0 : next;
   }
   /** Applies what an earlier outbox or another tab has saved, refused or removed. */
   #followStorage() {
@@ -6537,6 +6542,9 @@ async function* streamStates(quorate, path, event, signal = new AbortController(
     }
     if (signal.aborted) {
       return;
+    }
+    if (!quorate.isCurrent()) {
+      throw userChanged();
     }
     stream.lost();
     await sleepUnlessAborted(backoffMs(failures + 5, Math.random()), signal);

@@ -8,6 +8,7 @@ import { pathOf } from "../dist/client/path.js";
 import { laterPosition } from "../dist/client/position.js";
 import { SseDecoder } from "../dist/client/sse.js";
 import { withEdit, withMessage, withRead } from "../dist/chat/summary.js";
+import { MemoryStorage } from "./session/memory-storage.js";
 
 test("events are the same however their bytes are split", () => {
   const text = 'event: message\r\nid: 1.1.6\r\ndata: {"a":\ndata: 1}\n\n: a comment\n\nid:7\ndata:x\n\n';
@@ -136,6 +137,24 @@ test("a backlog is not read again for each of its messages, and fails in one cha
   assert.equal(seq, count);
   assert.ok(clock.callCount() < 5 * count, `${clock.callCount()} messages were read`);
   assert.equal(changesUntilFailed, count + 1);
+});
+
+test("a message in memory does not overtake one that another tab has saved", async () => {
+  const storage = new MemoryStorage();
+  const saved = new SavedMessages(storage);
+  const posted = [];
+  const outbox = new Outbox({
+    saved: (userId) => saved.of(userId, {}),
+    me: () => ({ user: "ann", id: 1 }),
+    post: async ({ text }) => ({ seq: posted.push(text) }),
+    lastSeq: () => 3,
+    changed() {},
+  });
+  void outbox.add({ text: "1" });
+  new SavedMessages(storage).of(1, {}).add({ text: "2", client_id: "other", sent_at: new Date().toISOString() });
+  storage.setItem = () => assert.fail("the storage is full");
+  await outbox.add({ text: "3" });
+  assert.deepEqual(posted, ["1", "2", "3"]);
 });
 
 test("the clients of a dead node spread over all other nodes", () => {

@@ -1,4 +1,5 @@
 import { backoffMs } from "../client/nodes.js";
+import { userChanged } from "../client/session.js";
 import type { UserApi } from "../client/user-api.js";
 import { SseDecoder } from "../client/sse.js";
 import type { Stream } from "../client/transport.js";
@@ -33,6 +34,9 @@ export async function* streamStates<T>(
     }
     if (signal.aborted) {
       return;
+    }
+    if (!quorate.isCurrent()) {
+      throw userChanged();
     }
     stream.lost();
     await sleepUnlessAborted(backoffMs(failures + 5, Math.random()), signal);

@@ -38,6 +38,8 @@ export interface SavedMessage {
 export interface SavedInRoom {
   /** Returns the messages in the order of sending. */
   list(): SavedMessage[];
+  /** Returns whether any message is in the storage. */
+  hasStored(): boolean;
   /** Saves a message as the last one. Returns whether it is in the storage. */
   add(content: Content): boolean;
   refuse(clientId: string, refusal: Refusal): void;
@@ -84,6 +86,7 @@ export class SavedMessages {
     const prefix = roomPrefix(userId, roomKey);
     return {
       list: () => this.#list(prefix),
+      hasStored: () => this.#storedKeys(prefix).length > 0,
       add: (content) => {
         // Another tab may have saved a later message.
         this.#storedKeys(prefix).forEach((key) => this.#readStored(key));

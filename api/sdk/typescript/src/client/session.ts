@@ -48,7 +48,8 @@ interface Renewing {
 export class Owner {
   /** The user's id, once it is known. Names do not tell users apart, because they can change hands. */
   id: number | undefined;
-  isIdRequested = false;
+  /** The running request for `id`. */
+  idRequest: AbortController | undefined;
   /** The calls that are running. */
   readonly calls = new Set<AbortController>();
   /** A vacant owner has had no token yet, and becomes the first user who signs in. */
@@ -182,6 +183,7 @@ export class Sessions extends Store {
   /** Ends all timers until the next `resume()` or sign-in. A call that needs a session still renews it. */
   pause(): void {
     this.#isPaused = true;
+    this.#owner.idRequest?.abort();
     abortAll(this.#resumes, new QuorateError({ detail: "the client was closed" }));
     this.#set(this.#state);
   }
@@ -246,11 +248,12 @@ export class Sessions extends Store {
   /** Asks for the user of a `token` or a stored session. After an error, the next call asks again. */
   async #learnUser(signal: AbortSignal | undefined): Promise<void> {
     const { owner, token } = this;
-    if (owner.id === undefined && token !== undefined && !owner.isIdRequested) {
-      owner.isIdRequested = true;
-      const id = await this.#requests.userId(token, { signal, deadlineMs: LEARN_USER_MS }).catch(() => undefined);
+    if (owner.id === undefined && token !== undefined && !owner.idRequest) {
+      owner.idRequest = new AbortController();
+      const options = { signal, deadlineMs: LEARN_USER_MS };
+      const id = await this.#requests.userId(token, options, owner.idRequest.signal).catch(() => undefined);
       owner.id ??= id;
-      owner.isIdRequested = false;
+      owner.idRequest = undefined;
     }
   }
 
@@ -379,6 +382,7 @@ export class Sessions extends Store {
     this.#work?.abort();
     this.#work = undefined;
     if (owner !== ownerBefore) {
+      ownerBefore.idRequest?.abort();
       abortAll(ownerBefore.calls, userChanged());
     }
     const hasChanged = this.session !== sessionBefore;

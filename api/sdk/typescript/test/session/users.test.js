@@ -109,7 +109,7 @@ for (const source of ["token", "stored session"]) {
   });
 }
 
-scenario("a loop with a token outlasts a sign-out, which leaves the token", async ({ chatOf }) => {
+scenario("a loop with a token outlasts a sign-out between two of its requests", async ({ chatOf }) => {
   const { token } = await chatOf("ada").quorate.signIn({ user: "ada" });
   const { quorate } = chatOf("ada", { token });
   const changes = new Bus(quorate).changes();
@@ -117,6 +117,21 @@ scenario("a loop with a token outlasts a sign-out, which leaves the token", asyn
   await quorate.signOut();
   assert.equal((await changes.next()).value.user, "ada");
 });
+
+for (const ending of ["close", "signOut"]) {
+  scenario(`the request for a token's user is not repeated after ${ending}()`, async ({ clock, network, chatOf }) => {
+    const { token } = await chatOf("ada").quorate.signIn({ user: "ada" });
+    const chat = chatOf("ada", { token });
+    let requests = 0;
+    network.drops = ({ url }) => url.endsWith("/v1/me") && (requests += 1) > 0;
+    await new Bus(chat.quorate).changes().next();
+    await chat[ending]();
+    const before = requests;
+    await clock.pass(5000);
+    assert.ok(before > 0);
+    assert.equal(requests, before);
+  });
+}
 
 scenario("a loop drops the rest of its page when the user changes", async ({ chatOf }) => {
   const { quorate } = chatOf("ada");
