@@ -21,7 +21,11 @@ impl Invariant for LeaderAppendOnly {
             };
             // Skip a node that has restarted, because a crash loses unsynced entries.
             let led_on = !node.has_restarted && node.leader_term.is_some() && before == node.leader_term;
-            if let Some(gone) = node.truncated.last().filter(|_| led_on) {
+            // The metrics still show a deposed leader while it waits for its disk. It must have stored its successor's
+            // vote before it drops an entry.
+            let vote = node.durable.vote.map(|vote| (vote.term, vote.leader));
+            let is_deposed = vote > node.leader_term.map(|term| (term, node.id));
+            if let Some(gone) = node.truncated.last().filter(|_| led_on && !is_deposed) {
                 return Err(format!(
                     "node {} leads term {:?} and dropped entry {gone}",
                     node.id, node.leader_term

@@ -270,6 +270,9 @@ mod tests {
         let mut invariant = leader_append_only::LeaderAppendOnly::default();
         assert!(!is_violated(invariant.check(&[dropped()])), "it was not yet leader");
         assert!(is_violated(invariant.check(&[dropped()])));
+        assert!(is_violated(invariant.check(&[voted(dropped(), 2, 1)])));
+        let deposed = voted(dropped(), 3, 2);
+        assert!(!is_violated(invariant.check(&[deposed])));
     }
 
     #[test]
