@@ -301,6 +301,7 @@ impl<S: StateStore> NodeCore<S> {
                 Attempt::Final(ReplicaError::NoLeader) => ForwardError::Expired,
                 Attempt::Final(ReplicaError::Overloaded(reason)) => ForwardError::Overloaded(reason),
                 Attempt::Final(ReplicaError::ShuttingDown) => ForwardError::ShuttingDown,
+                Attempt::Final(ReplicaError::CommitUnknown(reason)) => ForwardError::Unknown(reason),
                 Attempt::Final(other) => ForwardError::Unknown(other.to_string()),
             })
     }

@@ -15,6 +15,7 @@ use crate::cluster::versions::Supported;
 use crate::node::NodeCore;
 use crate::peers::frame::MemberPoll;
 use crate::raft::internal_command::{CLUSTER_VERSION, internal_command};
+use crate::raft::proposer::ProposeError;
 
 /// The time-out for proposing a version upgrade. After it, the leader decides again; the earlier proposal may still
 /// commit.
@@ -142,6 +143,8 @@ async fn raise<S: StateStore>(core: Arc<NodeCore<S>>, polled: Vec<u64>, to: u32)
         // The upgrade was refused, because an earlier proposal for it, whose outcome was unknown, has been committed
         // after all.
         Ok(Err(refused)) => tracing::info!(reason = %refused.detail, "the cluster version was not raised"),
+        // A new leader has no lease yet. It tries again, or its successor does.
+        Err(ProposeError::NotLeader) => {}
         Err(error) => tracing::warn!(?error, "failed to raise the cluster version"),
     }
 }
