@@ -1,6 +1,7 @@
 """Users who reach the same rooms through /v1 and through the Matrix API, with plain HTTP."""
 
 import json
+import threading
 import time
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -14,7 +15,13 @@ SERVER = "localhost"
 CLIENT = "/_matrix/client/v3"
 CLIENT_V1 = "/_matrix/client/v1"
 LEVELS = {"member": 0, "moderator": 50, "owner": 100}
-HTTP = httpx.Client(verify=TLS, timeout=2 * WAIT_S, trust_env=False)
+
+
+class ThreadLocalTransport(threading.local, httpx.HTTPTransport):
+    """Gives each thread its own connections. A shared pool can close one that another thread has just taken."""
+
+
+HTTP = httpx.Client(transport=ThreadLocalTransport(verify=TLS), timeout=2 * WAIT_S, trust_env=False)
 
 
 def ok(response):

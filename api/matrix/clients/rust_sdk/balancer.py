@@ -7,11 +7,13 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import httpx
 
+from people import ThreadLocalTransport
+
 from support import TLS, URLS, WAIT_S
 
 # Each request has a new connection, so that a dead node refuses it.
 LIMITS = httpx.Limits(max_connections=None, max_keepalive_connections=0)
-HTTP = httpx.Client(verify=TLS, timeout=2 * WAIT_S, trust_env=False, limits=LIMITS)
+HTTP = httpx.Client(transport=ThreadLocalTransport(verify=TLS, limits=LIMITS), timeout=2 * WAIT_S, trust_env=False)
 
 
 class Handler(BaseHTTPRequestHandler):
