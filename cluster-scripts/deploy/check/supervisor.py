@@ -8,10 +8,12 @@ import contextlib
 import itertools
 import os
 import pathlib
+import queue
 import signal
 import socket
 import subprocess
 import sys
+import threading
 import time
 
 import web
@@ -30,7 +32,13 @@ class Node:
         self.address = str(folder / f"{number}.notify")
         self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.socket.bind(self.address)
-        self.socket.settimeout(web.TIMEOUT_S)
+        self.messages = queue.SimpleQueue()
+        threading.Thread(target=self.receive, daemon=True).start()
+
+    def receive(self):
+        """Reads all the time, as systemd does. A socket may hold only ten messages, and a node drops further ones."""
+        while True:
+            self.messages.put(self.socket.recv(4096).decode())
 
     def start(self):
         environment = os.environ | {"NOTIFY_SOCKET": self.address, "WATCHDOG_USEC": str(WATCHDOG_US)}
@@ -42,8 +50,8 @@ class Node:
         heard = []
         while not (heard and all(word in heard[-1] for word in words)):
             try:
-                heard.append(self.socket.recv(4096).decode())
-            except TimeoutError:
+                heard.append(self.messages.get(timeout=web.TIMEOUT_S))
+            except queue.Empty:
                 log = self.log.read_text()
                 raise AssertionError(f"no message had {words}, got only {set(heard)}; the node's log:\n{log}") from None
 
