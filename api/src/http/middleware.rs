@@ -151,8 +151,7 @@ async fn admit(
     };
     let mut caller_permit = None;
     if call.body.len() > LARGE_BYTES {
-        // Boxed, because this rare step would otherwise enlarge the future of every request.
-        Box::pin(authenticate_before_parsing(&call)).await?;
+        authenticate_before_parsing(&call).await?;
         let timeout = call.timeout().unwrap_or(app.limits.request_timeout);
         caller_permit = app.long_work.acquire_for_body(call.body.len(), timeout).await?;
     }

@@ -224,7 +224,7 @@ async fn admit(pool: &Pool, request: &Request) -> Result<(), Refusal> {
             confirmations.check_history(*vote, last_log_id.iter().copied())
         }
         Request::LeaderChanges { vote, entries } => confirmations.check_history(*vote, entries.iter().copied()),
-        Request::PreVote(_) | Request::Vote(_) | Request::FailoverVote(_) => Box::pin(pool.may_vote()).await,
+        Request::PreVote(_) | Request::Vote(_) | Request::FailoverVote(_) => pool.may_vote().await,
         _ => confirmations.check(),
     }
 }
@@ -235,13 +235,12 @@ async fn answer_vote<S: StateStore>(core: &NodeCore<S>, ask: WireVoteRequest, re
         Some(leader) => ask.into_raft_past_lease(leader),
         None => ask.into_raft(),
     };
-    match Box::pin(core.raft.vote(request)).await {
+    match core.raft.vote(request).await {
         Ok(response) => Reply::Vote(WireVoteResponse::from_raft(response)),
         Err(error) => Reply::Stopped(error.to_string()),
     }
 }
 
-/// Rare requests are boxed, because their large futures would otherwise enlarge the task of every heartbeat and write.
 async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> Reply {
     if let Err(refusal) = admit(&core.pool, &request).await {
         return Reply::Stopped(refusal.to_string());
@@ -260,7 +259,7 @@ async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> 
             }
             Err(error) => Reply::Stopped(error.to_string()),
         },
-        Request::PreVote(ask) => match Box::pin(core.raft.pre_vote(ask.into_raft())).await {
+        Request::PreVote(ask) => match core.raft.pre_vote(ask.into_raft()).await {
             Ok(response) => Reply::Vote(WireVoteResponse::from_raft(response)),
             Err(error) => Reply::Stopped(error.to_string()),
         },
@@ -272,9 +271,9 @@ async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> 
             answer_vote(core, ask, replaced).await
         }
         // Unless this node has lost its leader too, this is an ordinary vote request.
-        Request::FailoverVote(ask) => answer_vote(core, ask, Box::pin(core.lost_leader()).await).await,
+        Request::FailoverVote(ask) => answer_vote(core, ask, core.lost_leader().await).await,
         Request::LostLeader { leader, timeout_ms } => {
-            Reply::LostLeader(Box::pin(core.answer_lost_leader(leader, Duration::from_millis(timeout_ms))).await)
+            Reply::LostLeader(core.answer_lost_leader(leader, Duration::from_millis(timeout_ms)).await)
         }
         Request::TransferLeader { from, to, last_log_id } => {
             if to == core.book.id {
@@ -282,7 +281,7 @@ async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> 
             }
             let request =
                 TransferLeaderRequest::<TypeConfig>::new(to_raft_vote(from), to, last_log_id.map(to_raft_log_id));
-            match Box::pin(core.raft.handle_transfer_leader(request)).await {
+            match core.raft.handle_transfer_leader(request).await {
                 Ok(response) => Reply::TransferLeader(response.map_err(|error| error.to_string())),
                 Err(error) => Reply::Stopped(error.to_string()),
             }
@@ -306,6 +305,7 @@ async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> 
             Reply::RefusalReceived
         }
         Request::File(request) => Reply::File(match core.file_storage() {
+            // Boxed, because this large future would otherwise enlarge the task of every forwarded write.
             Some(files) => Box::pin(files.answer(request)).await,
             None => FileReply::NotYet,
         }),
@@ -319,11 +319,11 @@ async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> 
         }
         Request::Admin { request, timeout_ms } => {
             let deadline = Instant::now() + Duration::from_millis(timeout_ms.min(ADMIN_MS_MAX));
-            Reply::Admin(Box::pin(core.admin_as_leader(request, deadline)).await)
+            Reply::Admin(core.admin_as_leader(request, deadline).await)
         }
         Request::StateHash { index, timeout_ms } => {
             let until = Instant::now() + Duration::from_millis(timeout_ms.min(ADMIN_MS_MAX));
-            let hash = Box::pin(core.local_hash(index, until)).await;
+            let hash = core.local_hash(index, until).await;
             Reply::StateHash(hash.map(|hash| (hash.revision, hash.hash)))
         }
         Request::StreamAppend { .. }
