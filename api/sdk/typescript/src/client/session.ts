@@ -10,7 +10,7 @@
 //
 // A call belongs to the `Owner` at its start, and is only ever sent with a token of that owner.
 
-import { QuorateError, hasCode, isFromElsewhere, sessionError, withOutcome } from "../error.js";
+import { QuorateError, hasCode, isFromElsewhere, isRefusal, sessionError, withOutcome } from "../error.js";
 import type { Session } from "../types.js";
 import { Store } from "../util/store.js";
 import { sleep, sleepInBackground } from "../util/time.js";
@@ -48,7 +48,7 @@ interface Renewing {
 export class Owner {
   /** The user's id, once it is known. Names do not tell users apart, because they can change hands. */
   id: number | undefined;
-  /** The running request for `id`. */
+  /** The request for `id` that is running or was refused. */
   idRequest: AbortController | undefined;
   /** The calls that are running. */
   readonly calls = new Set<AbortController>();
@@ -245,14 +245,19 @@ export class Sessions extends Store {
     }
   }
 
-  /** Asks for the user of a `token` or a stored session. After an error, the next call asks again. */
+  /** Asks for the user of a `token` or a stored session. After a temporary error, the next call asks again. */
   async #learnUser(signal: AbortSignal | undefined): Promise<void> {
     const { owner, token } = this;
     if (owner.id === undefined && token !== undefined && !owner.idRequest) {
       owner.idRequest = new AbortController();
       const options = { signal, deadlineMs: LEARN_USER_MS };
-      const id = await this.#requests.userId(token, options, owner.idRequest.signal).catch(() => undefined);
-      owner.id ??= id;
+      try {
+        owner.id = await this.#requests.userId(token, options, owner.idRequest.signal);
+      } catch (error) {
+        if (isRefusal(error)) {
+          return;
+        }
+      }
       owner.idRequest = undefined;
     }
   }

@@ -167,3 +167,22 @@ scenario("a registration reports each change of user once, and waits for its use
   assert.deepEqual(events, ["user_changed", "PUT", "PUT", "user_changed"]);
   await registration.close();
 });
+
+for (const [answer, status, body, expected] of [
+  ["root's id", 200, '{"id":0}', 1],
+  ["a proxy's refusal", 403, "", 1],
+  ["a temporary error", 503, "", 3],
+]) {
+  scenario(`after ${answer}, ${expected} of 3 calls ask for the token's user`, async ({ clock, chatOf }) => {
+    const { token } = await chatOf("ada").quorate.signIn({ user: "ada" });
+    const { fetch } = clock;
+    const asking = new Set();
+    const changes = new Bus(chatOf("ada", { token }).quorate).changes();
+    const response = { status, ok: status === 200, headers: new Map(), text: async () => body };
+    for (const call of [1, 2, 3]) {
+      clock.fetch = async (url, init) => (url.endsWith("/v1/me") ? asking.add(call) && response : fetch(url, init));
+      await Promise.all([changes.next(), clock.pass(10_000)]);
+    }
+    assert.equal(asking.size, expected);
+  });
+}
