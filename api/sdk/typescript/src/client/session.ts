@@ -27,7 +27,7 @@ const EXTEND_PAUSE_MIN_MS = 1000;
 const RENEW_PAUSE_MAX_MS = 5000;
 /** After this many failed renewals in a row, which take about five minutes, the session is lost. */
 const RENEWALS_MAX = 80;
-/** No call waits for the request for a token's user, so it must not keep a process alive for long. */
+/** The request for a token's user must not delay a sign-in or keep a process alive for long. */
 const LEARN_USER_MS = 5000;
 
 export type State =
@@ -164,6 +164,11 @@ export class Sessions extends Store {
     this.#isPaused = false;
     const turn = ++this.#lastStarted;
     const grant = await request();
+    const { owner, token } = this;
+    if (owner.id === undefined && token !== undefined) {
+      // Only the id shows whether the user stays the same, and with that whether the owner's calls go on.
+      owner.id = await this.#requests.userId(token, { deadlineMs: LEARN_USER_MS }).catch(() => owner.id);
+    }
     await this.#apply(turn, grant);
     if (this.session && this.#owner.id !== grant.userId) {
       throw userChanged();

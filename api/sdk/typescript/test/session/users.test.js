@@ -186,3 +186,29 @@ for (const [answer, status, body, expected] of [
     assert.equal(asking.size, expected);
   });
 }
+
+for (const source of ["token", "stored session"]) {
+  for (const [user, expected] of Object.entries({ ada: "ada", bob: "user_changed" })) {
+    scenario(`${user} signs in before the user of ada's ${source} is known`, async ({ clock, chatOf }) => {
+      const options = { getJwt: undefined, storage: new MemoryStorage() };
+      const { token } = await chatOf("ada", options).quorate.signIn({ user: "ada" });
+      const { quorate } = chatOf("ada", source === "token" ? { token } : options);
+      await quorate.resume();
+      const { fetch } = clock;
+      clock.fetch = (url, init) => (url.endsWith("/v1/me") ? new Promise(() => {}) : fetch(url, init));
+      const changes = new Bus(quorate).changes();
+      await changes.next();
+      clock.fetch = fetch;
+      await quorate.signIn({ user });
+      const { value, sessionFault } = await changes.next().catch((error) => error);
+      assert.equal(value?.user ?? sessionFault, expected);
+    });
+  }
+}
+
+scenario("a sign-in succeeds as a change of user if the earlier token is invalid", async ({ chatOf }) => {
+  const { quorate } = chatOf("ada", { token: "ended" });
+  const changes = new Bus(quorate).changes();
+  await quorate.signIn({ user: "ada" });
+  await assert.rejects(changes.next(), { sessionFault: "user_changed" });
+});
