@@ -139,7 +139,7 @@ export class Connection {
       }
     } else if (state.name === "lost") {
       this.#fail(state.error);
-    } else if (isOtherUser && state.name === "signed-out") {
+    } else if (state.name === "signed-out") {
       this.#stop("signed-out");
     } else if (isOtherUser) {
       void this.#run(this.#stop("connecting"), () => undefined);

@@ -181,7 +181,8 @@ export class Sessions extends Store {
     this.#lastApplied = ++this.#lastStarted;
     abortAll(this.#resumes, userChanged());
     const removed = this.#stored.remove(session);
-    this.#set({ name: "signed-out" }, this.#ownerWithoutSession());
+    this.#owner.idRequest?.abort();
+    this.#set({ name: "signed-out" }, this.#owner.source === "token" ? this.#owner : this.#ownerWithoutSession());
     await Promise.all([removed, session && this.#requests.end(session)]);
   }
 
@@ -237,7 +238,9 @@ export class Sessions extends Store {
           }
           refusal = error as QuorateError;
           await this.#refused(token, refusal, terms.signal, stop.signal);
-          if (!["active", "renewing"].includes(this.#state.name)) {
+          // After a sign-out, the user of the `token` option goes on with that token.
+          const hasOtherToken = owner === this.#owner && owner.source === "token" && token !== this.token;
+          if (!hasOtherToken && !["active", "renewing"].includes(this.#state.name)) {
             throw error;
           }
         }

@@ -212,3 +212,33 @@ scenario("a sign-in succeeds as a change of user if the earlier token is invalid
   await quorate.signIn({ user: "ada" });
   await assert.rejects(changes.next(), { sessionFault: "user_changed" });
 });
+
+for (const hasSession of [false, true]) {
+  const name = `a waiting loop with a token outlasts a sign-out ${hasSession ? "of its user" : "without a session"}`;
+  scenario(name, async ({ clock, chatOf }) => {
+    const { token } = await chatOf("ada").quorate.signIn({ user: "ada" });
+    const { quorate } = chatOf("ada", { token });
+    if (hasSession) {
+      await quorate.signIn({ user: "ada" });
+    }
+    const { fetch } = clock;
+    clock.fetch = (...request) => clock.sleep(100).then(() => fetch(...request));
+    const waiting = new Bus(quorate).changes().next();
+    clock.fetch = fetch;
+    await quorate.signOut();
+    const [{ value }] = await Promise.all([waiting, clock.pass(200)]);
+    assert.equal(value.user, "ada");
+  });
+}
+
+scenario("a sign-out stops a chat with a token, and the loop of another user", async ({ chatOf }) => {
+  const { token } = await chatOf("ada").quorate.signIn({ user: "ada" });
+  const chat = chatOf("ada", { token });
+  await chat.resume();
+  await chat.quorate.signOut();
+  assert.equal(chat.status, "signed-out");
+  await chat.quorate.signIn({ user: "bob" });
+  const changes = new Bus(chat.quorate).changes();
+  await chat.quorate.signOut();
+  await assert.rejects(changes.next(), { sessionFault: "user_changed" });
+});
