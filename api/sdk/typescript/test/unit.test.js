@@ -139,6 +139,29 @@ test("a backlog is not read again for each of its messages, and fails in one cha
   assert.equal(changesUntilFailed, count + 1);
 });
 
+for (const [kind, change] of Object.entries({
+  refused: { refusal: { detail: "", retryable: false } },
+  "too old": { order: 1 },
+})) {
+  test(`a stored message that is ${kind} causes no listing for each message of a backlog`, async () => {
+    const storage = new MemoryStorage();
+    const saved = new SavedMessages(storage).of(1, {});
+    saved.add({ text: kind, client_id: "stored" });
+    storage.forEach((text, key) => storage.set(key, JSON.stringify({ ...JSON.parse(text), ...change })));
+    storage.setItem = () => assert.fail("the storage is full");
+    let [listings, seq] = [0, 0];
+    const outbox = new Outbox({
+      saved: () => ({ ...saved, list: () => ++listings && saved.list() }),
+      me: () => ({ user: "ann", id: 1 }),
+      post: async () => ({ seq: ++seq }),
+      lastSeq: () => 10,
+      changed() {},
+    });
+    await Promise.all(Array.from({ length: 10 }, () => outbox.add({ text: "waiting" })));
+    assert.deepEqual([seq, listings], [10, 2]);
+  });
+}
+
 test("a message in memory does not overtake one that another tab has saved", async () => {
   const storage = new MemoryStorage();
   const saved = new SavedMessages(storage);

@@ -177,7 +177,7 @@ export class Outbox {
   /** No other tab can change a message in memory, so a backlog there is sent without listing it again each time. */
   #nextInMemory(): PendingMessage | undefined {
     const next = this.#messages.find(isPending);
-    return this.#hasEnded || next?.isSaved || this.#saved.hasStored() ? undefined : next;
+    return this.#hasEnded || next?.isSaved || this.#saved.hasWaitingInStorage() ? undefined : next;
   }
 
   /** Applies what an earlier outbox or another tab has saved, refused or removed. */

@@ -38,8 +38,8 @@ export interface SavedMessage {
 export interface SavedInRoom {
   /** Returns the messages in the order of sending. */
   list(): SavedMessage[];
-  /** Returns whether any message is in the storage. */
-  hasStored(): boolean;
+  /** Returns whether any message in the storage waits to be sent. */
+  hasWaitingInStorage(): boolean;
   /** Saves a message as the last one. Returns whether it is in the storage. */
   add(content: Content): boolean;
   refuse(clientId: string, refusal: Refusal): void;
@@ -62,6 +62,8 @@ export const roomKeyOf = ({ id, created_at }: Summary): string => `${id}@${creat
 
 const userPrefix = (userId: number) => `${PREFIX}${userId}/`;
 const roomPrefix = (userId: number, roomKey: string) => `${userPrefix(userId)}${roomKey}/`;
+const isTooOld = ({ order }: SavedMessage) => Date.now() - order > AGE_MAX_MS;
+const isWaiting = (saved: SavedMessage | undefined) => saved !== undefined && !saved.refusal && !isTooOld(saved);
 
 export class SavedMessages {
   readonly #storage: OutboxStorage | undefined;
@@ -86,7 +88,7 @@ export class SavedMessages {
     const prefix = roomPrefix(userId, roomKey);
     return {
       list: () => this.#list(prefix),
-      hasStored: () => this.#storedKeys(prefix).length > 0,
+      hasWaitingInStorage: () => this.#storedKeys(prefix).some((key) => isWaiting(this.#read(key))),
       add: (content) => {
         // Another tab may have saved a later message.
         this.#storedKeys(prefix).forEach((key) => this.#readStored(key));
@@ -178,7 +180,7 @@ export class SavedMessages {
   #list(prefix: string): SavedMessage[] {
     return this.#keys(prefix)
       .flatMap((key) => this.#read(key) ?? [])
-      .map((one) => (Date.now() - one.order > AGE_MAX_MS ? { refusal: TOO_OLD, ...one } : one))
+      .map((one) => (isTooOld(one) ? { refusal: TOO_OLD, ...one } : one))
       .sort((a, b) => a.order - b.order);
   }
 
