@@ -1,6 +1,7 @@
 import { QuorateError } from "../error.js";
 import { pathOf } from "./path.js";
 import type { Quorate } from "./quorate.js";
+import { userChanged } from "./session.js";
 
 export interface ExportOptions {
   signal?: AbortSignal;
@@ -16,23 +17,37 @@ export async function exportUser(
   { signal = new AbortController().signal }: ExportOptions,
 ): Promise<ReadableStream<Uint8Array>> {
   const path = pathOf("/v1/users/{user}/export", { user });
+  const { owner } = quorate.sessions;
   const stream = await quorate.openStream(path, signal, { canResume: false });
+  let unsubscribe: () => void;
+  const close = () => {
+    unsubscribe();
+    stream.close();
+  };
   return new ReadableStream<Uint8Array>({
+    start(zip) {
+      const check = () => {
+        if (owner !== quorate.sessions.owner) {
+          zip.error(userChanged());
+          close();
+        }
+      };
+      unsubscribe = quorate.sessions.subscribe(check);
+      check();
+    },
     async pull(zip) {
       const { value } = await stream.chunks.read().catch((error: unknown) => {
-        stream.close();
+        close();
         signal.throwIfAborted();
         throw new QuorateError({ detail: `the export is incomplete: ${String(error)}` });
       });
       if (value) {
         zip.enqueue(value);
       } else {
-        stream.close();
+        close();
         zip.close();
       }
     },
-    cancel() {
-      stream.close();
-    },
+    cancel: close,
   });
 }

@@ -242,3 +242,28 @@ scenario("a sign-out stops a chat with a token, and the loop of another user", a
   await chat.quorate.signOut();
   await assert.rejects(changes.next(), { sessionFault: "user_changed" });
 });
+
+for (const state of ["has data", "waits"]) {
+  scenario(`an export that ${state} fails when the user changes`, async ({ clock, chatOf }) => {
+    const { quorate } = chatOf("ada");
+    await quorate.resume();
+    const { fetch } = clock;
+    let source, request;
+    const body = new globalThis.ReadableStream({ start: (controller) => void (source = controller) });
+    clock.fetch = async (_, { signal }) => {
+      request = signal;
+      signal.addEventListener("abort", () => source.error(signal.reason));
+      return { ok: true, headers: new Map(), body };
+    };
+    const zip = (await quorate.exportUser("ada")).getReader();
+    clock.fetch = fetch;
+    await quorate.signIn({ user: "ada" });
+    source.enqueue("first");
+    assert.equal((await zip.read()).value, "first");
+    const read = () => zip.read().catch((error) => error);
+    const waiting = state === "waits" ? read() : source.enqueue("second");
+    await quorate.signIn({ user: "bob" });
+    assert.ok(request.aborted);
+    assert.equal((await (waiting ?? read())).sessionFault, "user_changed");
+  });
+}
