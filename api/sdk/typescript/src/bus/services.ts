@@ -34,8 +34,8 @@ export class Registration {
   /** The last request. Requests are sent one at a time, so that an older state cannot overwrite a newer one. */
   #last: Promise<unknown> = Promise.resolve();
   #isClosed = false;
-  /** Whether the last heartbeat has found that the user has changed. */
-  #isPaused = false;
+  /** Every heartbeat fails after a change of user, but `onError` is called only for the first. */
+  #hasReportedUserChange = false;
 
   /** @internal */
   static async create(
@@ -61,8 +61,8 @@ export class Registration {
     this.#path = path;
     this.#body = body;
     const failed = (error: unknown) => {
-      const isRepeated = this.#isPaused && isUserChange(error);
-      this.#isPaused = isUserChange(error);
+      const isRepeated = this.#hasReportedUserChange && isUserChange(error);
+      this.#hasReportedUserChange = isUserChange(error);
       if (!isRepeated) {
         runCallback(() => {
           onError(error);
@@ -100,7 +100,7 @@ export class Registration {
       const body = { ...this.#body, ...change };
       await this.#quorate.put(INSTANCE, { ...options, path: this.#path, body });
       this.#body = body;
-      this.#isPaused = false;
+      this.#hasReportedUserChange = false;
     });
     this.#last = sent.catch(() => undefined);
     return sent;
