@@ -1284,7 +1284,7 @@ var Owner = class {
   source;
   /** The user's id, once it is known. Names do not tell users apart, because they can change hands. */
   id;
-  /** The running request for `id`. */
+  /** The request for `id` that is running or was refused. */
   idRequest;
   /** The calls that are running. */
   calls = /* @__PURE__ */ new Set();
@@ -1366,6 +1366,10 @@ var Sessions = class extends Store {
     this.#isPaused = false;
     const turn = ++this.#lastStarted;
     const grant = await request();
+    const { owner, token } = this;
+    if (owner.id === void 0 && token !== void 0) {
+      owner.id = await this.#requests.userId(token, { deadlineMs: LEARN_USER_MS }).catch(() => owner.id);
+    }
     await this.#apply(turn, grant);
     if (this.session && this.#owner.id !== grant.userId) {
       throw userChanged();
@@ -1377,7 +1381,8 @@ var Sessions = class extends Store {
     this.#lastApplied = ++this.#lastStarted;
     abortAll(this.#resumes, userChanged());
     const removed = this.#stored.remove(session);
-    this.#set({ name: "signed-out" }, this.#ownerWithoutSession());
+    this.#owner.idRequest?.abort();
+    this.#set({ name: "signed-out" }, this.#owner.source === "token" ? this.#owner : this.#ownerWithoutSession());
     await Promise.all([removed, session && this.#requests.end(session)]);
   }
   /** Ends all timers until the next `resume()` or sign-in. A call that needs a session still renews it. */
@@ -1430,7 +1435,8 @@ var Sessions = class extends Store {
           }
           refusal = error;
           await this.#refused(token, refusal, terms.signal, stop.signal);
-          if (!["active", "renewing"].includes(this.#state.name)) {
+          const hasOtherToken = owner === this.#owner && owner.source === "token" && token !== this.token;
+          if (!hasOtherToken && !["active", "renewing"].includes(this.#state.name)) {
             throw error;
           }
         }
@@ -1442,14 +1448,19 @@ var Sessions = class extends Store {
       calls?.delete(stop);
     }
   }
-  /** Asks for the user of a `token` or a stored session. After an error, the next call asks again. */
+  /** Asks for the user of a `token` or a stored session. After a temporary error, the next call asks again. */
   async #learnUser(signal) {
     const { owner, token } = this;
     if (owner.id === void 0 && token !== void 0 && !owner.idRequest) {
       owner.idRequest = new AbortController();
       const options = { signal, deadlineMs: LEARN_USER_MS };
-      const id = await this.#requests.userId(token, options, owner.idRequest.signal).catch(() => void 0);
-      owner.id ??= id;
+      try {
+        owner.id = await this.#requests.userId(token, options, owner.idRequest.signal);
+      } catch (error) {
+        if (isRefusal(error)) {
+          return;
+        }
+      }
       owner.idRequest = void 0;
     }
   }
@@ -2045,6 +2056,8 @@ var TOO_OLD = { detail: "the message has waited for more than a week", code: "co
 var roomKeyOf = ({ id, created_at }) => `${id}@${created_at}`;
 var userPrefix = (userId) => `${PREFIX}${userId}/`;
 var roomPrefix = (userId, roomKey) => `${userPrefix(userId)}${roomKey}/`;
+var isTooOld = ({ order }) => Date.now() - order > AGE_MAX_MS;
+var isWaiting = (saved) => saved !== void 0 && !saved.refusal && !isTooOld(saved);
 var SavedMessages = class {
   #storage;
   #memory = /* @__PURE__ */ new Map();
@@ -2065,7 +2078,7 @@ var SavedMessages = class {
     const prefix = roomPrefix(userId, roomKey);
     return {
       list: () => this.#list(prefix),
-      hasStored: () => this.#storedKeys(prefix).length > 0,
+      hasWaitingInStorage: () => this.#storedKeys(prefix).some((key) => isWaiting(this.#read(key))),
       add: (content) => {
         this.#storedKeys(prefix).forEach((key) => this.#readStored(key));
         const order = this.#lastOrder = Math.max(Date.now(), this.#lastOrder + 1);
@@ -2144,7 +2157,7 @@ var SavedMessages = class {
     return [...inMemory, ...this.#storedKeys(prefix).filter((key) => !this.#memory.has(key))];
   }
   #list(prefix) {
-    return this.#keys(prefix).flatMap((key) => this.#read(key) ?? []).map((one) => Date.now() - one.order > AGE_MAX_MS ? { refusal: TOO_OLD, ...one } : one).sort((a, b) => a.order - b.order);
+    return this.#keys(prefix).flatMap((key) => this.#read(key) ?? []).map((one) => isTooOld(one) ? { refusal: TOO_OLD, ...one } : one).sort((a, b) => a.order - b.order);
   }
   #read(key) {
     return this.#memory.get(key) ?? this.#readStored(key);
@@ -3119,7 +3132,7 @@ var Outbox = class {
   /** No other tab can change a message in memory, so a backlog there is sent without listing it again each time. */
   #nextInMemory() {
     const next = this.#messages.find(isPending);
-    return this.#hasEnded || next?.isSaved || this.#saved.hasStored() ? void 0 : next;
+    return this.#hasEnded || next?.isSaved || this.#saved.hasWaitingInStorage() ? void 0 : next;
   }
   /** Applies what an earlier outbox or another tab has saved, refused or removed. */
   #followStorage() {
@@ -4762,12 +4775,12 @@ var Rooms = class {
     const userId = this.#context.me().id;
     const messages = saved.list(userId);
     for (const [roomKey, name] of new Map(messages.map(({ roomKey: roomKey2, room }) => [roomKey2, room]))) {
-      const isWaiting = messages.some((one) => one.roomKey === roomKey && !one.refusal);
+      const isWaiting2 = messages.some((one) => one.roomKey === roomKey && !one.refusal);
       this.find(name).then(
         (room) => {
           if (roomKeyOf(room.summary) !== roomKey) {
             saved.removeRoom(userId, roomKey);
-          } else if (isWaiting) {
+          } else if (isWaiting2) {
             room.resend();
           }
         },
@@ -5078,7 +5091,7 @@ var Connection = class {
       }
     } else if (state.name === "lost") {
       this.#fail(state.error);
-    } else if (isOtherUser && state.name === "signed-out") {
+    } else if (state.name === "signed-out") {
       this.#stop("signed-out");
     } else if (isOtherUser) {
       void this.#run(this.#stop("connecting"), () => void 0);
@@ -5261,24 +5274,38 @@ init_error();
 init_path();
 async function exportUser(quorate, user, { signal = new AbortController().signal }) {
   const path = pathOf("/v1/users/{user}/export", { user });
+  const { owner } = quorate.sessions;
   const stream = await quorate.openStream(path, signal, { canResume: false });
+  let unsubscribe;
+  const close = () => {
+    unsubscribe();
+    stream.close();
+  };
   return new ReadableStream({
+    start(zip) {
+      const check = () => {
+        if (owner !== quorate.sessions.owner) {
+          zip.error(userChanged());
+          close();
+        }
+      };
+      unsubscribe = quorate.sessions.subscribe(check);
+      check();
+    },
     async pull(zip) {
       const { value } = await stream.chunks.read().catch((error) => {
-        stream.close();
+        close();
         signal.throwIfAborted();
         throw new QuorateError({ detail: `the export is incomplete: ${String(error)}` });
       });
       if (value) {
         zip.enqueue(value);
       } else {
-        stream.close();
+        close();
         zip.close();
       }
     },
-    cancel() {
-      stream.close();
-    }
+    cancel: close
   });
 }
 
@@ -7201,8 +7228,8 @@ var Registration = class _Registration {
   /** The last request. Requests are sent one at a time, so that an older state cannot overwrite a newer one. */
   #last = Promise.resolve();
   #isClosed = false;
-  /** Whether the last heartbeat has found that the user has changed. */
-  #isPaused = false;
+  /** Every heartbeat fails after a change of user, but `onError` is called only for the first. */
+  #hasReportedUserChange = false;
   /** @internal */
   static async create(quorate, path, state, options) {
     const body = { ...state, ttl_ms: options.ttlMs ?? TTL_MS };
@@ -7215,8 +7242,8 @@ var Registration = class _Registration {
     this.#path = path;
     this.#body = body;
     const failed = (error) => {
-      const isRepeated = this.#isPaused && isUserChange(error);
-      this.#isPaused = isUserChange(error);
+      const isRepeated = this.#hasReportedUserChange && isUserChange(error);
+      this.#hasReportedUserChange = isUserChange(error);
       if (!isRepeated) {
         runCallback(() => {
           onError(error);
@@ -7250,7 +7277,7 @@ var Registration = class _Registration {
       const body = { ...this.#body, ...change };
       await this.#quorate.put(INSTANCE, { ...options, path: this.#path, body });
       this.#body = body;
-      this.#isPaused = false;
+      this.#hasReportedUserChange = false;
     });
     this.#last = sent.catch(() => void 0);
     return sent;
