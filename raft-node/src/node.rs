@@ -57,6 +57,7 @@ use crate::peers::frame::{Blob, ForwardError, Reply, Request};
 use crate::peers::gossip::Gossip;
 use crate::peers::{MemberList, Pool, Purpose};
 use crate::raft::compaction::trigger::CompactionTrigger;
+use crate::raft::forwarded::ForwardedWrites;
 use crate::raft::proposer::{ProposeError, Proposer};
 use crate::raft::read_index::{ReadIndex, ReadIndexError, round_timeout};
 use crate::raft::server_changes::ServerChanges;
@@ -103,6 +104,7 @@ pub struct NodeCore<S: StateStore> {
     pub next_expiry: watch::Receiver<Option<u64>>,
     pub watchers: Arc<Watchers>,
     pub proposer: Proposer,
+    pub(crate) forwarded: ForwardedWrites,
     pub reads: ReadIndex,
     pub contact: LeaderContact,
     pub round_trips: RoundTrips,
@@ -282,6 +284,7 @@ impl<S: StateStore> NodeCore<S> {
 
     /// Proposes or refuses a write that another node has forwarded. It is never forwarded again.
     pub async fn propose_forwarded(&self, command: Bytes, timeout_ms: u64) -> Result<Outcome, ForwardError> {
+        let _in_progress = self.forwarded.begin();
         if self.stopping.is_cancelled() {
             return Err(ForwardError::ShuttingDown);
         }

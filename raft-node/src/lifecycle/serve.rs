@@ -52,6 +52,8 @@ use crate::tasks::print_last_line;
 /// How much longer shutdown waits than the API's grace period for requests in progress. The margin lets the API cancel
 /// those requests itself and record them in the audit log.
 const DRAIN_MARGIN: Duration = Duration::from_secs(2);
+/// How long shutdown waits for other nodes to stop forwarding writes. They go on if the hand-over has failed.
+const FORWARDED_DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
 /// The time after which an unfinished sync means that the disk hangs permanently. No working disk takes this long.
 const DISK_HANG_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time that the process has to exit after a fatal error, before it kills itself.
@@ -457,7 +459,11 @@ async fn shut_down(
     core.hand_over().await;
     core.stopping.cancel();
     stop_http.cancel();
-    if tokio::time::timeout(drain_timeout, http).await.is_err() {
+    // A follower learns of the new leader within one heartbeat.
+    let forwarded = core.forwarded.drain(2 * core.round_trips.heartbeat_interval);
+    let forwarded = tokio::time::timeout(FORWARDED_DRAIN_TIMEOUT, forwarded);
+    let (own, forwarded) = tokio::join!(tokio::time::timeout(drain_timeout, http), forwarded);
+    if own.is_err() || forwarded.is_err() {
         tracing::warn!("requests were still in progress at the end of the shutdown grace period");
     }
     if let Err(error) = core.raft.shutdown().await {

@@ -191,6 +191,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             clock,
             run,
             proposer,
+            forwarded: Default::default(),
             reads,
             contact: LeaderContact::new(config.election_timeout_max_ms),
             round_trips,

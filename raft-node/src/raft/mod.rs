@@ -7,6 +7,7 @@ pub mod batching;
 pub mod compaction;
 pub mod config;
 pub(crate) mod events;
+pub(crate) mod forwarded;
 pub(crate) mod heartbeats;
 pub(crate) mod internal_command;
 pub(crate) mod large_commands;

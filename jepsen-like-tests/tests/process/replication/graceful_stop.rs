@@ -23,6 +23,8 @@ async fn a_terminated_leader_hands_over_and_exits_with_0() {
         let status = cluster.terminate(old, WAIT_LIMIT).await.unwrap();
         println!("node {old} ended after {:?}", begun.elapsed());
         assert_eq!(status.code(), Some(0), "{status}");
+        let log = cluster.node(old).process().log_since(0);
+        assert!(!log.contains("ERROR"), "{log}");
         cluster.leader_after(old).await.unwrap();
         chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
         println!("longest time without an acknowledgement: {:?}", chat.longest_gap(begun));

@@ -25,6 +25,9 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 /// The default log filter. It limits openraft to errors, because openraft logs every failed heartbeat. The node itself
 /// logs what operators need to know about those failures.
 const FILTER: &str = "info,openraft=error";
+/// These modules log an error for each call that finds the Raft core stopped, also in a graceful shutdown. The node
+/// itself logs why a core has failed. They are off unless the filter names a module of openraft.
+const MUTED_MODULES: [&str; 2] = ["openraft::raft::", "openraft::core::heartbeat"];
 
 /// The text of the panic that Tokio raises in a task that waits for a timer after the runtime has shut down.
 const RUNTIME_HAS_SHUT_DOWN: &str = "A Tokio 1.x context was found, but it is being shutdown.";
@@ -82,7 +85,14 @@ impl Drop for Logging {
 }
 
 pub(super) fn parse_filter(filter: Option<&str>) -> Result<EnvFilter, String> {
-    EnvFilter::try_new(filter.unwrap_or(FILTER)).map_err(|error| format!("log-filter: {error}"))
+    let text = filter.unwrap_or(FILTER);
+    let mut filter = EnvFilter::try_new(text).map_err(|error| format!("log-filter: {error}"))?;
+    if !text.contains("openraft::") {
+        for module in MUTED_MODULES {
+            filter = filter.add_directive(format!("{module}=off").parse().expect("the directive is valid"));
+        }
+    }
+    Ok(filter)
 }
 
 /// Returns a warning about a word that is neither a level nor one of our modules. `EnvFilter` takes any such word as
