@@ -34,9 +34,14 @@ impl<S: StateStore> NodeCore<S> {
             let metrics = metrics.borrow_watched();
             (metrics.current_term, metrics.last_log_index.unwrap_or(0))
         };
+        let state = match self.raft_state() {
+            // openraft lets a leader keep its role without a majority, although it can do nothing.
+            NodeState::Leader if !self.holds_lease() => NodeState::Candidate,
+            state => state,
+        };
         StatusReply {
             id: self.book.id,
-            state: self.raft_state(),
+            state,
             term,
             last_log,
             applied: self.applied.borrow().index(),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use quorate_torture::chat::{Chat, SendOutcome, messages};
-use quorate_torture::cluster::Cluster;
+use quorate_torture::cluster::{Cluster, node_of};
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
@@ -64,6 +64,8 @@ async fn five_nodes_survive_two_failures_refuse_writes_after_three_and_recover()
     }
     for node in &alive {
         write_without_quorum(&chat, *node).await;
+        let shown = cluster.membership(*node).await.unwrap();
+        assert_eq!(node_of(&shown, leader).unwrap()["state"], "candidate", "{shown}");
         let local = cluster
             .expect(*node, Call::get(format!("{}?level=local", messages("hall"))), 200)
             .await
