@@ -17,9 +17,10 @@ async fn bench(cluster: &Cluster, line: &str) -> Output {
     run(cluster.cli(&args), BENCH_TIMEOUT).await.unwrap()
 }
 
-/// Runs a workload briefly and returns its JSON output.
+/// Runs a workload briefly and returns its JSON output. Without a warm-up, the first operations are timed however long
+/// they take.
 async fn measured(cluster: &Cluster, line: &str) -> Value {
-    let line = format!("{line} --duration 700ms --warm-up 200ms --output json");
+    let line = format!("{line} --duration 700ms --warm-up 0ms --output json");
     let output = bench(cluster, &line).await;
     assert_eq!(output.code, Some(0), "{line}: {output:?}");
     let printed: Value = serde_json::from_str(&output.stdout).unwrap_or_else(|error| panic!("{error}: {output:?}"));
@@ -55,7 +56,7 @@ async fn only_a_quick_build_causes_a_warning() {
     // Cargo puts the unoptimised ("quick") build in a folder named `debug`.
     let is_quick = built_binary().unwrap().parent().unwrap().ends_with("debug");
     let cluster = Cluster::options().start().await.unwrap();
-    let output = bench(&cluster, "send --clients 1 --rooms 1 --duration 300ms --warm-up 100ms").await;
+    let output = bench(&cluster, "send --clients 1 --rooms 1 --duration 300ms --warm-up 0ms").await;
     assert_eq!(output.code, Some(0), "{output:?}");
     let warning = output.stderr.lines().find(|line| line.starts_with("warning: a quick"));
     assert_eq!(warning.is_some(), is_quick, "{output:?}");
@@ -86,7 +87,7 @@ async fn messages_are_sent_counted_and_read_back() {
     let printed = measured(&cluster, line).await;
     let open = &printed["open_loop"];
     assert_eq!(open["per_second_due"], 100.0);
-    // About 70 operations were due after the warm-up. Each was either sent or reported as not started.
+    // About 70 operations were due. Each was either sent or reported as not started.
     let not_started = open["not_started"].as_u64().unwrap();
     assert!(timed(&printed, "send").unwrap() + not_started >= 70, "{printed}");
     assert_eq!(printed["left"], Value::Null);
