@@ -32,6 +32,7 @@ async fn logs_imported_while_the_leader_dies_are_whole_on_every_node() {
     let cluster = Cluster::options().start().await.unwrap();
     let logs: Vec<Log> = logs(cluster.folder())
         .into_iter()
+        .take(if quorate_torture::is_long_run() { usize::MAX } else { 4 })
         .enumerate()
         .map(|(number, path)| {
             let lines = irc::parse(&std::fs::read(&path).unwrap());
