@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use quorate_state_machine::Fatal;
+
 /// Called once, with a description, when the disk fails so that durability can no longer be guaranteed, above all on an
 /// fsync error. The node must then exit. It is unknown how much of the failed write the kernel kept, so a retry could
 /// acknowledge data that is not on disk.
@@ -105,12 +107,28 @@ impl OpenError {
             return Self::Locked { dir: dir.to_owned() };
         }
         match error.kind() {
+            _ if is_denied(&text) => Self::io(format!("open {}", dir.display()), std::io::Error::other(text)),
             // RocksDB reports a missing file that its manifest lists either as an IO error or as "Invalid argument: …
             // does not exist". Both mean damage, not a failed system call.
             rocksdb::ErrorKind::IOError if !text.contains("No such file") => {
                 Self::io(format!("open {}", dir.display()), std::io::Error::other(text))
             }
             _ => Self::corrupt(dir.display().to_string(), text),
+        }
+    }
+}
+
+/// Returns whether the system did not let RocksDB open a file. RocksDB may call that corruption, although the file is
+/// intact.
+pub(crate) fn is_denied(error: &str) -> bool {
+    error.contains("Too many open files") || error.contains("Permission denied")
+}
+
+impl From<OpenError> for Fatal {
+    fn from(error: OpenError) -> Self {
+        match error {
+            OpenError::Corrupt { what, reason } => Self::Corrupt(format!("{what}: {reason}")),
+            error => Self::Io(error.to_string()),
         }
     }
 }

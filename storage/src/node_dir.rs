@@ -9,15 +9,18 @@
 //! log/         the Raft log; log.mark beside it
 //! state/       the applied state (RocksDB)
 //! files/       the contents of users' files
-//! tmp/         snapshots under way; emptied at each start
+//! tmp/         snapshots under way; emptied at each start, apart from a partly received one
 //! search/      the search index; made again from the state if it is missing
 //! incoming/    only while the directory is filled with a backup: see [`seed`]
 //! ```
+//!
+//! `repair.rs` lists the files with which a node repairs itself.
 //!
 //! The store id distinguishes a wiped or swapped disk from the disk that voted before. Peers remember it, and reject a
 //! different store id under the same node id.
 
 mod notes;
+mod repair;
 mod seed;
 
 use std::fs::{self, File, TryLockError};
@@ -25,6 +28,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard};
 
+#[doc(hidden)]
+pub use self::repair::{Quarantine, QuarantineCause, RepairHistory};
 use self::seed::{NO_OWNER, Seed};
 pub use self::seed::{OfflineDir, SeedDir};
 use crate::error::OpenError;
@@ -112,8 +117,7 @@ impl NodeDir {
                 expected: node_id,
             });
         }
-        small_file::remove_tree(&dir.join("tmp")).map_err(during("clean tmp/ of"))?;
-        fs::create_dir(dir.join("tmp")).map_err(during("create tmp/ of"))?;
+        clear_tmp(&dir.join("tmp")).map_err(during("clean tmp/ of"))?;
         small_file::sync_dir(dir).map_err(during("sync"))?;
         Ok(NodeDir {
             dir: dir.to_owned(),
@@ -223,6 +227,19 @@ impl NodeDir {
     fn lock_identity(&self) -> MutexGuard<'_, Identity> {
         self.identity.lock().expect("no one panics while holding the identity")
     }
+}
+
+fn clear_tmp(tmp: &Path) -> io::Result<()> {
+    fs::create_dir_all(tmp)?;
+    for entry in fs::read_dir(tmp)? {
+        let path = entry?.path();
+        if !path.is_dir() {
+            fs::remove_file(path)?;
+        } else if path.extension() != Some(crate::transfer::RECEIVED_EXTENSION.as_ref()) {
+            small_file::remove_tree(&path)?;
+        }
+    }
+    Ok(())
 }
 
 fn lock(dir: &Path) -> Result<File, OpenError> {

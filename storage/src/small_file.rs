@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirEntry, File};
-use std::io::{self, Write};
+use std::io::{self, Read, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
-use nix::fcntl::OFlag;
+use nix::fcntl::{OFlag, PosixFadviseAdvice, posix_fadvise};
 
 /// The lines of a small file, by name.
 pub(crate) type Lines = BTreeMap<String, String>;
@@ -51,6 +51,28 @@ pub(crate) fn read(path: &Path) -> io::Result<Option<Lines>> {
     parse(&bytes)
         .map(Some)
         .map_err(|reason| io::Error::new(io::ErrorKind::InvalidData, reason))
+}
+
+/// Fails if the file is missing or damaged on the disk.
+pub(crate) fn check(path: &Path) -> io::Result<()> {
+    let lines = parse(&read_uncached(path)?);
+    lines
+        .map(drop)
+        .map_err(|reason| io::Error::new(io::ErrorKind::InvalidData, reason))
+}
+
+/// Reads any file from the disk, and not from the page cache.
+pub(crate) fn read_uncached(path: &Path) -> io::Result<Vec<u8>> {
+    let (mut file, mut bytes) = (File::open(path)?, Vec::new());
+    posix_fadvise(&file, 0, 0, PosixFadviseAdvice::POSIX_FADV_DONTNEED)?;
+    file.read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
+
+/// Returns whether this error of a read means that stored data is lost.
+pub(crate) fn is_damage(error: &io::Error) -> bool {
+    use io::ErrorKind::{InvalidData, NotFound, UnexpectedEof};
+    matches!(error.kind(), InvalidData | NotFound | UnexpectedEof) || error.raw_os_error() == Some(nix::libc::EIO)
 }
 
 fn parse(bytes: &[u8]) -> Result<Lines, String> {

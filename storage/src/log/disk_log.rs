@@ -4,6 +4,7 @@
 use std::fs::{File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::{JoinHandle, ThreadId};
 use std::time::Duration;
@@ -41,6 +42,7 @@ struct Handle {
     dir: PathBuf,
     queue: Arc<Queue>,
     files: Files,
+    has_met_damage: AtomicBool,
     writer_id: ThreadId,
     /// The writer thread. `close` takes it out to join it.
     writer: Mutex<Option<JoinHandle<()>>>,
@@ -144,6 +146,7 @@ impl DiskLog {
                 dir: dir.to_owned(),
                 queue,
                 files,
+                has_met_damage: AtomicBool::new(false),
                 writer_id,
                 writer: Mutex::new(Some(writer)),
             }),
@@ -165,6 +168,21 @@ impl DiskLog {
                 "the log still has its old format: restart the node to convert it",
             )),
         }
+    }
+
+    /// Starts to check the log on the disk. Returns `None` for a format 1 log.
+    #[doc(hidden)]
+    pub fn start_scrub(&self) -> Option<segments::LogScrub> {
+        match &self.handle.files {
+            Files::Segments(segments) => Some(segments::LogScrub::begin(segments.clone())),
+            Files::Rocks(_) => None,
+        }
+    }
+
+    /// Returns whether a read has failed because the files are damaged.
+    #[doc(hidden)]
+    pub fn has_met_damage(&self) -> bool {
+        self.handle.has_met_damage.load(Ordering::Relaxed)
     }
 
     /// Returns [`LogStats::oldest_unsynced`]. Unlike [`Self::stats`], it never touches the disk, so it returns even
@@ -261,9 +279,13 @@ impl LogStore for DiskLog {
     }
 
     fn read(&self, from: u64, to: u64, bytes_max: usize) -> io::Result<Vec<Record>> {
-        self.handle.queue.read(from, to, bytes_max, |from, to, budget| {
+        let read = self.handle.queue.read(from, to, bytes_max, |from, to, budget| {
             self.handle.files.read(from, to, budget)
-        })
+        });
+        if read.as_ref().is_err_and(small_file::is_damage) {
+            self.handle.has_met_damage.store(true, Ordering::Relaxed);
+        }
+        read
     }
 
     fn reclaim(&self) {

@@ -44,6 +44,8 @@ pub use erasure::LogErasure;
 pub use memory::MemoryLog;
 pub use offline::{OfflineLog, inspect_log};
 pub use options::{LogOptions, LogStats, OnSync};
+#[doc(hidden)]
+pub use segments::LogScrub;
 
 /// An alias for code that was written against earlier releases.
 pub type RocksLog = DiskLog;

@@ -9,8 +9,8 @@ use super::NodeDir;
 use crate::small_file;
 
 const REFUSED: &str = "REFUSED";
-const PEERS: &str = "PEERS";
-const ERASED: &str = "ERASED";
+pub(super) const PEERS: &str = "PEERS";
+pub(super) const ERASED: &str = "ERASED";
 
 impl NodeDir {
     /// Returns the reason stored by [`Self::store_refusal`], if this directory's node must never start again. Takes no
@@ -56,7 +56,7 @@ impl NodeDir {
     }
 }
 
-fn one_line(text: &str) -> String {
+pub(super) fn one_line(text: &str) -> String {
     text.replace(['\n', '\r'], " ")
 }
 

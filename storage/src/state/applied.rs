@@ -15,11 +15,11 @@ pub(super) const KEY: &[u8] = &[
     b'a',
 ];
 
-pub(super) fn encode(applied: &Applied) -> Vec<u8> {
+pub(crate) fn encode(applied: &Applied) -> Vec<u8> {
     codec::encode(Kind::APPLIED, VERSION, applied)
 }
 
-pub(super) fn decode(bytes: &[u8]) -> Result<Applied, Fatal> {
+pub(crate) fn decode(bytes: &[u8]) -> Result<Applied, Fatal> {
     codec::decode(Kind::APPLIED, VERSION, bytes).map_err(|error| Fatal::Corrupt(error.to_string()))
 }
 

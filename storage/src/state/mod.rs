@@ -4,9 +4,10 @@
 //! atomic but not synced, because the Raft log provides the durability. After a crash, the state is as it was after
 //! some earlier write, and [`Applied`] records which one.
 
-mod applied;
+pub(crate) mod applied;
 #[cfg(test)]
 mod costs;
+mod damage;
 mod deleted;
 mod gaps;
 mod hash;
@@ -20,11 +21,14 @@ mod rocks_options;
 mod small_ranges;
 mod snapshot_view;
 mod stall;
+mod tables;
 #[cfg(test)]
 mod tests;
 mod throttle;
 
 use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use bincode::{Decode, Encode};
 use quorate_state_machine::{Change, Fatal, View};
@@ -36,6 +40,8 @@ pub use memory::MemoryState;
 pub use offline::{copy_state, create_from_checkpoint, inspect_checkpoint, inspect_state};
 pub use options::{BLOCK_CACHE_BYTES, StateOptions, StateStats};
 pub use rocks::RocksState;
+#[doc(hidden)]
+pub use {offline::copy_checkpoint, tables::check_tables};
 
 use crate::log::LogId;
 
@@ -106,6 +112,23 @@ pub trait StateStore: Clone + Send + Sync + 'static {
     /// installations continue meanwhile. The snapshot's data, including deleted rows and a replaced state, is retained
     /// until the function is called or dropped.
     fn hash_later(&self) -> DeferredHash;
+
+    /// Like [`Self::hash_later`], but the hashing pauses often while the state is in use. It fails soon after
+    /// `is_cancelled` is set.
+    #[doc(hidden)]
+    fn hash_in_background(&self, _is_cancelled: Arc<AtomicBool>) -> DeferredHash {
+        self.hash_later()
+    }
+
+    /// Returns whether the checkpoints of this store consist of tables, which [`check_tables`] can check.
+    #[doc(hidden)]
+    fn has_tables(&self) -> bool {
+        false
+    }
+
+    /// Reports that a check has found this store's files damaged.
+    #[doc(hidden)]
+    fn report_damage(&self, _reason: &str) {}
 
     /// Frees the disk space of deleted ranges without waiting for the store's own schedule. This is slow: call it
     /// occasionally, from a thread that may block. Writes continue meanwhile.

@@ -4,9 +4,10 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use quorate_state_machine::View;
+use quorate_state_machine::{Fatal, View};
 use rocksdb::DB;
 
+use super::damage::means_damage;
 use super::gaps::Gaps;
 use super::pointer::Pointer;
 use super::rocks::read_applied;
@@ -29,8 +30,17 @@ pub fn inspect_state<R>(state_dir: &Path, look: impl FnOnce(&dyn View, &Applied)
 pub fn inspect_checkpoint<R>(dir: &Path, look: impl FnOnce(&dyn View, &Applied) -> R) -> Result<R, OpenError> {
     framing::check(dir)?;
     let db = DB::open_for_read_only(&copy_options(), dir, false).map_err(|error| OpenError::rocks(dir, error))?;
-    let applied = read_applied(&db).map_err(|error| OpenError::corrupt(dir.display().to_string(), error))?;
+    let applied = read_applied(&db).map_err(|error| unreadable(dir, error))?;
     Ok(look(&SnapshotView::new(&db, &Gaps::default(), None), &applied))
+}
+
+/// Classifies the error of the first read from the database in `dir`.
+pub(super) fn unreadable(dir: &Path, error: Fatal) -> OpenError {
+    let what = format!("the state in {}", dir.display());
+    match error {
+        Fatal::Io(reason) if !means_damage(&reason) => OpenError::io(format!("read {what}"), io::Error::other(reason)),
+        error => OpenError::corrupt(what, error),
+    }
 }
 
 /// Copies the state in `state_dir` to `to`, as a checkpoint. Tables are immutable, so they are hard-linked if both
@@ -39,10 +49,14 @@ pub fn copy_state(state_dir: &Path, to: &Path) -> Result<bool, OpenError> {
     let Some(pointer) = Pointer::load(state_dir)? else {
         return Ok(false);
     };
-    let from = pointer.dir(state_dir);
+    copy_checkpoint(&pointer.dir(state_dir), to).map(|()| true)
+}
+
+/// Like [`copy_state`], for the checkpoint in `from`.
+pub fn copy_checkpoint(from: &Path, to: &Path) -> Result<(), OpenError> {
     let failed = |error| OpenError::io(format!("copy {} to {}", from.display(), to.display()), error);
     fs::create_dir_all(to).map_err(failed)?;
-    for entry in fs::read_dir(&from).map_err(failed)? {
+    for entry in fs::read_dir(from).map_err(failed)? {
         let entry = entry.map_err(failed)?;
         let (source, copy) = (entry.path(), to.join(entry.file_name()));
         let name = entry.file_name();
@@ -57,7 +71,7 @@ pub fn copy_state(state_dir: &Path, to: &Path) -> Result<bool, OpenError> {
             fs::copy(&source, &copy).map_err(failed)?;
         }
     }
-    Ok(true)
+    Ok(())
 }
 
 /// Creates a state in `state_dir`, which must not have one, by moving the files of `checkpoint` there.

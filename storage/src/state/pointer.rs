@@ -57,6 +57,11 @@ impl Pointer {
         Ok(Some(Pointer { generation, installed }))
     }
 
+    /// Fails if the file is missing or damaged on the disk.
+    pub(super) fn check(state_dir: &Path) -> io::Result<()> {
+        small_file::check(&path(state_dir))
+    }
+
     /// Returns whether `state_dir` must once have had a POINTER file. That is the case if it holds any generation but
     /// the first, because only the first is created before the POINTER file.
     pub(super) fn must_have_existed(state_dir: &Path) -> io::Result<bool> {

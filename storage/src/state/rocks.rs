@@ -11,6 +11,7 @@
 //! a wrong result. See [`super::rocks_options`] for the layout of the tables.
 
 mod erasure;
+mod hashing;
 
 use std::fs::DirEntry;
 use std::io;
@@ -21,18 +22,18 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use quorate_state_machine::{Change, Fatal, View};
 use rocksdb::checkpoint::Checkpoint;
-use rocksdb::{BottommostLevelCompaction, Cache, CompactOptions, DB, Range, Snapshot, WriteBatch};
+use rocksdb::{BottommostLevelCompaction, Cache, CompactOptions, DB, Range, WriteBatch};
 
+use super::damage::{DamageAlarm, is_missing_table};
 use super::deleted::{DeletedRanges, KeyRange, WORTHWHILE_BYTES};
 use super::gaps::Gaps;
-use super::hash::{self, StateHash};
 use super::pointer::Pointer;
 use super::read_cache::ReadCache;
-use super::rocks_options::{copy_options, db_options, read_options};
+use super::rocks_options::db_options;
 use super::snapshot_view::SnapshotView;
 use super::throttle::Load;
 use super::{
-    Applied, DeferredHash, StateOptions, StateStats, StateStore, USER_KEYS_FROM, applied, refuse_reserved,
+    Applied, DeferredHash, StateOptions, StateStats, StateStore, applied, inspect_checkpoint, refuse_reserved,
     small_ranges, stall,
 };
 use crate::blocking::block_in_place;
@@ -64,6 +65,7 @@ struct Shared {
     write_lock: Mutex<()>,
     failed: AtomicBool,
     on_fatal: FatalHook,
+    alarm: DamageAlarm,
     writes: AtomicU64,
 }
 
@@ -146,8 +148,7 @@ impl RocksState {
             pointer.save(dir).map_err(during("write the file `POINTER` in"))?;
         }
         pointer.clean(dir).map_err(during("clean"))?;
-        let applied = read_applied(&db)
-            .map_err(|error| OpenError::corrupt(format!("the state in {}", generation_dir.display()), error))?;
+        let applied = read_applied(&db).map_err(|error| super::offline::unreadable(&generation_dir, error))?;
         let generation = Arc::new(Generation::new(db, pointer, applied.last, generation_dir));
         Ok(RocksState {
             shared: Arc::new(Shared {
@@ -159,6 +160,7 @@ impl RocksState {
                 write_lock: Mutex::new(()),
                 failed: AtomicBool::new(false),
                 on_fatal,
+                alarm: DamageAlarm::new(),
                 writes: AtomicU64::new(0),
             }),
         })
@@ -176,6 +178,38 @@ impl RocksState {
         }
     }
 
+    /// Sets a hook that is called once, when a read, a compaction or a check first finds the files damaged.
+    #[doc(hidden)]
+    pub fn on_damage(&self, hook: FatalHook) {
+        self.shared.alarm.set_hook(hook);
+    }
+
+    /// Checks the two files that name the current database, which a checkpoint does not copy. Also makes the next
+    /// checkpoint read RocksDB's MANIFEST from the disk.
+    #[doc(hidden)]
+    pub fn check_pointers(&self) -> io::Result<()> {
+        let current = self.current();
+        let (state_dir, dir) = (&self.shared.state_dir, &current.removal.dir);
+        let named = || small_file::read_uncached(&dir.join("CURRENT"));
+        let read_manifest = |name: &[u8]| {
+            let name = std::str::from_utf8(name).ok().and_then(|name| name.strip_suffix('\n'));
+            small_file::read_uncached(&dir.join(name.ok_or(io::ErrorKind::InvalidData)?))
+        };
+        // RocksDB may begin a new MANIFEST between the two reads, so a failure counts only the second time.
+        let check = || read_manifest(&named()?).and_then(|_| Pointer::check(state_dir));
+        match check().or_else(|_| check()) {
+            Err(error) if small_file::is_damage(&error) => {
+                self.report_damage(&format!("POINTER or CURRENT in {}: {error}", state_dir.display()));
+                Err(error)
+            }
+            checked => checked,
+        }
+    }
+
+    fn view<'a>(&'a self, current: &'a Generation, cache: Option<&'a ReadCache>) -> SnapshotView<'a> {
+        SnapshotView::new(&current.db, &current.gaps, cache).reporting_to(&self.shared.alarm)
+    }
+
     fn current(&self) -> Arc<Generation> {
         // Only an assignment happens under this lock, so its value is valid even if it is poisoned.
         self.shared
@@ -188,6 +222,10 @@ impl RocksState {
     /// Handles a failed write or sync. Durability can no longer be guaranteed, so all later writes and syncs fail.
     fn fail(&self, what: &str, error: &rocksdb::Error) -> Fatal {
         let reason = format!("failed to {what} the state: {error}");
+        // A compaction that has met damage makes the next write fail.
+        if error.kind() == rocksdb::ErrorKind::Corruption {
+            self.report_damage(error.as_ref());
+        }
         if !self.shared.failed.swap(true, Ordering::AcqRel) {
             tracing::error!(reason, "writing to the state database failed, so this node stops");
             (self.shared.on_fatal)(reason.clone());
@@ -209,17 +247,13 @@ impl StateStore for RocksState {
     fn read<R>(&self, f: impl FnOnce(&dyn View) -> R) -> R {
         let current = self.current();
         self.shared.load.record_use(|| current.level0_tables());
-        f(&SnapshotView::new(
-            &current.db,
-            &current.gaps,
-            Some(&current.read_cache),
-        ))
+        f(&self.view(&current, Some(&current.read_cache)))
     }
 
     fn read_once<R>(&self, f: impl FnOnce(&dyn View) -> R) -> R {
         let current = self.current();
         self.shared.load.record_use(|| current.level0_tables());
-        f(&SnapshotView::new(&current.db, &current.gaps, None))
+        f(&self.view(&current, None))
     }
 
     fn applied(&self) -> Result<Applied, Fatal> {
@@ -237,7 +271,7 @@ impl StateStore for RocksState {
         let current = self.current();
         let ranges = deleted_ranges(&changes);
         if !ranges.is_empty() {
-            let state = SnapshotView::new(&current.db, &current.gaps, None);
+            let state = self.view(&current, None);
             changes = block_in_place(|| small_ranges::replace(&state, changes))?;
         }
         // A RocksDB snapshot has the sequence number of the last write before it. So every snapshot that contains this
@@ -281,9 +315,19 @@ impl StateStore for RocksState {
         let checkpoint = Checkpoint::new(&current.db).map_err(|error| failed(&error))?;
         // This flushes first (because the crate passes a `log_size_for_flush` of 0), so the checkpoint contains at
         // least all writes so far.
-        checkpoint.create_checkpoint(&partial).map_err(|error| failed(&error))?;
+        checkpoint.create_checkpoint(&partial).map_err(|error| {
+            if error.kind() == rocksdb::ErrorKind::Corruption || is_missing_table(error.as_ref()) {
+                self.report_damage(error.as_ref());
+            }
+            failed(&error)
+        })?;
         // The checkpoint may also contain later writes, so read from it how far it is applied.
-        let applied = read_checkpoint_applied(&partial).map_err(|error| failed(&error))?;
+        let applied = read_checkpoint_applied(&partial).map_err(|error| {
+            if let Fatal::Corrupt(reason) = &error {
+                self.report_damage(reason);
+            }
+            failed(&error)
+        })?;
         small_file::sync_tree_except(&partial, is_table_in_use).map_err(|error| failed(&error))?;
         std::fs::rename(&partial, dir).map_err(|error| failed(&error))?;
         small_file::sync_dir(dir.parent().unwrap_or(Path::new("."))).map_err(|error| failed(&error))?;
@@ -327,11 +371,19 @@ impl StateStore for RocksState {
     }
 
     fn hash_later(&self) -> DeferredHash {
-        let current = self.current();
-        hash::on_thread(move |moment| {
-            let snapshot = current.db.snapshot();
-            moment.wait().then(|| hash_of(&snapshot))
-        })
+        self.hash_on_thread(None)
+    }
+
+    fn hash_in_background(&self, is_cancelled: Arc<AtomicBool>) -> DeferredHash {
+        self.hash_on_thread(Some(is_cancelled))
+    }
+
+    fn has_tables(&self) -> bool {
+        true
+    }
+
+    fn report_damage(&self, reason: &str) {
+        self.shared.alarm.report(reason);
     }
 
     fn reclaim(&self) -> Result<(), Fatal> {
@@ -340,22 +392,6 @@ impl StateStore for RocksState {
         self.current().reclaim();
         self.refuse_after_failure()
     }
-}
-
-fn hash_of(snapshot: &Snapshot<'_>) -> Result<u128, Fatal> {
-    let mut options = read_options();
-    options.set_iterate_lower_bound(USER_KEYS_FROM);
-    // A full scan should not evict the blocks that are in use.
-    options.fill_cache(false);
-    let mut rows = snapshot.raw_iterator_opt(options);
-    let mut hash = StateHash::new();
-    rows.seek_to_first();
-    while let Some((key, value)) = rows.item() {
-        hash.add(key, value);
-        rows.next();
-    }
-    rows.status().map_err(|error| fatal(&error))?;
-    Ok(hash.finish())
 }
 
 /// Returns whether `file` is a hard link to one of the state's tables. RocksDB synced those before it started using
@@ -482,8 +518,7 @@ fn batch_of(changes: &[Change], applied: &Applied) -> WriteBatch {
 /// Returns how far the checkpoint in `dir` is applied. A checkpoint keeps all its data in tables, so it is opened
 /// read-only and not modified.
 fn read_checkpoint_applied(dir: &Path) -> Result<Applied, Fatal> {
-    let db = DB::open_for_read_only(&copy_options(), dir, false).map_err(|error| fatal(&error))?;
-    read_applied(&db)
+    Ok(inspect_checkpoint(dir, |_, applied| applied.clone())?)
 }
 
 pub(super) fn read_applied(db: &DB) -> Result<Applied, Fatal> {

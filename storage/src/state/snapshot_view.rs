@@ -9,6 +9,7 @@ use rocksdb::perf::{PerfContext, PerfMetric};
 use rocksdb::{DB, DBPinnableSlice, ReadOptions, ReadTier, Snapshot};
 
 use super::USER_KEYS_FROM;
+use super::damage::DamageAlarm;
 use super::gaps::{Gaps, TOMBSTONES_MIN};
 use super::read_cache::{ReadCache, ReadCacheAt};
 use super::rocks::fatal;
@@ -29,6 +30,7 @@ pub(super) struct SnapshotView<'a> {
     sequence_number: u64,
     gaps: &'a Gaps,
     cache: Option<ReadCacheAt<'a>>,
+    alarm: Option<&'a DamageAlarm>,
 }
 
 /// A scan in progress.
@@ -70,7 +72,18 @@ impl<'a> SnapshotView<'a> {
             sequence_number: moment,
             gaps,
             cache: cache.map(|cache| cache.at(moment)),
+            alarm: None,
         }
+    }
+
+    pub(super) fn reporting_to(mut self, alarm: &'a DamageAlarm) -> Self {
+        self.alarm = Some(alarm);
+        self
+    }
+
+    fn failed(&self, error: &rocksdb::Error) -> Fatal {
+        self.alarm
+            .map_or_else(|| fatal(error), |alarm| alarm.read_failed(error))
     }
 
     fn find(&self, key: &[u8]) -> Result<Option<DBPinnableSlice<'_>>, rocksdb::Error> {
@@ -131,7 +144,7 @@ impl<'a> SnapshotView<'a> {
         match rows.status() {
             Ok(()) => Ok(ScanEnd::Finished),
             Err(error) if is_on_disk_only(&error) => Ok(ScanEnd::NeedsDisk),
-            Err(error) => Err(fatal(&error)),
+            Err(error) => Err(self.failed(&error)),
         }
     }
 
@@ -184,7 +197,7 @@ impl View for SnapshotView<'_> {
         if let Some(known) = self.cache.as_ref().and_then(|cache| cache.get(key)) {
             return show(known.as_deref());
         }
-        let found = self.find(key).map_err(|error| fatal(&error))?;
+        let found = self.find(key).map_err(|error| self.failed(&error))?;
         if let Some(cache) = &self.cache {
             cache.insert(key, found.as_deref());
         }

@@ -91,10 +91,14 @@ impl Load {
         self.last_use_us.load(Ordering::Relaxed) > 0
     }
 
+    pub(super) fn is_idle(&self, now: Instant) -> bool {
+        let quiet_us = self.us_at(now).saturating_sub(self.last_use_us.load(Ordering::Relaxed));
+        quiet_us > IDLE_AFTER.as_micros() as u64
+    }
+
     /// Returns the current ratio of sleep to work.
     fn sleep_ratio(&self, now: Instant) -> u32 {
-        let quiet_us = self.us_at(now).saturating_sub(self.last_use_us.load(Ordering::Relaxed));
-        if quiet_us > IDLE_AFTER.as_micros() as u64 || self.waiters.load(Ordering::Relaxed) > 0 {
+        if self.is_idle(now) || self.waiters.load(Ordering::Relaxed) > 0 {
             return 0;
         }
         let young_tables = self.level0_tables.load(Ordering::Relaxed);

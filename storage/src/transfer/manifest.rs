@@ -102,7 +102,8 @@ impl Manifest {
     }
 
     /// Returns a checksum that identifies the manifest. It is part of every chunk's checksum.
-    pub(super) fn checksum(&self) -> u32 {
+    #[doc(hidden)]
+    pub fn checksum(&self) -> u32 {
         let mut hasher = crc32fast::Hasher::new();
         for FileEntry { name, bytes } in &self.files {
             hasher.update(&(name.len() as u64).to_be_bytes());

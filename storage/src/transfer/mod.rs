@@ -8,7 +8,7 @@
 //! another snapshot or position is rejected.
 //!
 //! These checksums protect the data in transit. The data on the sender's disk is protected by RocksDB's own checksums,
-//! which are part of the files and are verified wherever the state is read.
+//! which are part of the files and which both sides check before a snapshot is installed.
 //!
 //! This module does no network IO. The caller reads chunks from a [`SnapshotReader`] and passes them to a
 //! [`SnapshotWriter`]. Both do blocking IO, so use them on a thread that may block.
@@ -32,6 +32,10 @@ pub use writer::SnapshotWriter;
 /// The maximum size of a chunk. It is large enough for efficient sequential reads. It is small enough that a chunk's
 /// frame does not delay other traffic for long, and that a few chunks in flight take little memory.
 pub const CHUNK_BYTES: usize = 1 << 20;
+
+/// The extension of the directory below `tmp/` that holds a partly received snapshot. It outlasts a restart.
+#[doc(hidden)]
+pub const RECEIVED_EXTENSION: &str = "received";
 
 /// A piece of one file.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]

@@ -1,7 +1,8 @@
 //! The sending side of a snapshot transfer.
 
 use std::fs::File;
-use std::io::{self, Read};
+use std::io;
+use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
 use super::{CHUNK_BYTES, Chunk, Manifest, SnapshotDir};
@@ -36,6 +37,21 @@ impl SnapshotReader {
         &self.manifest
     }
 
+    /// Continues after the first `bytes` of the snapshot, which the receiver already has.
+    #[doc(hidden)]
+    pub fn seek(&mut self, bytes: u64) {
+        (self.file, self.offset, self.opened) = (0, bytes, None);
+        while let Some(entry) = self
+            .manifest
+            .files
+            .get(self.file)
+            .filter(|entry| entry.bytes <= self.offset)
+        {
+            self.offset -= entry.bytes;
+            self.file += 1;
+        }
+    }
+
     /// Returns the next chunk, or `None` after the last one. After an error the transfer must be aborted: a checkpoint
     /// never changes, so a missing or shortened file means damage.
     pub fn next_chunk(&mut self) -> io::Result<Option<Chunk>> {
@@ -58,7 +74,7 @@ impl SnapshotReader {
             };
             let left = entry.bytes - self.offset;
             let mut bytes = vec![0; usize::try_from(left).unwrap_or(usize::MAX).min(CHUNK_BYTES)];
-            opened.read_exact(&mut bytes).map_err(failed)?;
+            opened.read_exact_at(&mut bytes, self.offset).map_err(failed)?;
             let file = u32::try_from(self.file).expect("a checked manifest names fewer files");
             let chunk = Chunk::seal(self.manifest_sum, file, self.offset, bytes);
             self.offset += chunk.bytes.len() as u64;

@@ -389,3 +389,36 @@ fn a_file_that_shrinks_or_goes_while_it_is_sent_ends_the_stream() {
         assert!(error.contains("out/d"), "{error}");
     }
 }
+
+#[test]
+fn a_transfer_resumes_after_each_chunk_and_after_a_torn_write() {
+    let tmp = tempfile::tempdir().unwrap();
+    let (from, to) = (tmp.path().join("from"), tmp.path().join("to"));
+    std::fs::create_dir(&from).unwrap();
+    let files = [("a", 0), ("b", CHUNK_BYTES * 2), ("c", 0), ("d", 9)];
+    let content = |bytes: usize| (0..bytes).map(|at| (at % 251) as u8).collect::<Vec<_>>();
+    for (name, bytes) in files {
+        std::fs::write(from.join(name), content(bytes)).unwrap();
+    }
+    let mut reader = SnapshotReader::open(Arc::new(SnapshotDir::adopt(from))).unwrap();
+    let mut resumed_at = Vec::new();
+    let _received = loop {
+        let mut writer = SnapshotWriter::resume(&to, reader.manifest().clone()).unwrap();
+        resumed_at.push(writer.received_bytes() as usize);
+        reader.seek(writer.received_bytes());
+        match reader.next_chunk().unwrap() {
+            Some(chunk) => writer.write(&chunk).unwrap(),
+            None => break writer.finish().unwrap(),
+        }
+        if resumed_at.len() == 1 {
+            std::fs::write(to.join("b"), content(5)).unwrap();
+        }
+    };
+    assert_eq!(
+        resumed_at,
+        [0, 5, CHUNK_BYTES + 5, CHUNK_BYTES * 2, CHUNK_BYTES * 2 + 9]
+    );
+    for (name, bytes) in files {
+        assert!(std::fs::read(to.join(name)).unwrap() == content(bytes), "{name}");
+    }
+}

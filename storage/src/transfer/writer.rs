@@ -15,7 +15,9 @@ const UNSYNCED_BYTES_MAX: u64 = 4 << 20;
 /// Writes the chunks of a snapshot in order. If dropped before [`Self::finish`], it deletes its directory.
 #[derive(Debug)]
 pub struct SnapshotWriter {
-    dir: SnapshotDir,
+    dir: PathBuf,
+    /// `None` if the directory stays for a later [`Self::resume`].
+    removal: Option<SnapshotDir>,
     manifest: Manifest,
     manifest_sum: u32,
     /// The index of the file that is being written. The next byte goes to `offset` in that file. `opened` is `None`
@@ -34,15 +36,38 @@ impl SnapshotWriter {
     pub fn begin(dir: &Path, manifest: Manifest) -> io::Result<SnapshotWriter> {
         manifest.check()?;
         fs::create_dir(dir).map_err(|error| failed("create", dir, error))?;
+        Self::open(dir, Some(SnapshotDir::adopt(dir)), manifest)
+    }
+
+    /// Like [`Self::begin`], but continues after the [`Self::received_bytes`] that `dir` already has, and leaves `dir`
+    /// in place if dropped. A power loss may have damaged those bytes, so the caller must check the finished snapshot.
+    #[doc(hidden)]
+    pub fn resume(dir: &Path, manifest: Manifest) -> io::Result<SnapshotWriter> {
+        manifest.check()?;
+        fs::create_dir_all(dir).map_err(|error| failed("create", dir, error))?;
+        Self::open(dir, None, manifest)
+    }
+
+    fn open(dir: &Path, removal: Option<SnapshotDir>, manifest: Manifest) -> io::Result<SnapshotWriter> {
+        let stored = |name: &str| fs::metadata(dir.join(name)).ok().map(|file| file.len());
+        let complete = manifest
+            .files
+            .iter()
+            .take_while(|entry| stored(&entry.name) == Some(entry.bytes));
+        let (file, complete_bytes) = (complete.clone().count(), complete.map(|entry| entry.bytes).sum::<u64>());
+        let begun = manifest.files.get(file);
+        let offset = begun.and_then(|entry| stored(&entry.name).filter(|bytes| *bytes < entry.bytes));
+        let offset = offset.unwrap_or(0);
         let mut writer = SnapshotWriter {
-            dir: SnapshotDir::adopt(dir),
+            dir: dir.to_owned(),
+            removal,
             manifest_sum: manifest.checksum(),
             manifest,
-            file: 0,
-            offset: 0,
+            file,
+            offset,
             opened: None,
             unsynced_bytes: 0,
-            received_bytes: 0,
+            received_bytes: complete_bytes + offset,
             failed: false,
         };
         writer.pass_complete_files()?;
@@ -79,11 +104,11 @@ impl SnapshotWriter {
                 self.manifest.total_bytes()
             )));
         }
-        let path = self.dir.path();
+        let path = &self.dir;
         small_file::sync_dir(path).map_err(|error| failed("sync", path, error))?;
         let parent = parent(path);
         small_file::sync_dir(parent).map_err(|error| failed("sync", parent, error))?;
-        Ok(self.dir)
+        Ok(self.removal.unwrap_or_else(|| SnapshotDir::adopt(path)))
     }
 
     fn check(&self, chunk: &Chunk) -> io::Result<()> {
@@ -123,7 +148,7 @@ impl SnapshotWriter {
         let path = self.path();
         let opened = match &mut self.opened {
             Some(opened) => opened,
-            none => none.insert(File::create_new(&path).map_err(|error| failed("create", &path, error))?),
+            none => none.insert(append_at(&path, self.offset)?),
         };
         opened.write_all(bytes).map_err(|error| failed("write", &path, error))?;
         self.offset += bytes.len() as u64;
@@ -148,7 +173,7 @@ impl SnapshotWriter {
             let path = self.path();
             let complete = match self.opened.take() {
                 Some(opened) => opened,
-                None => File::create_new(&path).map_err(|error| failed("create", &path, error))?,
+                None => append_at(&path, self.offset)?,
             };
             complete.sync_all().map_err(|error| failed("sync", &path, error))?;
             self.file += 1;
@@ -160,8 +185,15 @@ impl SnapshotWriter {
 
     /// Returns the path of the current file.
     fn path(&self) -> PathBuf {
-        self.dir.path().join(&self.manifest.files[self.file].name)
+        self.dir.join(&self.manifest.files[self.file].name)
     }
+}
+
+/// Opens or creates a file for writing after its first `offset` bytes.
+fn append_at(path: &Path, offset: u64) -> io::Result<File> {
+    let file = File::options().create(true).append(true).open(path);
+    let file = file.and_then(|file| file.set_len(offset).map(|()| file));
+    file.map_err(|error| failed("create", path, error))
 }
 
 fn parent(path: &Path) -> &Path {

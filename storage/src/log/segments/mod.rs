@@ -14,6 +14,7 @@ mod files;
 mod record;
 mod replay;
 mod runs;
+mod scrub;
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -26,6 +27,7 @@ use files::{Files, Spares};
 use record::{Change, Encoder, Reader, SegmentHeader};
 pub(super) use replay::{Replayed, replay, replay_damaged, replay_with};
 use runs::{RecordLocation, Runs};
+pub use scrub::LogScrub;
 
 use super::cache::Budget;
 use super::marked::Backend;
@@ -49,6 +51,8 @@ struct Shared {
     runs: Runs,
     /// The numbers of the segments that are still needed.
     numbers: BTreeSet<u64>,
+    /// The number of the first record that is not written yet.
+    next_record: u64,
 }
 
 impl Segments {
@@ -98,7 +102,11 @@ impl Segments {
         let segments = Arc::new(Self {
             dir: dir.to_owned(),
             spares,
-            shared: Mutex::new(Shared { runs, numbers }),
+            shared: Mutex::new(Shared {
+                runs,
+                numbers,
+                next_record: tail.next_record,
+            }),
             _lock: lock,
         });
         let writer = Writer {
@@ -120,6 +128,7 @@ impl Segments {
             shared: Mutex::new(Shared {
                 runs: log.runs,
                 numbers: log.numbers,
+                next_record: log.tail.map_or(0, |tail| tail.next_record),
             }),
             _lock: None,
         };
@@ -304,6 +313,7 @@ impl Writer {
     /// Records that `batch` is on disk, so that readers can find its entries there.
     fn record_write(&mut self, batch: &Batch, locations: Vec<RecordLocation>, first_segment: Option<u64>) {
         let mut shared = self.segments.shared();
+        shared.next_record = self.tail.next_record;
         if first_segment.is_some() {
             shared.numbers.insert(self.tail.segment);
         }
