@@ -18,6 +18,7 @@ pub mod disk;
 mod disk_erasure;
 pub mod files;
 mod heap;
+mod integrity;
 pub mod leader;
 pub mod lifecycle;
 pub mod metrics;
@@ -25,6 +26,8 @@ pub mod node;
 pub mod peers;
 pub mod raft;
 mod released;
+#[doc(hidden)]
+pub mod repair;
 #[doc(hidden)]
 pub mod s3;
 mod search;

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use openraft::ReadPolicy;
 use openraft::async_runtime::WatchReceiver;
-use quorate_client::wire::Finding;
+use quorate_client::wire::{BackupCheck, Finding};
 use quorate_search::Search;
 use quorate_service::files::store::SharedFileStore;
 use quorate_service::replica::{
@@ -50,6 +50,7 @@ use crate::config::Tls;
 use crate::disk::guard::DiskGuard;
 use crate::disk_erasure::progress::ErasureProgress;
 use crate::files::{self, Files};
+use crate::integrity::status::Integrity;
 use crate::peers::admin::{AdminReply, AdminRequest};
 use crate::peers::connection::CallError;
 use crate::peers::follower_acks::Sent;
@@ -83,6 +84,8 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 const CATCH_UP_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 pub struct NodeCore<S: StateStore> {
+    /// For methods that start a task.
+    pub(crate) this: Weak<Self>,
     pub book: Arc<MemberList>,
     pub raft: Raft<S>,
     /// A receiver of openraft's server metrics. It is cached because each request reads it several times, and each call
@@ -111,6 +114,7 @@ pub struct NodeCore<S: StateStore> {
     pub failover: Failover,
     pub changes: Changes,
     pub hashes: StateHashes,
+    pub(crate) integrity: Integrity,
     /// The search index, if this node keeps one. It is set before the node serves clients.
     pub search: OnceLock<Search>,
     /// The node's metrics. It is set before the node serves clients.
@@ -123,7 +127,7 @@ pub struct NodeCore<S: StateStore> {
     pub(crate) time: Arc<ClusterTime>,
     pub(crate) reports: Reports,
     pub(crate) builds: Builds,
-    /// Held by the leader while it compares the states of all nodes.
+    /// Held by the leader while it begins a comparison of all nodes' states.
     pub verifying: tokio::sync::Mutex<()>,
     pub disk: DiskGuard,
     pub compaction: CompactionTrigger,
@@ -176,6 +180,7 @@ impl<S: StateStore> NodeCore<S> {
             if is_over() {
                 return Err(ReplicaError::ShuttingDown);
             }
+            self.integrity.check_usable().map_err(ReplicaError::NotReady)?;
             drop(leadership.borrow_and_update());
             let leader = self.leader_hint();
             let attempt = match leader {
@@ -288,7 +293,7 @@ impl<S: StateStore> NodeCore<S> {
         if self.stopping.is_cancelled() {
             return Err(ForwardError::ShuttingDown);
         }
-        if self.leader_hint() != Some(self.book.id) {
+        if !self.leads() || self.integrity.is_quarantined() {
             return Err(ForwardError::NotLeader);
         }
         if self.disk.refuses(&command) {
@@ -445,6 +450,7 @@ impl<S: StateStore> NodeCore<S> {
     /// Waits until the state is as new as `options` requires, then answers the query from it.
     async fn read_state(&self, question: &mut dyn AnyQuery, options: ReadOptions) -> Result<(), ReplicaError> {
         let deadline = Instant::from_std(options.deadline);
+        self.integrity.check_usable().map_err(ReplicaError::NotReady)?;
         if let Some(min) = options.min_position
             && min.epoch != self.applied.borrow().epoch
         {
@@ -575,6 +581,19 @@ impl<S: StateStore> Replica for NodeCore<S> {
         self.builds.of(id)
     }
 
+    fn node_data(&self, id: u64) -> Option<&'static str> {
+        self.integrity.summary_of(id)
+    }
+
+    fn refill(
+        &self,
+        id: u64,
+        from: Option<u64>,
+        deadline: std::time::Instant,
+    ) -> BoxFuture<'_, Result<(), AdminError>> {
+        Box::pin(self.request_refill(id, from, Instant::from_std(deadline)))
+    }
+
     fn add_node(
         &self,
         node: NewNode,
@@ -642,6 +661,7 @@ impl<S: StateStore> Replica for NodeCore<S> {
 
     fn take_snapshot(&self) -> BoxFuture<'_, Result<(), AdminError>> {
         Box::pin(async move {
+            self.integrity.check_usable().map_err(ReplicaError::NotReady)?;
             self.compaction.ask();
             Ok(())
         })
@@ -674,6 +694,10 @@ impl<S: StateStore> Replica for NodeCore<S> {
 
     fn read_backup<'a>(&'a self, id: &'a str, piece: u64) -> BoxFuture<'a, Result<Bytes, AdminError>> {
         Box::pin(NodeCore::read_backup(self, id, piece))
+    }
+
+    fn backup_check(&self, id: &str) -> Option<BackupCheck> {
+        self.backups.check_of(id)
     }
 
     fn backup_files_lost(&self, id: &str) -> u64 {

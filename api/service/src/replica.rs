@@ -95,6 +95,18 @@ pub trait Replica: Send + Sync + 'static {
         None
     }
 
+    /// Returns the member's `data` for `/v1/cluster`, as of the last call of [`Self::cluster`]. The default is `None`.
+    #[doc(hidden)]
+    fn node_data(&self, _id: u64) -> Option<&'static str> {
+        None
+    }
+
+    /// Starts replacing a member's state with that of the voter `from`, or of the leader. By default it is refused.
+    #[doc(hidden)]
+    fn refill(&self, _id: u64, _from: Option<u64>, _deadline: Instant) -> BoxFuture<'_, Result<(), AdminError>> {
+        Box::pin(async { Err(AdminError::Conflict("this node cannot refill a node".to_owned())) })
+    }
+
     /// Starts adding a node or replacing one. Any node forwards this to the leader. Progress is reported in
     /// [`ClusterStatus::changes`]. Repeating a request for a change that is in progress or done returns the same
     /// change.
@@ -162,6 +174,12 @@ pub trait Replica: Send + Sync + 'static {
     /// Returns the number of uploaded files that were lost, in all pieces of a backup that have been read.
     fn backup_files_lost(&self, _id: &str) -> u64 {
         0
+    }
+
+    /// Returns how far a backup is checked, or `None` if this node does not hold it or checks no backups.
+    #[doc(hidden)]
+    fn backup_check(&self, _id: &str) -> Option<quorate_client::wire::BackupCheck> {
+        None
     }
 
     /// Returns the store for file contents. By default there is none, and files cannot be uploaded.

@@ -468,6 +468,14 @@ impl Replica for MemoryReplica {
         self.add_node(node, deadline)
     }
 
+    fn refill(&self, id: u64, _from: Option<u64>, deadline: Instant) -> BoxFuture<'_, Result<(), AdminError>> {
+        self.remove_node(id, deadline)
+    }
+
+    fn backup_check(&self, id: &str) -> Option<quorate_client::wire::BackupCheck> {
+        (id == "0198").then_some(quorate_client::wire::BackupCheck::RUNNING)
+    }
+
     fn remove_node(&self, id: u64, deadline: Instant) -> BoxFuture<'_, Result<(), AdminError>> {
         self.administer(AdminCall::Remove(id), Some(deadline)).boxed()
     }

@@ -24,4 +24,4 @@ use std::time::Duration;
 const WAIT_LIMIT: Duration = Duration::from_secs(20);
 
 /// The cluster version that is reached when all nodes run this build.
-const CLUSTER_VERSION: u64 = 5;
+const CLUSTER_VERSION: u64 = 6;

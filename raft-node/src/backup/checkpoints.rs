@@ -9,11 +9,14 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
+use quorate_client::wire::BackupCheck;
 use quorate_service::replica::{AdminError, Backup, BackupFile, Level, ReplicaError};
 use quorate_state_machine::engine::query;
 use quorate_state_machine::{Position, SpaceId};
 use quorate_storage::state::{StateStore, inspect_checkpoint};
 use quorate_storage::transfer::{PieceReader, SnapshotDir};
+use tokio::sync::oneshot;
+use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use crate::files::archive::{self, Archive};
@@ -31,6 +34,8 @@ const FINISHED_AFTER: Duration = Duration::from_secs(10);
 const IDLE_MAX: Duration = Duration::from_secs(600);
 /// The maximum age of a held backup. By then the state may have rewritten all of its files.
 const AGE_MAX: Duration = Duration::from_secs(24 * 3600);
+/// How long the start of a backup waits for its check. A client that knows no checks is protected if it ends by then.
+const CHECK_WAIT_MAX: Duration = Duration::from_secs(10);
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// The size of a piece: large enough that a backup has few files, and small enough that client and node can keep
 /// several pieces in memory.
@@ -51,6 +56,9 @@ struct HeldBackup {
     reader: Option<Reader>,
     /// The numbers of the pieces that have not been requested yet. Numbers start at 1.
     unread: BTreeSet<u64>,
+    check: BackupCheck,
+    /// The task that checks the backup. Dropping it ends the check.
+    checking: JoinSet<()>,
 }
 
 /// Reads the bytes of a backup: first the files of the database checkpoint, then the uploaded files that the checkpoint
@@ -116,6 +124,18 @@ impl Backups {
         archive.map_or(0, |archive| archive.lost().len() as u64)
     }
 
+    /// Returns how far a backup is checked, and counts it as in use.
+    pub(crate) fn check_of(&self, id: &str) -> Option<BackupCheck> {
+        self.update(id, |held| {
+            held.last_read = Instant::now();
+            held.check
+        })
+    }
+
+    fn update<T>(&self, id: &str, change: impl FnOnce(&mut HeldBackup) -> T) -> Option<T> {
+        self.held().iter_mut().find(|held| held.id == id).map(change)
+    }
+
     /// Releases the backups that were read completely, without waiting as long as usual for repeated requests.
     pub(crate) fn release_finished(&self) {
         let is_read = |held: &HeldBackup| held.reader.is_some() && held.unread.is_empty();
@@ -145,6 +165,8 @@ impl Backups {
             last_read: now,
             reader: None,
             unread: BTreeSet::new(),
+            check: BackupCheck::RUNNING,
+            checking: JoinSet::new(),
         });
         drop(held);
         // Drop the evicted backup after releasing the lock, because dropping it deletes files.
@@ -203,6 +225,11 @@ impl<S: StateStore> NodeCore<S> {
     /// Creates and holds a checkpoint. At the linearizable level it has every write acknowledged before the call. At
     /// other levels it has whatever this node has applied.
     pub(crate) async fn begin_backup(&self, level: Level, deadline: Instant) -> Result<Backup, AdminError> {
+        let is_local = level != Level::Linearizable;
+        // A local backup is also the way to keep a state that others dispute.
+        self.integrity
+            .check_copyable(is_local)
+            .map_err(ReplicaError::NotReady)?;
         if self.disk.is_low() {
             return Err(ReplicaError::DiskFull.into());
         }
@@ -221,22 +248,23 @@ impl<S: StateStore> NodeCore<S> {
         let now = now.map_err(|error| ReplicaError::NotReady(error.to_string()))?;
         let (state, path) = (self.state.clone(), self.incoming_dir.join(format!("backup-{id}")));
         let parent = self.incoming_dir.clone();
-        let (has_files, is_local) = (self.file_storage().is_some(), level != Level::Linearizable);
+        let (has_files, dir) = (self.file_storage().is_some(), path.clone());
         let taken = run_blocking_io(move || {
             std::fs::create_dir_all(&parent)?;
-            state.checkpoint(&path).map_err(std::io::Error::other)?;
+            let applied = state.checkpoint(&path).map_err(std::io::Error::other)?;
             let dir = SnapshotDir::adopt(path);
             let index = || {
                 inspect_checkpoint(dir.path(), |view, _| Archive::of(view, &parent, is_local))
                     .map_err(std::io::Error::other)?
             };
             let archive = has_files.then(index).transpose()?;
-            std::io::Result::Ok(Reader {
+            let reader = Reader {
                 archive: archive.filter(|archive| archive.bytes > 0).map(Arc::new),
                 state: PieceReader::open(dir, PIECE_BYTES)?,
-            })
+            };
+            std::io::Result::Ok((reader, applied.last.map_or(0, |id| id.index)))
         });
-        let reader = taken.await.map_err(|error| {
+        let (reader, index) = taken.await.map_err(|error| {
             ReplicaError::NotReady(format!("no checkpoint could be written for the backup: {error}"))
         })?;
         let backup = Backup {
@@ -253,7 +281,37 @@ impl<S: StateStore> NodeCore<S> {
         tracing::info!(%id, bytes = reader.bytes(), "started a backup");
         self.backups.fill(&id, reader, Instant::now());
         drop(slot);
-        Ok(backup)
+        let core = self.this.upgrade().ok_or(ReplicaError::ShuttingDown)?;
+        let (failed, failure) = oneshot::channel();
+        let check = core.check_backup(id.clone(), dir, index, is_local, failed);
+        self.backups.update(&id, |held| held.checking.spawn(Box::pin(check)));
+        let wait = CHECK_WAIT_MAX.min(deadline.saturating_duration_since(Instant::now()) / 2);
+        match tokio::time::timeout(wait, failure).await {
+            Ok(Ok(reason)) => Err(ReplicaError::NotReady(format!("its backup has failed the check: {reason}")).into()),
+            _ => Ok(backup),
+        }
+    }
+
+    /// Checks the backup's tables and compares the state. Releases the backup if either fails.
+    async fn check_backup(
+        self: Arc<Self>,
+        id: String,
+        dir: std::path::PathBuf,
+        index: u64,
+        is_local: bool,
+        failed: oneshot::Sender<String>,
+    ) {
+        match self.check_copy(&dir, index, None, is_local).await {
+            Ok(is_compared) => drop(
+                self.backups
+                    .update(&id, |held| held.check = BackupCheck::passed(is_compared)),
+            ),
+            Err(reason) => {
+                tracing::error!(id, reason, "a backup has failed its check and is discarded");
+                drop(failed.send(reason));
+                drop(self.backups.release(|held| held.id == id));
+            }
+        }
     }
 
     /// Returns one piece of a backup. Piece numbers start at 1.

@@ -95,11 +95,20 @@ impl Recover {
         check_same_cluster(&survivors)?;
         let best = survivors
             .iter()
-            .max_by_key(|survivor| (survivor.last, survivor.led()))
+            .max_by_key(|survivor| (quarantine(survivor).is_none(), survivor.last, survivor.led()))
             .expect("clap requires at least one directory");
         // A read replica makes no majority.
         let can_vote = |survivor: &&Survivor| best.voters.contains(&survivor.node) && !is_refused(survivor);
         let startable = survivors.iter().filter(can_vote).count();
+        // Nodes in quarantine vote, but serve only beside a healthy one.
+        let can_serve = quarantine(best).is_none();
+        for (node, reason) in survivors.iter().filter_map(|it| Some((it.node, quarantine(it)?))) {
+            let text = format!(
+                "node {node} is in quarantine, because {reason}. Its data may be wrong, so it is used only if no \
+                 healthy directory is given. Prefer another node or a backup"
+            );
+            output.warn("quarantined", &text);
+        }
         for survivor in survivors.iter().filter(|survivor| is_refused(survivor)) {
             let text = format!(
                 "node {} was refused by its cluster and cannot start. If that cluster is still running, leave the \
@@ -127,7 +136,7 @@ impl Recover {
             if best.is_seed() {
                 return Err(Failure::conflict(already_recovered(&report.best)));
             }
-            if startable >= best.quorum() && best.voters.len() > 1 {
+            if can_serve && startable >= best.quorum() && best.voters.len() > 1 {
                 return Err(Failure::conflict(format!(
                     "recovery is not needed: {startable} of {} nodes are left, which is a majority: start them, and \
                      nothing is lost",
@@ -211,6 +220,10 @@ fn already_recovered(dir: &str) -> String {
         "{dir} is already recovered or restored, and only needs starting: start a node on it with --initial-cluster, \
          and the other nodes with empty data directories"
     )
+}
+
+fn quarantine(survivor: &Survivor) -> Option<String> {
+    NodeDir::quarantine_in(&survivor.dir).map(|quarantine| quarantine.reason)
 }
 
 fn is_refused(survivor: &Survivor) -> bool {

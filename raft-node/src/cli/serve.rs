@@ -13,6 +13,7 @@ mod tests;
 mod validation;
 
 use std::num::{NonZeroU8, NonZeroUsize};
+use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 
 use quorate_cli::terminal::exit::Failure;
@@ -22,6 +23,7 @@ use quorate_service::auth::passkeys::relying_party;
 use quorate_service::push::web_push::contact_warning;
 use raft_node::config::InvalidConfig;
 use raft_node::lifecycle::self_replacement;
+use raft_node::repair::MustRestart;
 
 use self::logging::Logging;
 use self::settings::{Overrides, read_file};
@@ -72,7 +74,13 @@ impl Serve {
         let mut config = settings.into_config().map_err(invalid)?;
         config.tls.ca_file = ca_file;
         if options.replace_if_empty {
-            self_replacement::check(&config).map_err(|error| Failure::Usage(error.to_string()))?;
+            let flag = if options.repair.replace_if_damaged {
+                "replace-if-damaged"
+            } else {
+                "replace-if-empty"
+            };
+            let named = |error: anyhow::Error| Failure::Usage(error.to_string().replace("replace-if-empty", flag));
+            self_replacement::check(&config).map_err(named)?;
         }
         let mut advice = config.advice();
         advice.extend(token_file.as_deref().and_then(root_token::warning));
@@ -85,6 +93,8 @@ impl Serve {
         let filter_warning = filter.as_deref().and_then(logging::filter_warning);
         if self.check {
             advice.extend(filter_warning);
+            let quarantine = quorate_storage::node_dir::NodeDir::quarantine_in(&config.data_dir);
+            advice.extend(quarantine.map(|it| format!("data-dir: the node is in quarantine, because {}", it.reason)));
             logging::parse_filter(filter.as_deref()).map_err(Failure::Usage)?;
             if options.replace_if_empty {
                 config.id = self_replacement::successor_in_directory(&config).unwrap_or(config.id);
@@ -110,10 +120,28 @@ impl Serve {
         // The runtime must be dropped before the process exits. A thread that is still inside RocksDB while static
         // objects are destroyed would abort the process.
         let dropped = logging.count_dropped();
-        runtime
-            .block_on(raft_node::lifecycle::serve::run_with(config, options, dropped))
-            .map_err(Failure::Local)
+        match runtime.block_on(raft_node::lifecycle::serve::run_with(config, options, dropped)) {
+            Err(error) if error.is::<MustRestart>() => {
+                tracing::warn!("{error:#}");
+                drop(logging);
+                Err(Failure::Local(
+                    error.context(format!("failed to restart ({})", restart())),
+                ))
+            }
+            ended => ended.map_err(Failure::Local),
+        }
     }
+}
+
+/// Replaces this process with a new run of the same program and arguments. Returns only if that fails.
+fn restart() -> std::io::Error {
+    // The path keeps the name of the process. If the file was replaced, the link still leads to the running build.
+    let program = std::env::current_exe().ok().filter(|path| path.exists());
+    let mut arguments = std::env::args_os();
+    std::process::Command::new(program.unwrap_or_else(|| "/proc/self/exe".into()))
+        .arg0(arguments.next().unwrap_or_default())
+        .args(arguments)
+        .exec()
 }
 
 /// Returns the number of cores minus one. The spare core is for the log writer, whose fsync all writes wait for, and

@@ -26,6 +26,10 @@ const REPORT_ADDRESS_ROUND_TRIPS: u32 = 10;
 impl<S: StateStore> NodeCore<S> {
     /// Executes the request on the leader. Retries only while it is certain that the request was not started.
     pub(crate) async fn admin(&self, request: AdminRequest, deadline: Instant) -> Result<AdminReply, AdminError> {
+        // Without its state, this node cannot record the request in the audit.
+        if !matches!(request, AdminRequest::Moved { .. }) {
+            self.integrity.check_usable().map_err(ReplicaError::NotReady)?;
+        }
         if let AdminRequest::AddReplica { .. } | AdminRequest::Promote { .. } = request {
             let allowed = self.await_version_for(READ_REPLICAS, "a read replica", deadline).await;
             allowed.map_err(AdminError::Conflict)?;
@@ -106,6 +110,9 @@ impl<S: StateStore> NodeCore<S> {
         request: AdminRequest,
         deadline: Instant,
     ) -> Result<AdminReply, AdminRefusal> {
+        if self.integrity.is_quarantined() {
+            return Err(AdminRefusal::NotLeader);
+        }
         match request {
             AdminRequest::AddNode {
                 id,

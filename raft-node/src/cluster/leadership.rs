@@ -126,6 +126,9 @@ impl<S: StateStore> NodeCore<S> {
                 "node {to} is not a voter of this cluster"
             )));
         }
+        if self.integrity.is_in_quarantine(to) {
+            return Err(AdminRefusal::Conflict(format!("node {to} is in quarantine")));
+        }
         tracing::info!(to, "handing leadership over");
         if let Err(error) = self.raft.trigger().transfer_leader(to).await {
             return Err(AdminRefusal::Unknown(error.to_string()));
@@ -168,7 +171,7 @@ impl<S: StateStore> NodeCore<S> {
             answered.is_some_and(|at| at.elapsed() <= self.contact.lease() / 2)
         };
         replication
-            .filter(|(id, _)| **id != self.book.id && voters.contains(id))
+            .filter(|(id, _)| **id != self.book.id && voters.contains(id) && !self.integrity.is_in_quarantine(**id))
             .max_by_key(|(id, matched)| (heard(id), matched.map(|log_id| log_id.index), std::cmp::Reverse(**id)))
             .map(|(id, _)| *id)
     }

@@ -91,7 +91,11 @@ impl<S: StateStore> NodeCore<S> {
             } else {
                 ""
             };
-            let behind = format!("{} entries behind{files}", last.saturating_sub(matched));
+            let behind = match self.reports.problem(id) {
+                Some(problem) => problem,
+                None if self.has_caught_up(id) => format!("its data is being compared with the voters'{files}"),
+                None => format!("{} entries behind{files}", last.saturating_sub(matched)),
+            };
             changes.push(change(id, member.replaces, ChangeStep::CatchingUp, behind));
         }
         if is_joint(&membership) {

@@ -118,7 +118,7 @@ impl<S: StateStore> NodeCore<S> {
         Report {
             wall_ms: self.time.own_ms(),
             applied,
-            behind: self.reports.behind(applied),
+            behind: self.own_problem(),
             confirmed,
         }
     }

@@ -5,12 +5,12 @@
 //! memory or a bug, and identifies the node.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
 
 use quorate_storage::state::StateStore;
 use quorate_storage::{FatalHook, block_in_place};
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 
 use crate::tasks::start_blocking;
 
@@ -32,7 +32,8 @@ type Slots = BTreeMap<u64, watch::Receiver<Option<HashResult>>>;
 #[derive(Clone)]
 pub struct StateHashes {
     slots: Arc<watch::Sender<Slots>>,
-    permit: Arc<Semaphore>,
+    /// The flag that cancels the newest hashing. The lock is held only to replace it.
+    running: Arc<Mutex<Arc<AtomicBool>>>,
     open: Arc<AtomicBool>,
 }
 
@@ -40,7 +41,7 @@ impl Default for StateHashes {
     fn default() -> Self {
         Self {
             slots: Arc::new(watch::Sender::new(Slots::new())),
-            permit: Arc::new(Semaphore::new(1)),
+            running: Arc::default(),
             open: Arc::default(),
         }
     }
@@ -67,25 +68,36 @@ impl StateHashes {
                 slots.pop_first();
             }
         });
-        // Compute only one hash at a time. A node that is catching up may apply many entries that request a hash at
-        // once, and only the first is worth hashing.
-        let Ok(permit) = self.permit.clone().try_acquire_owned() else {
-            tx.send_replace(Some(Err(
-                "this node was still computing the state hash for another comparison".to_owned(),
-            )));
-            return;
-        };
+        // Compute only one hash at a time. A node that is catching up may apply many marks, and only the last is awaited.
+        let is_cancelled = self.cancel();
         // The snapshot exists when this call returns, so later writes cannot change the hash.
-        let hash = block_in_place(|| state.hash_later());
+        let hash = block_in_place(|| state.hash_in_background(is_cancelled.clone()));
         start_blocking(move || {
             let result = hash().map(|hash| StateHash { revision, hash });
-            if let Err(error) = &result {
+            if let (Err(error), false) = (&result, is_cancelled.load(Ordering::Relaxed)) {
                 on_fatal(format!("failed to read the state to compare it: {error}"));
             }
-            // Release the permit before publishing the result, so that an immediate next request finds it free.
-            drop(permit);
             tx.send_replace(Some(result.map_err(|error| error.to_string())));
         });
+    }
+
+    /// Cancels the running hashing, and returns the flag that cancels the next one.
+    pub(crate) fn cancel(&self) -> Arc<AtomicBool> {
+        let mut running = self.running.lock().expect("nothing panics while it holds the lock");
+        std::mem::take(&mut *running).store(true, Ordering::Relaxed);
+        running.clone()
+    }
+
+    pub(crate) fn has_begun(&self, index: u64) -> bool {
+        self.slots.borrow().contains_key(&index)
+    }
+
+    /// Waits until a mark after `index` has been applied, and returns the index of the newest one.
+    pub(crate) async fn mark_after(&self, index: u64) -> u64 {
+        let newest = |slots: &Slots| slots.last_key_value().map_or(0, |(last, _)| *last);
+        let mut slots = self.slots.subscribe();
+        let slots = slots.wait_for(|slots| newest(slots) > index).await;
+        newest(&slots.expect("`self` has the sender"))
     }
 
     /// Waits until entry `index` is applied and its hash is ready. If this node skipped the entry by installing a

@@ -55,6 +55,7 @@ impl<S: StateStore> NodeCore<S> {
         if self.stopping.is_cancelled() {
             return Err("this node is shutting down".to_owned());
         }
+        self.integrity.check_usable()?;
         if !self.book.has_members() {
             return Err("the cluster is not initialised yet".to_owned());
         }
@@ -86,12 +87,21 @@ impl<S: StateStore> NodeCore<S> {
         self.reports.behind(now.log_id).map_or(Ok(()), Err)
     }
 
-    /// Returns why this member lags behind or is barred from the cluster, as far as the member has reported it.
+    /// Returns why this member does not count as working, as far as the member has reported it.
     pub(crate) fn node_problem(&self, id: u64) -> Option<String> {
-        let applied = self.applied.borrow().log_id;
         match id == self.book.id {
-            true => self.reports.behind(applied),
+            true => self.own_problem(),
             false => self.reports.problem(id),
+        }
+    }
+
+    pub(crate) fn own_problem(&self) -> Option<String> {
+        let applied = self.applied.borrow().log_id;
+        let progress = self.pool.transfers.progress();
+        let progress = progress.or_else(|| self.integrity.known().obstacle.clone());
+        match (self.integrity.check_trusted().err(), progress) {
+            (Some(data), Some(progress)) => Some(format!("{data}; {progress}")),
+            (data, progress) => data.or(progress).or_else(|| self.reports.behind(applied)),
         }
     }
 
@@ -109,7 +119,8 @@ impl<S: StateStore> NodeCore<S> {
         let within = deadline.saturating_duration_since(Instant::now()).min(STATUS_TIMEOUT);
         let reports = self.collect_reports(members.keys().copied().collect(), within);
         let builds = self.collect_builds(within);
-        let (mut answers, (), ()) = tokio::join!(self.poll_members_within(within), reports, builds);
+        let health = self.poll_health(members.keys().copied().collect(), within);
+        let (mut answers, ..) = tokio::join!(self.poll_members_within(within), reports, builds, health);
         let leader = self.live_leader();
         let changes = answers
             .values()

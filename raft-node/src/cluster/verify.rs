@@ -1,74 +1,72 @@
-//! Compares the states of all nodes while they run.
+//! The leader's part in comparing the states of all nodes: it begins a comparison and reports the result.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join_all;
 use quorate_state_machine::PackedEntry;
 use quorate_storage::state::StateStore;
 use tokio::time::{Instant, timeout_at};
 
 use crate::cluster::state_hashes::StateHash;
+use crate::integrity::verdict::Comparison;
 use crate::metrics::VerifyMetrics;
 use crate::node::NodeCore;
-use crate::peers::Purpose;
 use crate::peers::admin::{AdminRefusal, NodeHash, Verification};
-use crate::peers::frame::{Reply, Request};
+use crate::peers::integrity::HashProgress;
 use crate::raft::types::Payload;
 
-/// The time reserved before the deadline, so that the hashes that did arrive can be returned in time.
+/// The time reserved before the deadline, in addition to a round trip, so that the answer arrives in time.
 const MARGIN: Duration = Duration::from_millis(200);
-/// The time-out for the leader's periodic comparison.
+/// The time-out for beginning the leader's periodic comparison.
 const PERIODIC_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl<S: StateStore> NodeCore<S> {
-    /// Writes a mark (an entry without commands) to the log, and asks every member for the hash of its state at that
-    /// entry. Only the leader can do this.
+    /// Compares the states of all members, and returns the hashes that have arrived by the deadline.
     pub(crate) async fn verify_as_leader(&self, deadline: Instant) -> Result<Verification, AdminRefusal> {
-        if !self.leads() {
-            return Err(AdminRefusal::NotLeader);
-        }
-        let mark = PackedEntry::mark(self.clock.stamp(self.term(), self.applied.borrow().elapsed_ms));
-        // Run one comparison at a time, because each costs every node a pass over its whole state.
-        let Ok(_guard) = self.verifying.try_lock() else {
-            return Err(AdminRefusal::Conflict(
-                "a comparison of the nodes' states is already running: try again later".to_owned(),
-            ));
-        };
-        let written = timeout_at(deadline, self.raft.client_write(Payload(mark.encode().into())))
-            .await
-            .map_err(|_| {
-                AdminRefusal::NotReady("no majority confirmed the comparison of the nodes' states in time".to_owned())
-            })?
-            .map_err(|error| AdminRefusal::NotReady(error.to_string()))?;
-        let index = written.log_id.index;
-        let until = deadline.checked_sub(MARGIN).unwrap_or(deadline);
-        let members: Vec<u64> = self.book.members().into_keys().collect();
-        let hashes = join_all(members.iter().map(|id| self.hash_of(*id, index, until))).await;
-        let revision = self
-            .local_hash(index, Instant::now())
-            .await
-            .map_or(0, |own| own.revision);
+        let margin = (MARGIN + self.round_trips.expected()).min(deadline.saturating_duration_since(Instant::now()) / 2);
+        let until = deadline - margin;
+        self.begin_comparison(until).await?;
+        let mut comparisons = self.integrity.comparison.subscribe();
+        drop(timeout_at(until, comparisons.wait_for(Comparison::is_finished)).await);
+        let comparison = comparisons.borrow().clone();
+        let own = self.local_hash(comparison.index, Instant::now()).await;
         Ok(Verification {
-            index,
-            revision,
-            nodes: compare(members.into_iter().zip(hashes)),
+            index: comparison.index,
+            revision: own.map_or(0, |own| own.revision),
+            nodes: results(&comparison),
         })
     }
 
-    async fn hash_of(&self, id: u64, index: u64, until: Instant) -> Result<u128, String> {
-        if id == self.book.id {
-            return self.local_hash(index, until).await.map(|own| own.hash);
+    /// Writes a mark (an entry without commands) to the log, after which every member hashes its state. Returns when
+    /// this node has begun to collect the hashes. Only the leader can do this.
+    pub(crate) async fn begin_comparison(&self, deadline: Instant) -> Result<(), AdminRefusal> {
+        if !self.leads() {
+            return Err(AdminRefusal::NotLeader);
         }
-        let within = until.saturating_duration_since(Instant::now());
-        let timeout_ms = u64::try_from(within.as_millis()).unwrap_or(u64::MAX);
-        let request = Request::StateHash { index, timeout_ms };
-        match self.pool.call(id, Purpose::Forward, request, within).await {
-            Ok(Reply::StateHash(answer)) => answer.map(|(_, hash)| hash),
-            Ok(other) => Err(format!("unexpected reply {other:?} to a request for the state hash")),
-            Err(error) => Err(error.to_string()),
-        }
+        // Run one comparison at a time, because each costs every node a pass over its whole state.
+        let mut comparisons = self.integrity.comparison.subscribe();
+        let turn = async {
+            let turn = self.verifying.lock().await;
+            drop(comparisons.wait_for(|comparison| !comparison.is_hashing()).await);
+            turn
+        };
+        let running = "a comparison of the nodes' states is already running: `quorate status` will show its result";
+        let _turn = timeout_at(deadline, turn)
+            .await
+            .map_err(|_| AdminRefusal::Conflict(running.to_owned()))?;
+        let mark = PackedEntry::mark(self.clock.stamp(self.term(), self.applied.borrow().elapsed_ms));
+        let begin = async {
+            let written = self.raft.client_write(Payload(mark.encode().into())).await;
+            let index = written.map_err(|error| error.to_string())?.log_id.index;
+            drop(comparisons.wait_for(|comparison| comparison.index >= index).await);
+            Ok(())
+        };
+        let late = |_| Err("no majority confirmed the comparison of the nodes' states in time".to_owned());
+        timeout_at(deadline, begin)
+            .await
+            .unwrap_or_else(late)
+            .map_err(AdminRefusal::NotReady)
     }
 
     /// Returns this node's hash after entry `index`, waiting for that entry to be applied if necessary.
@@ -77,6 +75,29 @@ impl<S: StateStore> NodeCore<S> {
             Ok(result) => result,
             Err(_) => Err("the node did not finish hashing its state in time".to_owned()),
         }
+    }
+}
+
+fn results(comparison: &Comparison) -> Vec<NodeHash> {
+    let hash = |progress: &HashProgress| match progress {
+        HashProgress::Done(opinion) => Ok(opinion.hash),
+        HashProgress::Failed(reason) => Err(reason.clone()),
+        HashProgress::Awaited => Err("it is behind or does not answer".to_owned()),
+        HashProgress::Hashing => Err("it is still reading its data; `quorate status` will show the result".to_owned()),
+    };
+    compare(comparison.nodes.iter().map(|(id, progress)| (*id, hash(progress))))
+}
+
+/// Reports a finished comparison in the leader's log and metrics.
+pub(crate) fn report_differences(comparison: &Comparison, metrics: &VerifyMetrics) {
+    let (nodes, index) = (results(comparison), comparison.index);
+    metrics.observe(nodes.iter().map(|node| (node.id, node.differs)));
+    for node in nodes.iter().filter(|node| node.differs).map(|node| node.id) {
+        tracing::error!(
+            node,
+            index,
+            "the state of a node differs from that of most nodes: run `quorate doctor`"
+        );
     }
 }
 
@@ -104,27 +125,15 @@ fn compare(hashes: impl Iterator<Item = (u64, Result<u128, String>)>) -> Vec<Nod
     hashes.into_iter().map(node).collect()
 }
 
-/// Compares all nodes periodically while this node leads, and reports differences in the log and the metrics.
+/// Begins comparisons while this node leads. `every` is the pause after each.
 pub async fn verify_periodically<S: StateStore>(core: Arc<NodeCore<S>>, every: Duration, metrics: VerifyMetrics) {
-    let mut ticks = tokio::time::interval_at(Instant::now() + every, every);
+    let mut comparisons = core.integrity.comparison.subscribe();
     loop {
-        ticks.tick().await;
-        if !core.leads() {
-            metrics.forget();
-            continue;
-        }
-        match core.verify_as_leader(Instant::now() + PERIODIC_TIMEOUT).await {
-            Ok(verification) => {
-                metrics.observe(verification.nodes.iter().map(|node| (node.id, node.differs)));
-                for node in verification.nodes.iter().filter(|node| node.differs) {
-                    tracing::error!(
-                        node = node.id,
-                        index = verification.index,
-                        revision = verification.revision,
-                        "the state of a node differs from that of most nodes: replace that node"
-                    );
-                }
-            }
+        tokio::time::sleep(every).await;
+        match core.begin_comparison(Instant::now() + PERIODIC_TIMEOUT).await {
+            Ok(()) => drop(comparisons.wait_for(Comparison::is_finished).await),
+            Err(AdminRefusal::NotLeader) => metrics.forget(),
+            Err(AdminRefusal::Conflict(_)) => {}
             Err(refusal) => tracing::warn!(?refusal, "failed to compare the nodes' states"),
         }
     }

@@ -6,6 +6,7 @@
 //! | `steps` | the work on the state, the snapshots, the files, the search index and the log |
 //! | `progress` | what this node has finished, and asking the other nodes for the same |
 
+pub(crate) mod log;
 pub(crate) mod progress;
 mod schedule;
 mod steps;
@@ -28,6 +29,8 @@ use self::progress::Finished;
 use crate::node::NodeCore;
 use crate::tasks::{run_blocking_io, spawn_critical};
 
+/// How often a step checks a condition that it waits for.
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// How often the state is checked for a request. A check is one read.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -68,8 +71,21 @@ impl Eraser {
         });
         let on_fatal = || core.on_fatal.clone();
         spawn_critical("scheduling erasures", on_fatal(), eraser.clone().keep_schedule(overdue));
+        spawn_critical("expiring old data", on_fatal(), eraser.clone().expire_aside());
         spawn_critical("erasing deleted data", on_fatal(), eraser.keep_erasing());
         Ok(exiting.drop_guard())
+    }
+
+    /// Removes the data that a repair has set aside, also if nothing is written and so no erasure is requested.
+    async fn expire_aside(self: Arc<Self>) {
+        loop {
+            if block_in_place(|| self.dir.aside_age()) > Some(self.within / 2)
+                && let Err(error) = block_in_place(|| self.dir.remove_aside())
+            {
+                tracing::warn!(%error, "failed to remove the data that a repair has set aside");
+            }
+            sleep(self.within / 4).await;
+        }
     }
 
     async fn keep_erasing(self: Arc<Self>) {
@@ -93,6 +109,9 @@ impl Eraser {
     async fn erase(&self, request: Revision) -> io::Result<()> {
         tracing::info!(%request, "erasing deleted data from the disk");
         let (request, installed) = (request.0, self.core.installed_index());
+        let aside = || async { block_in_place(|| self.dir.erase_aside(request)) };
+        self.step("removing the data that a repair has set aside", aside)
+            .await?;
         self.run_steps().await?;
         let store = || {
             let dir = self.dir.clone();

@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use quorate_storage::block_in_place;
-use quorate_storage::log::LogStore;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
-use super::Eraser;
-use crate::raft::compaction::{purge, take_snapshot};
+use super::log::discard_log;
+use super::{CHECK_INTERVAL, Eraser};
+use crate::peers::snapshot::transfers::Rebuild;
 
-/// How often a step checks a condition that it waits for.
-const CHECK_INTERVAL: Duration = Duration::from_millis(200);
+/// An erasure does not wait for a node that has made no progress for this long.
+const REBUILD_SILENCE_MAX: Duration = Duration::from_secs(10);
 /// The bounds of the pause before a failed step is repeated. It doubles each time.
 const BACKOFF_MIN: Duration = Duration::from_secs(2);
 const BACKOFF_MAX: Duration = Duration::from_mins(10);
@@ -28,7 +28,10 @@ impl Eraser {
         }
         self.step("rewriting the search index", || self.erase_search()).await?;
         // These come last, because they can be blocked for long: by a log in the old format, and by the bucket.
-        self.step("purging the log", || self.erase_log()).await?;
+        self.step("waiting for nodes that catch up", || self.await_rebuilds())
+            .await?;
+        self.step("purging the log", || discard_log(&self.core, &self.log))
+            .await?;
         let (Some(files), Some(request)) = (self.core.file_storage(), self.core.disk_erasure()) else {
             return Ok(());
         };
@@ -78,6 +81,25 @@ impl Eraser {
             self.core.backups.release_finished();
             sleep(CHECK_INTERVAL).await;
         }
+        while !self
+            .core
+            .pool
+            .transfers
+            .discard_partial(&self.core.incoming_dir)
+            .await?
+        {
+            sleep(CHECK_INTERVAL).await;
+        }
+        Ok(())
+    }
+
+    /// Gives the receivers of snapshots time to fetch the entries after them. Otherwise they would need another one.
+    async fn await_rebuilds(&self) -> io::Result<()> {
+        let is_active = |rebuild: &Rebuild| rebuild.is_sending || rebuild.active_at.elapsed() < REBUILD_SILENCE_MAX;
+        let until = Instant::now() + self.within / 16;
+        while Instant::now() < until && self.core.pool.transfers.rebuilds().values().any(is_active) {
+            sleep(CHECK_INTERVAL).await;
+        }
         Ok(())
     }
 
@@ -87,33 +109,6 @@ impl Eraser {
             search.erase_deleted(revision).await;
         }
         Ok(())
-    }
-
-    async fn erase_log(&self) -> io::Result<()> {
-        let log = self.log.clone();
-        let erasure = tokio::task::spawn_blocking(move || log.start_erasure()).await??;
-        let last_index = || self.log.state().last.map_or(0, |id| id.index);
-        let mut last = last_index();
-        // Only applied entries may be purged. The others are either applied or truncated soon.
-        while self.core.applied.borrow().index() < last {
-            sleep(CHECK_INTERVAL).await;
-            last = last.min(last_index());
-        }
-        let mut snapshot = take_snapshot(&self.core, &self.core.snapshots).await?;
-        while snapshot < last {
-            snapshot = take_snapshot(&self.core, &self.core.snapshots).await?;
-        }
-        purge(&self.core, last).await?;
-        // A leader postpones the purge while it sends these entries to a follower. If it stops leading meanwhile, only a
-        // newer snapshot makes openraft try again.
-        let is_left = || self.log.state().purged.is_none_or(|id| id.index < last);
-        while is_left() {
-            sleep(CHECK_INTERVAL).await;
-            if is_left() && !self.core.leads() && self.core.applied.borrow().index() > snapshot {
-                snapshot = take_snapshot(&self.core, &self.core.snapshots).await?;
-            }
-        }
-        tokio::task::spawn_blocking(move || erasure.finish()).await?
     }
 }
 

@@ -15,6 +15,8 @@ use crate::cluster::reports::collect_reports_regularly;
 use crate::cluster::verify::verify_periodically;
 use crate::config::{Config, InitialMember};
 use crate::disk::{FreeBytes, OldestUnsynced, watch_hangs, watch_space};
+use crate::integrity::comparison::compare_at_marks;
+use crate::integrity::polling::compare_writes;
 use crate::leader::expiry::sweep_expired;
 use crate::leader::journal::{JournalBounds, keep_journal_bounded};
 use crate::leader::member_poll::poll_members_while_leading;
@@ -74,11 +76,6 @@ impl<L: LogStore, S: StateStore> BackgroundTasks<L, S> {
         if let Some(dir) = self.dir {
             begin(core, "storing notes on peers", notes::keep_stored(node(), dir));
         }
-        begin(
-            core,
-            "keeping the membership",
-            drive_membership_changes(node(), self.own),
-        );
         begin(core, "looking for a leader", log_unreachable_peers(node()));
         begin(core, "watching the leader", watch_leader(node()));
         if core.pool.transport.is_slow_to_open() {
@@ -86,13 +83,31 @@ impl<L: LogStore, S: StateStore> BackgroundTasks<L, S> {
         }
         begin(
             core,
-            "keeping the log bounded",
-            keep_log_bounded(node(), self.log, self.snapshots, log_bounds),
+            "watching the disk's space",
+            watch_space(node(), self.free_bytes, config.disk_free_min),
         );
         begin(
             core,
-            "watching the disk's space",
-            watch_space(node(), self.free_bytes, config.disk_free_min),
+            "watching for a disk that hangs",
+            watch_hangs(node(), self.oldest_unsynced, election_max),
+        );
+        begin(
+            core,
+            "keeping the membership",
+            drive_membership_changes(node(), self.own),
+        );
+        begin(core, "comparing writes", compare_writes(node()));
+        let abandoned = core.pool.transfers.clone().discard_abandoned(core.incoming_dir.clone());
+        begin(core, "removing abandoned snapshots", abandoned);
+        tokio::spawn(watch_core(node()));
+        if core.integrity.lacks_state {
+            return;
+        }
+
+        begin(
+            core,
+            "keeping the log bounded",
+            keep_log_bounded(node(), self.log, self.snapshots, log_bounds),
         );
         begin(core, "polling the members", poll_members_while_leading(node()));
         begin(core, "cleaning up expired items", sweep_expired(node()));
@@ -106,19 +121,18 @@ impl<L: LogStore, S: StateStore> BackgroundTasks<L, S> {
         begin(core, "enforcing retention", enforce_retention(node()));
         begin(
             core,
-            "watching for a disk that hangs",
-            watch_hangs(node(), self.oldest_unsynced, election_max),
+            "comparing the states",
+            compare_at_marks(node(), self.verify_metrics.clone()),
         );
         if config.verify_interval_s > 0 {
             let every = Duration::from_secs(config.verify_interval_s);
             begin(
                 core,
-                "comparing the states",
+                "beginning comparisons",
                 verify_periodically(node(), every, self.verify_metrics),
             );
         }
         tokio::spawn(drop_orphaned_waiters_at_start(node()));
-        tokio::spawn(watch_core(node()));
     }
 }
 

@@ -67,7 +67,7 @@ pub(crate) async fn choose_id(mut config: Config) -> anyhow::Result<Config> {
         tracing::warn!(
             configured = config.id,
             id,
-            "this node has a new id, because its data directory was found empty"
+            "this node has a new id, because its earlier data is gone"
         );
         config.id = id;
         config.join = others;

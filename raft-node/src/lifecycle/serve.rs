@@ -38,7 +38,6 @@ use crate::lifecycle::bootstrap_from_state::{SeedNode, bootstrap_with_progress};
 use crate::lifecycle::descriptors;
 use crate::lifecycle::self_replacement;
 use crate::lifecycle::start::{Parts, start_in};
-use crate::lifecycle::stores::open_stores;
 use crate::lifecycle::supervisor::Supervisor;
 use crate::metrics::Metrics;
 use crate::metrics::peers::PeerGauges;
@@ -47,6 +46,9 @@ use crate::node::NodeCore;
 use crate::peers::notes;
 use crate::peers::tls::Tls;
 use crate::peers::transport::{BoxListener, SharedTransport, Tcp};
+use crate::repair::opening::Opening;
+use crate::repair::replacement::replace_if_damaged;
+use crate::repair::{self, RepairOptions, Restart};
 use crate::tasks::print_last_line;
 
 /// How much longer shutdown waits than the API's grace period for requests in progress. The margin lets the API cancel
@@ -81,6 +83,8 @@ pub struct RunOptions {
     /// The disk space for copies of files that are in a bucket.
     pub files_cache_bytes: u64,
     pub service: ServiceOptions,
+    #[doc(hidden)]
+    pub repair: RepairOptions,
 }
 
 impl Default for RunOptions {
@@ -92,6 +96,7 @@ impl Default for RunOptions {
             connections_max: CONNECTIONS_MAX,
             files_cache_bytes: 1 << 30,
             service: ServiceOptions::default(),
+            repair: RepairOptions::default(),
         }
     }
 }
@@ -120,22 +125,34 @@ pub async fn run_with(
     options: RunOptions,
     lines_dropped: impl Fn() -> u64 + Send + Sync + 'static,
 ) -> anyhow::Result<()> {
-    if options.replica {
-        return run_as(JoinMode::Replica, config, options, lines_dropped).await;
+    let (repair, restart) = (options.repair, Arc::new(Restart::default()));
+    let joining = match (options.replica, options.replace_if_empty) {
+        (true, _) => JoinMode::Replica,
+        (_, true) => JoinMode::AtOwnAddress,
+        _ => JoinMode::Added,
+    };
+    let run = async {
+        let config = match joining {
+            JoinMode::AtOwnAddress => self_replacement::choose_id(config.clone()).await?,
+            JoinMode::Replica | JoinMode::Added => config.clone(),
+        };
+        Box::pin(run_as(joining, config, options, restart.clone(), lines_dropped)).await
+    };
+    let Err(mut error) = Box::pin(run).await else {
+        return Ok(());
+    };
+    if joining == JoinMode::AtOwnAddress {
+        error = self_replacement::mark_if_id_must_change(&config.data_dir, error);
+        error = Box::pin(replace_if_damaged(&config, repair, error)).await;
     }
-    if !options.replace_if_empty {
-        return run_as(JoinMode::Added, config, options, lines_dropped).await;
-    }
-    let config = self_replacement::choose_id(config).await?;
-    let data_dir = config.data_dir.clone();
-    let ended = run_as(JoinMode::AtOwnAddress, config, options, lines_dropped).await;
-    ended.map_err(|error| self_replacement::mark_if_id_must_change(&data_dir, error))
+    Err(restart.mark(error))
 }
 
 async fn run_as(
     joining: JoinMode,
     config: Config,
     options: RunOptions,
+    restart: Arc<Restart>,
     lines_dropped: impl Fn() -> u64 + Send + Sync + 'static,
 ) -> anyhow::Result<()> {
     let (fatal_tx, mut fatal_rx) = mpsc::unbounded_channel::<String>();
@@ -184,7 +201,16 @@ async fn run_as(
         on_sync: Some(Arc::new(move |took, entries| fsync.observe(took, entries))),
         ..LogOptions::default()
     };
-    let (state, log) = open_stores(&node_dir, state, log, config.cluster_version_max, on_fatal.clone())?;
+    let opening = Opening {
+        dir: node_dir.clone(),
+        state,
+        log,
+        cluster_version_max: config.cluster_version_max,
+        options: options.repair,
+        restart: restart.clone(),
+        on_fatal: on_fatal.clone(),
+    };
+    let (state, log, mode) = opening.open()?;
 
     let file_dir = FileDir::open(&node_dir.files_dir()).context("failed to clean up unfinished uploads")?;
 
@@ -246,6 +272,7 @@ async fn run_as(
     let stop_peers = CancellationToken::new();
     let core = start_in(
         Some(node_dir.clone()),
+        mode.clone(),
         joining,
         &config,
         peer_listener,
@@ -253,12 +280,28 @@ async fn run_as(
         stop_peers.clone(),
     )
     .await?;
-    Files::start(&core, file_dir, options.files_cache_bytes, &registry, &metrics)
-        .context("failed to set up the metrics of files")?;
     let _hang_watch = DiskWatchdog::start(log.clone(), parts_fatal)?;
-    let _search = crate::search::start(&config, &core, &node_dir, &registry, &metrics)?;
-    let _eraser = Eraser::start(&core, log.clone(), node_dir.clone(), options.erase_within, &registry)
-        .context("failed to set up the metrics of erasures")?;
+    repair::quarantine::spawn(&core, node_dir.clone(), &mode, restart.clone());
+    repair::scrub::spawn(&core, &log, &node_dir, &config, options.repair, &registry)
+        .context("failed to set up the metrics of repairs")?;
+    core.pool
+        .transfers
+        .bytes_per_s
+        .store(options.repair.snapshot_bytes_per_s, Ordering::Relaxed);
+    // In quarantine the state is empty. These parts would conclude that nothing on the disk is needed.
+    let has_state = !core.integrity.lacks_state;
+    let (_search, _eraser);
+    if has_state {
+        Files::start(&core, file_dir, options.files_cache_bytes, &registry, &metrics)
+            .context("failed to set up the metrics of files")?;
+        _search = crate::search::start(&config, &core, &node_dir, &registry, &metrics)?;
+        _eraser = Eraser::start(&core, log.clone(), node_dir.clone(), options.erase_within, &registry)
+            .context("failed to set up the metrics of erasures")?;
+        tokio::spawn(super::policy_warning::warn_unless_chosen(
+            core.clone(),
+            config.accounts.clone(),
+        ));
+    }
     let gauges = Gauges {
         core: core.clone(),
         log: log.clone(),
@@ -268,7 +311,7 @@ async fn run_as(
         backups: BackupGauges::new(&registry)?,
         peers: PeerGauges::new(&registry).context("failed to set up the metrics of peers")?,
     };
-    let audit = Audit::start(core.clone(), audit);
+    let audit = has_state.then(|| Audit::start(core.clone(), audit));
     tokio::spawn(gauges.update_periodically(metrics));
     let stop_http = CancellationToken::new();
     core.registry.get_or_init(|| registry.clone());
@@ -285,10 +328,6 @@ async fn run_as(
         data_dir = %config.data_dir.display(), version = env!("CARGO_PKG_VERSION"),
         commit = crate::this_build::get().commit, "node started"
     );
-    tokio::spawn(super::policy_warning::warn_unless_chosen(
-        core.clone(),
-        config.accounts.clone(),
-    ));
     if let Some(supervisor) = &supervisor {
         tokio::spawn(supervisor.clone().keep_informed(core.clone()));
     }
@@ -298,6 +337,10 @@ async fn run_as(
             // Exit without waiting for anything: a write that is not durable yet was never acknowledged. (RocksDB
             // flushes the state when it is closed, and `kill_after_timeout` limits the time for that.)
             let reason = reason.unwrap_or_else(|| "the node stopped for no stated reason".to_owned());
+            // The next start reads the whole log, and finds out whether the node must be replaced.
+            if options.repair.replace_if_damaged && (log.has_met_damage() || !node_dir.log_dir().exists()) {
+                restart.request();
+            }
             return Err(core.fatal_error(reason));
         }
         ended = &mut http => {
@@ -307,12 +350,15 @@ async fn run_as(
         signal = termination.next() => tracing::info!(signal, "shutting down"),
     }
 
+    restart.forbid();
     if let Some(supervisor) = &supervisor {
         supervisor.say_stopping();
     }
     // A second signal aborts the graceful shutdown.
     let shut_down = async {
-        audit.finish().await;
+        if let Some(audit) = audit {
+            audit.finish().await;
+        }
         shut_down(&core, &stop_http, &stop_peers, http, drain_timeout).await;
         notes::store(&core, node_dir.clone()).await;
     };

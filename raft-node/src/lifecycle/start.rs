@@ -12,6 +12,7 @@ use quorate_storage::FatalHook;
 use quorate_storage::log::LogStore;
 use quorate_storage::node_dir::NodeDir;
 use quorate_storage::state::StateStore;
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::backup::checkpoints::Backups;
@@ -27,6 +28,8 @@ use crate::cluster::versions::Supported;
 use crate::config::{Config, InitialMember};
 use crate::disk::{DiskGuard, FreeBytes, OldestUnsynced};
 use crate::disk_erasure::progress::ErasureProgress;
+use crate::integrity::checkpoints::approver;
+use crate::integrity::status::Integrity;
 use crate::lifecycle::background::BackgroundTasks;
 use crate::lifecycle::bootstrap::{bootstrap, wiped_message};
 use crate::lifecycle::self_replacement::mark_if_id_must_change;
@@ -41,13 +44,15 @@ use crate::peers::{MemberList, Pool, server};
 use crate::raft::compaction::CompactionTrigger;
 use crate::raft::config::raft_config;
 use crate::raft::events::{IdRefused, removed_message};
-use crate::raft::log_store::{RaftLog, sync_upto};
+use crate::raft::log_store::{RaftLog, SyncState, sync_upto};
 use crate::raft::proposer::Proposer;
 use crate::raft::read_index::{ReadIndex, Round, round_timeout};
 use crate::raft::server_changes::ServerChanges;
 use crate::raft::snapshots::Snapshots;
-use crate::raft::state_machine::Machine;
+use crate::raft::state_machine::{AppliedState, Machine};
 use crate::raft::watchers::Watchers;
+use crate::repair::marker;
+use crate::repair::opening::Mode;
 use crate::tasks::spawn_critical;
 
 pub type OnClusterId = Arc<dyn Fn(&str) -> anyhow::Result<()> + Send + Sync>;
@@ -82,13 +87,23 @@ pub async fn start<L: LogStore, S: StateStore>(
     parts: Parts<L, S>,
     stop_peers: CancellationToken,
 ) -> anyhow::Result<Arc<NodeCore<S>>> {
-    start_in(None, JoinMode::Added, config, peer_listener, parts, stop_peers).await
+    start_in(
+        None,
+        Mode::Normal,
+        JoinMode::Added,
+        config,
+        peer_listener,
+        parts,
+        stop_peers,
+    )
+    .await
 }
 
 /// Like [`start`]. If `dir` is given, the node also stores there what it knows about its peers and, if it is barred
 /// from the cluster, the reason.
 pub(crate) async fn start_in<L: LogStore, S: StateStore>(
     dir: Option<Arc<NodeDir>>,
+    mode: Mode,
     joining: JoinMode,
     config: &Config,
     peer_listener: BoxListener,
@@ -125,7 +140,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
     let pool = Pool::new(member_list.clone(), transport, metrics.peers.clone());
     let watchers = Arc::new(Watchers::default());
     let snapshots = Snapshots::open(state.clone(), &snapshot_dir).context("failed to clean up old snapshots")?;
-    let machine = Machine::open(
+    let mut machine = Machine::open(
         state.clone(),
         snapshots.clone(),
         log.flushed(),
@@ -136,6 +151,11 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
     )
     .context("failed to open the state database")?
     .with_leader_changes(member_list.confirmations.leader_changes.clone());
+    let quarantine = match mode {
+        Mode::Quarantined(quarantine, applied) => machine.quarantine(&applied).map(|()| Some(quarantine))?,
+        Mode::Normal | Mode::Refilled => None,
+    };
+    let integrity = Integrity::new(config.id, dir.clone(), quarantine, machine.write_hashes.clone());
     let applied = machine.applied_now();
     let next_expiry = machine.next_expiry();
     let (removed, hashes) = (machine.removed(), machine.hashes());
@@ -148,7 +168,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
         config.id,
         raft_config(config)?,
         Network::new(pool.clone()),
-        RaftLog::new(log.clone(), sync_upto(state.clone())),
+        RaftLog::new(log.clone(), before_purge(state.clone(), dir.clone(), applied.clone())),
         machine,
     )
     .await
@@ -176,6 +196,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             on_fatal.clone(),
         );
         NodeCore {
+            this: core.clone(),
             book: member_list,
             server: raft.server_metrics(),
             server_changes: ServerChanges::spawn(raft.server_metrics()),
@@ -198,6 +219,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             failover: Failover::new(metrics.elections.clone()).with_timers_of(config),
             changes: Changes::default(),
             hashes,
+            integrity,
             whispers: Gossip::default(),
             backups: Backups::default(),
             files: OnceLock::new(),
@@ -223,6 +245,10 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
     });
 
     core.pool.set_hooks(hooks(&core));
+    core.pool
+        .transfers
+        .approver
+        .get_or_init(|| approver(Arc::downgrade(&core)));
 
     // Load the membership from the log before any peer is accepted.
     let membership = core
@@ -269,6 +295,22 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
         }
     });
     Ok(core)
+}
+
+/// Builds the function that makes durable what must outlast the purged entries of the log.
+fn before_purge<S: StateStore>(
+    state: S,
+    dir: Option<Arc<NodeDir>>,
+    applied: watch::Receiver<AppliedState>,
+) -> SyncState {
+    let sync = sync_upto(state.clone());
+    Arc::new(move |upto| {
+        let version = applied.borrow().version;
+        if let Some(dir) = &dir {
+            marker::copy_applied(dir, &state, version);
+        }
+        sync(upto)
+    })
 }
 
 /// Builds the function that runs one ReadIndex round, which confirms that the leader still leads.

@@ -184,10 +184,20 @@ impl Connection {
 
     /// Sends a request and waits for its reply, for at most `within`.
     pub async fn call(&self, request: Request, within: Duration) -> Result<Reply, CallError> {
+        timeout(within, async { self.send(request).await?.await })
+            .await
+            .unwrap_or_else(|_| Err(CallError::Timeout(within.as_millis())))
+    }
+
+    /// Queues a request behind the earlier ones, and returns a future for its reply. Neither has a time-out.
+    pub(super) async fn send(
+        &self,
+        request: Request,
+    ) -> Result<impl Future<Output = Result<Reply, CallError>>, CallError> {
         let id = self.next_id.fetch_add(1, Ordering::Relaxed);
         let frame = encode_frame(&Frame { id, body: request });
         let (tx, rx) = oneshot::channel();
-        let _forget = PendingCallGuard {
+        let guard = PendingCallGuard {
             pending: &self.pending,
             id,
         };
@@ -195,20 +205,15 @@ impl Connection {
             .lock()
             .expect("no panic while the lock is held")
             .insert(id, tx);
-        let sent = async {
-            tokio::select! {
-                biased;
-                () = self.closed.cancelled() => Err(CallError::Closed),
-                sent = self.send.send(frame) => sent.map_err(|_| CallError::Closed),
-            }
-        };
-        let exchange = async {
-            sent.await?;
+        tokio::select! {
+            biased;
+            () = self.closed.cancelled() => return Err(CallError::Closed),
+            sent = self.send.send(frame) => sent.map_err(|_| CallError::Closed)?,
+        }
+        Ok(async move {
+            let _guard = guard;
             rx.await.map_err(|_| CallError::Lost)
-        };
-        timeout(within, exchange)
-            .await
-            .unwrap_or_else(|_| Err(CallError::Timeout(within.as_millis())))
+        })
     }
 }
 

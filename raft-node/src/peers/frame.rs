@@ -19,6 +19,7 @@ use quorate_storage::transfer::{Chunk, Manifest};
 use super::admin::{AdminRefusal, AdminReply, AdminRequest, Change};
 use super::confirmed::Progress;
 use super::files::{FileReply, FileRequest};
+use super::integrity::{IntegrityReply, IntegrityRequest};
 use crate::cluster::versions::Supported;
 use crate::raft::membership::{to_entry, to_record};
 use crate::raft::types::{AppendRequest, TypeConfig, to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote};
@@ -32,8 +33,9 @@ pub use crate::released::frame_names::*;
 /// - Version 4 makes each end of a handshake send the progress that the other end has confirmed, and adds `Report`,
 ///   `Refused` and `LeaderChanges`.
 /// - Version 5 adds `Build`.
+/// - Version 6 adds `Integrity`, `SnapshotOffer` and `SnapshotOrigin`.
 pub const PROTOCOL_MIN: u32 = 2;
-pub const PROTOCOL_MAX: u32 = 5;
+pub const PROTOCOL_MAX: u32 = 6;
 /// The first protocol version in which a peer takes part in a failover.
 pub const PROTOCOL_FAILOVER: u32 = 3;
 /// The first protocol version in which a peer answers `Report` requests, and checks that it still has the data that it
@@ -41,6 +43,8 @@ pub const PROTOCOL_FAILOVER: u32 = 3;
 pub const PROTOCOL_REPORTS: u32 = 4;
 /// The first protocol version in which a peer answers `Build` requests.
 pub(crate) const PROTOCOL_BUILDS: u32 = 5;
+/// The first protocol version in which a peer answers `Integrity` requests and resumes snapshots.
+pub(crate) const PROTOCOL_INTEGRITY: u32 = 6;
 
 const VERSION: u8 = 1;
 
@@ -109,7 +113,7 @@ pub enum Request {
         membership: Blob,
         manifest: Manifest,
     },
-    /// A chunk of the snapshot. Chunks are sent in order, each after the reply to the previous one.
+    /// A chunk of the snapshot. Chunks are sent in order.
     SnapshotChunk(Chunk),
     /// Asks the receiver to install the snapshot, after all chunks were sent.
     SnapshotEnd,
@@ -161,6 +165,17 @@ pub enum Request {
     /// Asks for the version and the commit of the peer's program.
     #[doc(hidden)]
     Build,
+    #[doc(hidden)]
+    Integrity(IntegrityRequest),
+    /// Says that the sender can resume the snapshot that follows. `SnapshotBegin` is then answered with
+    /// `SnapshotResumed`. A refill replaces the state of a node in quarantine, and leaves its log alone.
+    #[doc(hidden)]
+    SnapshotOffer {
+        is_refill: bool,
+    },
+    /// Says, before `SnapshotEnd`, which node's state the snapshot is a copy of. `None` if a majority has confirmed it.
+    #[doc(hidden)]
+    SnapshotOrigin(Option<u64>),
 }
 
 #[derive(Debug, Encode, Decode)]
@@ -210,6 +225,11 @@ pub enum Reply {
         version: String,
         commit: String,
     },
+    #[doc(hidden)]
+    Integrity(IntegrityReply),
+    /// How many bytes of the snapshot the receiver already has.
+    #[doc(hidden)]
+    SnapshotResumed(u64),
 }
 
 /// What a node regularly tells the other members about itself.
@@ -219,7 +239,7 @@ pub struct Report {
     /// The machine's own clock, uncorrected.
     pub(crate) wall_ms: u64,
     pub(crate) applied: Option<LogId>,
-    /// Why the node is behind, or `None` if it is up to date.
+    /// Why the node is behind or its data cannot be trusted, or `None` if all is well.
     pub(crate) behind: Option<String>,
     /// The vote and log entry that each member has confirmed as synced, by store id (the id of its data directory).
     pub(crate) confirmed: BTreeMap<u128, Progress>,

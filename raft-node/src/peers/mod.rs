@@ -40,6 +40,8 @@ pub mod frame;
 pub mod framing;
 pub mod gossip;
 pub mod handshake;
+#[doc(hidden)]
+pub mod integrity;
 pub(crate) mod leader_changes;
 pub mod member_list;
 pub mod network;

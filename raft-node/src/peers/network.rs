@@ -24,7 +24,7 @@ use super::frame::{
     transfer_from_raft,
 };
 use super::pool::Pool;
-use super::snapshot::{self, SendError};
+use super::snapshot::sender::{SendError, Sender};
 use crate::raft::snapshots::{Snapshot, SnapshotFiles};
 use crate::raft::types::{AppendRequest, Member, TypeConfig, Vote, to_raft_vote, to_stored_log_id, to_stored_vote};
 
@@ -48,7 +48,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
             target,
             heartbeats: false,
             link: None,
-            snapshots: snapshot::Sender::default(),
+            snapshots: Sender::default(),
         }
     }
 
@@ -58,7 +58,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
             target,
             heartbeats: true,
             link: None,
-            snapshots: snapshot::Sender::default(),
+            snapshots: Sender::default(),
         }
     }
 }
@@ -71,7 +71,7 @@ pub struct PeerClient {
     heartbeats: bool,
     /// The connection for streams of appends, which carries one stream at a time.
     link: Option<AppendLink>,
-    snapshots: snapshot::Sender,
+    snapshots: Sender,
 }
 
 impl PeerClient {

@@ -16,7 +16,7 @@ use super::follower_acks::FollowerAcks;
 use super::frame::{Purpose, Reply, Request};
 use super::handshake::{HandshakeError, PeerInfo, Wire};
 use super::member_list::MemberList;
-use super::snapshot::Transfers;
+use super::snapshot::transfers::Transfers;
 use super::transport::SharedTransport;
 use crate::metrics::PeerMetrics;
 

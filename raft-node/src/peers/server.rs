@@ -25,7 +25,7 @@ use super::handshake::{HANDSHAKE_TIMEOUT, HandshakeError, Hello, Wiped, Wire, ha
 use super::member_list::{IdentityError, MemberList};
 use super::pool::Pool;
 use super::refusal_log::RefusalLog;
-use super::snapshot::Receiver;
+use super::snapshot::session::Session;
 use super::transport::{BoxLink, BoxListener};
 use crate::cluster::failover::Cause;
 use crate::node::NodeCore;
@@ -124,7 +124,9 @@ async fn serve_connection<S: StateStore>(
             serve_while_allowed(peer, appends.run(), unwelcome).await;
             appends.finish().await;
         }
-        Purpose::Snapshot => serve_while_allowed(peer, serve_snapshots(wire, core.clone()), unwelcome).await,
+        Purpose::Snapshot => {
+            serve_while_allowed(peer, Box::pin(serve_snapshots(wire, core.clone(), peer)), unwelcome).await
+        }
         Purpose::Control | Purpose::Forward | Purpose::Bootstrap | Purpose::News | Purpose::Files => {
             serve_while_allowed(peer, serve_requests(wire, core.clone()), unwelcome).await;
         }
@@ -298,6 +300,7 @@ async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> 
         Request::Status => Reply::Status(core.status_answer()),
         Request::Report => Reply::Report(core.report()),
         Request::Build => crate::cluster::builds::reply(),
+        Request::Integrity(request) => Reply::Integrity(core.answer_integrity(request).await),
         Request::Examine => Box::pin(core.examination_reply()).await,
         Request::DiskErasure => core.erasure_reply(),
         Request::Refused { node, reason } => {
@@ -329,56 +332,23 @@ async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> 
         Request::StreamAppend { .. }
         | Request::LeaderChanges { .. }
         | Request::SnapshotBegin { .. }
+        | Request::SnapshotOffer { .. }
+        | Request::SnapshotOrigin(_)
         | Request::SnapshotChunk(_)
         | Request::SnapshotEnd => Reply::Stopped("this request needs an append or snapshot connection".to_owned()),
     }
 }
 
 /// Receives snapshots, handling one request at a time.
-async fn serve_snapshots<S: StateStore>(wire: Wire, core: Arc<NodeCore<S>>) {
+async fn serve_snapshots<S: StateStore>(wire: Wire, core: Arc<NodeCore<S>>, peer: u64) {
     let (sink, mut stream) = wire.split();
     let replies = spawn_writer(sink);
-    let mut receiver = Receiver::new(core.incoming_dir.clone(), core.pool.transfers.clone());
-    let mut senders_history = None;
+    let mut session = Session::new(core.clone(), peer);
     while let Some(frame) = next_request(&mut stream).await {
         if admit(&core.pool, &frame.body).await.is_err() {
             return;
         }
-        let body = match frame.body {
-            Request::LeaderChanges { vote, entries } => {
-                senders_history = Some((vote, entries));
-                Reply::SnapshotTaken(Ok(()))
-            }
-            Request::SnapshotBegin {
-                vote,
-                last_log_id,
-                membership,
-                manifest,
-            } if core.disk.has_room_for(manifest.total_bytes()) => {
-                Reply::SnapshotTaken(receiver.begin(vote, last_log_id, &membership.0, manifest).await)
-            }
-            Request::SnapshotBegin { manifest, .. } => Reply::SnapshotTaken(Err(format!(
-                "not enough disk space for a snapshot of {} bytes",
-                manifest.total_bytes()
-            ))),
-            Request::SnapshotChunk(chunk) => Reply::SnapshotTaken(receiver.chunk(chunk).await),
-            Request::SnapshotEnd => {
-                let own_vote = receiver.end(&core.raft).await;
-                // Adopt the sender's history of leader changes only if its vote equals this node's. Otherwise the
-                // sender is a deposed leader, and this node has ignored its snapshot.
-                if let Some((_, entries)) = senders_history.take().filter(|(vote, _)| own_vote == Ok(*vote)) {
-                    core.book.confirmations.leader_changes.replace(entries);
-                }
-                Reply::SnapshotInstalled(own_vote)
-            }
-            _ => {
-                tracing::warn!("a peer sent an unexpected request on a snapshot connection; closing it");
-                return;
-            }
-        };
-        if let Reply::SnapshotTaken(Err(reason)) | Reply::SnapshotInstalled(Err(reason)) = &body {
-            tracing::warn!(%reason, "failed to receive a snapshot");
-        }
+        let body = session.answer(frame.body).await;
         if replies.send(encode_frame(&Frame { id: frame.id, body })).await.is_err() {
             return;
         }

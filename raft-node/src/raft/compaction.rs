@@ -18,6 +18,7 @@ use tokio::time::{Instant, timeout};
 
 pub use self::trigger::CompactionTrigger;
 use crate::node::NodeCore;
+use crate::peers::snapshot::transfers::IDLE_MAX;
 use crate::raft::runtime::SeededRng;
 use crate::raft::snapshots::Snapshots;
 use crate::tasks::run_blocking_io;
@@ -57,6 +58,7 @@ pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
     // would change all later random numbers in a seeded simulation.
     let mut too_much = None::<u64>;
     let mut purge_due = 0;
+    let mut warned = false;
     loop {
         tokio::select! {
             () = core.compaction.wake.notified() => {}
@@ -70,10 +72,7 @@ pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
         let asked = core.compaction.requested.swap(false, Ordering::Relaxed);
         let room_needed = core.compaction.space_needed.swap(false, Ordering::Relaxed);
         let paused = last.is_some_and(|last| last.elapsed() < PAUSE_MIN);
-        // The receiver of a snapshot needs the entries after it. So postpone compaction during a transfer, unless the
-        // log has grown to twice its limit.
-        let far_too_long = log.index_to_keep_bytes(bounds.bytes_max.saturating_mul(2)).is_some();
-        let sending = core.pool.transfers.sending() > 0 && !far_too_long;
+        let sending = keeps_log_for_rebuilds(&core, &log, bounds.bytes_max, &mut warned);
         let too_long = !paused && !sending && log.index_to_keep_bytes(threshold_min(bounds.bytes_max)).is_some() && {
             let too_much = *too_much.get_or_insert_with(|| random_threshold(bounds.bytes_max, &mut SeededRng));
             log.index_to_keep_bytes(too_much).is_some()
@@ -114,6 +113,41 @@ pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
             tracing::warn!(%error, "failed to take a snapshot, so the log was not compacted");
         }
     }
+}
+
+/// Returns whether to postpone compaction, because the receiver of a snapshot needs the entries after it. Beyond twice
+/// its limit, the log grows only while the disk has room.
+fn keeps_log_for_rebuilds<S: StateStore>(
+    core: &NodeCore<S>,
+    log: &impl LogStore,
+    bytes_max: u64,
+    warned: &mut bool,
+) -> bool {
+    let mut rebuilds = core.pool.transfers.rebuilds();
+    rebuilds.retain(|id, rebuild| {
+        let matched = core.replicated_to(*id);
+        if matched > rebuild.matched {
+            (rebuild.matched, rebuild.active_at) = (matched, Instant::now());
+        }
+        let purged = log.state().purged.map(|id| id.index);
+        let is_behind = matched < purged.max(log.index_to_keep_bytes(bytes_max / 2));
+        let is_followed = core.leads() && core.book.known_store(*id).is_some();
+        rebuild.is_sending || is_behind && is_followed && rebuild.active_at.elapsed() < IDLE_MAX
+    });
+    if rebuilds.is_empty() {
+        *warned = false;
+        return false;
+    }
+    let is_too_long = log.index_to_keep_bytes(bytes_max.saturating_mul(2)).is_some();
+    let lacks_room = core.disk.is_low() || is_too_long && !core.disk.has_room_for(bytes_max);
+    if lacks_room && !std::mem::replace(warned, true) {
+        tracing::warn!(
+            nodes = ?rebuilds.keys(),
+            "the disk cannot hold the log that these nodes need after their snapshot, so they will need another one: \
+             free disk space, or give them a faster link"
+        );
+    }
+    !lacks_room
 }
 
 fn threshold_min(bytes_max: u64) -> u64 {

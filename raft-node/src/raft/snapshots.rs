@@ -149,7 +149,8 @@ impl<S: StateStore> Snapshots<S> {
         drop(before);
     }
 
-    async fn take(&self) -> io::Result<Snapshot> {
+    /// Takes a snapshot that only the caller keeps.
+    pub(crate) async fn take(&self) -> io::Result<Snapshot> {
         let (state, shared) = (self.state.clone(), self.shared.clone());
         run_blocking_io(move || {
             std::fs::create_dir_all(&shared.dir)?;

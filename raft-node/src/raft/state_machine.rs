@@ -9,7 +9,7 @@ use std::time::Instant;
 use futures::{Stream, StreamExt};
 use openraft::storage::{ApplyResponder, EntryResponder, RaftStateMachine};
 use quorate_state_machine::engine::apply::{Response, VersionRaised};
-use quorate_state_machine::engine::query;
+use quorate_state_machine::engine::{query, version};
 use quorate_state_machine::feeds::journal;
 use quorate_state_machine::planted::{Bug, dedup_rows, is_planted};
 use quorate_state_machine::{
@@ -21,6 +21,7 @@ use tokio::sync::watch;
 
 use crate::cluster::state_hashes::StateHashes;
 use crate::cluster::versions::Supported;
+use crate::integrity::write_hashes::WriteHashes;
 use crate::metrics::ApplyMetrics;
 use crate::peers::leader_changes::LeaderChanges;
 use crate::raft::membership::MembershipRecord;
@@ -79,6 +80,9 @@ pub struct Machine<S> {
     state: S,
     snapshots: Snapshots<S>,
     hashes: StateHashes,
+    pub(crate) write_hashes: WriteHashes,
+    /// In quarantine, the machine follows the log and the membership, but applies no commands.
+    is_quarantined: bool,
     leader_changes: LeaderChanges,
     /// The last entry that the local log has on disk. The applied state never runs ahead of it.
     flushed: watch::Receiver<Option<log::LogId>>,
@@ -119,6 +123,8 @@ impl<S: StateStore> Machine<S> {
             state,
             snapshots,
             hashes: StateHashes::default(),
+            write_hashes: WriteHashes::default(),
+            is_quarantined: false,
             leader_changes: LeaderChanges::default(),
             flushed,
             last,
@@ -137,6 +143,16 @@ impl<S: StateStore> Machine<S> {
     /// Sets where leader changes are recorded as entries are applied.
     pub(crate) fn with_leader_changes(self, leader_changes: LeaderChanges) -> Self {
         Self { leader_changes, ..self }
+    }
+
+    /// Makes the machine follow the log after `applied`, without using its state.
+    pub(crate) fn quarantine(&mut self, applied: &Applied) -> io::Result<()> {
+        self.membership = MembershipRecord::decode(&applied.membership)?;
+        (self.is_quarantined, self.last) = (true, applied.last);
+        self.publish_removed();
+        self.applied
+            .send_modify(|shown| (shown.log_id, shown.version) = (applied.last, version::REPAIRS));
+        Ok(())
     }
 
     pub fn applied_now(&self) -> watch::Receiver<AppliedState> {
@@ -233,6 +249,14 @@ impl<S: StateStore> Machine<S> {
                     .advance(StoredMembership::new(Some(entry.log_id), membership.clone()));
             }
         }
+        if self.is_quarantined {
+            self.last = Some(last);
+            let now = AppliedState {
+                log_id: self.last,
+                ..*self.applied.borrow()
+            };
+            return Ok((vec![Vec::new(); batch.len()], now));
+        }
         let cache = std::mem::take(&mut self.cache);
         let (outcomes, (changes, cache), now) = self.state.read_once(|view| {
             let mut overlay = Overlay::with_cache(view, cache);
@@ -242,6 +266,7 @@ impl<S: StateStore> Machine<S> {
                     EntryPayload::Normal(payload) => self.apply_packed(&mut overlay, &payload.0)?,
                     EntryPayload::Blank | EntryPayload::Membership(_) => Vec::new(),
                 });
+                self.write_hashes.push(entry.log_id.index, overlay.take_write_hash());
             }
             let now = read_applied_state(&overlay, Some(last)).map_err(io::Error::other)?;
             io::Result::Ok((outcomes, overlay.into_changes_and_cache(), now))
@@ -337,7 +362,7 @@ impl<S: StateStore> RaftStateMachine<TypeConfig> for Machine<S> {
                 self.apply_batch(std::mem::take(&mut batch), batch_bytes).await?;
                 batch_bytes = 0;
             }
-            if let Some(index) = mark {
+            if let Some(index) = mark.filter(|_| !self.is_quarantined) {
                 let revision = self.applied.borrow().revision.0;
                 self.hashes.begin(&self.state, index, revision, self.on_fatal.clone());
             }
@@ -353,6 +378,8 @@ impl<S: StateStore> RaftStateMachine<TypeConfig> for Machine<S> {
         let snapshot = snapshot.ok_or_else(|| io::Error::other("the snapshot has no files"))?;
         let state = self.state.clone();
         self.cache = RowCache::default();
+        self.write_hashes.clear();
+        self.hashes.cancel();
         let applied = run_blocking_io(move || state.install(snapshot.path())).await?;
         if is_planted(Bug::DedupMissingFromSnapshot) {
             let rows = vec![dedup_rows(SpaceId::MAIN)];
@@ -373,6 +400,14 @@ impl<S: StateStore> RaftStateMachine<TypeConfig> for Machine<S> {
     }
 
     async fn get_current_snapshot(&mut self) -> io::Result<Option<Snapshot>> {
+        if self.is_quarantined {
+            // The Raft core needs to know of a snapshot, but the empty state must never be sent.
+            let meta = SnapshotMeta {
+                last_log_id: self.last.map(to_raft_log_id),
+                last_membership: self.membership.stored.clone(),
+            };
+            return Ok(Some(Snapshot { meta, snapshot: None }));
+        }
         self.snapshots.current().await
     }
 }

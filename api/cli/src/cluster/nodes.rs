@@ -24,6 +24,7 @@ pub(crate) fn table<T: Serialize>(document: &T, nodes: &[ClusterNode], output: &
         "last log",
         "applied",
         "lag",
+        "data",
         "build",
     ];
     output.table(document, &header, || {
@@ -37,6 +38,7 @@ pub(crate) fn table<T: Serialize>(document: &T, nodes: &[ClusterNode], output: &
                 node.last_log.to_string(),
                 node.applied.to_string(),
                 node.lag.to_string(),
+                node.data.as_deref().unwrap_or("-").replace('_', " "),
                 node.build().map_or_else(|| "-".to_owned(), |build| build.to_string()),
             ]
         };

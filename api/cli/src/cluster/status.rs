@@ -83,6 +83,13 @@ fn show(cluster: &Cluster, output: &Output) -> Result<(), Failure> {
     let Some(leader) = cluster.leader else {
         return Err(Failure::no_leader("the cluster has no leader now".into()));
     };
+    let is_stuck = |node: &ClusterNode| node.state == "unreachable" || node.data.as_deref() == Some("quarantined");
+    let voters = || cluster.nodes.iter().filter(|node| node.role == "voter");
+    if voters().all(is_stuck) && voters().any(|node| node.data.is_some()) {
+        return Err(Failure::no_leader(
+            "no node with healthy data leads: run `quorate doctor`".into(),
+        ));
+    }
     if people {
         let more = match cluster.failures_tolerated {
             0 => "no node may fail now".to_owned(),

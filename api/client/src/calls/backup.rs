@@ -4,7 +4,7 @@ use bytes::Bytes;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::attempt::Request;
+use crate::attempt::{Request, decode};
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::{path, with_query};
@@ -30,6 +30,33 @@ pub struct Backup {
     /// The number of pieces. They are numbered from 1.
     pub pieces: u64,
     pub files: Vec<BackupFile>,
+    /// Absent if the node is older than version 0.2.0, and checks nothing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub check: Option<BackupCheck>,
+}
+
+/// How far a node has checked a backup. It discards a backup that fails the check.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct BackupCheck {
+    /// Whether the check is over. The backup's tables are then known to be intact.
+    pub finished: bool,
+    /// Whether a majority of the voters has confirmed the state.
+    pub compared: bool,
+}
+
+impl BackupCheck {
+    pub const RUNNING: Self = Self {
+        finished: false,
+        compared: false,
+    };
+
+    pub fn passed(compared: bool) -> Self {
+        Self {
+            finished: true,
+            compared,
+        }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -60,6 +87,14 @@ impl Client {
             Level::Local => Some("local".to_owned()),
         };
         self.read(with_query(path(&["backup"])?, &[("level", level)])).await
+    }
+
+    /// Asks the node that holds a backup how far it has checked it. Fails like [`Client::backup_piece`].
+    pub async fn backup_check(&self, node: u64, backup: &str) -> Result<BackupCheck, Error> {
+        let (_, body) = self
+            .request_node(node, &Request::read(path(&["backup", backup])?))
+            .await?;
+        decode(&body, false)
     }
 
     /// Downloads one piece from the node that holds the backup, through a load balancer if needed. The call does not

@@ -61,6 +61,10 @@ pub struct ClusterNode {
     /// The hash of the commit that the node's program was built from, or `unknown`. It comes with `build_version`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub build_commit: Option<String>,
+    /// The node's data at its last comparison with the others: `same`, `differs` or `not_checked`. It is `quarantined`
+    /// while the node waits for new data. Absent if the node is unreachable or older than version 0.2.0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub data: Option<String>,
 }
 
 impl ClusterNode {
@@ -121,6 +125,17 @@ pub struct Promotion {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::NodeId")]
     pub replaces: Option<u64>,
+}
+
+/// A request to replace a node's state with that of another node.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Refill {
+    /// The voter whose state is right. Needed only if the nodes differ and no majority agrees.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::NodeId")]
+    pub from: Option<u64>,
 }
 
 /// A change to the cluster's membership.
@@ -243,6 +258,14 @@ impl Client {
         let path = path(&["cluster", "nodes", &id.to_string(), "promote"])?;
         let request = Request::idempotent(Method::POST, path, Some(json(&Promotion { replaces })));
         decode(&self.execute(&request).await?, true)
+    }
+
+    /// Starts replacing a node's state with that of the voter `from`, by default the leader's. The node's
+    /// [`ClusterNode::data`] is `quarantined` until it has the new state.
+    pub async fn refill(&self, id: u64, from: Option<u64>) -> Result<(), Error> {
+        let path = path(&["cluster", "nodes", &id.to_string(), "refill"])?;
+        let request = Request::idempotent(Method::POST, path, Some(json(&Refill { from })));
+        self.execute(&request).await.map(drop)
     }
 
     /// Removes a node, and returns once the removal is committed.

@@ -21,6 +21,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/backup/{backup}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Show how far a backup is checked
+         * @description Ask the node that started the backup. Keep a backup only once its check has finished.
+         */
+        get: operations["getBackupCheck"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/backup/{backup}/{piece}": {
         parameters: {
             query?: never;
@@ -258,6 +278,26 @@ export interface paths {
          * @description Refused unless the replica is up to date, has all files and is near the leader.
          */
         post: operations["promoteReplica"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/cluster/nodes/{id}/refill": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Start replacing a node's state
+         * @description The node goes into quarantine, and gets the state of the leader or of `from`.
+         */
+        post: operations["refillNode"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2917,6 +2957,8 @@ export interface components {
             /** @description The backup's id, used to request its pieces. */
             backup: string;
             bytes: number;
+            /** @description Absent if the node is older than version 0.2.0, and checks nothing. */
+            check?: components["schemas"]["BackupCheck"];
             cluster_id: string;
             files: components["schemas"]["BackupFile"][];
             /** @description The id of the node that holds the backup. Only this node can serve its pieces. */
@@ -2930,6 +2972,13 @@ export interface components {
             taken_at: string;
             /** @description The cluster version. */
             version: number;
+        };
+        /** @description How far a node has checked a backup. It discards a backup that fails the check. */
+        BackupCheck: {
+            /** @description Whether a majority of the voters has confirmed the state. */
+            compared: boolean;
+            /** @description Whether the check is over. The backup's tables are then known to be intact. */
+            finished: boolean;
         };
         BackupFile: {
             bytes: number;
@@ -3096,6 +3145,11 @@ export interface components {
             /** @description The version of the node's program. Absent if the node is unreachable or older than version 0.2.0. */
             build_version?: string;
             client_url: string;
+            /**
+             * @description The node's data at its last comparison with the others: `same`, `differs` or `not_checked`. It is `quarantined`
+             *     while the node waits for new data. Absent if the node is unreachable or older than version 0.2.0.
+             */
+            data?: string;
             id: number;
             lag: number;
             last_log: number;
@@ -4662,6 +4716,11 @@ export interface components {
         RedactionsList: {
             redactions: components["schemas"]["Redactions"][];
         };
+        /** @description A request to replace a node's state with that of another node. */
+        Refill: {
+            /** @description The voter whose state is right. Needed only if the nodes differ and no majority agrees. */
+            from?: components["schemas"]["NodeId"];
+        };
         RenewLock: {
             token: components["schemas"]["Token"];
             /** @description The new ttl. If absent, the ttl with which the lock was acquired. */
@@ -5511,6 +5570,8 @@ export interface components {
         /** @description The candidate's name, percent-encoded. */
         "path-id-of-putCandidate": components["schemas"]["Name"];
         /** @description The node's id. */
+        "path-id-of-refillNode": components["schemas"]["NodeId"];
+        /** @description The node's id. */
         "path-id-of-removeNode": components["schemas"]["NodeId"];
         /** @description The delivery's id, which is the position of its change. */
         "path-id-of-retryHookDelivery": components["schemas"]["Position"];
@@ -5698,6 +5759,32 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["Backup"];
+                };
+            };
+        };
+    };
+    getBackupCheck: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path: {
+                /** @description The `backup` id returned when the backup was started. */
+                backup: components["parameters"]["path-backup"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BackupCheck"];
                 };
             };
         };
@@ -6086,6 +6173,33 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["Change"];
+                };
+            };
+        };
+    };
+    refillNode: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The node's id. */
+                id: components["parameters"]["path-id-of-refillNode"];
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["Refill"];
+            };
+        };
+        responses: {
+            /** @description Accepted. The work continues in the background. */
+            202: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Nothing"];
                 };
             };
         };

@@ -5,7 +5,7 @@ use axum::response::Response;
 use http::StatusCode;
 use http::header::{self, HeaderValue};
 use quorate_client::wire;
-use quorate_service::replica::{Backup, Level};
+use quorate_service::replica::{AdminError, Backup, Level};
 use quorate_state_machine::feeds::audit::AuditAction;
 use sha2::{Digest, Sha256};
 
@@ -37,6 +37,19 @@ pub(super) fn routes(table: Table) -> Table {
                 .admin()
                 .responds::<wire::Backup>(200),
             begin,
+        )
+        .add(
+            Operation::read(
+                "/v1/backup/{backup}",
+                "getBackupCheck",
+                "Show how far a backup is checked",
+            )
+            .description("Ask the node that started the backup. Keep a backup only once its check has finished.")
+            .segment::<wire::schema::Name>("backup", "The `backup` id returned when the backup was started.")
+            .without_min_position()
+            .admin()
+            .responds::<wire::BackupCheck>(200),
+            check,
         )
         .add(
             Operation::read(
@@ -79,8 +92,21 @@ async fn begin(call: Call) -> Result<Response, Problem> {
         Level::Linearizable => "linearizable",
         Level::Local | Level::Present => "local",
     };
-    let response = reply::json(StatusCode::OK, &render(backup))?;
+    let check = call.app.replica.backup_check(&backup.id);
+    let response = reply::json(StatusCode::OK, &render(backup, check))?;
     Ok(response.with(X_LEVEL, HeaderValue::from_static(level)))
+}
+
+async fn check(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    call.read_intent(&params)?;
+    let intent = call.admin_intent(&params)?;
+    let backup = call.name("backup")?;
+    call.check_root(&intent).await?;
+    let gone = || AdminError::NotFound(format!("this node does not hold the backup {backup}: start a new one"));
+    let asked = async { call.app.replica.backup_check(&backup).ok_or_else(gone) };
+    let response = reply::json(StatusCode::OK, &call.administer(intent.deadline, asked).await?)?;
+    Ok(response.with(X_LEVEL, HeaderValue::from_static("local")))
 }
 
 async fn piece(call: Call) -> Result<Response, Problem> {
@@ -110,7 +136,7 @@ async fn piece(call: Call) -> Result<Response, Problem> {
     Ok(response)
 }
 
-fn render(backup: Backup) -> wire::Backup {
+fn render(backup: Backup, check: Option<wire::BackupCheck>) -> wire::Backup {
     let file = |file: quorate_service::replica::BackupFile| wire::BackupFile {
         name: file.name,
         bytes: file.bytes,
@@ -126,5 +152,6 @@ fn render(backup: Backup) -> wire::Backup {
         piece_bytes: backup.piece_bytes,
         pieces: backup.pieces,
         files: backup.files.into_iter().map(file).collect(),
+        check,
     }
 }

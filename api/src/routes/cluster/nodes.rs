@@ -6,6 +6,7 @@ use quorate_client::wire;
 use quorate_service::replica::NewNode;
 use quorate_state_machine::feeds::audit::{AuditAction, AuditDetail};
 
+use super::status::Nothing;
 use crate::http::operation::Operation;
 use crate::http::problem::Problem;
 use crate::http::request::Call;
@@ -48,6 +49,19 @@ pub(super) fn routes(table: Table) -> Table {
             promote,
         )
         .add(
+            Operation::post(
+                "/v1/cluster/nodes/{id}/refill",
+                "refillNode",
+                "Start replacing a node's state",
+            )
+            .description("The node goes into quarantine, and gets the state of the leader or of `from`.")
+            .optional_json::<wire::Refill>()
+            .admin()
+            .without_redirect()
+            .responds::<Nothing>(202),
+            refill,
+        )
+        .add(
             Operation::delete("/v1/cluster/nodes/{id}", "removeNode", "Remove a node")
                 .admin()
                 .no_content(),
@@ -87,6 +101,17 @@ async fn promote(call: Call) -> Result<Response, Problem> {
     let asked = call.app.replica.promote(id, replaces, intent.deadline);
     let change = call.change_cluster(&intent, Some(id), event, asked).await?;
     reply::json(StatusCode::ACCEPTED, &super::status::render_change(change))
+}
+
+async fn refill(call: Call) -> Result<Response, Problem> {
+    let wire::Refill { from, .. } = call.json_or_default()?;
+    from.map_or(Ok(()), |from| checks::node_id("from", from))?;
+    let intent = call.admin_intent(&call.params()?)?;
+    let id = call.node("id")?;
+    call.check_admin(&intent, Some(id)).await?;
+    let asked = call.app.replica.refill(id, from, intent.deadline);
+    call.administer(intent.deadline, asked).await?;
+    reply::json(StatusCode::ACCEPTED, &Nothing {})
 }
 
 fn audit_details(id: u64, replaces: Option<u64>) -> Vec<AuditDetail> {

@@ -197,6 +197,7 @@ fn cluster_node(replica: &dyn Replica, node: ClusterNode) -> wire::ClusterNode {
         replica: replica.is_read_replica(node.id),
         build_version,
         build_commit,
+        data: replica.node_data(node.id).map(str::to_owned),
     }
 }
 

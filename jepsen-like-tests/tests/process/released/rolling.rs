@@ -21,20 +21,21 @@ const REGULARS: u64 = 2;
 /// The number of sends that must be acknowledged after each step of a test, such as the upgrade of one node.
 const SENDS: u64 = 20;
 
-/// This build has the release's cluster version, so the release must also start on every directory that it leaves.
+/// Until the last node is upgraded, the release must start on every directory that this build leaves.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cluster_of_format_3_is_upgraded_through_changes_of_leader_and_downgraded() {
+async fn a_cluster_of_format_3_is_upgraded_through_changes_of_leader_and_downgrades() {
     let Some(folder) = provided() else { return };
     with_released_nodes(FORMAT_3, &folder, async |nodes: &mut Mixed<'_>| {
         change_leaders(nodes).await;
-        nodes.replace(3, Build::New).await;
-        nodes.hand_over(3).await;
-        // The released build takes over a directory that was not closed, and then two that were.
-        nodes.new.remove(&3);
-        nodes.kill_leader(3).await;
-        for id in [1, 2] {
-            nodes.replace(id, Build::Old).await;
+        // The released build takes over a directory that was not closed, and then one that was.
+        nodes.hand_over(2).await;
+        nodes.new.remove(&2);
+        nodes.kill_leader(2).await;
+        nodes.replace(1, Build::Old).await;
+        for id in [1, 2, 3] {
+            nodes.replace(id, Build::New).await;
         }
+        nodes.loaded.cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     })
     .await;
 }

@@ -18,8 +18,9 @@ pub(crate) const LOG_BYTES_MAX: u64 = 1 << 20;
 pub(crate) const LOG_ARGS: [&str; 2] = ["--log-bytes-max", "1048576"];
 /// Many times the log limit, so that a snapshot is sent in many pieces.
 const ARCHIVE_BYTES: u64 = 12 << 20;
-/// The number of small entries to write after the large ones, because the newest entries are kept whatever their size.
-const ENOUGH_ENTRIES: u64 = 500;
+/// The number of small messages to write after the large ones, because the newest 64 entries are kept whatever their
+/// size. An entry has at most one message of each of four writers.
+const ENOUGH_ENTRIES: u64 = 280;
 
 /// Takes a snapshot on each of the nodes and waits until their logs are short.
 pub(crate) async fn purge(cluster: &Cluster, ids: &[u64]) {
@@ -80,6 +81,9 @@ async fn a_new_node_catches_up_by_snapshot_though_it_is_killed_on_the_way() {
     cluster.wait_voter(4).await.unwrap();
     cluster.wait_ready(&[4]).await.unwrap();
     wait_received(&cluster, 4).await;
+    let log = cluster.node(4).process().log_since(0);
+    let last_transfer = log.lines().rfind(|line| line.contains("resumed_at")).unwrap();
+    assert!(!last_transfer.contains(r#""resumed_at":0,"#), "{log}");
     chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
     load.stop().await.unwrap();
 
@@ -132,7 +136,8 @@ async fn a_follower_that_missed_what_was_purged_catches_up_by_snapshot() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_transfer_goes_on_while_the_leader_has_no_majority() {
-    let options = Cluster::options().breakable_links().serve_args(&LOG_ARGS);
+    let args = [LOG_ARGS, ["--snapshot-bytes-per-s", "3000000"]].concat();
+    let options = Cluster::options().breakable_links().serve_args(&args);
     let cluster = options.start().await.unwrap();
     let late = cluster.others(cluster.leader().await.unwrap())[0];
     let others = cluster.others(late);
@@ -169,4 +174,31 @@ async fn a_transfer_goes_on_while_the_leader_has_no_majority() {
     .unwrap();
     cluster.network().reset_link_quality();
     cluster.wait_writable(leader, "archive").await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_snapshot_is_enough_although_many_logs_full_are_written_meanwhile() {
+    let args = [LOG_ARGS, ["--snapshot-bytes-per-s", "1000000"]].concat();
+    let cluster = Cluster::options().nodes(1).serve_args(&args).start().await.unwrap();
+    cluster.create_room(1, "archive").await.unwrap();
+    let write = async |bytes| {
+        fill(&cluster, 1, "archive", bytes, bytes).await.unwrap();
+        for _ in 0..100 {
+            cluster.wait_writable(1, "archive").await.unwrap();
+        }
+    };
+    write(ARCHIVE_BYTES).await;
+    purge(&cluster, &[1]).await;
+    cluster.start_new(&NewNode::new(2)).await.unwrap();
+    eventually("the change shows the time left", WAIT_LIMIT, async || {
+        let changes = cluster.membership(1).await?["changes"].to_string();
+        anyhow::ensure!(changes.contains(" s left"), "{changes}");
+        Ok(())
+    })
+    .await
+    .unwrap();
+    write(4 * LOG_BYTES_MAX).await;
+    cluster.wait_voter(2).await.unwrap();
+    let log = cluster.node(1).process().log_since(0);
+    assert_eq!(log.matches("sending a snapshot").count(), 1, "{log}");
 }

@@ -1,9 +1,8 @@
 //! Damages each kind of file of a stopped node in each way. The node must either report the damage and stay out of the
-//! cluster, or restart with correct data. The other nodes serve throughout, and nothing is lost.
+//! cluster, or get correct data. The other nodes serve throughout, and nothing is lost.
 //!
 //! If the node stayed out, the test restores the undamaged directory. That is safe only because the node exited before
-//! it voted or acknowledged anything. A node that rejoined and found the damage later is replaced, as an operator would
-//! do.
+//! it voted or acknowledged anything.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -22,6 +21,7 @@ use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 /// Keeps the log short, so that a node cannot rebuild its state from the log.
 const LOG_ARGS: [&str; 2] = ["--log-bytes-max", "1048576"];
+const REPAIR_ARGS: [&str; 2] = ["--repairs-per-day", "100"];
 const ARCHIVE_BYTES: u64 = 3 << 20;
 
 /// The pattern of the Raft log's segment files. Damage is harmless in those that hold only zeros or purged entries.
@@ -45,8 +45,7 @@ const DAMAGES: [Damage; 3] = [Damage::Flip, Damage::Cut, Damage::Delete];
 enum Outcome {
     /// The node exited before it rejoined the cluster.
     StaysOut,
-    /// The node rejoined and found the damage later. It then exited, or reported the damage when states were compared.
-    FoundLater,
+    /// The damage was harmless, or the node has repaired it.
     Whole,
 }
 
@@ -74,10 +73,10 @@ async fn damage_to_the_log_and_to_the_identity_is_found() {
 async fn damage_to_the_state_is_found() {
     let mut victim = Victim::begin().await;
     let outcomes = victim.damage_each(|kind| kind.starts_with("state")).await;
-    for damage in [Damage::Flip, Damage::Cut] {
-        let outcome = outcomes.get(&("state/POINTER".to_owned(), damage as u8));
-        assert_eq!(outcome, Some(&Outcome::StaysOut), "{damage:?}");
-    }
+    assert!(
+        outcomes.values().all(|outcome| *outcome == Outcome::Whole),
+        "{outcomes:?}"
+    );
     victim.end().await;
 }
 
@@ -91,12 +90,17 @@ struct Victim {
     good: PathBuf,
     /// The text of a message that the node synced and acknowledged shortly before it last stopped.
     confirmed: String,
-    replaced: bool,
 }
 
 impl Victim {
     async fn begin() -> Self {
-        let cluster = Arc::new(Cluster::options().serve_args(&LOG_ARGS).start().await.unwrap());
+        let cluster = Arc::new(
+            Cluster::options()
+                .serve_args(&[LOG_ARGS, REPAIR_ARGS].concat())
+                .start()
+                .await
+                .unwrap(),
+        );
         cluster.wait_version(CLUSTER_VERSION).await.unwrap();
         let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
         for room in ["archive", "side"] {
@@ -116,7 +120,6 @@ impl Victim {
             id,
             good: PathBuf::new(),
             confirmed: String::new(),
-            replaced: false,
         };
         victim.fresh().await;
         victim
@@ -223,40 +226,28 @@ impl Victim {
         })
         .await
         .unwrap_or_else(|error| panic!("{kind}, {damage:?}: {error:#}"));
-        // Hashing the state reads all of it, which finds any damage that the node has not noticed yet.
-        let output = match ready {
-            true => self.reported_state_error().await,
-            false => None,
-        };
-        if ready && output.is_none() {
+        if ready {
+            self.wait_until_states_agree().await;
             self.fresh().await;
             return Outcome::Whole;
-        }
-        if node.process().is_running() {
-            self.cluster.kill(self.id).await.unwrap();
         }
         let ended = node.process().ended();
         assert!(
             !ended.is_some_and(|status| status.success()),
             "{kind}, {damage:?}: {ended:?}"
         );
-        let said = node.process().log_since(before) + &output.unwrap_or_default();
+        let said = node.process().log_since(before);
         assert!(
             reports_damage(&said),
             "{kind}, {damage:?}: the damage is not reported: {said}"
         );
-        if said.contains("node started") {
-            self.replace().await;
-            return Outcome::FoundLater;
-        }
+        assert!(!said.contains("node started"), "{kind}, {damage:?}: {said}");
         self.cluster.restore_data(self.id, &self.good).unwrap();
         Outcome::StaysOut
     }
 
-    /// Compares the states of all nodes. Returns `None` if they agree. Otherwise returns the error that the node
-    /// reported instead of a hash, or an empty string if the node exited.
-    async fn reported_state_error(&self) -> Option<String> {
-        let node = self.cluster.node(self.id);
+    /// Hashing the state reads all of it, which finds any damage that the node has not noticed yet.
+    async fn wait_until_states_agree(&self) {
         let via = self.cluster.others(self.id)[0];
         eventually("the states are compared", WAIT_LIMIT, async || {
             let compared = self
@@ -268,12 +259,7 @@ impl Victim {
             let own = nodes.iter().find(|node| node["id"] == self.id);
             let own = own.ok_or_else(|| compared.to_string())?;
             assert_ne!(own["differs"], true, "the state is silently wrong: {compared}");
-            match own["error"].as_str() {
-                None if compared["agree"] == true => Ok(None),
-                Some(error) if reports_damage(error) => Ok(Some(error.to_owned())),
-                _ if node.process().ended().is_some() => Ok(Some(String::new())),
-                _ => Err(compared.to_string()),
-            }
+            (compared["agree"] == true).then_some(()).ok_or(compared.to_string())
         })
         .await
         .unwrap()
@@ -286,15 +272,12 @@ impl Victim {
         let newcomer = NewNode::new(new).at_addresses_of(self.id);
         self.cluster.replace(self.id, &newcomer).await.unwrap();
         self.id = new;
-        self.replaced = true;
         self.fresh().await;
     }
 
     async fn end(mut self) {
-        if !self.replaced {
-            apply(Damage::Delete, &self.dir().join("log"), 0);
-            self.replace().await;
-        }
+        apply(Damage::Delete, &self.dir().join("log"), 0);
+        self.replace().await;
         self.cluster.restart(self.id).unwrap();
         self.cluster.wait_all_ready().await.unwrap();
         self.load.stop().await.unwrap();
@@ -321,9 +304,9 @@ fn kinds(dir: &Path) -> BTreeMap<String, PathBuf> {
         for entry in fs::read_dir(&folder).unwrap() {
             let path = entry.unwrap().path();
             let within = path.strip_prefix(dir).unwrap().to_str().unwrap();
-            // tmp/ is emptied at each start, and damage to the search index has its own test. The PEERS file is
-            // optional, and does not exist during a node's first seconds.
-            if within == "tmp" || within == "search" || within.starts_with("PEERS") {
+            // tmp/ is emptied at each start, and damage to the search index has its own test. PEERS and APPLIED
+            // are optional, and do not exist during a node's first moments.
+            if within == "tmp" || within == "search" || within.starts_with("PEERS") || within.starts_with("APPLIED") {
                 continue;
             }
             if path.is_dir() {
@@ -364,7 +347,7 @@ fn kind_of(path: &str) -> String {
 }
 
 /// Returns the newest segment of the Raft log that contains `text`, and the offset of `text` in it.
-fn find_in_log(dir: &Path, text: &str) -> (PathBuf, usize) {
+pub(super) fn find_in_log(dir: &Path, text: &str) -> (PathBuf, usize) {
     let segments = fs::read_dir(dir.join("log/segments")).unwrap();
     let found = segments.filter_map(|entry| {
         let path = entry.unwrap().path();

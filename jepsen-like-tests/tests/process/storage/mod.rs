@@ -6,3 +6,4 @@ mod damaged_files;
 mod erasure;
 mod files;
 mod full_disks;
+mod repairs;

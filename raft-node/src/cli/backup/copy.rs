@@ -10,6 +10,7 @@ use futures::{StreamExt, stream};
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
 use quorate_cli::terminal::progress::Progress;
+use quorate_cli::terminal::status_line::StatusLine;
 use quorate_client::wire::{self, BackupPiece};
 use quorate_client::{Client, Error};
 use raft_node::files::archive;
@@ -67,6 +68,8 @@ pub(super) struct Copied {
     pub(super) files: Option<StoredFiles>,
     /// The number of uploaded files that the backup lacks, because they were lost.
     pub(super) files_lost: u64,
+    /// Whether a majority has confirmed the state. `None` if the node is too old to say.
+    pub(super) is_compared: Option<bool>,
 }
 
 /// Copies what the destination lacks. The uploaded files go to `shared` if it is given.
@@ -99,6 +102,7 @@ pub(super) async fn copy(
             pieces,
             files,
             files_lost,
+            is_compared: source.await_check().await?,
         })
     };
     tokio::select! {
@@ -264,6 +268,25 @@ impl<'a> Source<'a> {
             tokio::time::sleep(RETRY_DELAY).await;
             answer = self.request_piece(piece).await;
         }
+    }
+
+    /// Waits until the node has checked the backup, and returns whether it was compared.
+    async fn await_check(&self) -> Result<Option<bool>, CopyError> {
+        let Some(mut check) = self.held.check else {
+            return Ok(None);
+        };
+        let (mut progress, mut answered) = (StatusLine::new(self.output.format()), Instant::now());
+        while !check.finished {
+            progress.report(&format!("node {} is still checking the backup", self.held.node));
+            tokio::time::sleep(RETRY_DELAY).await;
+            match Box::pin(self.client.backup_check(self.held.node, &self.held.backup)).await {
+                Ok(now) => (check, answered) = (now, Instant::now()),
+                Err(error) if error.code() == Some("not_found") => return Err(CopyError::Gone),
+                Err(Error::Unavailable { .. }) if answered.elapsed() < BUSY_RETRY_MAX => {}
+                Err(error) => return Err(CopyError::Unreachable(error.into())),
+            }
+        }
+        Ok(Some(check.compared))
     }
 
     /// Keeps the backup alive by periodically requesting a piece past the last one. The node refuses that cheaply, but

@@ -1,6 +1,7 @@
 //! `quorate backup create`: starts or resumes a backup, completes it, and removes old backups.
 
 use std::collections::HashSet;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use quorate_cli::terminal::exit::Failure;
@@ -13,12 +14,15 @@ use serde::{Deserialize, Serialize};
 use super::cipher::{Cipher, Encryption, Key};
 use super::copy::{Copied, CopyError, PendingBackup, Piece, Source, copy};
 use super::destination::Destination;
-use super::folder::{MANIFEST, UNFINISHED, UNFINISHED_SHARED, backup_names, is_last_encrypted, name_after, piece_name};
+use super::folder::{
+    Folder, MANIFEST, UNFINISHED, UNFINISHED_SHARED, backup_names, is_last_encrypted, name_after, piece_name,
+};
+use super::interrupt::or_interrupted;
 use super::manifest::{Manifest, Shared};
 use super::retention::remove_old;
 use super::shared::SharedFiles;
 use super::shared::removal::remove_unnamed;
-use super::{DestinationArgs, clocks, parse_interval, schedule};
+use super::{DestinationArgs, clocks, parse_interval, schedule, verify};
 
 /// The time-out for starting a backup. The node first has to flush its state from memory to disk.
 const BEGIN_TIMEOUT: Duration = Duration::from_secs(60);
@@ -39,10 +43,14 @@ pub(crate) struct Create {
     /// --every
     #[arg(long, value_name = "TIME", value_parser = parse_interval, conflicts_with = "every")]
     scheduled: Option<Duration>,
-    /// Keep the newest N complete backups of this cluster, and remove older ones once the new backup is complete. Exits
+    /// Keep the newest N complete backups of this cluster, and remove older ones once the new backup is verified. Exits
     /// with 1 if a backup cannot be read or removed
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     keep: Option<u32>,
+    /// The directory in which --keep temporarily unpacks the new backup to verify it. It needs space for the backup
+    /// without its uploaded files [default: the system's temporary directory]
+    #[arg(long, value_name = "DIR", requires = "keep")]
+    work_dir: Option<PathBuf>,
     /// Back up one node's data even if a majority of the nodes is unavailable. The newest writes may be missing from
     /// the backup
     #[arg(long)]
@@ -98,11 +106,18 @@ impl Create {
             key,
             level: if self.local { Level::Local } else { Level::Linearizable },
             keep: self.keep,
+            work_dir: self.work_dir.unwrap_or_else(std::env::temp_dir),
             deduplicates: self.deduplicate,
         };
-        match self.every {
-            Some(every) => schedule::run(&maker, every, output).await,
-            None => maker.create(output).await?.report(output),
+        let run = Box::pin(async {
+            match self.every {
+                Some(every) => schedule::run(&maker, every, output).await,
+                None => maker.create(output).await?.report(output),
+            }
+        });
+        match self.keep {
+            Some(_) => or_interrupted(run).await,
+            None => run.await,
         }
     }
 }
@@ -114,6 +129,7 @@ pub(super) struct BackupCreator {
     key: Option<Key>,
     level: Level,
     keep: Option<u32>,
+    work_dir: PathBuf,
     deduplicates: bool,
     /// The destination as given on the command line, and the expected interval between backups.
     schedule: Option<(String, Duration)>,
@@ -155,7 +171,7 @@ impl BackupCreator {
                         output.warn("files_lost", &why);
                     }
                     let recorded = self.record_in_cluster(&work).await;
-                    let tidied = Box::pin(self.clean_up(&work, output)).await;
+                    let tidied = Box::pin(self.clean_up(&work, &copied, output)).await;
                     return Ok(BackupSummary {
                         backup: work.name,
                         bytes: copied.stored.bytes,
@@ -320,6 +336,7 @@ impl BackupCreator {
         let lost = copied.files.as_ref().map(|files| files.lost.clone());
         let shared = lost.map(|lost| Shared { lost });
         let mut manifest = Manifest::of(&copied.stored, encryption, shared, copied.pieces.clone());
+        manifest.compared = copied.is_compared;
         manifest.files_lost = Some(copied.files_lost).filter(|lost| *lost > 0);
         self.destination
             .put(&format!("{}/{MANIFEST}", work.name), manifest.to_text(cipher).into())
@@ -327,11 +344,26 @@ impl BackupCreator {
     }
 
     /// Removes `unfinished.json` and old backups. The new backup is complete even if this fails.
-    async fn clean_up(&self, work: &PendingBackup, output: &Output) -> Result<(), Failure> {
+    async fn clean_up(&self, work: &PendingBackup, copied: &Copied, output: &Output) -> Result<(), Failure> {
         // Ignore a failure: the file has no effect once the manifest exists, and a locked bucket may refuse to remove
         // it.
         let _ = self.destination.remove(&self.unfinished_path(&work.name)).await;
+        if copied.is_compared == Some(false) {
+            let why = format!("no majority of the nodes has confirmed the data in {}", work.name);
+            output.warn("not_compared", &format!("{why}, so it replaces no older backup"));
+            return Ok(());
+        }
         let Some(keep) = self.keep else { return Ok(()) };
+        let verified = async {
+            let folder = Folder::open(&self.destination, self.key.as_ref(), Some(&work.name)).await?;
+            // Shared files are not read again, because the older backups have no other copy of them.
+            verify::prove(&folder, &self.work_dir, !self.deduplicates).await
+        };
+        let hint = format!(
+            "the new backup {} is not verified, so no older one was removed",
+            work.name
+        );
+        Box::pin(verified).await.map_err(|failure| failure.with_hint(hint))?;
         let removed = remove_old(&self.destination, &work.name, &work.held, keep, output).await;
         let removed = removed.and(remove_unnamed(&self.destination).await);
         removed.map_err(|failure| failure.with_hint(format!("the new backup {} is complete", work.name)))
@@ -418,6 +450,7 @@ mod tests {
             key: None,
             level: Level::Linearizable,
             keep: None,
+            work_dir: dir.to_owned(),
             deduplicates: false,
             schedule: None,
         }

@@ -31,6 +31,8 @@ struct Entry {
     #[serde(skip_serializing_if = "Option::is_none")]
     cluster_id: Option<String>,
     encrypted: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    compared: Option<bool>,
 }
 
 impl List {
@@ -57,6 +59,7 @@ impl List {
                 backup: name,
                 state,
                 encrypted: manifest.as_ref().is_some_and(|manifest| manifest.encryption.is_some()),
+                compared: manifest.as_ref().and_then(|manifest| manifest.compared),
                 taken_at: manifest.as_ref().map(|manifest| manifest.taken_at.clone()),
                 bytes: manifest.as_ref().map(|manifest| manifest.bytes),
                 cluster_id: manifest.map(|manifest| manifest.cluster_id),
@@ -75,12 +78,16 @@ impl List {
 }
 
 fn row(entry: &Entry) -> Vec<String> {
+    let notes = [
+        entry.encrypted.then_some("encrypted"),
+        (entry.compared == Some(false)).then_some("not compared"),
+    ];
     vec![
         entry.backup.clone(),
         entry.state.to_owned(),
         entry.taken_at.clone().unwrap_or_default(),
         entry.bytes.map(format_size).unwrap_or_default(),
         entry.cluster_id.clone().unwrap_or_default(),
-        if entry.encrypted { "encrypted" } else { "" }.to_owned(),
+        notes.into_iter().flatten().collect::<Vec<_>>().join(", "),
     ]
 }

@@ -37,6 +37,9 @@ pub(super) struct Manifest {
     /// The number of uploaded files that were lost when the backup was taken, if there were any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) files_lost: Option<u64>,
+    /// Whether a majority of the voters has confirmed the state. Absent if the node was too old to say.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) compared: Option<bool>,
     /// The SHA-256 of each piece's stored bytes, in order.
     pub(super) pieces: Vec<String>,
 }
@@ -66,6 +69,7 @@ impl Manifest {
             encryption,
             shared,
             files_lost: None,
+            compared: None,
             pieces,
         }
     }
@@ -160,6 +164,7 @@ mod tests {
             encryption: None,
             shared: None,
             files_lost: None,
+            compared: None,
             pieces: vec![sha256(b"1234"), sha256(b"5")],
         }
     }

@@ -171,6 +171,7 @@ fn test_backup(cluster_id: &str) -> quorate_client::wire::Backup {
         piece_bytes: 4,
         pieces: 1,
         files: Vec::new(),
+        check: None,
     }
 }
 

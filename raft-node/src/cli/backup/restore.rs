@@ -9,10 +9,10 @@ use quorate_cli::terminal::output::Output;
 use quorate_cli::terminal::output::format_size;
 use quorate_cli::terminal::progress::Progress;
 use quorate_client::Client;
-use quorate_state_machine::VERSION_MAX;
+use quorate_state_machine::{Fatal, VERSION_MAX};
 use quorate_storage::files::FileDir;
 use quorate_storage::node_dir::SeedDir;
-use quorate_storage::state::{RocksState, StateOptions, StateStore, create_from_checkpoint};
+use quorate_storage::state::{RocksState, StateOptions, StateStore, check_tables, create_from_checkpoint};
 use quorate_storage::transfer::{FileEntry, PieceWriter, Pieces};
 use raft_node::lifecycle::bootstrap_from_state::begin_new_epoch;
 use serde::Serialize;
@@ -60,12 +60,7 @@ impl Restore {
         let (destination, key) = self.stored.open(output)?;
         let folder = Folder::open(&destination, key.as_ref(), self.backup.as_deref()).await;
         let folder = folder.map_err(|failure| self.stored.explain_not_found(failure))?;
-        if folder.manifest.cluster_version > VERSION_MAX {
-            return Err(Failure::Usage(format!(
-                "{} has cluster version {}, but this program supports only up to {VERSION_MAX}: use a newer one",
-                folder.name, folder.manifest.cluster_version
-            )));
-        }
+        check_version(&folder)?;
         if let Some(room) = &self.room {
             let work_dir = self.work_dir.unwrap_or_else(std::env::temp_dir);
             return room::restore(&client, &folder, &work_dir, room, self.to.as_deref(), output).await;
@@ -125,17 +120,34 @@ async fn restore_data_dir(
         skips_damaged,
     };
     let counted = contents::read(folder, into, |_| true).await?;
-    create_from_checkpoint(&seed.state_dir(), &checkpoint).map_err(Failure::local)?;
-    let on_fatal = Arc::new(|reason: String| tracing::error!(%reason, "fatal error in the restored database"));
-    let state = RocksState::open(&seed.state_dir(), StateOptions::default(), on_fatal).map_err(Failure::local)?;
-    // Hashing reads every row and verifies the database's own checksums. This detects damage from before the backup was
-    // taken.
-    state.state_hash().map_err(Failure::local)?;
-    begin_new_epoch(&state, begins_us).map_err(Failure::Local)?;
-    drop(state);
+    make_state(&folder.name, &checkpoint, &seed.state_dir(), begins_us)?;
     seed.finish().map_err(Failure::local)?;
     chown_to_dir_owner(dir).map_err(Failure::local)?;
     Ok(counted)
+}
+
+pub(super) fn check_version(folder: &Folder<'_>) -> Result<(), Failure> {
+    match folder.manifest.cluster_version {
+        ..=VERSION_MAX => Ok(()),
+        version => Err(Failure::Usage(format!(
+            "{} has cluster version {version}, but this program supports only up to {VERSION_MAX}: use a newer one",
+            folder.name
+        ))),
+    }
+}
+
+/// Checks the unpacked `checkpoint`, and makes it the first state of a new cluster.
+pub(super) fn make_state(name: &str, checkpoint: &Path, state_dir: &Path, begins_us: u64) -> Result<(), Failure> {
+    check_tables(checkpoint, u64::MAX).map_err(|error| match error {
+        Fatal::Corrupt(why) => Failure::damaged(format!("the backup {name} was taken from damaged data: {why}")),
+        error => Failure::local(error),
+    })?;
+    create_from_checkpoint(state_dir, checkpoint).map_err(Failure::local)?;
+    let on_fatal = Arc::new(|reason: String| tracing::error!(%reason, "fatal error in the restored database"));
+    let state = RocksState::open(state_dir, StateOptions::default(), on_fatal).map_err(Failure::local)?;
+    // Hashing also decompresses every block.
+    state.state_hash().map_err(Failure::local)?;
+    begin_new_epoch(&state, begins_us).map(drop).map_err(Failure::Local)
 }
 
 /// Unpacks the backup's state files into `dir`. Pieces from an earlier attempt are kept if their digests match.

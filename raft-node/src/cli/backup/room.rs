@@ -121,7 +121,7 @@ fn abbreviated_list(names: &[String]) -> String {
 }
 
 /// Creates a temporary directory that only its owner can access.
-fn private_dir(parent: &Path) -> Result<TempDir, Failure> {
+pub(super) fn private_dir(parent: &Path) -> Result<TempDir, Failure> {
     let make = || {
         std::fs::create_dir_all(parent)?;
         tempfile::Builder::new()

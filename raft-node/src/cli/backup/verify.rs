@@ -1,17 +1,18 @@
-//! `quorate backup verify`: reads a whole backup and checks its digests.
+//! `quorate backup verify`: restores a backup into a temporary directory, to prove that a restore would work.
 
-use futures::{StreamExt, TryStreamExt, stream};
+use std::path::{Path, PathBuf};
+
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
 use quorate_cli::terminal::output::format_size;
-use quorate_cli::terminal::progress::Progress;
 use serde::Serialize;
 
 use super::DestinationArgs;
 use super::contents::{self, ExtractTo, FileCounts};
 use super::folder::Folder;
-
-const PIECES_AT_ONCE: usize = 4;
+use super::interrupt::or_interrupted;
+use super::restore::{check_version, make_state, unpack};
+use super::room::private_dir;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Verify {
@@ -19,6 +20,10 @@ pub(crate) struct Verify {
     stored: DestinationArgs,
     /// The name of the backup, as shown by `backup list` [default: the newest complete backup]
     backup: Option<String>,
+    /// The directory in which the backup is temporarily unpacked. It needs space for the backup without its uploaded
+    /// files [default: the system's temporary directory]
+    #[arg(long, value_name = "DIR")]
+    work_dir: Option<PathBuf>,
 }
 
 #[derive(Debug, Serialize)]
@@ -38,29 +43,13 @@ impl Verify {
         let folder = Folder::open(&destination, key.as_ref(), self.backup.as_deref()).await;
         let folder = folder.map_err(|failure| self.stored.explain_not_found(failure))?;
         let manifest = &folder.manifest;
-        let mut progress = Progress::counting("MiB", &folder.name, manifest.bytes >> 20, 0);
-        let pieces = folder.state_pieces()?;
-        let read = (1..=pieces).map(|piece| folder.piece(piece));
-        let mut read = stream::iter(read).buffered(PIECES_AT_ONCE);
-        let mut bytes = 0;
-        while let Some(piece) = read.try_next().await? {
-            bytes += piece.len() as u64;
-            progress.set_position(bytes >> 20);
-        }
-        drop(progress);
-        let expected = manifest.bytes.min(pieces * manifest.piece_bytes);
-        if bytes != expected {
-            return Err(Failure::damaged(format!(
-                "the backup {} has {bytes} bytes, not {expected} as its manifest says",
-                folder.name
-            )));
-        }
+        let work_dir = self.work_dir.unwrap_or_else(std::env::temp_dir);
         let verified = Verified {
             backup: folder.name.clone(),
             taken_at: manifest.taken_at.clone(),
             pieces: folder.pieces(),
             bytes: manifest.bytes,
-            contents: contents::read(&folder, ExtractTo::Nowhere, |_| true).await?,
+            contents: or_interrupted(Box::pin(prove(&folder, &work_dir, true))).await?,
             encrypted: manifest.encryption.is_some(),
         };
         output.value(&verified, || {
@@ -72,4 +61,22 @@ impl Verify {
             )
         })
     }
+}
+
+/// Takes the steps of a restore below `work_dir`. Uploaded files are only read, and only `with_files`.
+///
+/// The unpacked data is not encrypted. Call this inside [`or_interrupted`], so that a signal does not leave it behind.
+pub(super) async fn prove(folder: &Folder<'_>, work_dir: &Path, with_files: bool) -> Result<FileCounts, Failure> {
+    check_version(folder)?;
+    let work = private_dir(work_dir)?;
+    let checkpoint = work.path().join("checkpoint");
+    unpack(folder, &checkpoint).await.map_err(|failure| match failure {
+        Failure::Local(_) => failure.with_hint("--work-dir names another directory to unpack it in".to_owned()),
+        failure => failure,
+    })?;
+    let (name, state) = (folder.name.clone(), work.path().join("state"));
+    let made = tokio::task::spawn_blocking(move || make_state(&name, &checkpoint, &state, 0));
+    made.await.map_err(Failure::local)??;
+    drop(work);
+    contents::read(folder, ExtractTo::Nowhere, |_| with_files).await
 }

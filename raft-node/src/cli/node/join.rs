@@ -15,13 +15,13 @@ use quorate_service::address;
 use quorate_cli::terminal::status_line::StatusLine;
 
 /// The default time to wait. It is long, because the new node may need a whole snapshot.
-const TIMEOUT: Duration = Duration::from_secs(600);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(600);
 /// The time-out of one request to the cluster, including failover and retries. Waiting continues after it expires.
 const POLL_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time-out of one attempt at one node.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The delay between two polls.
-const POLL_INTERVAL: Duration = Duration::from_millis(500);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// A read replica that lacks at most this many entries is up to date.
 const LAG_MAX: u64 = 1024;
 
@@ -205,7 +205,7 @@ async fn show_lag(client: &Client, change: &mut Change) {
 }
 
 /// Returns a client whose requests time out no later than `deadline`.
-fn client_with_deadline(client: &Client, deadline: Instant) -> Client {
+pub(super) fn client_with_deadline(client: &Client, deadline: Instant) -> Client {
     let left = deadline.saturating_duration_since(Instant::now());
     client.with_times(left.min(POLL_TIMEOUT), ATTEMPT_TIMEOUT)
 }

@@ -3,6 +3,7 @@
 mod add;
 mod join;
 mod promote;
+mod refill;
 mod remove;
 mod replace;
 mod snapshot;
@@ -23,6 +24,7 @@ Examples:
   quorate node replace 1 5 --client-url http://127.0.0.1:7105 --peer-addr 127.0.0.1:7205
   quorate node add 6 --replica --client-url http://127.0.0.1:7106 --peer-addr 127.0.0.1:7206
   quorate node promote 6 --replace 2
+  quorate node refill 3
   quorate node remove 4
   quorate node transfer --to 2
   quorate node snapshot
@@ -40,6 +42,8 @@ pub(crate) enum Node {
     Replace(replace::Replace),
     /// Make a read replica a voting member, also in the place of one that is down
     Promote(promote::Promote),
+    /// Replace a node's data with that of a healthy node, and wait until it serves again
+    Refill(refill::Refill),
     /// Remove a node from the cluster
     Remove(remove::Remove),
     /// Transfer leadership to another node
@@ -56,6 +60,7 @@ impl Node {
             Node::Add(add) => add.run(&client, timeout, output).await,
             Node::Replace(replace) => replace.run(&client, timeout, output).await,
             Node::Promote(promote) => promote.run(&client, timeout, output).await,
+            Node::Refill(refill) => refill.run(&client, timeout, output).await,
             Node::Remove(remove) => remove.run(&client, output).await,
             Node::Transfer(transfer) => transfer.run(&client, output).await,
             Node::Snapshot(snapshot) => snapshot.run(&client, output).await,

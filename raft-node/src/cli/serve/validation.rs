@@ -28,11 +28,24 @@ impl Settings {
     /// Returns the settings that are not part of the configuration, with their defaults.
     pub(super) fn run_options(&self) -> Result<RunOptions, InvalidConfig> {
         let mut options = RunOptions::default();
-        options.replace_if_empty = self.node.replace_if_empty.unwrap_or(false);
+        let (repair, storage) = (&mut options.repair, &self.storage);
+        repair.replace_if_damaged = self.node.replace_if_damaged.unwrap_or(false);
+        repair.repairs_per_day = storage.repairs_per_day.map_or(repair.repairs_per_day, u64::from);
+        repair.scrub_interval = storage
+            .scrub_interval_s
+            .map_or(repair.scrub_interval, |seconds| duration::SECOND * seconds);
+        repair.snapshot_bytes_per_s = storage.snapshot_bytes_per_s.unwrap_or(0);
+        if let rate @ 1..65536 = repair.snapshot_bytes_per_s {
+            return Err(InvalidConfig(format!(
+                "snapshot-bytes-per-s: {rate} is neither 0 nor at least 65536"
+            )));
+        }
+        options.replace_if_empty = self.node.replace_if_empty.unwrap_or(false) || repair.replace_if_damaged;
         options.replica = self.node.replica.unwrap_or(false);
         if options.replica && (self.node.join.is_none() || options.replace_if_empty) {
             return Err(InvalidConfig(
-                "replica: a read replica joins a running cluster, so it needs --join, and no --replace-if-empty"
+                "replica: a read replica joins a running cluster, so it needs --join, and no --replace-if-empty or \
+                 --replace-if-damaged"
                     .to_owned(),
             ));
         }

@@ -77,8 +77,9 @@ impl<S: StateStore> NodeCore<S> {
 
     pub(super) fn has_caught_up(&self, id: u64) -> bool {
         let last = self.raft.metrics().borrow_watched().last_log_index.unwrap_or(0);
+        let purged = self.raft.metrics().borrow_watched().purged.map_or(0, |id| id.index);
         self.replicated_to(id)
-            .is_some_and(|matched| matched + CAUGHT_UP_ENTRIES >= last)
+            .is_some_and(|matched| matched + CAUGHT_UP_ENTRIES >= last && matched >= purged)
     }
 
     async fn make_voter(&self, current: &MemberSet, id: u64, replaces: Option<u64>) {
@@ -88,7 +89,7 @@ impl<S: StateStore> NodeCore<S> {
             return;
         }
         let alive = self.answered_within(self.contact.lease());
-        if !alive.contains(&id) {
+        if !alive.contains(&id) || !self.learner_agrees(id) {
             return;
         }
         if let Err(error) = check_quorum_with(current, &alive, Some(id), replaces) {
@@ -244,7 +245,7 @@ pub async fn drive_membership_changes<S: StateStore>(core: Arc<NodeCore<S>>, own
             let membership = &now.membership_config;
             let learners = MemberSet::of(membership).learner().is_some();
             (
-                now.current_leader == Some(core.book.id),
+                now.current_leader == Some(core.book.id) && !core.integrity.is_quarantined(),
                 learners || is_joint(membership),
             )
         };

@@ -12,6 +12,8 @@ pub struct CompactionTrigger {
     /// The index up to which a purge was last requested from the Raft core.
     pub(super) purge_upto: AtomicU64,
     pub(super) wake: Notify,
+    /// Held while all files of the log are being replaced.
+    pub(crate) discarding: tokio::sync::Mutex<()>,
 }
 
 impl CompactionTrigger {

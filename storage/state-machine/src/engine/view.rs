@@ -112,6 +112,8 @@ pub struct Overlay<V> {
     cache: RefCell<RowCache>,
     /// The revision that consecutive commands for read receipts share within the current log entry.
     shared_revision: Option<Revision>,
+    /// The sum of the hashes of the writes since [`Self::take_write_hash`].
+    write_hash: u64,
 }
 
 #[derive(Debug)]
@@ -152,6 +154,7 @@ impl<V: View> Overlay<V> {
             open: 0,
             cache: RefCell::new(cache),
             shared_revision: None,
+            write_hash: 0,
         }
     }
 
@@ -171,11 +174,26 @@ impl<V: View> Overlay<V> {
         self.shared_revision = None;
     }
 
+    /// Returns a hash of all writes since the last call, also of those that were rolled back. It does not depend on what
+    /// the overlay held before. Another build may reach the same state with other writes.
+    #[doc(hidden)]
+    pub fn take_write_hash(&mut self) -> u64 {
+        std::mem::take(&mut self.write_hash)
+    }
+
+    fn hash_write(&mut self, kind: u64, key: &[u8], operand: &[u8]) {
+        use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+        let hash = xxh3_64_with_seed(key, xxh3_64(operand) ^ kind);
+        self.write_hash = self.write_hash.wrapping_add(hash);
+    }
+
     pub fn put(&mut self, key: Vec<u8>, value: Vec<u8>) {
+        self.hash_write(0, &key, &value);
         self.write(key, Some(Some(value)));
     }
 
     pub fn delete(&mut self, key: Vec<u8>) {
+        self.hash_write(1, &key, &[]);
         let covered = self.covering_range(&key).is_some();
         self.write(key, if covered { None } else { Some(None) });
     }
@@ -185,6 +203,7 @@ impl<V: View> Overlay<V> {
         if from >= to {
             return;
         }
+        self.hash_write(2, &from, &to);
         let covered: Vec<Vec<u8>> = self
             .writes
             .range::<[u8], _>(span(&from, &to))

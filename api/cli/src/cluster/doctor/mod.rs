@@ -2,6 +2,7 @@
 
 mod bundle;
 mod endpoints;
+mod integrity;
 mod metrics;
 mod rules;
 mod views;

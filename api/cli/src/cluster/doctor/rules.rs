@@ -1,9 +1,10 @@
 //! The checks of `quorate doctor`, and the advice for each problem. The thresholds match those in `alerts.yaml`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use quorate_client::wire::ClusterNode;
 
+use super::integrity::{check_integrity, is_quarantined, quarantine_advice};
 use super::views::check_views;
 use super::{Examination, Finding, Node};
 
@@ -28,7 +29,8 @@ pub(super) fn findings(examination: &Examination) -> Vec<Finding> {
             check_machine(node, &mut found);
             check_root_tokens(node, &mut found);
             check_certificates(node, examination.now.as_second() as f64, &mut found);
-            check_data(examination, node, &mut found);
+            check_integrity(examination, node, &mut found);
+            check_data(node, &mut found);
         }
     }
     found.all
@@ -107,6 +109,10 @@ fn check_settings(Examination { nodes, .. }: &Examination, found: &mut Findings)
             .map(|(value, ids)| format!("{value} at {}", format_node_ids(ids)));
         each.collect::<Vec<_>>().join("; ")
     };
+    if versions.len() > 1 {
+        // Its default depends on the build.
+        settings.remove("cluster-version-max");
+    }
     for (name, values) in settings.iter().filter(|(_, values)| values.len() > 1) {
         found.add(
             "setting",
@@ -209,6 +215,8 @@ fn check_member(examination: &Examination, member: &ClusterNode, found: &mut Fin
             ),
             advice,
         );
+    } else if let Some(problem) = problem.filter(|_| is_quarantined(member)) {
+        found.add("quarantine", problem, quarantine_advice(examination));
     } else if let Some(problem) = problem {
         let advice = "Wait if it has just started. Otherwise check its log, its disk and its link to the leader.";
         found.add("behind", problem, advice);
@@ -308,21 +316,7 @@ fn check_certificates(Node { metrics, .. }: &Node, now_s: f64, found: &mut Findi
     }
 }
 
-fn check_data(examination: &Examination, Node { id, metrics, .. }: &Node, found: &mut Findings) {
-    // Only the node that led the last comparison of the nodes' states reports the result, so check the metrics of all
-    // nodes.
-    let compared = examination
-        .nodes
-        .iter()
-        .flat_map(|node| node.metrics.all("quorate_state_differs"));
-    let differing: BTreeSet<&str> = compared
-        .filter(|sample| sample.value > 0.0)
-        .map(|sample| sample.label("node"))
-        .collect();
-    if differing.contains(id.to_string().as_str()) {
-        let advice = "Keep its directory, replace it with `quorate node replace`, and report this.";
-        found.add("state", "its data differs from that of the other nodes", advice);
-    }
+fn check_data(Node { metrics, .. }: &Node, found: &mut Findings) {
     if let Some(missing) = metrics.value("quorate_files_missing").filter(|missing| *missing > 0.0) {
         let advice = "Start all nodes, and free up space on its disk. Its log says which files it cannot fetch.";
         found.add("files", format!("it lacks {missing} uploaded files"), advice);
@@ -417,6 +411,30 @@ mod tests {
                 "quorate_state_differs{node=\"3\"} 1",
                 "state",
                 Some(3),
+            ),
+            (
+                "quorate_repairs_last_day 0",
+                "quorate_repairs_last_day 1",
+                "repair",
+                Some(1),
+            ),
+            (
+                "quorate_data_set_aside 0",
+                "quorate_data_set_aside 1",
+                "set_aside",
+                Some(1),
+            ),
+            (
+                "quorate_comparison_overdue 0",
+                "quorate_comparison_overdue 1",
+                "not_checked",
+                Some(1),
+            ),
+            (
+                "quorate_scrub_overdue 0",
+                "quorate_scrub_overdue 1",
+                "not_checked",
+                Some(1),
             ),
             ("quorate_root_tokens 1", "quorate_root_tokens 2", "token", Some(1)),
             (

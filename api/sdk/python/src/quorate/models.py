@@ -67,6 +67,11 @@ class Appended(TypedDict):
 Attributes: TypeAlias = dict[str, Any]
 
 
+class BackupCheck(TypedDict):
+    compared: bool
+    finished: bool
+
+
 class BackupFile(TypedDict):
     bytes: int
     name: str
@@ -75,6 +80,7 @@ class BackupFile(TypedDict):
 class Backup(TypedDict):
     backup: str
     bytes: int
+    check: NotRequired[BackupCheck]
     cluster_id: str
     files: list[BackupFile]
     node: int
@@ -680,6 +686,7 @@ class ClusterNode(TypedDict):
     build_commit: NotRequired[str]
     build_version: NotRequired[str]
     client_url: str
+    data: NotRequired[str]
     id: int
     lag: int
     last_log: int
@@ -2532,6 +2539,9 @@ class Redactions(TypedDict):
 
 class RedactionsList(TypedDict):
     redactions: list[Redactions]
+
+
+Refill = TypedDict("Refill", {"from": NotRequired[int]})
 
 
 class RenewLock(TypedDict):

@@ -51,6 +51,11 @@ pub(crate) struct NodeSettings {
     #[arg(long, env = "QUORATE_REPLACE_IF_EMPTY", value_name = "BOOL", num_args = 0..=1, require_equals = true,
           default_missing_value = "true")]
     pub(crate) replace_if_empty: Option<bool>,
+    /// If the log or the vote is damaged and the other nodes are healthy, set the data aside and join under a new id.
+    /// This includes `--replace-if-empty` [default: false]
+    #[arg(long, env = "QUORATE_REPLACE_IF_DAMAGED", value_name = "BOOL", num_args = 0..=1, require_equals = true,
+          default_missing_value = "true")]
+    pub(crate) replace_if_damaged: Option<bool>,
     /// Maximum number of client connections, from 100 to 10000000. The node takes as many WebSockets, and seven eighths
     /// as many event streams. It admits fewer connections if its limit of open files is too low [default: 16000]
     #[arg(long, env = "QUORATE_CONNECTIONS_MAX", value_name = "N")]

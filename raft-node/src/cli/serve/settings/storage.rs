@@ -42,6 +42,16 @@ pub(crate) struct StorageSettings {
     /// [default: 600, which is 10 minutes]
     #[arg(long, env = "QUORATE_VERIFY_INTERVAL_S", value_name = "SECONDS")]
     pub(crate) verify_interval_s: Option<u64>,
+    /// How often the node reads its whole log and state from the disk to find damage; 0 means never
+    /// [default: 43200, which is 12 hours]
+    #[arg(long, env = "QUORATE_SCRUB_INTERVAL_S", value_name = "SECONDS")]
+    pub(crate) scrub_interval_s: Option<u32>,
+    /// How often in 24 hours the node may repair its own data. If it needs another repair, it ends [default: 2]
+    #[arg(long, env = "QUORATE_REPAIRS_PER_DAY", value_name = "N")]
+    pub(crate) repairs_per_day: Option<u16>,
+    /// Rate limit for each snapshot that this node sends to another, at least 65536; 0 means none [default: 0]
+    #[arg(long, env = "QUORATE_SNAPSHOT_BYTES_PER_S", value_name = "BYTES")]
+    pub(crate) snapshot_bytes_per_s: Option<u64>,
     /// Whether this node offers full-text search. With `off`, it deletes its search index and refuses searches, which
     /// saves CPU time and disk space [default: on]
     #[arg(long, env = "QUORATE_SEARCH", value_enum)]

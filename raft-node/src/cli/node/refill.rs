@@ -1,0 +1,69 @@
+//! `quorate node refill ID`: replaces a node's state with that of a healthy node.
+
+use std::time::{Duration, Instant};
+
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
+use quorate_cli::terminal::status_line::StatusLine;
+use quorate_client::Client;
+
+use super::join::{POLL_INTERVAL, TIMEOUT, client_with_deadline};
+use super::parse_id;
+
+const EXAMPLES: &str = "\
+Examples:
+  quorate node refill 3            give node 3 the leader's data
+  quorate node refill 3 --from 1   if the nodes differ, no majority agrees, and node 1 is right
+
+The node keeps its id and its vote, but answers no requests meanwhile. It needs disk space for a second copy of its
+data, and keeps the old one in the folder aside for a while. A node that finds damage refills itself.";
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Refill {
+    /// Id of the node whose data is replaced
+    #[arg(value_name = "ID", value_parser = parse_id)]
+    id: u64,
+    /// Id of the voter whose data is right [default: the leader, unless its data differs from another node's]
+    #[arg(long, value_name = "ID", value_parser = parse_id)]
+    from: Option<u64>,
+}
+
+impl Refill {
+    pub(crate) async fn run(self, client: &Client, timeout: Option<Duration>, output: &Output) -> Result<(), Failure> {
+        let Self { id, from } = self;
+        let deadline = Instant::now() + timeout.unwrap_or(TIMEOUT);
+        // This call gives the client the other nodes' addresses.
+        client.cluster().await?;
+        client.refill(id, from).await?;
+        let mut progress = StatusLine::new(output.format());
+        loop {
+            tokio::time::sleep(POLL_INTERVAL).await;
+            // The last poll may pass the deadline, so that the error names the real obstacle.
+            let cluster = client_with_deadline(client, deadline + TIMEOUT).cluster().await;
+            let node = cluster
+                .ok()
+                .and_then(|cluster| cluster.nodes.into_iter().find(|node| node.id == id));
+            let problem = match node
+                .as_ref()
+                .map(|node| (node.data.as_deref(), node.problem.as_deref()))
+            {
+                Some((Some("differs"), _)) => {
+                    output.warn("differs", "the nodes still have different data: run `quorate doctor`");
+                    break;
+                }
+                Some((Some(data), None)) if data != "quarantined" => break,
+                Some((_, Some(problem))) => problem,
+                _ => "it does not answer",
+            };
+            progress.report(&format!("refill node {id}: {problem}"));
+            if Instant::now() >= deadline {
+                let late =
+                    format!("node {id} is not refilled yet: {problem}. The refill goes on: see `quorate status`");
+                return Err(Failure::OutcomeUnknown(late));
+            }
+        }
+        drop(progress);
+        output.value(&serde_json::json!({ "node": id }), || format!("node {id} is refilled"))
+    }
+}

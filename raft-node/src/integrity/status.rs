@@ -1,0 +1,228 @@
+//! What a node knows about its own data and about that of its peers.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use quorate_storage::block_in_place;
+use quorate_storage::node_dir::{NodeDir, Quarantine, QuarantineCause};
+use tokio::sync::{RwLock, watch};
+use tokio::time::Instant;
+
+use super::verdict::Comparison;
+use super::write_hashes::WriteHashes;
+use crate::peers::integrity::{Health, Verdict};
+use crate::repair::marker;
+
+pub(crate) struct Integrity {
+    id: u64,
+    /// `None` if the stores are in memory. Such a node never goes into quarantine.
+    pub(crate) dir: Option<Arc<NodeDir>>,
+    /// Whether this process has started in quarantine, with an empty state in place of its own.
+    pub(crate) lacks_state: bool,
+    /// Also set in the moment before the process restarts into quarantine.
+    pub(crate) quarantine: watch::Sender<Option<Quarantine>>,
+    /// A copy for the path of each request.
+    is_quarantined: AtomicBool,
+    /// Write-locked while the node examines an operator's request to go into quarantine.
+    pub(crate) entering: RwLock<()>,
+    /// The newest comparison of whole states.
+    pub(crate) comparison: watch::Sender<Comparison>,
+    pub(crate) write_hashes: WriteHashes,
+    /// Never locked across an await.
+    known: Mutex<Known>,
+}
+
+pub(crate) struct Known {
+    pub(crate) verdict: Verdict,
+    /// When a majority last confirmed the state, or else when the process started.
+    pub(crate) confirmed_at: Instant,
+    copied_from: Option<u64>,
+    /// Why the node in quarantine is not being refilled.
+    pub(crate) obstacle: Option<String>,
+    /// The size of the last snapshot, if it did not fit on the disk, or else 0.
+    pub(crate) refused_snapshot_bytes: u64,
+    /// The members that answered when they were last asked.
+    pub(crate) peers: BTreeMap<u64, Health>,
+    /// The node that this one refills, and the error if that has just failed.
+    pub(crate) refilling: Option<(u64, Option<String>)>,
+    /// The node that this one refills although its state may be disputed, because an operator has said so.
+    pub(crate) chosen_for: Option<u64>,
+    /// When this node last began a comparison for a learner.
+    pub(crate) compared_learner_at: Option<Instant>,
+}
+
+impl Integrity {
+    pub(crate) fn new(
+        id: u64,
+        dir: Option<Arc<NodeDir>>,
+        quarantine: Option<Quarantine>,
+        write_hashes: WriteHashes,
+    ) -> Self {
+        let known = Known {
+            verdict: Verdict::NotChecked,
+            confirmed_at: Instant::now(),
+            copied_from: dir.as_ref().and_then(|dir| dir.copied_from()),
+            obstacle: None,
+            refused_snapshot_bytes: 0,
+            peers: BTreeMap::new(),
+            refilling: None,
+            chosen_for: None,
+            compared_learner_at: None,
+        };
+        Self {
+            id,
+            dir,
+            lacks_state: quarantine.is_some(),
+            is_quarantined: quarantine.is_some().into(),
+            quarantine: watch::Sender::new(quarantine),
+            entering: RwLock::default(),
+            comparison: watch::Sender::default(),
+            write_hashes,
+            known: Mutex::new(known),
+        }
+    }
+
+    pub(crate) fn known(&self) -> MutexGuard<'_, Known> {
+        self.known.lock().expect("nothing panics while it holds the lock")
+    }
+
+    pub(crate) fn is_quarantined(&self) -> bool {
+        self.is_quarantined.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn cause(&self) -> Option<QuarantineCause> {
+        self.quarantine.borrow().as_ref().map(|quarantine| quarantine.cause)
+    }
+
+    /// Fails if the state must not be used.
+    pub(crate) fn check_usable(&self) -> Result<(), String> {
+        match self
+            .is_quarantined()
+            .then(|| self.quarantine.borrow().clone())
+            .flatten()
+        {
+            Some(quarantine) => Err(format!("it is in quarantine, because {}", brief_reason(&quarantine))),
+            None => Ok(()),
+        }
+    }
+
+    /// Fails if the state must not be copied to another node or into a backup.
+    pub(crate) fn check_trusted(&self) -> Result<(), String> {
+        self.check_usable()?;
+        match self.known().verdict.differs() {
+            true => Err("its data differs from that of other nodes: run `quorate doctor`".to_owned()),
+            false => Ok(()),
+        }
+    }
+
+    /// Like [`Self::check_trusted`], but an operator can allow a state that differs.
+    pub(crate) fn check_copyable(&self, may_differ: bool) -> Result<(), String> {
+        match may_differ {
+            true => self.check_usable(),
+            false => self.check_trusted(),
+        }
+    }
+
+    pub(crate) fn health(&self) -> Health {
+        let known = self.known();
+        Health {
+            verdict: known.verdict,
+            is_quarantined: self.entering.try_read().is_err() || self.is_quarantined(),
+            origin: known.copied_from.unwrap_or(self.id),
+            commit: crate::this_build::get().commit,
+        }
+    }
+
+    pub(crate) fn health_of(&self, id: u64) -> Option<Health> {
+        match id == self.id {
+            true => Some(self.health()),
+            false => self.known().peers.get(&id).cloned(),
+        }
+    }
+
+    /// Returns whether the member was in quarantine when it was last asked.
+    pub(crate) fn is_in_quarantine(&self, id: u64) -> bool {
+        self.health_of(id).is_some_and(|health| health.is_quarantined)
+    }
+
+    /// Returns the member's `data` in the cluster's status.
+    pub(crate) fn summary_of(&self, id: u64) -> Option<&'static str> {
+        let health = self.health_of(id)?;
+        Some(match health.verdict {
+            _ if health.is_quarantined => "quarantined",
+            Verdict::Same => "same",
+            Verdict::NotChecked => "not_checked",
+            Verdict::Disputed | Verdict::Outvoted => "differs",
+        })
+    }
+
+    /// Acts on the verdict about this node's state after the entry at `index`.
+    pub(crate) fn record(&self, verdict: Verdict, index: u64) {
+        let mut known = self.known();
+        // A difference stays known when the nodes that showed it go away.
+        if verdict == Verdict::NotChecked && known.verdict.differs() {
+            return;
+        }
+        let is_new = std::mem::replace(&mut known.verdict, verdict) != verdict;
+        drop(known);
+        match verdict {
+            Verdict::Same => self.confirm(),
+            Verdict::Disputed if is_new => {
+                tracing::error!(
+                    index,
+                    "the states of the nodes differ, and no majority agrees: run `quorate doctor`"
+                );
+            }
+            Verdict::Outvoted => {
+                let reason = format!("its state differs from that of most nodes after log entry {index}");
+                if let (Err(why), true) = (self.enter_quarantine(QuarantineCause::Differs, &reason), is_new) {
+                    tracing::error!(why, "this node must be replaced, because {reason}");
+                }
+            }
+            Verdict::Disputed | Verdict::NotChecked => {}
+        }
+    }
+
+    fn confirm(&self) {
+        self.known().confirmed_at = Instant::now();
+        if let Err(error) = self.set_copied_from(None) {
+            tracing::warn!("{error}");
+        }
+    }
+
+    /// Forgets the verdict on the state that a snapshot has replaced.
+    pub(crate) fn state_was_replaced(&self, is_confirmed: bool) {
+        self.known().verdict = Verdict::NotChecked;
+        if is_confirmed {
+            self.confirm();
+        }
+    }
+
+    pub(crate) fn set_copied_from(&self, node: Option<u64>) -> Result<(), String> {
+        let has_changed = self.known().copied_from != node;
+        if let Some(dir) = self.dir.as_ref().filter(|_| has_changed) {
+            let stored = block_in_place(|| dir.store_copied_from(node));
+            stored.map_err(|error| format!("failed to record where the state came from: {error}"))?;
+        }
+        self.known().copied_from = node;
+        Ok(())
+    }
+
+    /// Stops using the state. The error says why this node cannot go into quarantine.
+    pub(crate) fn enter_quarantine(&self, cause: QuarantineCause, reason: &str) -> Result<(), String> {
+        let dir = self.dir.as_ref().ok_or("it has no data directory")?;
+        let quarantine = block_in_place(|| marker::store(dir, cause, reason))?;
+        self.quarantine.send_replace(Some(quarantine));
+        self.is_quarantined.store(true, Ordering::Relaxed);
+        Ok(())
+    }
+}
+
+/// Returns the reason that anybody may see. The details of damage name paths, so only the log has them.
+pub(crate) fn brief_reason(quarantine: &Quarantine) -> &str {
+    match quarantine.cause {
+        QuarantineCause::Damaged => "its state is damaged",
+        _ => &quarantine.reason,
+    }
+}

@@ -1,0 +1,115 @@
+//! The metrics of comparisons, scrubs and repairs.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use prometheus::{IntCounter, IntGauge, Registry};
+use quorate_storage::block_in_place;
+use quorate_storage::node_dir::{NodeDir, RepairHistory};
+use quorate_storage::state::RocksState;
+use tokio::sync::watch;
+use tokio::time::Instant;
+
+use crate::clock::wall_ms;
+use crate::node::NodeCore;
+use crate::peers::integrity::Verdict;
+
+const UPDATE_INTERVAL: Duration = Duration::from_secs(1);
+/// A check is overdue after this time, or after two of its intervals if that is longer.
+const OVERDUE_AFTER: Duration = Duration::from_hours(24);
+
+pub(crate) struct Sources {
+    pub(crate) core: Arc<NodeCore<RocksState>>,
+    pub(crate) dir: Arc<NodeDir>,
+    pub(crate) verify_interval: Duration,
+    pub(crate) scrub_interval: Duration,
+    pub(crate) scrubbed_at: watch::Receiver<Instant>,
+}
+
+type Flag = (&'static str, &'static str, fn(&Sources) -> bool);
+
+const FLAGS: [Flag; 6] = [
+    (
+        "quorate_quarantined",
+        "1 while this node waits for the state of a healthy node.",
+        |sources| sources.core.integrity.is_quarantined(),
+    ),
+    (
+        "quorate_state_confirmed",
+        "1 if a majority had this node's state in the last comparison.",
+        |sources| sources.core.integrity.known().verdict == Verdict::Same,
+    ),
+    (
+        "quorate_state_disputed",
+        "1 if this node's state differs from another's, and no majority decides.",
+        |sources| sources.core.integrity.known().verdict == Verdict::Disputed,
+    ),
+    (
+        "quorate_comparison_overdue",
+        "1 if no majority has confirmed this node's state for over a day.",
+        |sources| is_overdue(sources.core.integrity.known().confirmed_at, sources.verify_interval),
+    ),
+    (
+        "quorate_scrub_overdue",
+        "1 if this node has not read its log and state from the disk for over a day.",
+        |sources| is_overdue(*sources.scrubbed_at.borrow(), sources.scrub_interval),
+    ),
+    (
+        "quorate_data_set_aside",
+        "1 while this node keeps the data that a repair has replaced.",
+        |sources| sources.dir.aside_age().is_some(),
+    ),
+];
+
+/// A check whose `interval` is zero is switched off.
+fn is_overdue(last: Instant, interval: Duration) -> bool {
+    !interval.is_zero() && last.elapsed() > OVERDUE_AFTER.max(interval.saturating_mul(2))
+}
+
+impl Sources {
+    /// Registers the metrics, and starts the task that updates them.
+    pub(crate) fn spawn(mut self, registry: &Registry) -> prometheus::Result<()> {
+        let gauge = |name, help| {
+            let gauge = IntGauge::new(name, help)?;
+            registry.register(Box::new(gauge.clone())).map(|()| gauge)
+        };
+        let counter = |name, help| {
+            let counter = IntCounter::new(name, help)?;
+            registry.register(Box::new(counter.clone())).map(|()| counter)
+        };
+        let flags = FLAGS.iter().map(|(name, help, read)| Ok((gauge(*name, *help)?, *read)));
+        let flags = flags.collect::<prometheus::Result<Vec<_>>>()?;
+        let last_day = gauge(
+            "quorate_repairs_last_day",
+            "Repairs of this node's data in the last 24 hours.",
+        )?;
+        let repairs = counter(
+            "quorate_repairs_total",
+            "Repairs of this node's data, also before its last start.",
+        )?;
+        let scrubs = counter(
+            "quorate_scrubs_total",
+            "Times that this node has read its whole log and state.",
+        )?;
+        let update = move |sources: &Self| {
+            for (gauge, read) in &flags {
+                gauge.set(read(sources).into());
+            }
+            let history = RepairHistory::load(sources.dir.path());
+            last_day.set(history.in_last_day(wall_ms()).cast_signed());
+            repairs.inc_by(history.total.saturating_sub(repairs.get()));
+        };
+        tokio::spawn(async move {
+            let mut comparisons = self.core.integrity.comparison.subscribe();
+            loop {
+                block_in_place(|| update(&self));
+                tokio::select! {
+                    () = tokio::time::sleep(UPDATE_INTERVAL) => {}
+                    Ok(()) = comparisons.changed() => {}
+                    Ok(()) = self.scrubbed_at.changed() => scrubs.inc(),
+                }
+            }
+        });
+        Ok(())
+    }
+}

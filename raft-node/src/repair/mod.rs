@@ -1,0 +1,104 @@
+//! How a node repairs its own data (docs/adr/0033-repairs.md). `integrity` finds out what is wrong.
+//!
+//! A node enters and leaves quarantine by restarting its process. So nothing that it has derived from a wrong state
+//! survives, and a crash at any moment takes the same path.
+//!
+//! | file | purpose |
+//! |---|---|
+//! | `marker` | putting a directory into quarantine |
+//! | `opening` | which state a process starts on |
+//! | `quarantine` | the tasks that begin and end a quarantine |
+//! | `refill` | asking for a new state, and giving one |
+//! | `replacement` | `--replace-if-damaged` |
+//! | `scrub` | reading the disk regularly, and writing a damaged log anew |
+//! | `metrics` | what operators see of all this |
+
+pub(crate) mod marker;
+mod metrics;
+pub(crate) mod opening;
+pub(crate) mod quarantine;
+mod refill;
+pub(crate) mod replacement;
+pub(crate) mod scrub;
+
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use quorate_storage::node_dir::RepairHistory;
+
+use crate::clock::wall_ms;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RepairOptions {
+    pub replace_if_damaged: bool,
+    /// A node that needs more repairs than this in 24 hours stays out.
+    pub repairs_per_day: u64,
+    /// The time between the starts of two scrubs, or zero for none.
+    pub scrub_interval: Duration,
+    /// The rate limit of each snapshot that the node sends, or 0 for none.
+    pub snapshot_bytes_per_s: u64,
+}
+
+impl Default for RepairOptions {
+    fn default() -> Self {
+        Self {
+            replace_if_damaged: false,
+            repairs_per_day: 2,
+            scrub_interval: Duration::from_hours(12),
+            snapshot_bytes_per_s: 0,
+        }
+    }
+}
+
+impl RepairOptions {
+    /// Fails if the node in `dir` may not repair itself again.
+    fn check_limit(&self, dir: &Path) -> anyhow::Result<()> {
+        let (repairs, limit) = (RepairHistory::load(dir).in_last_day(wall_ms()), self.repairs_per_day);
+        anyhow::ensure!(
+            repairs < limit,
+            "it stays out, because --repairs-per-day is {limit}, and it has made {repairs} in the last 24 hours. Its \
+             disk or memory is probably failing: replace the node, or raise that setting"
+        );
+        Ok(())
+    }
+}
+
+/// Logs and counts a repair that the node in `dir` has made by itself.
+fn record(dir: &Path, repair: &str, reason: &str) {
+    tracing::warn!(repair, reason, "this node has repaired its data");
+    if let Err(error) = RepairHistory::record(dir, wall_ms()) {
+        tracing::warn!(%error, "failed to count a repair");
+    }
+}
+
+/// Part of the error of a node whose repair continues when it is started again.
+#[derive(Debug, thiserror::Error)]
+#[error("the node must restart to repair itself")]
+pub struct MustRestart;
+
+/// Whether the error that ends this process asks for a restart.
+#[derive(Debug, Default)]
+pub(crate) struct Restart {
+    is_requested: AtomicBool,
+    is_forbidden: AtomicBool,
+}
+
+impl Restart {
+    pub(crate) fn request(&self) {
+        self.is_requested.store(true, Ordering::SeqCst);
+    }
+
+    /// Called when a signal tells the node to stop.
+    pub(crate) fn forbid(&self) {
+        self.is_forbidden.store(true, Ordering::SeqCst);
+    }
+
+    pub(crate) fn mark(self: Arc<Self>, error: anyhow::Error) -> anyhow::Error {
+        match self.is_requested.load(Ordering::SeqCst) && !self.is_forbidden.load(Ordering::SeqCst) {
+            true => error.context(MustRestart),
+            false => error,
+        }
+    }
+}

@@ -1,0 +1,239 @@
+//! A refill: a node in quarantine gets a snapshot from a healthy voter, and keeps its log and its vote.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use quorate_service::replica::AdminError;
+use quorate_state_machine::engine::version::REPAIRS;
+use quorate_storage::block_in_place;
+use quorate_storage::log::LogId;
+use quorate_storage::node_dir::QuarantineCause;
+use quorate_storage::state::StateStore;
+use quorate_storage::transfer::SnapshotDir;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::marker;
+use crate::integrity::status::brief_reason;
+use crate::node::NodeCore;
+use crate::peers::integrity::{Health, IntegrityReply, IntegrityRequest, Verdict};
+use crate::peers::snapshot::sender::{SendError, send_as};
+use crate::tasks::run_blocking_io;
+
+const REPLY_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long either node waits for entries that the other has applied.
+const APPLY_TIMEOUT: Duration = Duration::from_secs(30);
+/// The giver turns to other nodes if the receiver is unreachable for this long.
+const ABSENCE_MAX: Duration = Duration::from_secs(60);
+const RECONNECT_DELAY: Duration = Duration::from_millis(200);
+/// Each attempt costs the giver a checkpoint.
+const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(3);
+
+impl<S: StateStore> NodeCore<S> {
+    /// Carries out `quorate node refill`.
+    pub(crate) async fn request_refill(&self, id: u64, from: Option<u64>, deadline: Instant) -> Result<(), AdminError> {
+        self.await_version_for(REPAIRS, "a refill", deadline)
+            .await
+            .map_err(AdminError::Conflict)?;
+        if !self.book.members().contains_key(&id) {
+            return Err(AdminError::NotFound(format!("there is no node {id}")));
+        }
+        if let Some(from) = from.filter(|from| *from == id || !self.voters().contains(from)) {
+            return Err(AdminError::Invalid(format!(
+                "node {from} is not another voter of this cluster"
+            )));
+        }
+        self.ask_to_begin(id, IntegrityRequest::Quarantine { from })
+            .await
+            .map_err(AdminError::Conflict)
+    }
+
+    async fn ask_to_begin(&self, id: u64, request: IntegrityRequest) -> Result<(), String> {
+        match self.ask_integrity(id, request, REPLY_TIMEOUT).await {
+            Ok(Some(IntegrityReply::Begun(begun))) => begun.map_err(|why| format!("node {id} answers: {why}")),
+            Ok(_) => Err(format!("node {id} runs an older build")),
+            Err(why) => Err(format!("node {id} is unreachable: {why}")),
+        }
+    }
+
+    // ---- the receiver ----
+
+    /// Goes into quarantine at an operator's request. The future is boxed, because it makes requests of the same kind.
+    pub(crate) fn accept_refill_request(&self, from: Option<u64>) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(async move {
+            // Count as quarantined before asking the others. So of nodes that are asked at once, one stays healthy.
+            let _entering = self.integrity.entering.write().await;
+            self.check_for_giver(from).await?;
+            let earlier = self.integrity.quarantine.borrow().clone();
+            if let (Some(dir), None) = (&self.integrity.dir, &earlier) {
+                let version = self.applied.borrow().version;
+                block_in_place(|| marker::copy_applied(dir, &self.state, version));
+                self.check_room_for_snapshot(block_in_place(|| dir.state_bytes()))?;
+            }
+            let reason = earlier
+                .as_ref()
+                .map_or("an operator has asked for a refill", brief_reason);
+            self.integrity
+                .enter_quarantine(QuarantineCause::Requested { from }, reason)
+        })
+    }
+
+    async fn check_for_giver(&self, from: Option<u64>) -> Result<(), String> {
+        let others = self.voters().into_iter().filter(|voter| *voter != self.book.id);
+        let givers: Vec<u64> = others.filter(|voter| from.is_none_or(|from| from == *voter)).collect();
+        let healths = self.poll_health(givers.clone(), REPLY_TIMEOUT / 2).await;
+        let can_give = |health: &Health| !health.is_quarantined && (from.is_some() || !health.verdict.differs());
+        match from {
+            _ if healths.iter().any(can_give) => Ok(()),
+            Some(from) => Err(format!(
+                "node {from} is unreachable or in quarantine: run `quorate doctor`"
+            )),
+            None if givers.is_empty() => Err("it is the only voter, so only a backup can replace its data".to_owned()),
+            None => Err("no other voter is known to have healthy data: run `quorate doctor`".to_owned()),
+        }
+    }
+
+    /// Asks for a refill, or learns that it is still running. The error says what prevents it.
+    pub(super) async fn ask_for_refill(&self) -> Result<(), String> {
+        let (to, lacking_bytes) = (self.book.id, self.integrity.known().refused_snapshot_bytes);
+        self.check_room_for_snapshot(lacking_bytes)?;
+        // A node that needs purged entries gets a snapshot from Raft, which serves as its refill.
+        let caught_up = self.catch_up_by(Instant::now() + REPLY_TIMEOUT).await;
+        caught_up.map_err(|_| "it has not caught up with a leader")?;
+        let from = match self.integrity.cause() {
+            Some(QuarantineCause::Requested { from }) => from,
+            _ => None,
+        };
+        let leader = self.leader_hint().filter(|id| !self.integrity.is_in_quarantine(*id));
+        let giver = from.or(leader).ok_or("no node with healthy data leads")?;
+        self.check_giver(giver).await?;
+        let (index, is_chosen) = (self.applied.borrow().index(), from.is_some());
+        self.ask_to_begin(giver, IntegrityRequest::Refill { to, index, is_chosen })
+            .await
+    }
+
+    /// Fails if this node is in quarantine, and must not take the state of `giver`.
+    pub(crate) async fn check_giver(&self, giver: u64) -> Result<(), String> {
+        match self.integrity.cause() {
+            Some(QuarantineCause::Requested { from: Some(from) }) if from != giver => Err(format!(
+                "it takes only the state of node {from}: run `quorate node transfer --to {from}`"
+            )),
+            Some(QuarantineCause::Differs) if self.builds_differ().await => Err(format!(
+                "the nodes run different builds, so the majority may be wrong. If it is right, run `quorate node \
+                 refill {}`",
+                self.book.id
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    /// Fails unless `bytes` of a snapshot fit on the disk. A damaged state is then deleted to make room for the next
+    /// attempt, if a majority of the voters is healthy.
+    pub(crate) fn check_room_for_snapshot(&self, bytes: u64) -> Result<(), String> {
+        let (integrity, has_room) = (&self.integrity, self.disk.has_room_for(bytes));
+        integrity.known().refused_snapshot_bytes = if has_room { 0 } else { bytes };
+        if has_room {
+            return Ok(());
+        }
+        let voters = self.voters();
+        let healths = voters.iter().filter_map(|id| integrity.health_of(*id));
+        let healthy = healths.filter(|health| !health.is_quarantined && !health.verdict.differs());
+        if let (Some(dir), Some(QuarantineCause::Damaged)) = (&integrity.dir, integrity.cause())
+            && healthy.count() > voters.len() / 2
+            && block_in_place(|| std::fs::remove_dir_all(dir.state_dir())).is_ok()
+        {
+            tracing::warn!("deleted the damaged state, to make room for the new one");
+        }
+        Err(format!(
+            "not enough disk space for a snapshot: it needs {bytes} bytes beyond --disk-free-min"
+        ))
+    }
+
+    async fn builds_differ(&self) -> bool {
+        let healths = self
+            .poll_health(self.voters().into_iter().collect(), REPLY_TIMEOUT)
+            .await;
+        healths
+            .iter()
+            .any(|health| health.commit != self.integrity.health().commit)
+    }
+
+    /// Fails unless this node needs a refill, and its log has the entries after `last`.
+    pub(crate) fn check_refill(&self, last: Option<LogId>) -> Result<(), String> {
+        let stored = self
+            .integrity
+            .dir
+            .as_ref()
+            .and_then(|dir| block_in_place(|| dir.applied()));
+        match stored {
+            _ if !self.integrity.lacks_state || self.state.installed().is_some() => Err("no refill is needed"),
+            Some(stored) if stored.last <= last => Ok(()),
+            _ => Err("the snapshot for the refill is too old"),
+        }
+        .map_err(str::to_owned)
+    }
+
+    pub(crate) async fn install_refill(&self, files: Arc<SnapshotDir>, last: Option<LogId>) -> Result<(), String> {
+        // The state must never be ahead of this node's own synced log.
+        self.await_entry(last.map_or(0, |id| id.index)).await?;
+        self.check_refill(last)?;
+        let state = self.state.clone();
+        let installed = run_blocking_io(move || state.install(files.path())).await;
+        installed.map(drop).map_err(|error| error.to_string())
+    }
+
+    async fn await_entry(&self, index: u64) -> Result<(), String> {
+        let mut applied = self.applied.clone();
+        match timeout(APPLY_TIMEOUT, applied.wait_for(|now| now.index() >= index)).await {
+            Ok(Ok(_)) => Ok(()),
+            _ => Err(format!("node {} is behind", self.book.id)),
+        }
+    }
+
+    // ---- the giver ----
+
+    /// Begins to send this node's state to node `to`, unless that is running. One node is refilled at a time.
+    pub(crate) fn begin_refill(&self, to: u64, index: u64, is_chosen: bool) -> Result<(), String> {
+        self.integrity.check_copyable(is_chosen)?;
+        let core = self.this.upgrade().ok_or("it is shutting down")?;
+        let mut known = self.integrity.known();
+        match &known.refilling {
+            Some((other, _)) if *other != to => return Err(format!("it refills node {other} first")),
+            Some((_, error)) => return error.clone().map_or(Ok(()), Err),
+            None => known.refilling = Some((to, None)),
+        }
+        known.chosen_for = is_chosen.then_some(to);
+        if is_chosen && known.verdict == Verdict::Disputed {
+            known.verdict = Verdict::NotChecked;
+        }
+        tokio::spawn(async move {
+            if let Err(error) = Box::pin(core.give_state(to, index)).await {
+                tracing::warn!(node = to, error, "failed to refill a node");
+                core.integrity.known().refilling = Some((to, Some(error)));
+                sleep(PAUSE_AFTER_FAILURE).await;
+            }
+            let mut known = core.integrity.known();
+            (known.refilling, known.chosen_for) = (None, None);
+        });
+        Ok(())
+    }
+
+    async fn give_state(&self, to: u64, index: u64) -> Result<(), String> {
+        self.await_entry(index).await?;
+        let snapshot = self.snapshots.take().await.map_err(|error| error.to_string())?;
+        let sent_bytes = || self.pool.transfers.sent_bytes.load(Ordering::Relaxed);
+        let mut progress = (sent_bytes(), Instant::now());
+        loop {
+            let sent = send_as(true, &self.pool, to, self.vote(), &snapshot).await;
+            if sent_bytes() != progress.0 {
+                progress = (sent_bytes(), Instant::now());
+            }
+            match sent {
+                Ok(_) => return Ok(()),
+                Err(SendError::Unreachable(_)) if progress.1.elapsed() < ABSENCE_MAX => sleep(RECONNECT_DELAY).await,
+                Err(SendError::Unreachable(reason) | SendError::Failed(reason)) => return Err(reason),
+            }
+        }
+    }
+}

@@ -1,0 +1,74 @@
+//! `--replace-if-damaged`: a node that cannot trust its log or its vote sets its data aside. At its next start it finds
+//! an empty directory, and joins under a new id (see [`crate::lifecycle::self_replacement`]).
+
+use std::time::Duration;
+
+use anyhow::{Context, bail};
+use quorate_client::wire::{Cluster, ClusterNode};
+use quorate_storage::OpenError;
+use quorate_storage::node_dir::NodeDir;
+use tokio::time::{Instant, sleep};
+
+use super::{MustRestart, RepairOptions, record};
+use crate::config::Config;
+use crate::lifecycle::self_replacement::fetch_cluster_views;
+
+/// How long to wait for a healthy majority. The others may just be electing a leader in place of this node.
+const MAJORITY_TIMEOUT: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Sets the data aside if `error`, with which the node has ended, means that it is damaged. Returns the error to exit
+/// with.
+pub(crate) async fn replace_if_damaged(config: &Config, options: RepairOptions, error: anyhow::Error) -> anyhow::Error {
+    use OpenError::{Corrupt, LostAcknowledgedData, StateBehindLog};
+    let is_damage = matches!(
+        error.downcast_ref(),
+        Some(Corrupt { .. } | LostAcknowledgedData { .. } | StateBehindLog { .. })
+    );
+    if !options.replace_if_damaged || !is_damage {
+        return error;
+    }
+    let set_aside = async {
+        options.check_limit(&config.data_dir)?;
+        await_healthy_majority(config).await?;
+        NodeDir::set_data_aside(&config.data_dir).context("failed to set its data aside")
+    };
+    match set_aside.await {
+        Ok(()) => {
+            record(&config.data_dir, "replacement", &format!("{error:#}"));
+            MustRestart.into()
+        }
+        Err(why) => error.context(format!("this node does not replace itself ({why:#})")),
+    }
+}
+
+async fn await_healthy_majority(config: &Config) -> anyhow::Result<()> {
+    let others = config.initial_cluster.iter().filter(|member| member.id != config.id);
+    let urls: Vec<String> = others.map(|member| member.client_url.clone()).collect();
+    let token = config.accounts.root_token.as_ref().map(|token| token.text().to_owned());
+    let until = Instant::now() + MAJORITY_TIMEOUT;
+    while Instant::now() < until {
+        let views = fetch_cluster_views(&urls, token.clone(), &config.tls).await?;
+        if views
+            .iter()
+            .any(|view| can_do_without(view, &config.advertise_peer_addr))
+        {
+            return Ok(());
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    bail!("the other nodes are no healthy majority, so its data may still be needed")
+}
+
+/// Returns whether the member at `peer_addr` is down, and the others are a healthy majority with a leader.
+fn can_do_without(cluster: &Cluster, peer_addr: &str) -> bool {
+    let is_down = |node: &ClusterNode| node.state == "unreachable";
+    let voters = || cluster.nodes.iter().filter(|node| node.role == "voter");
+    let healthy = || voters().filter(|node| !is_down(node) && node.problem.is_none());
+    cluster
+        .nodes
+        .iter()
+        .any(|node| node.peer_addr == peer_addr && is_down(node))
+        && healthy().any(|node| Some(node.id) == cluster.leader)
+        && healthy().count() > voters().count() / 2
+}

@@ -1,0 +1,138 @@
+//! Reads the log and the state from the disk regularly, so that damage is found while other nodes still have the data.
+
+use std::io::ErrorKind;
+use std::sync::Arc;
+use std::time::Duration;
+
+use prometheus::Registry;
+use quorate_storage::block_in_place;
+use quorate_storage::log::DiskLog;
+use quorate_storage::node_dir::NodeDir;
+use quorate_storage::state::RocksState;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::metrics::Sources;
+use super::{RepairOptions, marker, record};
+use crate::config::Config;
+use crate::disk_erasure::log::discard_log;
+use crate::node::NodeCore;
+use crate::tasks::spawn_critical;
+
+/// The rate of a scrub. It is higher only if the scrub would otherwise take longer than [`DURATION_MAX`].
+const BYTES_PER_S: u64 = 32 << 20;
+const DURATION_MAX: Duration = Duration::from_hours(10);
+/// The longest wait after the start or a failed scrub. So a node that restarts every day is scrubbed too.
+const FIRST_DELAY_MAX: Duration = Duration::from_mins(10);
+const DISK_POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Starts the scrubber, and the metrics of all checks and repairs.
+pub(crate) fn spawn(
+    core: &Arc<NodeCore<RocksState>>,
+    log: &DiskLog,
+    dir: &Arc<NodeDir>,
+    config: &Config,
+    options: RepairOptions,
+    registry: &Registry,
+) -> prometheus::Result<()> {
+    let scrubber = Scrubber {
+        core: core.clone(),
+        log: log.clone(),
+        dir: dir.clone(),
+        options,
+        scrubbed_at: watch::Sender::new(Instant::now()),
+    };
+    let sources = Sources {
+        core: core.clone(),
+        dir: dir.clone(),
+        verify_interval: Duration::from_secs(config.verify_interval_s),
+        scrub_interval: options.scrub_interval,
+        scrubbed_at: scrubber.scrubbed_at.subscribe(),
+    };
+    if !options.scrub_interval.is_zero() && !core.integrity.lacks_state {
+        spawn_critical("checking the disk", core.on_fatal.clone(), scrubber.run());
+    }
+    sources.spawn(registry)
+}
+
+struct Scrubber {
+    core: Arc<NodeCore<RocksState>>,
+    log: DiskLog,
+    dir: Arc<NodeDir>,
+    options: RepairOptions,
+    /// When the last scrub ended.
+    scrubbed_at: watch::Sender<Instant>,
+}
+
+impl Scrubber {
+    async fn run(self) {
+        let interval = self.options.scrub_interval;
+        let mut due = Instant::now() + interval.min(FIRST_DELAY_MAX);
+        loop {
+            sleep_until(due).await;
+            due = Instant::now() + interval;
+            match Box::pin(self.scrub()).await {
+                Ok(()) => drop(self.scrubbed_at.send_replace(Instant::now())),
+                Err(error) => {
+                    tracing::warn!(%error, "failed to check the disk");
+                    due = Instant::now() + interval.min(FIRST_DELAY_MAX);
+                }
+            }
+        }
+    }
+
+    async fn scrub(&self) -> anyhow::Result<()> {
+        let Self { core, dir, .. } = self;
+        if block_in_place(|| dir.repair_identity())? {
+            record(dir.path(), "rewrite", "the file IDENTITY was damaged");
+        }
+        let version = core.applied.borrow().version;
+        block_in_place(|| marker::copy_applied(dir, &core.state, version));
+        self.scrub_log().await?;
+        block_in_place(|| core.state.check_pointers())?;
+        let bytes = block_in_place(|| core.state.stats().disk_bytes);
+        // The check keeps the tables that the state rewrites meanwhile.
+        let disk_is_low = async {
+            while !core.disk.is_low() {
+                sleep(DISK_POLL_INTERVAL).await;
+            }
+        };
+        tokio::select! {
+            biased;
+            () = disk_is_low => anyhow::bail!("it is nearly full"),
+            checked = core.check_own_tables(BYTES_PER_S.max(bytes / DURATION_MAX.as_secs())) => {
+                checked.map_err(anyhow::Error::msg)
+            }
+        }
+    }
+
+    async fn scrub_log(&self) -> std::io::Result<()> {
+        let Some(mut scrub) = self.log.start_scrub() else {
+            return Ok(());
+        };
+        loop {
+            match block_in_place(|| scrub.check_next()) {
+                Ok(Some(bytes)) => sleep(Duration::from_millis(bytes * 1000 / BYTES_PER_S)).await,
+                Ok(None) => return Ok(()),
+                Err(error) if error.kind() == ErrorKind::InvalidData => {
+                    return self.repair_log(error.to_string()).await;
+                }
+                Err(error) => return Err(error),
+            }
+        }
+    }
+
+    /// A running node has forgotten nothing: its vote is in memory, and its entries are in the state or soon will be.
+    /// So it can do without the damaged files.
+    async fn repair_log(&self, reason: String) -> std::io::Result<()> {
+        match block_in_place(|| self.options.check_limit(self.dir.path())) {
+            Ok(()) => {
+                tracing::warn!(reason, "beginning a new log");
+                discard_log(&self.core, &self.log).await?;
+                block_in_place(|| record(self.dir.path(), "new log", &reason));
+            }
+            Err(why) => (self.core.on_fatal)(format!("this node needs a repair ({reason}): {why}")),
+        }
+        Ok(())
+    }
+}
