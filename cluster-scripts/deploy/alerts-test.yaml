@@ -156,6 +156,47 @@ tests:
               summary: 'The disk of a will be full within two days'
               runbook: 'OPERATIONS.md#a-disk-is-full'
 
+  - name: a node that repairs itself, beside a healthy one
+    interval: 1m
+    input_series:
+      - {series: 'quorate_quarantined{job="quorate", instance="a"}', values: '1x30'}
+      - {series: 'quorate_quarantined{job="quorate", instance="b"}', values: '0x30'}
+      - {series: 'quorate_repairs_last_day{job="quorate", instance="a"}', values: '1x30'}
+      - {series: 'quorate_repairs_last_day{job="quorate", instance="b"}', values: '0x30'}
+      - {series: 'quorate_data_set_aside{job="quorate", instance="a"}', values: '1x30'}
+      - {series: 'quorate_data_set_aside{job="quorate", instance="b"}', values: '0x30'}
+      - {series: 'quorate_comparison_overdue{job="quorate", instance="a"}', values: '1x30'}
+      - {series: 'quorate_comparison_overdue{job="quorate", instance="b"}', values: '0x30'}
+    alert_rule_test:
+      - alertname: QuorateQuarantined
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: quorate, instance: a, severity: critical}
+            exp_annotations:
+              summary: 'a is in quarantine'
+              runbook: 'OPERATIONS.md#alarms'
+      - alertname: QuorateRepaired
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: quorate, instance: a, severity: warning}
+            exp_annotations:
+              summary: 'a has repaired its data'
+              runbook: 'OPERATIONS.md#alarms'
+      - alertname: QuorateDataSetAside
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: quorate, instance: a, severity: warning}
+            exp_annotations:
+              summary: 'a keeps the data that a repair has replaced'
+              runbook: 'OPERATIONS.md#alarms'
+      - alertname: QuorateNotChecked
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: quorate, instance: a, severity: warning}
+            exp_annotations:
+              summary: 'a has not checked its data for over a day'
+              runbook: 'OPERATIONS.md#alarms'
+
   - name: a node with other data, one that falls behind, and one that always needs a snapshot
     interval: 1m
     input_series:
@@ -169,8 +210,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: quorate, node: '2', severity: critical}
             exp_annotations:
-              summary: 'The data of node 2 is wrong'
-              runbook: 'OPERATIONS.md#replace-a-node'
+              summary: 'The data of node 2 differs'
+              runbook: 'OPERATIONS.md#alarms'
       - alertname: QuorateNodeBehind
         eval_time: 10m
         exp_alerts:

@@ -97,8 +97,37 @@ groups:
         expr: max by (job, node) (quorate_state_differs) == 1
         labels: {severity: critical}
         annotations:
-          summary: 'The data of node {{ $labels.node }} is wrong'
-          runbook: 'OPERATIONS.md#replace-a-node'
+          summary: 'The data of node {{ $labels.node }} differs'
+          runbook: 'OPERATIONS.md#alarms'
+
+      - alert: QuorateQuarantined
+        expr: quorate_quarantined == 1
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} is in quarantine'
+          runbook: 'OPERATIONS.md#alarms'
+
+      - alert: QuorateRepaired
+        expr: quorate_repairs_last_day > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has repaired its data'
+          runbook: 'OPERATIONS.md#alarms'
+
+      - alert: QuorateDataSetAside
+        expr: quorate_data_set_aside == 1
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} keeps the data that a repair has replaced'
+          runbook: 'OPERATIONS.md#alarms'
+
+      - alert: QuorateNotChecked
+        expr: quorate_comparison_overdue == 1 or quorate_scrub_overdue == 1
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has not checked its data for over a day'
+          runbook: 'OPERATIONS.md#alarms'
 
       - alert: QuorateNodeBehind
         expr: quorate_raft_committed_index - quorate_raft_applied_index > 10000

@@ -139,7 +139,7 @@ spec:
             - {name: data, mountPath: /data}
             - {name: tmp, mountPath: /tmp}
       volumes:
-        # For `quorate serve --check`, `backup create --deduplicate`, `backup restore --room` and imports of archives.
+        # For `quorate serve --check`, `quorate backup` and imports of archives.
         - {name: tmp, emptyDir: {}}
   volumeClaimTemplates:
     - metadata:
