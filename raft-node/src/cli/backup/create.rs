@@ -363,7 +363,13 @@ impl BackupCreator {
             "the new backup {} is not verified, so no older one was removed",
             work.name
         );
-        Box::pin(verified).await.map_err(|failure| failure.with_hint(hint))?;
+        if let Err(failure) = Box::pin(verified).await {
+            // Without its manifest, a damaged backup is neither restored nor counted by a later `--keep`.
+            if let Failure::Detected(_, "damaged", _) = failure {
+                self.destination.remove(&format!("{}/{MANIFEST}", work.name)).await?;
+            }
+            return Err(failure.with_hint(hint));
+        }
         let removed = remove_old(&self.destination, &work.name, &work.held, keep, output).await;
         let removed = removed.and(remove_unnamed(&self.destination).await);
         removed.map_err(|failure| failure.with_hint(format!("the new backup {} is complete", work.name)))

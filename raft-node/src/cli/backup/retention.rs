@@ -27,9 +27,14 @@ pub(super) async fn remove_old(
     output: &Output,
 ) -> Result<(), Failure> {
     let (mut ours, mut gone, mut unread) = (Vec::new(), Vec::new(), Vec::new());
+    // The positions in `ours` of the backups that count towards `keep`. One that was not compared may be wrong.
+    let mut counted = Vec::new();
     for name in in_order(destination).await? {
         match state_of(destination, &name).await? {
             State::Complete(manifest) if manifest.cluster_id == held.cluster_id => {
+                if manifest.compared != Some(false) {
+                    counted.push(ours.len());
+                }
                 ours.push((name, manifest.epoch_and_revision(), manifest.files_lost))
             }
             State::Unfinished if name.as_str() < made => match is_abandoned(destination, &name, held).await {
@@ -51,8 +56,12 @@ pub(super) async fn remove_old(
     // the cluster lost data.
     let furthest = ours.iter().max_by_key(|(_, reach, _)| reach).map(|(name, ..)| name);
     let lost_now = ours.last().and_then(|(.., lost)| *lost);
+    let first_kept = counted
+        .into_iter()
+        .nth_back(keep.saturating_sub(1) as usize)
+        .unwrap_or(0);
     let old = ours.iter().zip(ours.iter().skip(1));
-    for ((name, _, lost), (.., lost_next)) in old.take(ours.len().saturating_sub(keep as usize)) {
+    for ((name, _, lost), (.., lost_next)) in old.take(first_kept) {
         let kept = |why: &str| output.warn("kept", &format!("the backup {name} was not removed, because {why}"));
         if Some(name) == furthest {
             kept("it has more writes than all later backups");

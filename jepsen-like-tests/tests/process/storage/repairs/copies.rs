@@ -44,6 +44,7 @@ async fn a_backup_comes_from_a_healthy_node_and_replaces_another_only_when_it_is
         .unwrap();
     assert!(made.status.success(), "{made:?}");
     wait_repaired(&cluster, leader, 1).await;
+    wait_for_data(&cluster, &[1, 2, 3], "same").await;
     quorate(&cluster, &verify, 0).await;
 
     damage_before_digests(&files_in(&destination).next().unwrap());
@@ -61,11 +62,16 @@ async fn a_backup_comes_from_a_healthy_node_and_replaces_another_only_when_it_is
     let listed = quorate(&cluster, &["backup", "list", path_str(&destination)], 0)
         .await
         .stdout;
-    assert_eq!(
-        (listed.matches("whole").count(), listed.matches("not compared").count()),
-        (3, 1),
-        "{listed}"
-    );
+    assert_eq!(listed.matches("whole").count(), 3, "{listed}");
+    assert!(listed.trim_end().ends_with("not compared"), "{listed}");
+
+    // That backup does not count as one of the two, so only the first goes.
+    for id in [2, 3] {
+        cluster.restart(id).unwrap();
+    }
+    cluster.wait_all_ready().await.unwrap();
+    quorate(&cluster, &[&create[..4], &["2"]].concat(), 0).await;
+    assert_eq!(files_in(&destination).count(), 3);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
