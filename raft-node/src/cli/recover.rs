@@ -95,18 +95,15 @@ impl Recover {
         check_same_cluster(&survivors)?;
         let best = survivors
             .iter()
-            .max_by_key(|survivor| (quarantine(survivor).is_none(), survivor.last, survivor.led()))
+            .max_by_key(|survivor| (survivor.last, quarantine(survivor).is_none(), survivor.led()))
             .expect("clap requires at least one directory");
         // A read replica makes no majority.
         let can_vote = |survivor: &&Survivor| best.voters.contains(&survivor.node) && !is_refused(survivor);
-        let startable = survivors.iter().filter(can_vote).count();
-        // Nodes in quarantine vote, but serve only beside a healthy one.
-        let can_serve = quarantine(best).is_none();
+        // Nodes in quarantine vote, but serve only beside a healthy voter.
+        let can_serve = survivors.iter().filter(can_vote).any(|it| quarantine(it).is_none());
+        let startable = survivors.iter().filter(|it| can_serve && can_vote(it)).count();
         for (node, reason) in survivors.iter().filter_map(|it| Some((it.node, quarantine(it)?))) {
-            let text = format!(
-                "node {node} is in quarantine, because {reason}. Its data may be wrong, so it is used only if no \
-                 healthy directory is given. Prefer another node or a backup"
-            );
+            let text = format!("node {node} is in quarantine, because {reason}. Its data may be wrong");
             output.warn("quarantined", &text);
         }
         for survivor in survivors.iter().filter(|survivor| is_refused(survivor)) {
@@ -136,11 +133,18 @@ impl Recover {
             if best.is_seed() {
                 return Err(Failure::conflict(already_recovered(&report.best)));
             }
-            if can_serve && startable >= best.quorum() && best.voters.len() > 1 {
+            if startable >= best.quorum() && best.voters.len() > 1 {
                 return Err(Failure::conflict(format!(
                     "recovery is not needed: {startable} of {} nodes are left, which is a majority: start them, and \
                      nothing is lost",
                     best.voters.len()
+                )));
+            }
+            if quarantine(best).is_some() && survivors.len() > 1 {
+                return Err(Failure::conflict(format!(
+                    "{} has the newest writes, but is in quarantine. Give only that directory to use its data, or \
+                     leave it out to lose those writes",
+                    report.best
                 )));
             }
             let begins_us = cluster_start_us(best.written_ms.unwrap_or_default(), output);
