@@ -105,12 +105,8 @@ pub(crate) async fn compare_writes<S: StateStore>(core: Arc<NodeCore<S>>) {
         from = end;
 
         // Another build may reach the same state with other writes.
-        let commit = Some(crate::this_build::get().commit).filter(|commit| commit != "unknown");
-        let answers = || {
-            answers
-                .values()
-                .filter(|(health, _)| Some(&health.commit) == commit.as_ref())
-        };
+        let commit = crate::this_build::get().commit;
+        let answers = || answers.values().filter(|(health, _)| health.commit == commit);
         let mut opinions = Vec::new();
         for (index, hash) in (own.first..).zip(own.hashes) {
             opinions.clear();
@@ -120,17 +116,20 @@ pub(crate) async fn compare_writes<S: StateStore>(core: Arc<NodeCore<S>>) {
             }));
             match judge(hash.into(), &opinions, voters.len()) {
                 Verdict::Same => {}
-                Verdict::Outvoted => {
+                // Builds that do not know their commit may differ, so only their whole states decide.
+                Verdict::Outvoted if commit != "unknown" => {
                     core.integrity.record(Verdict::Outvoted, index);
                     break;
                 }
                 _ if index >= expired => from = from.min(index),
-                Verdict::Disputed if comparing.is_empty() && core.integrity.check_trusted().is_ok() => {
+                Verdict::Disputed | Verdict::Outvoted
+                    if comparing.is_empty() && core.integrity.check_trusted().is_ok() =>
+                {
                     // A voter that has restarted lacks the entry's hash, but can still compare its state.
                     let core = core.clone();
                     comparing.spawn(async move { core.confirm_state(end - 1, None).await });
                 }
-                Verdict::Disputed | Verdict::NotChecked => {}
+                _ => {}
             }
         }
         comparing.try_join_next();

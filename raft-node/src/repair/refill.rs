@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use openraft::async_runtime::WatchReceiver;
 use quorate_service::replica::AdminError;
 use quorate_state_machine::engine::version::REPAIRS;
 use quorate_storage::block_in_place;
@@ -82,15 +83,20 @@ impl<S: StateStore> NodeCore<S> {
     async fn check_for_giver(&self, from: Option<u64>) -> Result<(), String> {
         let others = self.voters().into_iter().filter(|voter| *voter != self.book.id);
         let givers: Vec<u64> = others.filter(|voter| from.is_none_or(|from| from == *voter)).collect();
-        let healths = self.poll_health(givers.clone(), REPLY_TIMEOUT / 2).await;
+        // A voter that needs a snapshot itself could get none from nodes in quarantine.
+        let purged = self.raft.metrics().borrow_watched().purged.map_or(0, |id| id.index);
+        let answers = self.poll_members_within(REPLY_TIMEOUT / 3).await;
+        let is_current = |id: &u64| matches!(answers.get(id), Some(Some(status)) if status.applied >= purged);
+        let current = givers.iter().copied().filter(is_current).collect();
+        let healths = self.poll_health(current, REPLY_TIMEOUT / 3).await;
         let can_give = |health: &Health| !health.is_quarantined && (from.is_some() || !health.verdict.differs());
         match from {
             _ if healths.iter().any(can_give) => Ok(()),
             Some(from) => Err(format!(
-                "node {from} is unreachable or in quarantine: run `quorate doctor`"
+                "node {from} is unreachable, behind or in quarantine: run `quorate doctor`"
             )),
             None if givers.is_empty() => Err("it is the only voter, so only a backup can replace its data".to_owned()),
-            None => Err("no other voter is known to have healthy data: run `quorate doctor`".to_owned()),
+            None => Err("no other voter is known to have healthy and current data: run `quorate doctor`".to_owned()),
         }
     }
 

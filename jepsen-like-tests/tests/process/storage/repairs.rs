@@ -120,18 +120,19 @@ async fn wait_for_data(cluster: &Cluster, ids: &[u64], data: &str) {
 async fn the_scrubber_repairs_the_leaders_log_and_table_but_not_a_third_time() {
     let cluster = start_with_tables(&["--scrub-interval-s", "1"]).await;
     let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
-    let load = Load::start(&chat, &cluster.ids(), 2, 1);
     let id = cluster.leader().await.unwrap();
     damage_log(&cluster, id, "first-damage").await;
     wait_repaired(&cluster, id, 1).await;
     // This repair restarts the node, which proves that its log is whole again.
     damage_table(&cluster, id);
+    // Earlier writes could start a compaction that replaces the table.
+    let load = Load::start(&chat, &cluster.ids(), 2, 1);
     wait_repaired(&cluster, id, 2).await;
     chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();
     load.stop().await.unwrap();
     chat.drain_and_check().await.unwrap();
 
-    damage_table(&cluster, id);
+    flip(&cluster.node(id).data().join("state/POINTER"), 0);
     assert_eq!(
         cluster.node(id).process().wait_exit(WAIT_LIMIT).await.unwrap().code(),
         Some(1)
