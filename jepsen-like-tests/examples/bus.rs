@@ -109,7 +109,7 @@ async fn main() -> Result<()> {
 impl Bench {
     async fn start(rate: u32) -> Result<Self> {
         let cluster = Arc::new(Cluster::options().receiver(true).start().await?);
-        cluster.wait_version(5).await?;
+        cluster.wait_version(quorate_torture::CLUSTER_VERSION).await?;
         for room in 0..ROOMS {
             cluster.create_room(1, &format!("room-{room}")).await?;
         }

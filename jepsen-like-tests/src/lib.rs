@@ -33,3 +33,6 @@ pub mod workloads;
 pub fn is_long_run() -> bool {
     std::env::var_os("QUORATE_TEST_LONG").is_some()
 }
+
+/// The cluster version that is reached when all nodes run this build.
+pub const CLUSTER_VERSION: u64 = 6;

@@ -696,7 +696,7 @@ impl<S: StateStore> Replica for NodeCore<S> {
         Box::pin(NodeCore::read_backup(self, id, piece))
     }
 
-    fn backup_check(&self, id: &str) -> Option<BackupCheck> {
+    fn backup_check(&self, id: &str) -> Result<BackupCheck, AdminError> {
         self.backups.check_of(id)
     }
 

@@ -176,10 +176,10 @@ pub trait Replica: Send + Sync + 'static {
         0
     }
 
-    /// Returns how far a backup is checked, or `None` if this node does not hold it or checks no backups.
+    /// Returns how far a backup that this node holds is checked. By default no backup is checked.
     #[doc(hidden)]
-    fn backup_check(&self, _id: &str) -> Option<quorate_client::wire::BackupCheck> {
-        None
+    fn backup_check(&self, _id: &str) -> Result<quorate_client::wire::BackupCheck, AdminError> {
+        Err(AdminError::NotFound("this node checks no backups".to_owned()))
     }
 
     /// Returns the store for file contents. By default there is none, and files cannot be uploaded.

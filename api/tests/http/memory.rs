@@ -472,8 +472,12 @@ impl Replica for MemoryReplica {
         self.remove_node(id, deadline)
     }
 
-    fn backup_check(&self, id: &str) -> Option<quorate_client::wire::BackupCheck> {
-        (id == "0198").then_some(quorate_client::wire::BackupCheck::RUNNING)
+    fn backup_check(&self, id: &str) -> Result<quorate_client::wire::BackupCheck, AdminError> {
+        match (self.admin.lock().unwrap().faults.pop_front(), id) {
+            (Some(fault), _) => Err(fault),
+            (None, "0198") => Ok(quorate_client::wire::BackupCheck::RUNNING),
+            (None, _) => Err(AdminError::NotFound("there is no such backup".to_owned())),
+        }
     }
 
     fn remove_node(&self, id: u64, deadline: Instant) -> BoxFuture<'_, Result<(), AdminError>> {

@@ -194,13 +194,13 @@ impl Cluster {
         self.expect(id, Call::get("/v1/cluster"), 200).await?.json()
     }
 
-    /// Waits until every node reports at least this cluster version. A new cluster starts at the oldest version and
-    /// upgrades itself shortly afterwards, which is a write to the store like any other.
+    /// Waits until every node reports this cluster version. A new cluster starts at the oldest version and upgrades
+    /// itself shortly afterwards, which is a write to the store like any other.
     pub async fn wait_version(&self, version: u64) -> Result<()> {
         eventually("the cluster has the version", CHANGE_TIMEOUT, async || {
             for id in self.ids() {
                 let members = self.membership(id).await.map_err(|error| format!("{error:#}"))?;
-                if members["version"].as_u64() < Some(version) {
+                if members["version"] != version {
                     return Err(format!("node {id} says {}", members["version"]));
                 }
             }

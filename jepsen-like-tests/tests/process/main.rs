@@ -20,8 +20,7 @@ mod storage;
 
 use std::time::Duration;
 
+use quorate_torture::CLUSTER_VERSION;
+
 /// The time limit for anything that normally takes well under a second.
 const WAIT_LIMIT: Duration = Duration::from_secs(20);
-
-/// The cluster version that is reached when all nodes run this build.
-const CLUSTER_VERSION: u64 = 6;

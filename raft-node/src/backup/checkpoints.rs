@@ -125,11 +125,12 @@ impl Backups {
     }
 
     /// Returns how far a backup is checked, and counts it as in use.
-    pub(crate) fn check_of(&self, id: &str) -> Option<BackupCheck> {
+    pub(crate) fn check_of(&self, id: &str) -> Result<BackupCheck, AdminError> {
         self.update(id, |held| {
             held.last_read = Instant::now();
             held.check
         })
+        .ok_or_else(|| gone(id))
     }
 
     fn update<T>(&self, id: &str, change: impl FnOnce(&mut HeldBackup) -> T) -> Option<T> {

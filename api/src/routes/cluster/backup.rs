@@ -5,7 +5,7 @@ use axum::response::Response;
 use http::StatusCode;
 use http::header::{self, HeaderValue};
 use quorate_client::wire;
-use quorate_service::replica::{AdminError, Backup, Level};
+use quorate_service::replica::{Backup, Level};
 use quorate_state_machine::feeds::audit::AuditAction;
 use sha2::{Digest, Sha256};
 
@@ -92,7 +92,7 @@ async fn begin(call: Call) -> Result<Response, Problem> {
         Level::Linearizable => "linearizable",
         Level::Local | Level::Present => "local",
     };
-    let check = call.app.replica.backup_check(&backup.id);
+    let check = call.app.replica.backup_check(&backup.id).ok();
     let response = reply::json(StatusCode::OK, &render(backup, check))?;
     Ok(response.with(X_LEVEL, HeaderValue::from_static(level)))
 }
@@ -103,8 +103,7 @@ async fn check(call: Call) -> Result<Response, Problem> {
     let intent = call.admin_intent(&params)?;
     let backup = call.name("backup")?;
     call.check_root(&intent).await?;
-    let gone = || AdminError::NotFound(format!("this node does not hold the backup {backup}: start a new one"));
-    let asked = async { call.app.replica.backup_check(&backup).ok_or_else(gone) };
+    let asked = async { call.app.replica.backup_check(&backup) };
     let response = reply::json(StatusCode::OK, &call.administer(intent.deadline, asked).await?)?;
     Ok(response.with(X_LEVEL, HeaderValue::from_static("local")))
 }

@@ -448,8 +448,7 @@ fn replica(route: &Route) -> Vec<Case> {
             cases.push(Case::new(status, code, route.valid.clone()).with(Fault::Admin(error)));
         }
     }
-    // The check of a backup is looked up in memory, so the replica has no way to fail.
-    if route.is_probe() || route.pattern == "/v1/backup/{backup}" {
+    if route.is_probe() {
         cases.clear();
     }
     let status = |status, code, fault| Case::new(status, code, route.valid.clone()).with(Fault::Status(fault));

@@ -124,11 +124,6 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
         }
         ("POST", "/v1/rooms/{room}/signals", "conflict") => Some("only in a room of more than 1000 members"),
         ("PUT", "/v1/matrix/services/{service}", "not_found") => Some("a missing service is created"),
-        (
-            "GET",
-            "/v1/backup/{backup}",
-            "already_exists" | "conflict" | "disk_full" | "invalid" | "no_leader" | "not_ready" | "shutting_down",
-        ) => Some("root's request only looks into memory"),
         ("GET", "/", "bad_request") => Some("the page ignores its query string"),
         ("PUT", "/v1/me/data/{name}", "not_found") => Some("a missing value is created"),
         ("PUT", "/v1/locks/{lock}", "not_found") => Some("a missing lock is created"),

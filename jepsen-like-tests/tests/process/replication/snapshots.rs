@@ -18,9 +18,8 @@ pub(crate) const LOG_BYTES_MAX: u64 = 1 << 20;
 pub(crate) const LOG_ARGS: [&str; 2] = ["--log-bytes-max", "1048576"];
 /// Many times the log limit, so that a snapshot is sent in many pieces.
 const ARCHIVE_BYTES: u64 = 12 << 20;
-/// The number of small messages to write after the large ones, because the newest 64 entries are kept whatever their
-/// size. An entry has at most one message of each of four writers.
-const ENOUGH_ENTRIES: u64 = 280;
+/// The number of small entries to write after the large ones, because the newest entries are kept whatever their size.
+const ENOUGH_ENTRIES: u64 = 500;
 
 /// Takes a snapshot on each of the nodes and waits until their logs are short.
 pub(crate) async fn purge(cluster: &Cluster, ids: &[u64]) {
