@@ -161,6 +161,10 @@ tests:
     input_series:
       - {series: 'quorate_quarantined{job="quorate", instance="a"}', values: '1x30'}
       - {series: 'quorate_quarantined{job="quorate", instance="b"}', values: '0x30'}
+      - {series: 'quorate_apply_stalled{job="quorate", instance="a"}', values: '1x30'}
+      - {series: 'quorate_apply_stalled{job="quorate", instance="b"}', values: '0x30'}
+      - {series: 'quorate_commands_skipped_last_day{job="quorate", instance="a", kind="Tick"}', values: '1x30'}
+      - {series: 'quorate_commands_skipped_last_day{job="quorate", instance="a", kind="React"}', values: '0x30'}
       - {series: 'quorate_repairs_last_day{job="quorate", instance="a"}', values: '1x30'}
       - {series: 'quorate_repairs_last_day{job="quorate", instance="b"}', values: '0x30'}
       - {series: 'quorate_data_set_aside{job="quorate", instance="a"}', values: '1x30'}
@@ -174,6 +178,20 @@ tests:
           - exp_labels: {job: quorate, instance: a, severity: critical}
             exp_annotations:
               summary: 'a is in quarantine'
+              runbook: 'OPERATIONS.md#alarms'
+      - alertname: QuorateApplyStalled
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: quorate, instance: a, severity: critical}
+            exp_annotations:
+              summary: 'a waits at a command that it cannot apply'
+              runbook: 'OPERATIONS.md#alarms'
+      - alertname: QuorateCommandSkipped
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: quorate, kind: Tick, severity: warning}
+            exp_annotations:
+              summary: 'A command Tick has failed and was skipped'
               runbook: 'OPERATIONS.md#alarms'
       - alertname: QuorateRepaired
         eval_time: 20m

@@ -108,6 +108,21 @@ groups:
           summary: '{{ $labels.instance }} is in quarantine'
           runbook: 'OPERATIONS.md#alarms'
 
+      - alert: QuorateApplyStalled
+        expr: quorate_apply_stalled == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} waits at a command that it cannot apply'
+          runbook: 'OPERATIONS.md#alarms'
+
+      - alert: QuorateCommandSkipped
+        expr: max by (job, kind) (quorate_commands_skipped_last_day) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'A command {{ $labels.kind }} has failed and was skipped'
+          runbook: 'OPERATIONS.md#alarms'
+
       - alert: QuorateRepaired
         expr: quorate_repairs_last_day > 0
         labels: {severity: warning}

@@ -31,6 +31,7 @@ pub mod repair;
 #[doc(hidden)]
 pub mod s3;
 mod search;
+mod skipping;
 pub mod tasks;
 #[doc(hidden)]
 pub mod this_build;

@@ -67,6 +67,7 @@ pub use crate::raft::state_machine::Raft;
 use crate::raft::state_machine::{AppliedState, Removed};
 use crate::raft::types::{DataMetrics, ServerMetrics, to_stored_log_id};
 use crate::raft::watchers::Watchers;
+use crate::skipping::stall::Stall;
 
 /// The delay between a request's attempts while there is no leader or the leader is unreachable.
 const RETRY_AFTER: Duration = Duration::from_millis(10);
@@ -115,6 +116,7 @@ pub struct NodeCore<S: StateStore> {
     pub changes: Changes,
     pub hashes: StateHashes,
     pub(crate) integrity: Integrity,
+    pub(crate) stall: Arc<Stall>,
     /// The search index, if this node keeps one. It is set before the node serves clients.
     pub search: OnceLock<Search>,
     /// The node's metrics. It is set before the node serves clients.
@@ -181,6 +183,7 @@ impl<S: StateStore> NodeCore<S> {
                 return Err(ReplicaError::ShuttingDown);
             }
             self.integrity.check_usable().map_err(ReplicaError::NotReady)?;
+            self.stall.check().map_err(ReplicaError::NotReady)?;
             drop(leadership.borrow_and_update());
             let leader = self.leader_hint();
             let attempt = match leader {
@@ -374,6 +377,7 @@ impl<S: StateStore> NodeCore<S> {
             if self.stopping.is_cancelled() {
                 return Err(ReplicaError::ShuttingDown);
             }
+            self.stall.check().map_err(ReplicaError::NotReady)?;
             match tokio::time::timeout_at(deadline, self.reads.get()).await {
                 Ok(Ok(log_id)) => return Ok(log_id),
                 Ok(Err(ReadIndexError::Overloaded)) => {
@@ -592,6 +596,10 @@ impl<S: StateStore> Replica for NodeCore<S> {
         deadline: std::time::Instant,
     ) -> BoxFuture<'_, Result<(), AdminError>> {
         Box::pin(self.request_refill(id, from, Instant::from_std(deadline)))
+    }
+
+    fn skip(&self, entry: u64, _deadline: std::time::Instant) -> BoxFuture<'_, Result<(), AdminError>> {
+        Box::pin(self.request_skip(entry))
     }
 
     fn add_node(

@@ -133,6 +133,9 @@ impl Error {
     }
 
     pub fn refused(rejection: Rejection) -> Self {
+        if rejection.code == Code::Internal {
+            return Self::internal(rejection.detail, false);
+        }
         Self {
             retry_after_s: rejection.wait_s.0,
             cause: rejection.cause.0,

@@ -107,6 +107,12 @@ pub trait Replica: Send + Sync + 'static {
         Box::pin(async { Err(AdminError::Conflict("this node cannot refill a node".to_owned())) })
     }
 
+    /// Makes the cluster skip the commands of this log entry that it cannot apply. By default it is refused.
+    #[doc(hidden)]
+    fn skip(&self, _entry: u64, _deadline: Instant) -> BoxFuture<'_, Result<(), AdminError>> {
+        Box::pin(async { Err(AdminError::Conflict("this node cannot skip a command".to_owned())) })
+    }
+
     /// Starts adding a node or replacing one. Any node forwards this to the leader. Progress is reported in
     /// [`ClusterStatus::changes`]. Repeating a request for a change that is in progress or done returns the same
     /// change.

@@ -66,7 +66,7 @@ fn row(kind: Kind) -> (StatusCode, &'static str, &'static str, bool) {
         Kind::ShuttingDown => (S::SERVICE_UNAVAILABLE, "shutting_down", "Shutting down", true),
         Kind::CommitUnknown => (S::GATEWAY_TIMEOUT, "commit_unknown", "The outcome is not known", true),
         Kind::DiskFull => (S::INSUFFICIENT_STORAGE, "disk_full", "Disk full", true),
-        Kind::Internal => (S::INTERNAL_SERVER_ERROR, "internal", "Internal error", false),
+        Kind::Internal => refusal(Code::Internal),
         Kind::Refused(code) => refusal(code),
     }
 }
@@ -100,6 +100,7 @@ fn refusal(code: Code) -> (StatusCode, &'static str, &'static str, bool) {
         Code::TooLarge => (S::PAYLOAD_TOO_LARGE, "too_large", "Too large", false),
         Code::RateLimited => (S::TOO_MANY_REQUESTS, "rate_limited", "Rate limited", true),
         Code::PositionExpired => (S::GONE, "position_expired", "Position expired", false),
+        Code::Internal => (S::INTERNAL_SERVER_ERROR, "internal", "Internal error", false),
     }
 }
 

@@ -468,6 +468,10 @@ impl Replica for MemoryReplica {
         self.add_node(node, deadline)
     }
 
+    fn skip(&self, _entry: u64, _deadline: Instant) -> BoxFuture<'_, Result<(), AdminError>> {
+        Box::pin(async { self.admin.lock().unwrap().faults.pop_front().map_or(Ok(()), Err) })
+    }
+
     fn refill(&self, id: u64, _from: Option<u64>, deadline: Instant) -> BoxFuture<'_, Result<(), AdminError>> {
         self.remove_node(id, deadline)
     }

@@ -12,6 +12,8 @@ import web
 
 # Metrics that the test nodes do not export: Prometheus creates `up`, and the others exist only with TLS.
 NOT_HERE = {"up", "quorate_tls_certificate_expires_timestamp_seconds", "quorate_tls_files_rejected"}
+# This one exists only after a command was skipped.
+NOT_HERE.add("quorate_commands_skipped_last_day")
 
 
 def anchors(markdown):

@@ -26,7 +26,10 @@ their data directories, start those nodes instead, and no data is lost.
   5. Start a new cluster on the machines that you have now. All other nodes start with empty data
      directories. Add more nodes once the cluster is running.
 
-The old directories are not modified. Nodes that use them can never join the new cluster.";
+The old directories are not modified. Nodes that use them can never join the new cluster.
+
+--until is the last resort if every node ends at the same log entry, at each start. Stop all nodes,
+and follow the same steps with --until ENTRY. If the nodes run, see `quorate node skip --help`.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -41,6 +44,9 @@ pub(crate) struct Recover {
     /// Confirm that writes stored only on the lost nodes will be lost for good
     #[arg(long, requires = "into")]
     accept_data_loss: bool,
+    /// Leave out the log entry with this index, and all later ones
+    #[arg(long, value_name = "ENTRY")]
+    until: Option<u64>,
 }
 
 #[derive(Debug, Serialize)]
@@ -93,6 +99,9 @@ impl Recover {
             survivors.push(Survivor::hold(dir).map_err(Failure::Local)?);
         }
         check_same_cluster(&survivors)?;
+        if let Some(until) = self.until {
+            stop_before(until, &mut survivors)?;
+        }
         let best = survivors
             .iter()
             .max_by_key(|survivor| (survivor.last, quarantine(survivor).is_none(), survivor.led()))
@@ -118,7 +127,12 @@ impl Recover {
         let mut report = Report {
             directories: survivors.iter().map(directory_report).collect(),
             best: best.dir.display().to_string(),
-            unknown: data_loss_warnings(best, startable),
+            unknown: match self.until {
+                Some(until) => vec![format!(
+                    "entry {until} and all later ones are left out, even if they were acknowledged"
+                )],
+                None => data_loss_warnings(best, startable),
+            },
             recovered: None,
         };
         if let Some(into) = &self.into {
@@ -133,7 +147,7 @@ impl Recover {
             if best.is_seed() {
                 return Err(Failure::conflict(already_recovered(&report.best)));
             }
-            if startable >= best.quorum() && best.voters.len() > 1 {
+            if startable >= best.quorum() && best.voters.len() > 1 && self.until.is_none() {
                 return Err(Failure::conflict(format!(
                     "recovery is not needed: {startable} of {} nodes are left, which is a majority: start them, and \
                      nothing is lost",
@@ -174,6 +188,30 @@ impl Recover {
             _ => printed,
         }
     }
+}
+
+fn stop_before(until: u64, survivors: &mut [Survivor]) -> Result<(), Failure> {
+    let last = survivors
+        .iter()
+        .filter_map(|survivor| survivor.last)
+        .max()
+        .map_or(0, |id| id.index);
+    if until > last {
+        return Err(Failure::Usage(format!(
+            "there is no entry {until}: the log ends with entry {last}"
+        )));
+    }
+    for survivor in survivors {
+        if let Some(applied) = survivor.applied.map(|id| id.index).filter(|applied| *applied >= until) {
+            return Err(Failure::conflict(format!(
+                "{} has already applied the entries up to {applied}, which cannot be undone: use another directory, \
+                 or restore a backup",
+                survivor.dir.display()
+            )));
+        }
+        survivor.stop_before(until);
+    }
+    Ok(())
 }
 
 /// Refuses a directory that is given twice. Locking it again would look like a conflict with another process.

@@ -56,6 +56,7 @@ impl<S: StateStore> NodeCore<S> {
             return Err("this node is shutting down".to_owned());
         }
         self.integrity.check_usable()?;
+        self.stall.check()?;
         if !self.book.has_members() {
             return Err("the cluster is not initialised yet".to_owned());
         }
@@ -99,7 +100,7 @@ impl<S: StateStore> NodeCore<S> {
         let applied = self.applied.borrow().log_id;
         let progress = self.pool.transfers.progress();
         let progress = progress.or_else(|| self.integrity.known().obstacle.clone());
-        match (self.integrity.check_trusted().err(), progress) {
+        match (self.stall.check().and(self.integrity.check_trusted()).err(), progress) {
             (Some(data), Some(progress)) => Some(format!("{data}; {progress}")),
             (data, progress) => data.or(progress).or_else(|| self.reports.behind(applied)),
         }

@@ -29,6 +29,8 @@ impl<S: StateStore> NodeCore<S> {
             }
             IntegrityRequest::Hash { index } => IntegrityReply::Hash(self.hash_progress(index).await),
             IntegrityRequest::Quarantine { from } => IntegrityReply::Begun(self.accept_refill_request(from).await),
+            IntegrityRequest::Entry { index } => IntegrityReply::Entry(self.report_on(index)),
+            IntegrityRequest::Skip { index } => IntegrityReply::Skipped(self.approve_skip(index).await),
             IntegrityRequest::Refill { to, index, is_chosen } => {
                 IntegrityReply::Begun(self.begin_refill(to, index, is_chosen))
             }

@@ -32,6 +32,7 @@ use crate::raft::compaction::{LogBounds, keep_log_bounded};
 use crate::raft::events::{follow_membership, follow_removals, watch_core};
 use crate::raft::heartbeats::send_heartbeats;
 use crate::raft::snapshots::Snapshots;
+use crate::skipping::resolving::resolve_stalls;
 use crate::tasks::spawn_critical;
 
 /// What the background tasks need in addition to the node itself.
@@ -109,6 +110,7 @@ impl<L: LogStore, S: StateStore> BackgroundTasks<L, S> {
             "keeping the log bounded",
             keep_log_bounded(node(), self.log, self.snapshots, log_bounds),
         );
+        begin(core, "resolving failed commands", resolve_stalls(node()));
         begin(core, "polling the members", poll_members_while_leading(node()));
         begin(core, "cleaning up expired items", sweep_expired(node()));
         begin(

@@ -28,14 +28,13 @@ use crate::files::for_each_referenced;
 use crate::lifecycle::bootstrap_from_state::begin_new_epoch;
 use crate::metrics::Metrics;
 use crate::raft::membership::{MembershipRecord, to_entry};
+use crate::raft::replay::entries;
 use crate::raft::snapshots::Snapshots;
 use crate::raft::state_machine::Machine;
 use crate::raft::types::{Entry, EntryPayload, StoredMembership};
 use crate::raft::watchers::Watchers;
+use crate::skipping::decisions::decided_by;
 use quorate_state_machine::bucket_files;
-
-/// The maximum bytes of the log that are read and applied at a time.
-const READ_BYTES_MAX: usize = 4 << 20;
 
 /// A surviving node's data directory, locked so that the node cannot be started meanwhile.
 #[derive(Debug)]
@@ -59,6 +58,8 @@ pub struct Survivor {
     pub log_lost: Option<String>,
     /// `None` if the log cannot be read at all.
     log: Option<OfflineLog>,
+    /// The index of the first entry that a recovery leaves out.
+    until: u64,
     locked_dir: OfflineDir,
 }
 
@@ -119,6 +120,7 @@ impl Survivor {
             revision,
             log_lost: log.as_ref().and_then(|log| log.lost.clone()).or(damage),
             log,
+            until: u64::MAX,
             locked_dir: held,
         })
     }
@@ -134,6 +136,12 @@ impl Survivor {
     pub fn is_seed(&self) -> bool {
         let is_half_filled = self.dir.join("incoming").exists();
         self.cluster_id.is_none() && self.applied.is_none() && self.revision.0 > 0 && !is_half_filled
+    }
+
+    /// Makes a recovery stop before the entry at `index`.
+    #[doc(hidden)]
+    pub fn stop_before(&mut self, index: u64) {
+        self.until = index;
     }
 
     /// Returns how many nodes of the old cluster had to confirm a write.
@@ -227,7 +235,7 @@ async fn apply_log(
 ) -> anyhow::Result<()> {
     let Some(log) = &survivor.log else { return Ok(()) };
     let applied = state.applied()?.last;
-    let mut next = applied.map_or(0, |id| id.index + 1);
+    let next = applied.map_or(0, |id| id.index + 1);
     if next < log.entries.start {
         bail!(
             "log entries are missing: the state ends before entry {next}, but the log begins only with entry \
@@ -246,15 +254,29 @@ async fn apply_log(
         Supported::up_to(VERSION_MAX),
         on_fatal,
     )?;
-    while next < log.entries.end {
-        let records = log.read(next, READ_BYTES_MAX)?;
-        next += records.len() as u64;
-        let entries = records
-            .into_iter()
-            .map(|record| to_entry(record).map(|entry| (entry, None)));
-        machine.apply(stream::iter(entries)).await?;
-    }
-    Ok(())
+    let upto = |end| {
+        entries(next..log.entries.end.min(end), |from, bytes_max| {
+            log.read(from, bytes_max)
+        })
+    };
+    upto(u64::MAX)
+        .flatten()
+        .for_each(|entry| machine.decisions.on_append(&entry));
+    machine.decisions.on_commit(Some(u64::MAX));
+    let mut unreadable = Ok(());
+    let readable = upto(survivor.until).map_while(|entry| entry.map_err(|error| unreadable = Err(error)).ok());
+    // If the state already has a command that was skipped later, it stays. No other state could replace this one.
+    let without_decisions = readable.map(|entry| match decided_by(&entry) {
+        Some(_) => Entry {
+            payload: EntryPayload::Blank,
+            ..entry
+        },
+        None => entry,
+    });
+    machine
+        .apply(stream::iter(without_decisions.map(|entry| Ok((entry, None)))))
+        .await?;
+    Ok(unreadable?)
 }
 
 #[cfg(test)]

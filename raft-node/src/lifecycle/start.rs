@@ -137,7 +137,6 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
         &config.initial_cluster,
         cluster_id,
     ));
-    let pool = Pool::new(member_list.clone(), transport, metrics.peers.clone());
     let watchers = Arc::new(Watchers::default());
     let snapshots = Snapshots::open(state.clone(), &snapshot_dir).context("failed to clean up old snapshots")?;
     let mut machine = Machine::open(
@@ -164,11 +163,14 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
     member_list
         .confirmations
         .set_own_state_reader(move || (own_log.state(), own_applied.borrow().log_id));
+    machine.replay(&log).await.context("failed to apply the log")?;
+    let (decisions, stall) = (machine.decisions.clone(), machine.stall.insert(Arc::default()).clone());
+    let pool = Pool::with_decisions(member_list.clone(), transport, metrics.peers.clone(), decisions.clone());
     let raft = Raft::new(
         config.id,
         raft_config(config)?,
         Network::new(pool.clone()),
-        RaftLog::new(log.clone(), before_purge(state.clone(), dir.clone(), applied.clone())),
+        RaftLog::new(log.clone(), before_purge(state.clone(), dir.clone(), applied.clone())).after_replay(decisions),
         machine,
     )
     .await
@@ -220,6 +222,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             changes: Changes::default(),
             hashes,
             integrity,
+            stall,
             whispers: Gossip::default(),
             backups: Backups::default(),
             files: OnceLock::new(),

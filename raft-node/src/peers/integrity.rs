@@ -2,6 +2,8 @@
 
 use bincode::{Decode, Encode};
 
+use crate::skipping::stall::EntryReport;
+
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum IntegrityRequest {
     /// Asks for the peer's health, and for the hashes of what the entries from index `from` on wrote.
@@ -13,6 +15,10 @@ pub enum IntegrityRequest {
     /// Asks the peer to send its state, as of `index` or later, to node `to`. It is repeated until the state arrives.
     /// `is_chosen` says that an operator has declared the peer's state the right one.
     Refill { to: u64, index: u64, is_chosen: bool },
+    /// Asks what has become of an entry that the sender cannot apply.
+    Entry { index: u64 },
+    /// Tells the leader that an operator wants the entry's failing commands skipped.
+    Skip { index: u64 },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -20,6 +26,9 @@ pub enum IntegrityReply {
     Health(Health, HashRun),
     Hash(HashProgress),
     Begun(Result<(), String>),
+    Entry(EntryReport),
+    /// `None` if the outcome is not known yet.
+    Skipped(Option<Result<(), String>>),
 }
 
 /// What a node knows about its own state.

@@ -176,6 +176,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         rpc: AppendRequest,
         option: RPCOption,
     ) -> Result<AppendResult<TypeConfig>, RPCError<TypeConfig>> {
+        let rpc = self.pool.decisions.limit_commit(rpc);
         let request = Request::Append {
             append: Append::from_raft(&rpc),
             confirmed: self.pool.leads_with_majority(),
@@ -216,6 +217,8 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         if self.heartbeats {
             return stream_append_sequential(self, input, option);
         }
+        let decisions = self.pool.decisions.clone();
+        let input = input.map(move |request| decisions.limit_commit(request));
         Box::pin(async move {
             let answers = AppendReplies {
                 client: self,

@@ -19,6 +19,7 @@ use super::member_list::MemberList;
 use super::snapshot::transfers::Transfers;
 use super::transport::SharedTransport;
 use crate::metrics::PeerMetrics;
+use crate::skipping::decisions::Decisions;
 
 /// The minimum time between a failed dial and the next one. A dead node on the same host refuses at once, so without
 /// this delay every write, read and heartbeat would dial it.
@@ -66,6 +67,7 @@ pub struct Pool {
     pub metrics: PeerMetrics,
     pub transfers: Arc<Transfers>,
     pub followed: FollowerAcks,
+    pub(crate) decisions: Decisions,
     /// This token is cancelled once this node has asked every voter for its status report. The node takes no part in
     /// an election before that, because a report may reveal that this node has lost data that it had confirmed as
     /// synced.
@@ -139,12 +141,22 @@ impl Slot {
 
 impl Pool {
     pub fn new(member_list: Arc<MemberList>, transport: SharedTransport, metrics: PeerMetrics) -> Arc<Self> {
+        Self::with_decisions(member_list, transport, metrics, Decisions::default())
+    }
+
+    pub(crate) fn with_decisions(
+        member_list: Arc<MemberList>,
+        transport: SharedTransport,
+        metrics: PeerMetrics,
+        decisions: Decisions,
+    ) -> Arc<Self> {
         Arc::new(Self {
             book: member_list,
             transport,
             metrics,
             transfers: Arc::default(),
             followed: FollowerAcks::default(),
+            decisions,
             first_reports: CancellationToken::new(),
             hooks: OnceLock::new(),
             slots: Mutex::default(),

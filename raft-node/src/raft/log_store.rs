@@ -15,6 +15,7 @@ use crate::raft::membership::{to_entry, to_record};
 use crate::raft::types::{
     Entry, LogId, TypeConfig, Vote, to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote,
 };
+use crate::skipping::decisions::Decisions;
 use crate::tasks::run_blocking_io;
 
 /// The maximum size of one append. A follower that is far behind gets pieces that can be sent and synced within the
@@ -36,11 +37,27 @@ pub fn sync_upto<S: StateStore>(state: S) -> SyncState {
 pub struct RaftLog<L> {
     log: L,
     sync_state: SyncState,
+    decisions: Decisions,
+    is_replayed: bool,
 }
 
 impl<L: LogStore> RaftLog<L> {
     pub fn new(log: L, sync_state: SyncState) -> Self {
-        Self { log, sync_state }
+        Self {
+            log,
+            sync_state,
+            decisions: Decisions::default(),
+            is_replayed: false,
+        }
+    }
+
+    /// Keeps `decisions` up to date, and keeps openraft from applying entries at its start.
+    pub(crate) fn after_replay(self, decisions: Decisions) -> Self {
+        Self {
+            decisions,
+            is_replayed: true,
+            ..self
+        }
     }
 
     fn read(&self, from: u64, to: u64, bytes_max: usize) -> io::Result<Vec<Entry>> {
@@ -109,11 +126,17 @@ impl<L: LogStore> RaftLogStorage<TypeConfig> for RaftLog<L> {
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
         self.log.save_committed(committed.map(to_stored_log_id));
+        self.decisions.on_commit(committed.map(|id| id.index));
         Ok(())
     }
 
     async fn read_committed(&mut self) -> io::Result<Option<LogId>> {
-        Ok(self.log.state().committed.map(to_raft_log_id))
+        Ok(self
+            .log
+            .state()
+            .committed
+            .filter(|_| !self.is_replayed)
+            .map(to_raft_log_id))
     }
 
     async fn append<I>(&mut self, entries: I, callback: IOFlushed<TypeConfig>) -> io::Result<()>
@@ -121,7 +144,8 @@ impl<L: LogStore> RaftLogStorage<TypeConfig> for RaftLog<L> {
         I: IntoIterator<Item = Entry> + Send,
         I::IntoIter: Send,
     {
-        let records = entries.into_iter().map(|entry| to_record(&entry)).collect();
+        let entries = entries.into_iter().inspect(|entry| self.decisions.on_append(entry));
+        let records = entries.map(|entry| to_record(&entry)).collect();
         self.log
             .append(records, Box::new(move |result| callback.io_completed(result)));
         Ok(())
@@ -131,6 +155,7 @@ impl<L: LogStore> RaftLogStorage<TypeConfig> for RaftLog<L> {
         // Wait until the truncation is durable. openraft assumes that it is, and may install a snapshot next. If a
         // crash brought the truncated entries back, a state that ends among them would not match the log.
         let last = last_log_id.map(|id| id.index);
+        self.decisions.on_truncate(last);
         wait(|done| self.log.truncate_after(last, done)).await
     }
 

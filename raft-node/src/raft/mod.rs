@@ -17,6 +17,7 @@ pub(crate) mod pacing;
 pub mod proposer;
 pub mod quorum;
 pub mod read_index;
+pub(crate) mod replay;
 pub mod runtime;
 pub(crate) mod server_changes;
 pub mod snapshots;

@@ -21,6 +21,7 @@ use tokio::time::Instant;
 use crate::clock::Clock;
 use crate::metrics::ProposalMetrics;
 use crate::raft::batching::Batching;
+use crate::raft::internal_command::SkippedInternal;
 use crate::raft::large_commands::{LargeCommands, LargePermit};
 use crate::raft::pacing::Pacing;
 use crate::raft::state_machine::{AppliedState, Raft};
@@ -97,6 +98,7 @@ pub struct Proposer {
     arrived: Arc<Notify>,
     bytes: Arc<Semaphore>,
     large: LargeCommands,
+    skipped: SkippedInternal,
     flow: SharedFlow,
     applied: watch::Receiver<AppliedState>,
     metrics: ProposalMetrics,
@@ -134,6 +136,7 @@ impl Proposer {
             arrived,
             bytes,
             large: LargeCommands::new(),
+            skipped: SkippedInternal::default(),
             flow,
             applied,
             metrics,
@@ -142,6 +145,11 @@ impl Proposer {
 
     /// Proposes an encoded envelope on this node and waits until it is applied here.
     pub async fn propose(&self, command: Bytes, deadline: Instant) -> Result<Outcome, ProposeError> {
+        if self.skipped.contains(&command) {
+            // Waiting keeps the caller from retrying in a tight loop.
+            tokio::time::sleep_until(deadline).await;
+            return Err(ProposeError::Expired);
+        }
         let size = u32::try_from(command.len()).unwrap_or(u32::MAX);
         let mut large = None;
         if command.len() > BATCH_BYTES_MAX {
@@ -170,7 +178,7 @@ impl Proposer {
             false => (&self.queue, Duration::ZERO),
         };
         let waiting = QueuedCommand {
-            command,
+            command: command.clone(),
             since: now,
             due: now + timeout,
             stage: stage.clone(),
@@ -189,6 +197,7 @@ impl Proposer {
         match result {
             Ok(Ok(Ok(outcome))) => {
                 self.metrics.committed.inc();
+                self.skipped.add_if_skipped(command, &outcome);
                 Ok(outcome)
             }
             Ok(Ok(Err(error))) => self.failed(error),

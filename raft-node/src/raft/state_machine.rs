@@ -1,22 +1,19 @@
-//! Applies committed entries to the state: it writes a batch, then replies to the proposers, then wakes the watchers.
+//! The state machine that openraft drives: it batches committed entries, installs snapshots, and publishes its progress.
 //! The rules themselves are in `quorate-state-machine`.
+
+mod applying;
 
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
-use std::time::Instant;
 
 use futures::{Stream, StreamExt};
-use openraft::storage::{ApplyResponder, EntryResponder, RaftStateMachine};
-use quorate_state_machine::engine::apply::{Response, VersionRaised};
-use quorate_state_machine::engine::{query, version};
-use quorate_state_machine::feeds::journal;
+use openraft::storage::{EntryResponder, RaftStateMachine};
+use quorate_state_machine::engine::{query, skipped, version};
 use quorate_state_machine::planted::{Bug, dedup_rows, is_planted};
-use quorate_state_machine::{
-    Envelope, Epoch, Fatal, Outcome, Overlay, PackedEntry, Revision, RowCache, SpaceId, Topic, View, apply,
-};
+use quorate_state_machine::{Epoch, Fatal, PackedEntry, Revision, RowCache, SpaceId, View};
 use quorate_storage::state::{Applied, StateStore};
-use quorate_storage::{FatalHook, block_in_place_if, log};
+use quorate_storage::{FatalHook, log};
 use tokio::sync::watch;
 
 use crate::cluster::state_hashes::StateHashes;
@@ -26,8 +23,10 @@ use crate::metrics::ApplyMetrics;
 use crate::peers::leader_changes::LeaderChanges;
 use crate::raft::membership::MembershipRecord;
 use crate::raft::snapshots::{Snapshot, SnapshotFiles, SnapshotMeta, Snapshots};
-use crate::raft::types::{Entry, EntryPayload, LogId, StoredMembership, TypeConfig, to_raft_log_id, to_stored_log_id};
+use crate::raft::types::{Entry, EntryPayload, LogId, StoredMembership, TypeConfig, to_raft_log_id};
 use crate::raft::watchers::Watchers;
+use crate::skipping::decisions::{Decisions, decided_by};
+use crate::skipping::stall::Stall;
 use crate::tasks::run_blocking_io;
 
 /// The maximum number of entries in one write to the state. An apply call may bring thousands when a node catches up,
@@ -35,13 +34,6 @@ use crate::tasks::run_blocking_io;
 const BATCH_ENTRIES_MAX: usize = 256;
 /// The maximum bytes of commands in one write to the state.
 const BATCH_BYTES_MAX: usize = 16 << 20;
-/// The size of a batch from which its commands are applied on a blocking thread. That is roughly 100 commands that send
-/// a message, which take half a millisecond. (Commands that are slow regardless of their size declare that in their
-/// traits.)
-const BLOCKING_BYTES_MIN: usize = 32 << 10;
-
-/// A committed entry, and the responder that waits for its outcomes, if any.
-type Committed = (Entry, Option<ApplyResponder<TypeConfig>>);
 
 /// What this node has applied, as readers and the proposer see it. It is published only after the changes are readable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -81,6 +73,9 @@ pub struct Machine<S> {
     snapshots: Snapshots<S>,
     hashes: StateHashes,
     pub(crate) write_hashes: WriteHashes,
+    pub(crate) decisions: Decisions,
+    /// Where the machine reports an entry that it cannot apply, before it waits. Without this, it returns an error.
+    pub(crate) stall: Option<Arc<Stall>>,
     /// In quarantine, the machine follows the log and the membership, but applies no commands.
     is_quarantined: bool,
     leader_changes: LeaderChanges,
@@ -119,11 +114,13 @@ impl<S: StateStore> Machine<S> {
         // Check the version first, because data written under another version may not be readable.
         versions.check(now.version).map_err(io::Error::other)?;
         let membership = MembershipRecord::decode(&membership)?;
-        Ok(Self {
+        let machine = Self {
             state,
             snapshots,
             hashes: StateHashes::default(),
             write_hashes: WriteHashes::default(),
+            decisions: Decisions::default(),
+            stall: None,
             is_quarantined: false,
             leader_changes: LeaderChanges::default(),
             flushed,
@@ -137,7 +134,9 @@ impl<S: StateStore> Machine<S> {
             metrics,
             versions,
             on_fatal,
-        })
+        };
+        machine.load_skipped()?;
+        Ok(machine)
     }
 
     /// Sets where leader changes are recorded as entries are applied.
@@ -200,103 +199,11 @@ impl<S: StateStore> Machine<S> {
         });
     }
 
-    /// Waits until the local log is on disk up to `upto`. Otherwise a crash could leave a state that is ahead of its
-    /// own log, which is inconsistent. Committed entries are never truncated, so once the flushed id has reached
-    /// `upto`, it cannot fall below it.
-    async fn wait_flushed(&mut self, upto: log::LogId) -> io::Result<()> {
-        self.flushed
-            .wait_for(|flushed| flushed.is_some_and(|flushed| flushed >= upto))
-            .await
-            .map(|_| ())
-            .map_err(|_| io::Error::other("the Raft log's writer has stopped"))
-    }
-
-    async fn apply_batch(&mut self, batch: Vec<Committed>, bytes: usize) -> io::Result<()> {
-        let Some(last) = batch.last().map(|(entry, _)| to_stored_log_id(entry.log_id)) else {
-            return Ok(());
-        };
-        self.wait_flushed(last).await?;
-        let log_ids = batch.iter().map(|(entry, _)| to_stored_log_id(entry.log_id));
-        self.leader_changes.observe(self.last.into_iter().chain(log_ids));
-        let start = Instant::now();
-        let (outcomes, now) = block_in_place_if(bytes >= BLOCKING_BYTES_MIN, || self.write_batch(&batch, last))?;
-        self.metrics
-            .observe(batch.len(), outcomes.iter().map(Vec::len).sum(), start.elapsed());
-
-        self.publish_removed();
-        self.publish(now);
-        let mut changed = Vec::new();
-        for ((_, responder), outcomes) in batch.into_iter().zip(outcomes) {
-            changed.extend(
-                outcomes
-                    .iter()
-                    .flat_map(|outcome| outcome.topics().map(|topic| (topic, outcome.revision.0))),
-            );
-            if let Some(responder) = responder {
-                responder.send(outcomes);
-            }
-        }
-        changed.push((Topic::Journal, now.revision.0));
-        self.watchers.notify(changed);
+    /// Copies the state's list of skipped commands to `decisions`.
+    fn load_skipped(&self) -> io::Result<()> {
+        let recorded = self.state.read_once(skipped::list).map_err(io::Error::other)?;
+        self.decisions.set_recorded(recorded, self.last.map(|id| id.index));
         Ok(())
-    }
-
-    /// Applies the entries in one write to the state. Returns each entry's outcomes, and the new applied position.
-    fn write_batch(&mut self, batch: &[Committed], last: log::LogId) -> io::Result<(Vec<Vec<Outcome>>, AppliedState)> {
-        for (entry, _) in batch {
-            if let EntryPayload::Membership(membership) = &entry.payload {
-                self.membership
-                    .advance(StoredMembership::new(Some(entry.log_id), membership.clone()));
-            }
-        }
-        if self.is_quarantined {
-            self.last = Some(last);
-            let now = AppliedState {
-                log_id: self.last,
-                ..*self.applied.borrow()
-            };
-            return Ok((vec![Vec::new(); batch.len()], now));
-        }
-        let cache = std::mem::take(&mut self.cache);
-        let (outcomes, (changes, cache), now) = self.state.read_once(|view| {
-            let mut overlay = Overlay::with_cache(view, cache);
-            let mut outcomes = Vec::with_capacity(batch.len());
-            for (entry, _) in batch {
-                outcomes.push(match &entry.payload {
-                    EntryPayload::Normal(payload) => self.apply_packed(&mut overlay, &payload.0)?,
-                    EntryPayload::Blank | EntryPayload::Membership(_) => Vec::new(),
-                });
-                self.write_hashes.push(entry.log_id.index, overlay.take_write_hash());
-            }
-            let now = read_applied_state(&overlay, Some(last)).map_err(io::Error::other)?;
-            io::Result::Ok((outcomes, overlay.into_changes_and_cache(), now))
-        })?;
-        let applied = Applied {
-            last: Some(last),
-            membership: self.membership.encode(),
-        };
-        self.state.write(changes, &applied).map_err(io::Error::other)?;
-        self.cache = cache;
-        self.last = Some(last);
-        Ok((outcomes, now))
-    }
-
-    fn apply_packed<V: View>(&self, overlay: &mut Overlay<V>, bytes: &[u8]) -> io::Result<Vec<Outcome>> {
-        let entry = PackedEntry::decode(bytes).map_err(io::Error::other)?;
-        let apply_one = |command: &[u8]| {
-            let envelope = Envelope::decode(command).map_err(io::Error::other)?;
-            let may_take_long = envelope.command.traits().long;
-            let outcome =
-                block_in_place_if(may_take_long, || apply(overlay, entry.meta, envelope)).map_err(io::Error::other)?;
-            // Check at once, because this build may be unable to read the commands that follow.
-            if let Ok(Response::VersionRaised(VersionRaised { version })) = outcome.response {
-                self.check_version(version)?;
-            }
-            Ok(outcome)
-        };
-        let outcomes: Vec<Outcome> = entry.commands.into_iter().map(apply_one).collect::<io::Result<_>>()?;
-        journal::record(overlay, SpaceId::MAIN, &outcomes).map_err(io::Error::other)?;
-        Ok(outcomes)
     }
 
     /// Stops the node if its build does not support this cluster version. During apply, the batch is then not written.
@@ -328,13 +235,20 @@ fn read_applied_state<V: View + ?Sized>(view: &V, last: Option<log::LogId>) -> R
     })
 }
 
+/// Returns the encoded `PackedEntry`, if the entry has one.
+fn packed(entry: &Entry) -> Option<&[u8]> {
+    match &entry.payload {
+        EntryPayload::Normal(payload) if decided_by(entry).is_none() => Some(&payload.0),
+        _ => None,
+    }
+}
+
 /// Returns whether the entry is a hash mark: an entry without commands, at which every node hashes its state so that
 /// the states can be compared.
 fn is_hash_mark(entry: &Entry) -> io::Result<bool> {
-    match &entry.payload {
-        EntryPayload::Normal(payload) => Ok(PackedEntry::is_mark(&payload.0).map_err(io::Error::other)?),
-        EntryPayload::Blank | EntryPayload::Membership(_) => Ok(false),
-    }
+    packed(entry)
+        .map_or(Ok(false), PackedEntry::is_mark)
+        .map_err(io::Error::other)
 }
 
 impl<S: StateStore> RaftStateMachine<TypeConfig> for Machine<S> {
@@ -353,9 +267,7 @@ impl<S: StateStore> RaftStateMachine<TypeConfig> for Machine<S> {
         let mut batch_bytes = 0;
         while let Some(next) = entries.next().await {
             let (entry, responder) = next?;
-            if let EntryPayload::Normal(payload) = &entry.payload {
-                batch_bytes += payload.0.len();
-            }
+            batch_bytes += packed(&entry).map_or(0, <[u8]>::len);
             let mark = is_hash_mark(&entry)?.then_some(entry.log_id.index);
             batch.push((entry, responder));
             if mark.is_some() || batch.len() >= BATCH_ENTRIES_MAX || batch_bytes >= BATCH_BYTES_MAX {
@@ -391,6 +303,7 @@ impl<S: StateStore> RaftStateMachine<TypeConfig> for Machine<S> {
             .map_err(io::Error::other)?;
         self.check_version(now.version)?;
         self.last = applied.last;
+        self.load_skipped()?;
         self.membership = MembershipRecord::decode(&applied.membership)?;
         self.publish_removed();
         self.publish(now);

@@ -1,9 +1,10 @@
-//! The metrics of comparisons, scrubs and repairs.
+//! The metrics of comparisons, scrubs, repairs and skipped commands.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use prometheus::{IntCounter, IntGauge, Registry};
+use prometheus::{IntCounter, IntGauge, IntGaugeVec, Opts, Registry};
 use quorate_storage::block_in_place;
 use quorate_storage::node_dir::{NodeDir, RepairHistory};
 use quorate_storage::state::RocksState;
@@ -28,7 +29,12 @@ pub(crate) struct Sources {
 
 type Flag = (&'static str, &'static str, fn(&Sources) -> bool);
 
-const FLAGS: [Flag; 6] = [
+const FLAGS: [Flag; 7] = [
+    (
+        "quorate_apply_stalled",
+        "1 while this node waits for a decision on a command that it cannot apply.",
+        |sources| sources.core.stall.check().is_err(),
+    ),
     (
         "quorate_quarantined",
         "1 while this node waits for the state of a healthy node.",
@@ -91,7 +97,19 @@ impl Sources {
             "quorate_scrubs_total",
             "Times that this node has read its whole log and state.",
         )?;
-        let update = move |sources: &Self| {
+        let help = "Commands of the last 24 hours that the cluster has skipped, because their rules failed.";
+        let skipped = IntGaugeVec::new(Opts::new("quorate_commands_skipped_last_day", help), &["kind"])?;
+        registry.register(Box::new(skipped.clone()))?;
+        let mut counts = BTreeMap::new();
+        let mut update = move |sources: &Self| {
+            counts.values_mut().for_each(|count| *count = 0);
+            for command in sources.core.pool.decisions.recorded() {
+                let age = Duration::from_millis(wall_ms().saturating_sub(command.wall_ms));
+                *counts.entry(command.kind).or_default() += i64::from(age < Duration::from_hours(24));
+            }
+            for (kind, count) in &counts {
+                skipped.with_label_values(&[kind]).set(*count);
+            }
             for (gauge, read) in &flags {
                 gauge.set(read(sources).into());
             }

@@ -35,6 +35,7 @@ pub(crate) struct Node {
     pub(crate) disk_hangs: Arc<AtomicBool>,
     /// The fatal error with which a real node would have exited, if any.
     pub(crate) fatal_error: Arc<Mutex<Option<String>>>,
+    log: MemoryLog,
     stop_peers: CancellationToken,
 }
 
@@ -124,6 +125,21 @@ impl Cluster {
     }
 
     async fn start_node(&mut self, id: u64, listener: TcpListener) {
+        let node = self.start_on(id, listener, MemoryLog::new(), MemoryState::new()).await;
+        self.nodes.push(node);
+    }
+
+    /// Starts the node at this index again, with its log and another state.
+    pub(crate) async fn restart(&mut self, index: usize, state: MemoryState) {
+        self.nodes[index].stop().await;
+        let InitialMember { id, peer_addr, .. } = &self.members[index];
+        let listener = until("the port is free", || std::net::TcpListener::bind(peer_addr).ok()).await;
+        listener.set_nonblocking(true).unwrap();
+        let (listener, log) = (TcpListener::from_std(listener).unwrap(), self.nodes[index].log.clone());
+        self.nodes[index] = self.start_on(*id, listener, log, state).await;
+    }
+
+    async fn start_on(&self, id: u64, listener: TcpListener, log: MemoryLog, state: MemoryState) -> Node {
         let config = Config {
             id,
             data_dir: self.dir.path().join(id.to_string()),
@@ -171,8 +187,8 @@ impl Cluster {
             transport: Arc::new(self.network.transport_of(id, &config.advertise_peer_addr)),
             cluster_id: None,
             on_cluster_id: self.on_cluster_id.clone(),
-            log: MemoryLog::new(),
-            state: MemoryState::new(),
+            log: log.clone(),
+            state,
             snapshot_dir: config.data_dir.join("snapshot"),
             free_bytes: Arc::new(move || Ok(asked.load(Ordering::Relaxed))),
             oldest_unsynced: Arc::new(move || hangs.load(Ordering::Relaxed).then_some(Duration::from_secs(1))),
@@ -185,14 +201,15 @@ impl Cluster {
         let core = start(&config, Box::new(listener), parts, stop_peers.clone())
             .await
             .unwrap();
-        self.nodes.push(Node {
+        Node {
             core,
             metrics,
             free,
             disk_hangs,
             fatal_error: ended,
+            log,
             stop_peers,
-        });
+        }
     }
 
     /// Waits until all nodes know the same leader, and returns its index in `nodes`.

@@ -15,6 +15,7 @@ mod lock_run;
 mod locks;
 mod membership;
 mod network;
+mod skipping;
 mod suite;
 mod versions;
 mod writes;

@@ -15,5 +15,7 @@ pub(crate) mod refusal;
 pub mod rejection;
 pub(crate) mod row_cache;
 pub(crate) mod rows;
+#[doc(hidden)]
+pub mod skipped;
 pub mod version;
 pub mod view;

@@ -138,6 +138,15 @@ pub struct Refill {
     pub from: Option<u64>,
 }
 
+/// A request to skip the commands of a log entry that the cluster cannot apply.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Skip {
+    /// The index of the entry, as the nodes' `problem` names it.
+    pub entry: u64,
+}
+
 /// A change to the cluster's membership.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Change {
@@ -265,6 +274,13 @@ impl Client {
     pub async fn refill(&self, id: u64, from: Option<u64>) -> Result<(), Error> {
         let path = path(&["cluster", "nodes", &id.to_string(), "refill"])?;
         let request = Request::idempotent(Method::POST, path, Some(json(&Refill { from })));
+        self.execute(&request).await.map(drop)
+    }
+
+    /// Makes the cluster skip the commands of this log entry that it cannot apply, although they may have been
+    /// acknowledged. Only root may do this.
+    pub async fn skip(&self, entry: u64) -> Result<(), Error> {
+        let request = Request::idempotent(Method::POST, path(&["cluster", "skip"])?, Some(json(&Skip { entry })));
         self.execute(&request).await.map(drop)
     }
 

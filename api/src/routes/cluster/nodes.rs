@@ -1,9 +1,10 @@
-//! Routes to add nodes to the cluster and remove them.
+//! Routes to add, repair and remove nodes.
 
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_service::replica::NewNode;
+use quorate_state_machine::Caller;
 use quorate_state_machine::feeds::audit::{AuditAction, AuditDetail};
 
 use super::status::Nothing;
@@ -62,6 +63,19 @@ pub(super) fn routes(table: Table) -> Table {
             refill,
         )
         .add(
+            Operation::post(
+                "/v1/cluster/skip",
+                "skipCommand",
+                "Skip a command that cannot be applied",
+            )
+            .description("For root. The cluster waits for this if the command may have been acknowledged.")
+            .json::<wire::Skip>()
+            .admin()
+            .without_redirect()
+            .no_content(),
+            skip,
+        )
+        .add(
             Operation::delete("/v1/cluster/nodes/{id}", "removeNode", "Remove a node")
                 .admin()
                 .no_content(),
@@ -108,10 +122,22 @@ async fn refill(call: Call) -> Result<Response, Problem> {
     from.map_or(Ok(()), |from| checks::node_id("from", from))?;
     let intent = call.admin_intent(&call.params()?)?;
     let id = call.node("id")?;
-    call.check_admin(&intent, Some(id)).await?;
+    let event = (AuditAction::RefillNode, vec![AuditDetail::Node(id)]);
     let asked = call.app.replica.refill(id, from, intent.deadline);
-    call.administer(intent.deadline, asked).await?;
+    call.change_cluster(&intent, Some(id), event, asked).await?;
     reply::json(StatusCode::ACCEPTED, &Nothing {})
+}
+
+/// While the cluster applies nothing, it can neither confirm an admin's role nor write to the audit.
+async fn skip(call: Call) -> Result<Response, Problem> {
+    let wire::Skip { entry, .. } = call.json()?;
+    let intent = call.admin_intent(&call.params()?)?;
+    call.check_root(&intent).await?;
+    let asked = call.app.replica.skip(entry, intent.deadline);
+    call.administer(intent.deadline, asked).await?;
+    let event = (AuditAction::SkipCommand, vec![AuditDetail::Name(entry.to_string())]);
+    call.app.audit.note_once(&call, Caller::Root, event);
+    Ok(reply::empty(StatusCode::NO_CONTENT))
 }
 
 fn audit_details(id: u64, replaces: Option<u64>) -> Vec<AuditDetail> {

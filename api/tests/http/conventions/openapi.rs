@@ -476,6 +476,7 @@ fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
         ("POST", "/v1/cluster/nodes/2/promote", Some(json!({"replaces": 1})), 202),
         ("DELETE", "/v1/cluster/nodes/2", None, 204),
         ("POST", "/v1/cluster/transfer", None, 200),
+        ("POST", "/v1/cluster/skip", Some(json!({"entry": 7})), 204),
         ("POST", "/v1/cluster/snapshot", Some(json!({})), 202),
         ("GET", "/v1/cluster/verify", None, 200),
         ("GET", "/v1/cluster/doctor", None, 200),

@@ -4,6 +4,7 @@
 mod balancer;
 mod clocks;
 mod mistakes;
+mod until;
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;

@@ -6,6 +6,7 @@ mod promote;
 mod refill;
 mod remove;
 mod replace;
+mod skip;
 mod snapshot;
 mod transfer;
 
@@ -44,6 +45,8 @@ pub(crate) enum Node {
     Promote(promote::Promote),
     /// Replace a node's data with that of a healthy node, and wait until it serves again
     Refill(refill::Refill),
+    /// Skip a command that the nodes cannot apply, if they wait for that decision
+    Skip(skip::Skip),
     /// Remove a node from the cluster
     Remove(remove::Remove),
     /// Transfer leadership to another node
@@ -61,6 +64,7 @@ impl Node {
             Node::Replace(replace) => replace.run(&client, timeout, output).await,
             Node::Promote(promote) => promote.run(&client, timeout, output).await,
             Node::Refill(refill) => refill.run(&client, timeout, output).await,
+            Node::Skip(skip) => skip.run(&client, output).await,
             Node::Remove(remove) => remove.run(&client, output).await,
             Node::Transfer(transfer) => transfer.run(&client, output).await,
             Node::Snapshot(snapshot) => snapshot.run(&client, output).await,

@@ -282,6 +282,13 @@ macro_rules! commands {
             /// The names of all commands, in the order of their tags.
             pub const NAMES: &[&str] = &[$(stringify!($command)),*];
 
+            #[doc(hidden)]
+            pub fn name(&self) -> &'static str {
+                match self {
+                    $(Command::$command(_) => stringify!($command),)*
+                }
+            }
+
             pub fn traits(&self) -> CommandProperties {
                 match self {
                     $(Command::$command(_) => <$command as Rules>::PROPERTIES,)*

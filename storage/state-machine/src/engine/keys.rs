@@ -47,6 +47,7 @@ use crate::disk_erasure::DiskErasure as DiskErasureRow;
 use crate::engine::codec::Kind;
 use crate::engine::rejection::Fatal;
 use crate::engine::rows::*;
+use crate::engine::skipped::SkippedRow;
 use crate::feeds::audit::{AuditRow, AuditorsRow};
 use crate::feeds::changes::NamedRow;
 use crate::feeds::changes::index::{KindBlockRow, KindIndexStartRow};
@@ -121,7 +122,7 @@ macro_rules! keys {
         /// A key of any type, for code that scans the whole state.
         #[derive(Clone, Copy, PartialEq, Eq)]
         pub enum Key<'a> {
-            $($key(at::$key $(<$key_lifetime>)?),)*
+            $($(#[$doc])* $key(at::$key $(<$key_lifetime>)?),)*
         }
 
         impl Debug for Key<'_> {
@@ -203,6 +204,9 @@ keys! {
     DiskErasure {} = 0x08, DiskErasureRow = 240, Nothing;
     /// Where the contents of files are kept. The row is absent until root chooses a place.
     FileLocation {} = 0x0a, FileLocationRow = 242, Nothing;
+    /// The latest commands that the cluster has skipped.
+    #[doc(hidden)]
+    Skipped {} = 0x0f, SkippedRow = 239, Nothing;
 
     /// A user.
     User { user: UserId } = 0x10, UserRow = 17, Nothing;

@@ -179,6 +179,7 @@ impl NewEpoch {
             KeyGroup::all::<at::Audit>(),
             KeyGroup::all::<at::Own>(),
             KeyGroup::all::<at::Named>(),
+            KeyGroup::all::<at::Skipped>(),
         ];
         for group in gone {
             let range = group.range(space);

@@ -94,6 +94,9 @@ pub enum Code {
     RateLimited,
     /// 410: the position is from another epoch, or older than the retained changes.
     PositionExpired,
+    /// 500: the command's rules have failed, and the cluster has skipped it. This code is never stored.
+    #[doc(hidden)]
+    Internal,
 }
 
 impl Rejection {
@@ -107,7 +110,7 @@ impl Rejection {
     }
 }
 
-/// An error that stops the node: its data is damaged or its disk is failing. A caller can never cause it.
+/// An error that means damaged data, a failing disk or a bug in the rules.
 #[derive(Debug, thiserror::Error)]
 pub enum Fatal {
     #[error("corrupt state: {0}")]

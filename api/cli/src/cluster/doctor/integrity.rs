@@ -1,4 +1,6 @@
-//! The checks of `quorate doctor` for data that is damaged, differs, or was repaired.
+//! The checks of `quorate doctor` for data that is damaged, differs, or was repaired, and for commands that fail.
+
+use std::collections::BTreeSet;
 
 use quorate_client::wire::ClusterNode;
 
@@ -9,11 +11,38 @@ pub(super) fn is_quarantined(member: &ClusterNode) -> bool {
     member.data.as_deref() == Some("quarantined")
 }
 
+pub(super) fn is_stalled(node: &Node) -> bool {
+    node.metrics.value("quorate_apply_stalled") > Some(0.0)
+}
+
+pub(super) fn check_skipped(Examination { nodes, .. }: &Examination, found: &mut Findings) {
+    let samples = nodes
+        .iter()
+        .flat_map(|node| node.metrics.all("quorate_commands_skipped_last_day"));
+    let kinds: BTreeSet<_> = samples.filter(|it| it.value > 0.0).map(|it| it.label("kind")).collect();
+    for kind in kinds {
+        found.add(
+            "skipped",
+            format!("a command {kind} has failed in the last 24 hours, and was skipped"),
+            "Report this bug, with the lines of a node's log around `failed to apply a command`.",
+        );
+    }
+}
+
 pub(super) fn quarantine_advice(Examination { cluster, .. }: &Examination) -> &'static str {
     let mut voters = cluster.nodes.iter().filter(|node| node.role == "voter");
     match voters.all(is_quarantined) {
         true => "No voter has healthy data, so nothing is overwritten. Keep the directories, and restore a backup.",
         false if cluster.nodes.iter().any(|node| node.state == "unreachable") => "Start the nodes that are down.",
+        false
+            if cluster
+                .nodes
+                .iter()
+                .any(|node| node.state == "leader" && is_quarantined(node)) =>
+        {
+            "No healthy voter has caught up. If that stays so, restore a backup, or run `quorate recover` on the \
+             healthy node, which loses the writes that it lacks."
+        }
         false => "Remove the obstacle, if the line above names one. The node then gets new data by itself.",
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use quorate_client::wire::ClusterNode;
 
-use super::integrity::{check_integrity, is_quarantined, quarantine_advice};
+use super::integrity::{check_integrity, check_skipped, is_quarantined, is_stalled, quarantine_advice};
 use super::views::check_views;
 use super::{Examination, Finding, Node};
 
@@ -22,6 +22,7 @@ pub(super) fn findings(examination: &Examination) -> Vec<Finding> {
     check_voters(examination, &mut found);
     check_settings(examination, &mut found);
     check_backups(examination, &mut found);
+    check_skipped(examination, &mut found);
     for member in &examination.cluster.nodes {
         found.node = Some(member.id);
         check_member(examination, member, &mut found);
@@ -217,6 +218,9 @@ fn check_member(examination: &Examination, member: &ClusterNode, found: &mut Fin
         );
     } else if let Some(problem) = problem.filter(|_| is_quarantined(member)) {
         found.add("quarantine", problem, quarantine_advice(examination));
+    } else if let Some(problem) = problem.filter(|_| node.is_some_and(is_stalled)) {
+        let advice = "Start all nodes, or undo the last upgrade. Otherwise run `quorate node skip`. Report this bug.";
+        found.add("stalled", problem, advice);
     } else if let Some(problem) = problem {
         let advice = "Wait if it has just started. Otherwise check its log, its disk and its link to the leader.";
         found.add("behind", problem, advice);

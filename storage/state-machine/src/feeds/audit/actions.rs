@@ -10,17 +10,17 @@ use crate::bus::consumers::QueueKind;
 use crate::chat::messages::NewMessage;
 use crate::chat::rooms::UpdateRoom;
 use crate::engine::command::{Command, Patch};
-use crate::engine::version::{AUDIT, POLICY};
+use crate::engine::version::{AUDIT, POLICY, REPAIRS};
 use crate::entity::{Role, UserRole};
 use crate::ids::{Revision, Seq, UserId};
 use crate::moderation::bulk_redactions::Sender;
 
 macro_rules! actions {
-    ($($action:ident = $name:literal;)*) => {
+    ($($(#[$attribute:meta])* $action:ident = $name:literal;)*) => {
         /// An audited action.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
         pub enum AuditAction {
-            $($action,)*
+            $($(#[$attribute])* $action,)*
         }
 
         impl AuditAction {
@@ -104,6 +104,10 @@ actions! {
     EnableMatrix = "matrix.enable";
     PutAppService = "matrix.service_put";
     DeleteAppService = "matrix.service_delete";
+    #[doc(hidden)]
+    RefillNode = "node.refill";
+    #[doc(hidden)]
+    SkipCommand = "cluster.skip";
 }
 
 impl AuditAction {
@@ -111,8 +115,10 @@ impl AuditAction {
     pub(super) fn version(self) -> u32 {
         if self as u32 <= Self::DeleteIncoming as u32 {
             AUDIT
-        } else {
+        } else if self as u32 <= Self::DeleteAppService as u32 {
             POLICY
+        } else {
+            REPAIRS
         }
     }
 }
@@ -138,8 +144,8 @@ pub enum AuditDetail {
     /// The node that the added node replaces.
     Replaces(u64),
     Lock(String),
-    /// The name of a consumer group, a hook, a check or a key, the id of a file, the location of files, or the kind
-    /// of a second factor.
+    /// The name of a consumer group, a hook, a check or a key, the id of a file, the location of files, the kind
+    /// of a second factor, or the index of a log entry.
     Name(String),
 }
 

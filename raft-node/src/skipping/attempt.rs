@@ -1,0 +1,138 @@
+//! Applies the commands of one entry, and says which of them has failed.
+
+use std::cell::{Cell, OnceCell};
+use std::collections::BTreeMap;
+use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use quorate_state_machine::engine::apply::{Response, VersionRaised};
+use quorate_state_machine::engine::skipped::{self, CommandId, Skipped};
+use quorate_state_machine::engine::view::Visitor;
+use quorate_state_machine::feeds::journal;
+use quorate_state_machine::{Envelope, Fatal, Outcome, Overlay, PackedEntry, SpaceId, View, apply};
+use quorate_storage::block_in_place_if;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+/// For the offset of each command that is skipped, the index of the decision.
+pub(crate) type ToSkip = BTreeMap<usize, u64>;
+
+pub(crate) enum ApplyError {
+    Command {
+        offset: usize,
+        kind: String,
+        reason: String,
+    },
+    /// Skipping a command would not help.
+    Other(io::Error),
+}
+
+impl ApplyError {
+    pub(crate) fn other(error: impl std::error::Error + Send + Sync + 'static) -> Self {
+        Self::Other(io::Error::other(error))
+    }
+}
+
+/// Applies the encoded entry at `index`. After an error, the overlay must be dropped.
+pub(crate) fn apply_entry(
+    overlay: &mut Overlay<&dyn View>,
+    index: u64,
+    bytes: &[u8],
+    to_skip: &ToSkip,
+    check_version: &dyn Fn(u32) -> io::Result<()>,
+) -> Result<Vec<Outcome>, ApplyError> {
+    let PackedEntry { meta, commands } = PackedEntry::decode(bytes).map_err(ApplyError::other)?;
+    let kind_at = |offset: usize| {
+        let envelope = commands.get(offset).and_then(|command| Envelope::decode(command).ok());
+        envelope
+            .map_or("unknown", |envelope| envelope.command.name())
+            .to_owned()
+    };
+    let failed = |offset, reason| {
+        let kind = kind_at(offset);
+        ApplyError::Command { offset, kind, reason }
+    };
+    let (mut outcomes, mut last_applied) = (Vec::with_capacity(commands.len()), 0);
+    for (offset, command) in commands.iter().enumerate() {
+        if to_skip.contains_key(&offset) {
+            outcomes.push(skipped::outcome(overlay).map_err(ApplyError::other)?);
+            continue;
+        }
+        let applied = catch(|| {
+            let envelope = Envelope::decode(command)?;
+            block_in_place_if(envelope.command.traits().long, || apply(overlay, meta, envelope))
+        });
+        let outcome = applied.map_err(|reason| failed(offset, reason))?;
+        // Check at once, because this build may be unable to read the commands that follow.
+        if let Ok(Response::VersionRaised(VersionRaised { version })) = outcome.response {
+            check_version(version).map_err(ApplyError::Other)?;
+        }
+        outcomes.push(outcome);
+        last_applied = offset;
+    }
+    // The journal takes all commands at once. If it fails, they are skipped from the end until it succeeds.
+    catch(|| journal::record(overlay, SpaceId::MAIN, &outcomes)).map_err(|reason| failed(last_applied, reason))?;
+    if !to_skip.is_empty() {
+        let records = to_skip.iter().map(|(&offset, &decided_in)| Skipped {
+            command: CommandId { entry: index, offset },
+            decided_in,
+            kind: kind_at(offset),
+            wall_ms: meta.wall_ms,
+        });
+        skipped::record(overlay, index, records.collect()).map_err(ApplyError::other)?;
+    }
+    Ok(outcomes)
+}
+
+fn catch<T>(rules: impl FnOnce() -> Result<T, Fatal>) -> Result<T, String> {
+    match catch_unwind(AssertUnwindSafe(rules)) {
+        Ok(result) => result.map_err(|error| error.to_string()),
+        // The panic hook has logged the message and the place.
+        Err(_) => Err("its rules have panicked".to_owned()),
+    }
+}
+
+/// What an attempt has read from the store.
+#[derive(Default)]
+pub(crate) struct Reads {
+    pub(crate) hash: Cell<u64>,
+    /// The first read that has failed. It is a fault of this node, whatever the rules have made of it.
+    pub(crate) error: OnceCell<String>,
+}
+
+impl Reads {
+    /// Returns a view that adds what it reads to this value.
+    pub(crate) fn of<'a>(&'a self, base: &'a dyn View) -> impl View {
+        RecordingView { base, reads: self }
+    }
+
+    fn add(&self, key: &[u8], value: &[u8]) {
+        self.hash
+            .update(|hash| xxh3_64_with_seed(value, xxh3_64_with_seed(key, hash)));
+    }
+
+    fn add_error(&self, error: &Fatal) {
+        self.error.get_or_init(|| error.to_string());
+    }
+}
+
+struct RecordingView<'a> {
+    base: &'a dyn View,
+    reads: &'a Reads,
+}
+
+impl View for RecordingView<'_> {
+    fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fatal> {
+        let value = self.base.get(key).inspect_err(|error| self.reads.add_error(error))?;
+        self.reads.add(key, value.as_deref().unwrap_or_default());
+        Ok(value)
+    }
+
+    fn visit(&self, from: &[u8], to: &[u8], reverse: bool, limit: usize, visit: &mut Visitor<'_>) -> Result<(), Fatal> {
+        let pairs = self.base.scan(from, to, reverse, limit);
+        for (key, value) in pairs.inspect_err(|error| self.reads.add_error(error))? {
+            self.reads.add(&key, &value);
+            visit(&key, &value)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,164 @@
+//! Ends a stall: asks the voters what has become of the entry, and acts on their reports.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use futures::future::join_all;
+use quorate_service::replica::{AdminError, ReplicaError};
+use quorate_storage::node_dir::QuarantineCause;
+use quorate_storage::state::StateStore;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::decisions::decision_on;
+use super::next_step::{Step, next_step};
+use super::stall::{Cause, EntryReport, Failure};
+use crate::node::NodeCore;
+use crate::peers::integrity::{IntegrityReply, IntegrityRequest};
+
+/// The pause between polls grows with the length of the stall.
+const PAUSE_MIN: Duration = Duration::from_millis(2);
+const PAUSE_MAX: Duration = Duration::from_millis(250);
+/// How long a decision usually takes at most. After it, requests are refused instead of waiting.
+const DECISION_TIME: Duration = Duration::from_secs(2);
+
+pub(crate) async fn resolve_stalls<S: StateStore>(core: Arc<NodeCore<S>>) {
+    let mut causes = core.stall.cause.subscribe();
+    loop {
+        let cause = causes.borrow_and_update().clone();
+        let resolve = async {
+            match cause {
+                Some(Cause::Failed(failure)) => core.resolve(&failure).await,
+                Some(cause @ Cause::NotSkipped(_)) => core.give_up_state(&cause.to_string()),
+                Some(Cause::Undecided(index)) => loop {
+                    sleep(PAUSE_MAX).await;
+                    core.poll_entry(index).await;
+                },
+                None => {}
+            }
+            std::future::pending().await
+        };
+        tokio::select! {
+            biased;
+            _ = causes.changed() => drop(core.stall.problem.send_replace(None)),
+            () = resolve => {}
+        }
+    }
+}
+
+impl<S: StateStore> NodeCore<S> {
+    async fn resolve(&self, failure: &Failure) {
+        let (command, begun, decisions) = (failure.command(), Instant::now(), &self.pool.decisions);
+        loop {
+            let reports = self.poll_entry(command.entry).await;
+            // A voter that is about to reach the entry may be able to apply it.
+            let is_early =
+                begun.elapsed() < self.poll_timeout() && reports.values().any(|it| *it == EntryReport::NotReached);
+            let is_approved = self.stall.approved.load(Ordering::Relaxed) == command.entry;
+            let mut obstacle = "no leader has committed a decision: start all nodes".to_owned();
+            match next_step(failure, &reports, &self.voters(), self.term()) {
+                _ if decisions.contains(command) => {}
+                Step::Refill(node) => return self.give_up_state(&format!("{failure}, which node {node} has applied")),
+                Step::Wait(why) if !is_approved => obstacle = format!("{why}: see `quorate node skip --help`"),
+                Step::Wait(_) | Step::Skip if self.leads() && !is_early => {
+                    // The next round finds out whether the decision is in the log.
+                    drop(timeout(DECISION_TIME, self.raft.client_write(decision_on(command))).await);
+                }
+                Step::Wait(_) | Step::Skip => {}
+            }
+            if begun.elapsed() >= DECISION_TIME {
+                let problem = Some(format!("{failure}, and {obstacle}"));
+                if self.stall.problem.send_replace(problem.clone()) != problem {
+                    tracing::error!(problem, "this node has stopped applying the log");
+                }
+            }
+            sleep((begun.elapsed() / 4).clamp(PAUSE_MIN, PAUSE_MAX)).await;
+        }
+    }
+
+    fn give_up_state(&self, reason: &str) {
+        if let Err(why) = self.integrity.enter_quarantine(QuarantineCause::Differs, reason) {
+            (self.on_fatal)(format!(
+                "this node stops, because {reason}; it cannot repair itself: {why}"
+            ));
+        }
+    }
+
+    /// Asks the voters about an entry, and adopts the decisions that they have carried out.
+    async fn poll_entry(&self, index: u64) -> BTreeMap<u64, EntryReport> {
+        let ask = |id| async move {
+            let reply = self.ask_integrity(id, IntegrityRequest::Entry { index }, self.poll_timeout());
+            let Ok(Some(IntegrityReply::Entry(report))) = reply.await else {
+                return None;
+            };
+            if let EntryReport::Applied { skipped, upto } = &report {
+                self.pool.decisions.adopt(index, skipped, *upto);
+            }
+            Some((id, report))
+        };
+        join_all(self.voters().into_iter().map(ask))
+            .await
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+
+    pub(crate) fn report_on(&self, index: u64) -> EntryReport {
+        let (health, decisions) = (self.integrity.health(), &self.pool.decisions);
+        if self.integrity.is_quarantined() {
+            return EntryReport::Quarantined;
+        }
+        let upto = self.applied.borrow().index();
+        if upto >= index {
+            let skipped = decisions.recorded_in(index);
+            return match health.verdict.differs() || skipped.len() < decisions.count_on(index..=index) {
+                true => EntryReport::Disputed,
+                false => EntryReport::Applied { skipped, upto },
+            };
+        }
+        match self.stall.failure().filter(|failure| failure.entry.index == index) {
+            Some(failure) => EntryReport::Failed {
+                is_first_attempt: Some(failure.entry) > self.tail,
+                origin: health.origin,
+                failure,
+            },
+            None => EntryReport::NotReached,
+        }
+    }
+
+    /// Carries out `quorate node skip`.
+    pub(crate) async fn request_skip(&self, index: u64) -> Result<(), AdminError> {
+        let leader = self.live_leader().ok_or(ReplicaError::NoLeader)?;
+        let unknown = |why| Err(ReplicaError::CommitUnknown(why).into());
+        match self
+            .ask_integrity(leader, IntegrityRequest::Skip { index }, 2 * DECISION_TIME)
+            .await
+        {
+            Ok(Some(IntegrityReply::Skipped(Some(result)))) => result.map_err(AdminError::Conflict),
+            Ok(Some(_)) => unknown("the decision was not carried out in time".to_owned()),
+            Ok(None) => Err(AdminError::Conflict("the leader runs an older build".to_owned())),
+            Err(why) => unknown(why),
+        }
+    }
+
+    /// Lets this leader skip what fails in the entry. Returns `None` if the outcome is not known in time.
+    pub(crate) async fn approve_skip(&self, index: u64) -> Option<Result<(), String>> {
+        let stalled_at = self.stall.failure().map(|failure| failure.entry.index);
+        if stalled_at == Some(index) {
+            tracing::warn!(entry = index, "an operator has asked to skip a command");
+            self.stall.approved.store(index, Ordering::Relaxed);
+            let mut applied = self.applied.clone();
+            drop(
+                timeout(DECISION_TIME, applied.wait_for(|now| now.index() >= index))
+                    .await
+                    .ok()?,
+            );
+        }
+        Some(match stalled_at {
+            _ if !self.pool.decisions.recorded_in(index).is_empty() => Ok(()),
+            Some(other) => Err(format!("the leader waits at log entry {other}, not at {index}")),
+            None => Err("the leader applies its log, so there is nothing to skip".to_owned()),
+        })
+    }
+}
