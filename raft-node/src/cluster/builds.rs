@@ -7,10 +7,9 @@ use std::time::Duration;
 use futures::future::join_all;
 use quorate_client::wire::Build;
 use quorate_storage::state::StateStore;
-use tokio::time::Instant;
 
 use crate::node::NodeCore;
-use crate::peers::frame::{PROTOCOL_BUILDS, Purpose, Reply, Request};
+use crate::peers::frame::{PROTOCOL_BUILDS, Reply, Request};
 use crate::this_build;
 
 /// The builds of the members that answered the last round of requests.
@@ -48,15 +47,12 @@ impl<S: StateStore> NodeCore<S> {
         if member == self.book.id {
             return Some(this_build::get());
         }
-        let begun = Instant::now();
-        let connection = self.pool.connection(member, Purpose::Control, within).await.ok()?;
-        // An older build would close the connection, because it cannot decode the request.
-        if connection.greeted.protocol < PROTOCOL_BUILDS {
-            return None;
-        }
-        let left = within.saturating_sub(begun.elapsed());
-        match connection.call(Request::Build, left).await {
-            Ok(Reply::Build { version, commit }) => Some(Build::new(version, commit)),
+        match self
+            .pool
+            .call_if_supported(member, PROTOCOL_BUILDS, Request::Build, within)
+            .await
+        {
+            Ok(Some(Reply::Build { version, commit })) => Some(Build::new(version, commit)),
             _ => None,
         }
     }

@@ -1,6 +1,5 @@
 //! The leader's part in comparing the states of all nodes: it begins a comparison and reports the result.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -85,7 +84,12 @@ fn results(comparison: &Comparison) -> Vec<NodeHash> {
         HashProgress::Awaited => Err("it is behind or does not answer".to_owned()),
         HashProgress::Hashing => Err("it is still reading its data; `quorate status` will show the result".to_owned()),
     };
-    compare(comparison.nodes.iter().map(|(id, progress)| (*id, hash(progress))))
+    let node = |(&id, progress)| NodeHash {
+        id,
+        hash: hash(progress),
+        differs: comparison.verdict_so_far(id).differs(),
+    };
+    comparison.nodes.iter().map(node).collect()
 }
 
 /// Reports a finished comparison in the leader's log and metrics.
@@ -96,33 +100,9 @@ pub(crate) fn report_differences(comparison: &Comparison, metrics: &VerifyMetric
         tracing::error!(
             node,
             index,
-            "the state of a node differs from that of most nodes: run `quorate doctor`"
+            "the state of a node differs from that of other nodes: run `quorate doctor`"
         );
     }
-}
-
-/// Flags the nodes whose hash differs from the most common one.
-fn compare(hashes: impl Iterator<Item = (u64, Result<u128, String>)>) -> Vec<NodeHash> {
-    let hashes: Vec<_> = hashes.collect();
-    let mut counts = BTreeMap::new();
-    for (_, hash) in &hashes {
-        if let Ok(hash) = hash {
-            *counts.entry(*hash).or_insert(0) += 1;
-        }
-    }
-    // On a tie, no hash counts as correct, so all are flagged.
-    let most = counts.values().copied().max().unwrap_or(0);
-    let mut winners = counts.iter().filter(|(_, count)| **count == most);
-    let usual = match (winners.next(), winners.next()) {
-        (Some((hash, _)), None) => Some(*hash),
-        _ => None,
-    };
-    let node = |(id, hash): (u64, Result<u128, String>)| NodeHash {
-        id,
-        differs: hash.as_ref().is_ok_and(|hash| Some(*hash) != usual),
-        hash,
-    };
-    hashes.into_iter().map(node).collect()
 }
 
 /// Begins comparisons while this node leads. `every` is the pause after each.
@@ -142,11 +122,19 @@ pub async fn verify_periodically<S: StateStore>(core: Arc<NodeCore<S>>, every: D
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::peers::integrity::Opinion;
 
-    fn differing(hashes: &[(u64, Option<u128>)]) -> Vec<u64> {
-        let hashes = hashes.iter().map(|(id, hash)| (*id, hash.ok_or("silent".to_owned())));
-        let compared = compare(hashes);
-        compared
+    /// Takes the hash and the origin of those of three voters that have answered.
+    fn differing(answers: &[(u128, u64)]) -> Vec<u64> {
+        let done = answers
+            .iter()
+            .map(|&(hash, origin)| HashProgress::Done(Opinion { hash, origin }));
+        let comparison = Comparison {
+            index: 1,
+            voters: [1, 2, 3].into(),
+            nodes: (1..=3).zip(done.chain([HashProgress::Awaited])).collect(),
+        };
+        results(&comparison)
             .iter()
             .filter(|node| node.differs)
             .map(|node| node.id)
@@ -154,10 +142,11 @@ mod tests {
     }
 
     #[test]
-    fn the_one_that_differs_from_most_is_named() {
-        assert_eq!(differing(&[(1, Some(7)), (2, Some(7)), (3, Some(7))]), [0; 0]);
-        assert_eq!(differing(&[(1, Some(7)), (2, Some(8)), (3, Some(7))]), [2]);
-        assert_eq!(differing(&[(1, Some(7)), (2, None), (3, Some(7))]), [0; 0]);
-        assert_eq!(differing(&[(1, Some(7)), (2, Some(8)), (3, None)]), [1, 2]);
+    fn a_node_is_named_alone_only_if_a_majority_outvotes_it() {
+        assert_eq!(differing(&[(7, 1), (7, 2), (7, 3)]), [0; 0]);
+        assert_eq!(differing(&[(7, 1), (8, 2), (7, 3)]), [2]);
+        assert_eq!(differing(&[(7, 1), (7, 2)]), [0; 0]);
+        assert_eq!(differing(&[(7, 1), (8, 2)]), [1, 2]);
+        assert_eq!(differing(&[(7, 1), (8, 2), (7, 1)]), [1, 2, 3], "node 3 is a copy");
     }
 }

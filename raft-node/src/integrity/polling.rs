@@ -9,11 +9,10 @@ use futures::future::join_all;
 use openraft::async_runtime::WatchReceiver;
 use quorate_storage::state::StateStore;
 use tokio::task::JoinSet;
-use tokio::time::Instant;
 
 use super::verdict::judge;
 use crate::node::NodeCore;
-use crate::peers::frame::{PROTOCOL_INTEGRITY, Purpose, Reply, Request};
+use crate::peers::frame::{PROTOCOL_INTEGRITY, Reply, Request};
 use crate::peers::integrity::{HashRun, Health, IntegrityReply, IntegrityRequest, Opinion, Verdict};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -47,17 +46,12 @@ impl<S: StateStore> NodeCore<S> {
         if id == self.book.id {
             return Ok(Some(self.answer_integrity(request).await));
         }
-        let begun = Instant::now();
-        let connection = self.pool.connection(id, Purpose::Control, within).await;
-        let connection = connection.map_err(|error| error.to_string())?;
-        if connection.greeted.protocol < PROTOCOL_INTEGRITY {
-            return Ok(None);
-        }
-        match connection
-            .call(Request::Integrity(request), within.saturating_sub(begun.elapsed()))
-            .await
-        {
-            Ok(Reply::Integrity(reply)) => Ok(Some(reply)),
+        let reply = self
+            .pool
+            .call_if_supported(id, PROTOCOL_INTEGRITY, Request::Integrity(request), within);
+        match reply.await {
+            Ok(Some(Reply::Integrity(reply))) => Ok(Some(reply)),
+            Ok(None) => Ok(None),
             Ok(other) => Err(format!("unexpected reply {other:?}")),
             Err(error) => Err(error.to_string()),
         }

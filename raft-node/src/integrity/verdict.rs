@@ -60,11 +60,15 @@ impl Comparison {
         }
     }
 
-    /// Returns the verdict on node `id`, or `None` while further answers may change it. It does not wait for `absent`.
-    pub(crate) fn verdict(&self, id: u64, absent: Option<u64>) -> Option<Verdict> {
+    pub(crate) fn verdict_so_far(&self, id: u64) -> Verdict {
         let opinions: Vec<_> = self.voters.iter().filter_map(|voter| self.opinion(*voter)).collect();
         let own = self.opinion(id);
-        let verdict = own.map_or(Verdict::NotChecked, |own| judge(own.hash, &opinions, self.voters.len()));
+        own.map_or(Verdict::NotChecked, |own| judge(own.hash, &opinions, self.voters.len()))
+    }
+
+    /// Returns the verdict on node `id`, or `None` while further answers may change it. It does not wait for `absent`.
+    pub(crate) fn verdict(&self, id: u64, absent: Option<u64>) -> Option<Verdict> {
+        let verdict = self.verdict_so_far(id);
         let matters = |node| node == id || self.voters.contains(&node) && Some(node) != absent;
         (matches!(verdict, Verdict::Same | Verdict::Outvoted) || !self.pending().any(matters)).then_some(verdict)
     }

@@ -414,4 +414,24 @@ impl Pool {
         }
         Ok(reply)
     }
+
+    /// Makes a call that needs this version of the protocol. Returns `None` if the peer is older, because it would
+    /// close the connection on a request that it cannot decode.
+    pub(crate) async fn call_if_supported(
+        self: &Arc<Self>,
+        to: u64,
+        protocol: u32,
+        request: Request,
+        within: Duration,
+    ) -> Result<Option<Reply>, CallError> {
+        let start = Instant::now();
+        let connection = self.connection(to, Purpose::Control, within).await?;
+        if connection.greeted.protocol < protocol {
+            return Ok(None);
+        }
+        connection
+            .call(request, within.saturating_sub(start.elapsed()))
+            .await
+            .map(Some)
+    }
 }

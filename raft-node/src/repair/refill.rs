@@ -65,12 +65,12 @@ impl<S: StateStore> NodeCore<S> {
         Box::pin(async move {
             // Count as quarantined before asking the others. So of nodes that are asked at once, one stays healthy.
             let _entering = self.integrity.entering.write().await;
-            self.check_for_giver(from).await?;
+            self.check_that_a_giver_exists(from).await?;
             let earlier = self.integrity.quarantine.borrow().clone();
             if let (Some(dir), None) = (&self.integrity.dir, &earlier) {
                 let version = self.applied.borrow().version;
                 block_in_place(|| marker::copy_applied(dir, &self.state, version));
-                self.check_room_for_snapshot(block_in_place(|| dir.state_bytes()))?;
+                self.make_room_for_snapshot(block_in_place(|| dir.state_bytes()))?;
             }
             let reason = earlier
                 .as_ref()
@@ -80,7 +80,7 @@ impl<S: StateStore> NodeCore<S> {
         })
     }
 
-    async fn check_for_giver(&self, from: Option<u64>) -> Result<(), String> {
+    async fn check_that_a_giver_exists(&self, from: Option<u64>) -> Result<(), String> {
         let others = self.voters().into_iter().filter(|voter| *voter != self.book.id);
         let givers: Vec<u64> = others.filter(|voter| from.is_none_or(|from| from == *voter)).collect();
         // A voter that needs a snapshot itself could get none from nodes in quarantine.
@@ -103,7 +103,7 @@ impl<S: StateStore> NodeCore<S> {
     /// Asks for a refill, or learns that it is still running. The error says what prevents it.
     pub(super) async fn ask_for_refill(&self) -> Result<(), String> {
         let (to, lacking_bytes) = (self.book.id, self.integrity.known().refused_snapshot_bytes);
-        self.check_room_for_snapshot(lacking_bytes)?;
+        self.make_room_for_snapshot(lacking_bytes)?;
         // A node that needs purged entries gets a snapshot from Raft, which serves as its refill.
         let caught_up = self.catch_up_by(Instant::now() + REPLY_TIMEOUT).await;
         caught_up.map_err(|_| "it has not caught up with a leader")?;
@@ -136,7 +136,7 @@ impl<S: StateStore> NodeCore<S> {
 
     /// Fails unless `bytes` of a snapshot fit on the disk. A damaged state is then deleted to make room for the next
     /// attempt, if a majority of the voters is healthy.
-    pub(crate) fn check_room_for_snapshot(&self, bytes: u64) -> Result<(), String> {
+    pub(crate) fn make_room_for_snapshot(&self, bytes: u64) -> Result<(), String> {
         let (integrity, has_room) = (&self.integrity, self.disk.has_room_for(bytes));
         integrity.known().refused_snapshot_bytes = if has_room { 0 } else { bytes };
         if has_room {

@@ -151,12 +151,12 @@ impl<'a> Transfer<'a> {
         let files = snapshot.snapshot.clone();
         let files = files.ok_or_else(|| SendError::Failed("this node has no snapshot to give".to_owned()))?;
         let (path, last_log_id) = (files.path().to_owned(), snapshot.meta.last_log_id.map(to_stored_log_id));
-        let approval = match self.transfers.approver.get() {
+        let approve = || match self.transfers.approver.get() {
             Some(approve) => approve(peer, last_log_id.map_or(0, |id| id.index), files.clone()),
             None => Ok(Box::pin(std::future::ready(Ok(Some(pool.book.id)))) as _),
         };
-        let approval = approval.map_err(SendError::Failed)?;
-        let mut reader = read_blocking(move || SnapshotReader::open(files)).await?;
+        let (approval, to_read) = (approve().map_err(SendError::Failed)?, files.clone());
+        let mut reader = read_blocking(move || SnapshotReader::open(to_read)).await?;
         let record = MembershipRecord {
             stored: snapshot.meta.last_membership.clone(),
             ..MembershipRecord::default()
@@ -187,6 +187,8 @@ impl<'a> Transfer<'a> {
             Ok(origin)
         };
         let (origin, ()) = tokio::try_join!(approved, self.send_chunks(reader))?;
+        // This node may have found its state wrong during the transfer.
+        drop(approve().map_err(SendError::Failed)?);
         if protocol >= PROTOCOL_INTEGRITY {
             self.call(Request::SnapshotOrigin(origin)).await?;
         }

@@ -88,7 +88,7 @@ impl<S: StateStore> Session<S> {
             true => total_bytes,
             false => self.receiver.received_bytes(),
         };
-        core.check_room_for_snapshot(total_bytes - bytes)?;
+        core.make_room_for_snapshot(total_bytes - bytes)?;
         Ok(match can_resume {
             true => Reply::SnapshotResumed(bytes),
             false => Reply::SnapshotTaken(Ok(())),
