@@ -259,7 +259,7 @@ impl Metrics {
                 differs: IntGaugeVec::new(
                     Opts::new(
                         "quorate_state_differs",
-                        "1 for a node whose state differed from that of most nodes in this node's last comparison.",
+                        "1 for a node whose state was outvoted or disputed in this node's last comparison.",
                     ),
                     &["node"],
                 )?,

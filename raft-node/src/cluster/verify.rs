@@ -43,6 +43,8 @@ impl<S: StateStore> NodeCore<S> {
         if !self.leads() {
             return Err(AdminRefusal::NotLeader);
         }
+        // Entries that are not applied would pile up until they block the Raft core.
+        self.stall.check().map_err(AdminRefusal::NotReady)?;
         // Run one comparison at a time, because each costs every node a pass over its whole state.
         let mut comparisons = self.integrity.comparison.subscribe();
         let turn = async {

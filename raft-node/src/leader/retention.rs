@@ -22,7 +22,7 @@ use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 
 use crate::node::NodeCore;
-use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
+use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command, is_skipped};
 
 /// How often the leader checks for pending redactions. A check is usually one read.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -225,7 +225,7 @@ impl<S: StateStore> NodeCore<S> {
         while let Some(Ok(Response::Swept(Swept { more: true }))) = self.propose_own(SweepFiles.into()).await {}
     }
 
-    /// Proposes a command as this node. Returns `None` if no majority confirmed it, or this node has lost leadership.
+    /// Proposes a command as this node. Returns `None` if it is not known to have been carried out or refused.
     pub(crate) async fn propose_own(
         &self,
         command: Command,
@@ -233,7 +233,7 @@ impl<S: StateStore> NodeCore<S> {
         let command = internal_command(command, INTERNAL_REQUEST_ID).encode();
         let deadline = Instant::now() + TIMEOUT;
         match self.proposer.propose(command.into(), deadline).await {
-            Ok(outcome) => Some(outcome.response),
+            Ok(outcome) => (!is_skipped(&outcome)).then_some(outcome.response),
             Err(error) => {
                 tracing::debug!(?error, "failed to commit a retention command; it is retried later");
                 None

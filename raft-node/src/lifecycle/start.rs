@@ -163,6 +163,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
     member_list
         .confirmations
         .set_own_state_reader(move || (own_log.state(), own_applied.borrow().log_id));
+    machine.node = config.id;
     machine.replay(&log).await.context("failed to apply the log")?;
     let (decisions, stall) = (machine.decisions.clone(), machine.stall.insert(Arc::default()).clone());
     let pool = Pool::with_decisions(member_list.clone(), transport, metrics.peers.clone(), decisions.clone());

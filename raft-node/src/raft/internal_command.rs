@@ -10,7 +10,7 @@ use quorate_state_machine::{Caller, Code, Command, Conditions, Envelope, Outcome
 /// The request id of a cluster version upgrade.
 pub(crate) const CLUSTER_VERSION: &str = "cluster-version";
 /// Beyond this many skipped commands, the oldest may be proposed again.
-const SKIPPED_MAX: usize = 64;
+const SKIPPED_MAX: usize = 1024;
 
 /// Wraps a command in an envelope from root. `request_id` appears in the log and in the command's events, and
 /// identifies where the command came from.
@@ -25,6 +25,10 @@ pub(crate) fn internal_command(command: Command, request_id: &str) -> Envelope {
     }
 }
 
+pub(crate) fn is_skipped(outcome: &Outcome) -> bool {
+    matches!(&outcome.response, Err(rejection) if rejection.code == Code::Internal)
+}
+
 /// The internal commands that the cluster has skipped since this node started. Their tasks would repeat them for ever,
 /// and each attempt would delay all writes. The lock is never held across an await.
 #[derive(Clone, Default)]
@@ -37,9 +41,7 @@ impl SkippedInternal {
 
     pub(crate) fn add_if_skipped(&self, command: Bytes, outcome: &Outcome) {
         let is_internal = |envelope: Envelope| [INTERNAL_REQUEST_ID, CLUSTER_VERSION].contains(&&*envelope.request_id);
-        if matches!(&outcome.response, Err(rejection) if rejection.code == Code::Internal)
-            && Envelope::decode(&command).is_ok_and(is_internal)
-        {
+        if is_skipped(outcome) && Envelope::decode(&command).is_ok_and(is_internal) {
             let mut commands = self.commands();
             commands.push_front(command);
             commands.truncate(SKIPPED_MAX);

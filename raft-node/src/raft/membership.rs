@@ -194,7 +194,9 @@ pub fn encode_payload(payload: &EntryPayload) -> Bytes {
 pub fn decode_payload(bytes: Bytes) -> io::Result<EntryPayload> {
     match bytes.first() {
         None => Ok(EntryPayload::Blank),
-        Some(kind) if *kind == Kind::PACKED_ENTRY.tag => Ok(EntryPayload::Normal(Payload(bytes))),
+        Some(kind) if [Kind::PACKED_ENTRY.tag, Kind::SKIP.tag].contains(kind) => {
+            Ok(EntryPayload::Normal(Payload(bytes)))
+        }
         Some(kind) if *kind == Kind::MEMBERSHIP.tag => {
             let membership = match bytes.get(1) {
                 Some(&VERSION_1) => decode::<Encoded<MemberV1>>(VERSION_1, &bytes)?.into_raft(),

@@ -51,6 +51,8 @@ const DELAY_MAX: Duration = Duration::from_millis(900);
 /// The maximum bytes of commands that are queued or in flight. Beyond it, new ones are refused with 429. Without a
 /// majority, they would otherwise pile up until their deadlines.
 const QUEUE_BYTES_MAX: usize = 64 << 20;
+/// Keeps the caller of a skipped command from retrying in a tight loop.
+const SKIPPED_DELAY: Duration = Duration::from_millis(20);
 
 /// Why a command has no outcome.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -146,8 +148,7 @@ impl Proposer {
     /// Proposes an encoded envelope on this node and waits until it is applied here.
     pub async fn propose(&self, command: Bytes, deadline: Instant) -> Result<Outcome, ProposeError> {
         if self.skipped.contains(&command) {
-            // Waiting keeps the caller from retrying in a tight loop.
-            tokio::time::sleep_until(deadline).await;
+            tokio::time::sleep(SKIPPED_DELAY).await;
             return Err(ProposeError::Expired);
         }
         let size = u32::try_from(command.len()).unwrap_or(u32::MAX);

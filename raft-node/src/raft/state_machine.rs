@@ -73,6 +73,8 @@ pub struct Machine<S> {
     snapshots: Snapshots<S>,
     hashes: StateHashes,
     pub(crate) write_hashes: WriteHashes,
+    /// The id by which tests plant a panic at this node.
+    pub(crate) node: u64,
     pub(crate) decisions: Decisions,
     /// Where the machine reports an entry that it cannot apply, before it waits. Without this, it returns an error.
     pub(crate) stall: Option<Arc<Stall>>,
@@ -119,6 +121,7 @@ impl<S: StateStore> Machine<S> {
             snapshots,
             hashes: StateHashes::default(),
             write_hashes: WriteHashes::default(),
+            node: 0,
             decisions: Decisions::default(),
             stall: None,
             is_quarantined: false,

@@ -125,11 +125,12 @@ impl<S: StateStore> NodeCore<S> {
             Some(QuarantineCause::Requested { from: Some(from) }) if from != giver => Err(format!(
                 "it takes only the state of node {from}: run `quorate node transfer --to {from}`"
             )),
-            Some(QuarantineCause::Differs) if self.builds_differ().await => Err(format!(
-                "the nodes run different builds, so the majority may be wrong. If it is right, run `quorate node \
-                 refill {}`",
-                self.book.id
-            )),
+            Some(QuarantineCause::Differs) => self.doubt_about_others().await.map_or(Ok(()), |doubt| {
+                let id = self.book.id;
+                Err(format!(
+                    "{doubt}, so node {giver} may be wrong. If it is right, run `quorate node refill {id}`"
+                ))
+            }),
             _ => Ok(()),
         }
     }
@@ -156,13 +157,15 @@ impl<S: StateStore> NodeCore<S> {
         ))
     }
 
-    async fn builds_differ(&self) -> bool {
-        let healths = self
-            .poll_health(self.voters().into_iter().collect(), REPLY_TIMEOUT)
-            .await;
-        healths
-            .iter()
-            .any(|health| health.commit != self.integrity.health().commit)
+    /// Returns why a readable state must not be replaced without an operator.
+    async fn doubt_about_others(&self) -> Option<&'static str> {
+        let (voters, commit) = (self.voters(), self.integrity.health().commit);
+        let healths = self.poll_health(voters.iter().copied().collect(), REPLY_TIMEOUT).await;
+        if healths.iter().any(|health| health.commit != commit) {
+            return Some("the nodes run different builds");
+        }
+        let quarantined = healths.iter().filter(|health| health.is_quarantined).count();
+        (quarantined > voters.len() / 2).then_some("most voters are in quarantine")
     }
 
     /// Fails unless this node needs a refill, and its log has the entries after `last`.

@@ -35,6 +35,7 @@ impl ApplyError {
 /// Applies the encoded entry at `index`. After an error, the overlay must be dropped.
 pub(crate) fn apply_entry(
     overlay: &mut Overlay<&dyn View>,
+    node: u64,
     index: u64,
     bytes: &[u8],
     to_skip: &ToSkip,
@@ -51,7 +52,7 @@ pub(crate) fn apply_entry(
         let kind = kind_at(offset);
         ApplyError::Command { offset, kind, reason }
     };
-    let (mut outcomes, mut last_applied) = (Vec::with_capacity(commands.len()), 0);
+    let mut outcomes = Vec::with_capacity(commands.len());
     for (offset, command) in commands.iter().enumerate() {
         if to_skip.contains_key(&offset) {
             outcomes.push(skipped::outcome(overlay).map_err(ApplyError::other)?);
@@ -60,6 +61,7 @@ pub(crate) fn apply_entry(
         let applied = catch(|| {
             let envelope = Envelope::decode(command)?;
             block_in_place_if(envelope.command.traits().long, || apply(overlay, meta, envelope))
+                .inspect(|_| panic_if_planted(command, node))
         });
         let outcome = applied.map_err(|reason| failed(offset, reason))?;
         // Check at once, because this build may be unable to read the commands that follow.
@@ -67,10 +69,20 @@ pub(crate) fn apply_entry(
             check_version(version).map_err(ApplyError::Other)?;
         }
         outcomes.push(outcome);
-        last_applied = offset;
     }
-    // The journal takes all commands at once. If it fails, they are skipped from the end until it succeeds.
-    catch(|| journal::record(overlay, SpaceId::MAIN, &outcomes)).map_err(|reason| failed(last_applied, reason))?;
+    if let Err(reason) = catch(|| journal::record(overlay, SpaceId::MAIN, &outcomes)) {
+        // The journal takes all commands at once. Blame the first with which it fails.
+        let record = |last: &usize| {
+            journal::record(
+                &mut Overlay::new(&*overlay as &dyn View),
+                SpaceId::MAIN,
+                &outcomes[..=*last],
+            )
+        };
+        let mut applied = (0..commands.len()).filter(|offset| !to_skip.contains_key(offset));
+        let offset = applied.clone().find(|last| catch(|| record(last)).is_err());
+        return Err(failed(offset.or(applied.next_back()).unwrap_or_default(), reason));
+    }
     if !to_skip.is_empty() {
         let records = to_skip.iter().map(|(&offset, &decided_in)| Skipped {
             command: CommandId { entry: index, offset },
@@ -88,6 +100,16 @@ fn catch<T>(rules: impl FnOnce() -> Result<T, Fatal>) -> Result<T, String> {
         Ok(result) => result.map_err(|error| error.to_string()),
         // The panic hook has logged the message and the place.
         Err(_) => Err("its rules have panicked".to_owned()),
+    }
+}
+
+/// With the feature `testing`, these words in a command make it panic after its writes.
+fn panic_if_planted(command: &[u8], node: u64) {
+    if cfg!(feature = "testing") {
+        let text = String::from_utf8_lossy(command);
+        let is_planted =
+            text.contains("planted panic at all nodes") || text.contains(&format!("planted panic at node {node}."));
+        assert!(!is_planted, "a planted panic");
     }
 }
 

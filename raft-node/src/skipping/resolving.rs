@@ -56,7 +56,8 @@ impl<S: StateStore> NodeCore<S> {
             let is_early =
                 begun.elapsed() < self.poll_timeout() && reports.values().any(|it| *it == EntryReport::NotReached);
             let is_approved = self.stall.approved.load(Ordering::Relaxed) == command.entry;
-            let mut obstacle = "no leader has committed a decision: start all nodes".to_owned();
+            let mut obstacle =
+                "no leader has committed a decision: start all nodes, or else restart the leader".to_owned();
             match next_step(failure, &reports, &self.voters(), self.term()) {
                 _ if decisions.contains(command) => {}
                 Step::Refill(node) => return self.give_up_state(&format!("{failure}, which node {node} has applied")),
@@ -112,7 +113,9 @@ impl<S: StateStore> NodeCore<S> {
         let upto = self.applied.borrow().index();
         if upto >= index {
             let skipped = decisions.recorded_in(index);
-            return match health.verdict.differs() || skipped.len() < decisions.count_on(index..=index) {
+            // A leader goes on writing, so its followers cannot wait.
+            let is_doubtful = health.verdict.differs() && !self.leads();
+            return match is_doubtful || skipped.len() < decisions.count_on(index..=index) {
                 true => EntryReport::Disputed,
                 false => EntryReport::Applied { skipped, upto },
             };

@@ -1,8 +1,6 @@
 //! Commands whose rules panic. A send to the room `full` overflows its last seq. A node without that room refuses the
 //! send instead, and so stands for a build in which the bug is mended.
 
-use std::time::Duration;
-
 use futures::future::join_all;
 use quorate_service::replica::{AdminError, Replica, ReplicaError};
 use quorate_state_machine::engine::codec::{FORM_FIRST, Kind, encode};
@@ -13,21 +11,15 @@ use quorate_state_machine::{Change, Code, Command, EntryMeta, Overlay, VERSION_M
 use quorate_storage::state::{MemoryState, StateStore};
 use raft_node::raft::proposer::ProposeError;
 use raft_node::raft::types::Payload;
-use tokio::time::Instant;
 
 use crate::cluster::{Cluster, Node, create_room, default_deadline, envelope, send, until};
 
-/// Adds the room `full` to a state, with an id that no other room has.
-fn add_full_room(state: &MemoryState, wall_ms: u64) {
+/// Adds the room `full` to a state, with an id that no other room has. `variant` changes a row that a send reads.
+fn add_full_room(state: &MemoryState, variant: u8) {
     const ID: u8 = 99;
     let created = MemoryState::new().read(|view| {
         let mut overlay = Overlay::new(view);
-        apply(
-            &mut overlay,
-            EntryMeta { wall_ms, elapsed_ms: 0 },
-            envelope(create_room("full")),
-        )
-        .unwrap();
+        apply(&mut overlay, EntryMeta::default(), envelope(create_room("full"))).unwrap();
         overlay.into_changes()
     });
     let rows = created.into_iter().filter_map(|change| {
@@ -35,11 +27,13 @@ fn add_full_room(state: &MemoryState, wall_ms: u64) {
             return None;
         };
         match Key::decode(&key)?.1 {
-            Key::RoomName(_) => *value.last_mut()? = ID,
+            // Each row begins with its kind and its form.
+            Key::RoomName(_) => value[2] = ID,
             Key::Room(_) => *key.last_mut()? = ID,
             Key::RoomTail(_) => {
                 *key.last_mut()? = ID;
-                // The row begins with its kind, its form, the first seq and the last one.
+                // The fields begin with the first seq, the last one, and the time of the last message.
+                value[4] = variant;
                 value.splice(
                     3..4,
                     bincode::encode_to_vec(u64::MAX, bincode::config::standard()).unwrap(),
@@ -99,17 +93,10 @@ async fn a_panic_at_all_nodes_costs_only_its_own_request() {
     // The leader does not propose a skipped command of its own again.
     let mut own = envelope(failing());
     own.request_id = INTERNAL_REQUEST_ID.to_owned();
-    let propose = |deadline| {
-        cluster.nodes[leader]
-            .core
-            .proposer
-            .propose(own.encode().into(), deadline)
-    };
-    propose(default_deadline().into()).await.unwrap();
-    assert_eq!(
-        propose(Instant::now() + Duration::from_millis(200)).await,
-        Err(ProposeError::Expired)
-    );
+    let proposer = &cluster.nodes[leader].core.proposer;
+    let propose = || proposer.propose(own.encode().into(), default_deadline().into());
+    propose().await.unwrap();
+    assert_eq!(propose().await, Err(ProposeError::Expired));
     cluster.stop().await;
 }
 
@@ -162,7 +149,7 @@ async fn a_node_that_has_applied_a_skipped_command_gives_up_its_state() {
 async fn nodes_that_fail_on_different_data_wait_for_an_operator_also_across_a_restart() {
     let (mut cluster, [leader, follower, _]) = start().await;
     for node in &cluster.nodes {
-        add_full_room(&node.core.state, node.core.book.id);
+        add_full_room(&node.core.state, node.core.book.id as u8);
     }
     let stalled = |node: &Node| {
         node.core

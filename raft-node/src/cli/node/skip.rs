@@ -9,7 +9,7 @@ If a bug makes a command fail at all nodes, the cluster skips it by itself. It w
 acknowledged the command. `quorate status` then names the log entry. Try these steps in order:
 
   1. Start the nodes that are down.
-  2. If the failure began with an upgrade, go back to the earlier build. A build with a fix works too.
+  2. If the failure began with an upgrade, stop all nodes and start the earlier build, or one with a fix.
   3. Skip the command, as root. It is then lost, and later writes that depend on it can have other results:
        quorate node skip 4711 --accept-data-loss";
 

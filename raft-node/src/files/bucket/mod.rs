@@ -34,7 +34,7 @@ use self::client::{BucketClient, BucketError, parts};
 use super::Files;
 use super::reading::{Missing, Sources};
 use super::upload::REPLICATE_TIMEOUT_MAX;
-use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
+use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command, is_skipped};
 
 /// The maximum number of parts of 4 MiB that this node holds in memory to write them. Further ones wait.
 const PARTS_MAX: usize = 16;
@@ -141,6 +141,9 @@ impl<S: StateStore> Files<S> {
             redirect: false,
         };
         match self.core.write(command, options).await {
+            Ok(written) if is_skipped(&written.outcome) => {
+                Err(WriteError::NotRecorded("the command has failed".to_owned()))
+            }
             Ok(written) => written
                 .outcome
                 .response

@@ -105,6 +105,7 @@ impl<S: StateStore> Session<S> {
             .expect("a received snapshot has files");
         let last = received.snapshot.meta.last_log_id.map(to_stored_log_id);
         core.check_received(files.path(), last).await?;
+        core.check_giver(self.sender).await?;
         if self.origin.is_some() {
             core.integrity.set_copied_from(self.origin)?;
         }

@@ -157,7 +157,9 @@ impl<S: StateStore> Machine<S> {
             for (entry, _) in batch {
                 let index = entry.log_id.index;
                 outcomes.push(match packed(entry) {
-                    Some(bytes) => apply_entry(&mut overlay, index, bytes, to_skip, &|it| self.check_version(it))?,
+                    Some(bytes) => apply_entry(&mut overlay, self.node, index, bytes, to_skip, &|it| {
+                        self.check_version(it)
+                    })?,
                     None => Vec::new(),
                 });
                 hashes.push((index, overlay.take_write_hash()));
