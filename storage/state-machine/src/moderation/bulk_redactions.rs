@@ -238,7 +238,7 @@ impl Rules for AdvanceRedactions {
             // A proposal that timed out may have been applied anyway. Do not count its retry twice.
             if next > row.next {
                 row.next = next;
-                row.redacted += redacted;
+                row.redacted = row.redacted.saturating_add(redacted);
                 context.put_invisible(at::Purge { room, began }, &row);
             }
             is_done = row.is_done();
