@@ -16,6 +16,7 @@ mod line;
 mod locks;
 mod moderation;
 mod new_epoch;
+mod no_panic;
 mod overlay;
 mod properties;
 mod push;
