@@ -21,7 +21,7 @@ pub fn command(binary: &std::path::Path, args: &[&str]) -> Command {
     command.args(args);
     // Keep the developer's own `QUORATE_*` settings out of the tests.
     for (name, _) in std::env::vars_os() {
-        if name.to_string_lossy().starts_with("QUORATE_") {
+        if name.to_string_lossy().starts_with("QUORATE_") && name != "QUORATE_PLANTED_BUG" {
             command.env_remove(name);
         }
     }

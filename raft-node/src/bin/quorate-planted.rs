@@ -5,25 +5,32 @@ mod cli;
 
 use std::process::ExitCode;
 
-use quorate_state_machine::planted::{Bug, plant};
+use quorate_state_machine::planted::{Bug, Check, plant};
 
 /// The environment variable that selects the bug.
 const VARIABLE: &str = "QUORATE_PLANTED_BUG";
+/// The name that plants no bug. It shows that a test fails only because of the bug.
+const NONE: &str = "none";
 
 /// The exit code for an invalid command line.
 const USAGE: u8 = 2;
 
 fn main() -> ExitCode {
     let name = std::env::var(VARIABLE).unwrap_or_default();
-    let Some(bug) = Bug::named(&name) else {
-        let names: Vec<&str> = Bug::ALL.into_iter().map(Bug::name).collect();
+    if let Some(bug) = Bug::named(&name) {
+        plant(bug);
+    } else if let Some((_, check)) = Check::BUGS.into_iter().find(|(bug, _)| *bug == name) {
+        check.switch_off();
+    } else if name != NONE {
+        let names = [&Bug::ALL.map(Bug::name)[..], &Check::BUGS.map(|(bug, _)| bug), &[NONE]].concat();
         eprintln!(
             "quorate-planted: {VARIABLE} must be one of {}, not \"{name}\"",
             names.join(", ")
         );
         return ExitCode::from(USAGE);
-    };
-    plant(bug);
+    }
+    // Nodes act on the hashes of writes only if they know that they run the same commit.
+    raft_node::this_build::set_commit("planted");
     eprintln!("THIS PROGRAM HAS THE PLANTED BUG {name}: it will lose or mix up data. Use it for tests only.");
     cli::run()
 }

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::{Arc, Weak};
 
 use quorate_state_machine::Fatal;
+use quorate_state_machine::planted::Check;
 use quorate_storage::block_in_place;
 use quorate_storage::log::LogId;
 use quorate_storage::state::{Applied, StateStore, check_tables, copy_checkpoint};
@@ -52,12 +53,15 @@ impl<S: StateStore> NodeCore<S> {
         receiver: Option<u64>,
         may_differ: bool,
     ) -> Result<bool, String> {
-        let compare = async { Ok(self.confirm_state(index, receiver).await) };
+        let compare = async { Ok(Check::CopyComparison.is_off() || self.confirm_state(index, receiver).await) };
         let ((), is_confirmed) = tokio::try_join!(self.check_outgoing(dir), compare)?;
         self.integrity.check_copyable(may_differ).map(|()| is_confirmed)
     }
 
     async fn check_outgoing(&self, dir: &Path) -> Result<(), String> {
+        if Check::SentTables.is_off() {
+            return Ok(());
+        }
         let checked = self.read_tables(dir, URGENT_BYTES_PER_S).await;
         if let Err(Fatal::Corrupt(_)) = checked {
             self.snapshots.discard_files(|path| path == dir);
@@ -70,6 +74,7 @@ impl<S: StateStore> NodeCore<S> {
     /// Checks a received snapshot, which must end with the entry `last`.
     pub(crate) async fn check_received(&self, dir: &Path, last: Option<LogId>) -> Result<(), String> {
         match self.read_tables(dir, URGENT_BYTES_PER_S).await {
+            _ if Check::ReceivedTables.is_off() => Ok(()),
             Ok(Some(applied)) if applied.last != last => Err("the snapshot lacks its newest data".to_owned()),
             Ok(_) => Ok(()),
             Err(error) => Err(format!("the snapshot has failed its check: {error}")),

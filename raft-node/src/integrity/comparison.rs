@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use quorate_service::replica::AdminError;
+use quorate_state_machine::planted::Check;
 use quorate_storage::state::StateStore;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -39,7 +40,7 @@ impl<S: StateStore> NodeCore<S> {
         let was_applied = self.applied.borrow().index() >= index;
         match timeout(PROGRESS_AFTER, self.hashes.get(index)).await {
             Ok(Ok(own)) => HashProgress::Done(Opinion {
-                hash: own.hash,
+                hash: if Check::StateComparison.is_off() { 0 } else { own.hash },
                 origin: self.integrity.health().origin,
             }),
             Ok(Err(reason)) => HashProgress::Failed(reason),
@@ -193,7 +194,7 @@ impl<S: StateStore> NodeCore<S> {
     /// Returns whether a learner's state is that of the majority. Otherwise begins a comparison, unless one is running.
     pub(crate) fn learner_agrees(&self, id: u64) -> bool {
         let comparison = self.integrity.comparison.borrow().clone();
-        if comparison.admits(id) {
+        if comparison.admits(id) || Check::LearnerComparison.is_off() {
             return true;
         }
         let is_running = comparison.nodes.contains_key(&id) && comparison.verdict(id, None).is_none();

@@ -11,6 +11,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
+use quorate_state_machine::planted::Check;
 use quorate_storage::log::LogStore;
 use quorate_storage::state::StateStore;
 use rand::{Rng, RngExt};
@@ -134,7 +135,7 @@ fn keeps_log_for_rebuilds<S: StateStore>(
         let is_followed = core.leads() && core.book.known_store(*id).is_some();
         rebuild.is_sending || is_behind && is_followed && rebuild.active_at.elapsed() < IDLE_MAX
     });
-    if rebuilds.is_empty() {
+    if rebuilds.is_empty() || Check::KeptLog.is_off() {
         *warned = false;
         return false;
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use prometheus::Registry;
+use quorate_state_machine::planted::Check;
 use quorate_storage::block_in_place;
 use quorate_storage::log::DiskLog;
 use quorate_storage::node_dir::NodeDir;
@@ -90,6 +91,9 @@ impl Scrubber {
         block_in_place(|| marker::copy_applied(dir, &core.state, version));
         self.scrub_log().await?;
         block_in_place(|| core.state.check_pointers())?;
+        if Check::TableScrub.is_off() {
+            return Ok(());
+        }
         let bytes = block_in_place(|| core.state.stats().disk_bytes);
         // The check keeps the tables that the state rewrites meanwhile.
         let disk_is_low = async {
@@ -107,7 +111,7 @@ impl Scrubber {
     }
 
     async fn scrub_log(&self) -> std::io::Result<()> {
-        let Some(mut scrub) = self.log.start_scrub() else {
+        let Some(mut scrub) = self.log.start_scrub().filter(|_| !Check::LogScrub.is_off()) else {
             return Ok(());
         };
         loop {

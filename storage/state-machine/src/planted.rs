@@ -17,6 +17,10 @@
 //! | `token-reset-on-restart` | a fencing token is derived from how long the leader has led, not from the revision | `locks`, `Clock::stamp` |
 //! | `expiry-by-local-clock` | expiry uses the leader's wall clock instead of the replicated clock | `apply` |
 
+mod checks;
+
+#[doc(hidden)]
+pub use self::checks::Check;
 use crate::engine::keys::{KeyGroup, at};
 
 /// A bug that tests can switch on deliberately, to check that they detect it.

@@ -9,6 +9,7 @@ use quorate_cli::terminal::output::Output;
 use quorate_cli::terminal::output::format_size;
 use quorate_cli::terminal::progress::Progress;
 use quorate_client::Client;
+use quorate_state_machine::planted::Check;
 use quorate_state_machine::{Fatal, VERSION_MAX};
 use quorate_storage::files::FileDir;
 use quorate_storage::node_dir::SeedDir;
@@ -138,10 +139,12 @@ pub(super) fn check_version(folder: &Folder<'_>) -> Result<(), Failure> {
 
 /// Checks the unpacked `checkpoint`, and makes it the first state of a new cluster.
 pub(super) fn make_state(name: &str, checkpoint: &Path, state_dir: &Path, begins_us: u64) -> Result<(), Failure> {
-    check_tables(checkpoint, u64::MAX).map_err(|error| match error {
-        Fatal::Corrupt(why) => Failure::damaged(format!("the backup {name} was taken from damaged data: {why}")),
-        error => Failure::local(error),
-    })?;
+    if !Check::RestoredTables.is_off() {
+        check_tables(checkpoint, u64::MAX).map_err(|error| match error {
+            Fatal::Corrupt(why) => Failure::damaged(format!("the backup {name} was taken from damaged data: {why}")),
+            error => Failure::local(error),
+        })?;
+    }
     create_from_checkpoint(state_dir, checkpoint).map_err(Failure::local)?;
     let on_fatal = Arc::new(|reason: String| tracing::error!(%reason, "fatal error in the restored database"));
     let state = RocksState::open(state_dir, StateOptions::default(), on_fatal).map_err(Failure::local)?;

@@ -1,0 +1,63 @@
+//! Planted bugs that each switch off one safeguard of the repairs (docs/adr/0033-repairs.md).
+//!
+//! They are not variants of [`super::Bug`], because released programs may match that enum exhaustively.
+
+/// A safeguard that a planted bug switches off.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Check {
+    /// The nodes compare what each entry wrote.
+    WriteHashes,
+    /// The nodes compare their whole states.
+    StateComparison,
+    /// The state is compared before a snapshot or backup is given out.
+    CopyComparison,
+    /// A learner's state is compared before it votes.
+    LearnerComparison,
+    LogScrub,
+    TableScrub,
+    /// The giver of a snapshot or backup reads its tables.
+    SentTables,
+    /// The receiver of a snapshot reads its tables.
+    ReceivedTables,
+    /// `backup verify` and `backup restore` read the backup's tables.
+    RestoredTables,
+    /// The leader keeps the entries that the receiver of a snapshot will need.
+    KeptLog,
+}
+
+#[cfg(not(feature = "testing"))]
+impl Check {
+    /// Always returns false, because the feature `testing` is off.
+    pub const fn is_off(self) -> bool {
+        false
+    }
+}
+
+#[cfg(feature = "testing")]
+static OFF: std::sync::OnceLock<Check> = std::sync::OnceLock::new();
+
+#[cfg(feature = "testing")]
+impl Check {
+    /// The name of each bug, and the check that it switches off.
+    pub const BUGS: [(&str, Check); 10] = [
+        ("writes-not-compared", Check::WriteHashes),
+        ("states-not-compared", Check::StateComparison),
+        ("copy-not-compared", Check::CopyComparison),
+        ("learner-not-compared", Check::LearnerComparison),
+        ("log-not-scrubbed", Check::LogScrub),
+        ("tables-not-scrubbed", Check::TableScrub),
+        ("sent-tables-not-checked", Check::SentTables),
+        ("received-tables-not-checked", Check::ReceivedTables),
+        ("restored-tables-not-checked", Check::RestoredTables),
+        ("log-not-kept", Check::KeptLog),
+    ];
+
+    pub fn is_off(self) -> bool {
+        OFF.get() == Some(&self)
+    }
+
+    /// Switches this check off until the process ends.
+    pub fn switch_off(self) {
+        OFF.set(self).expect("a process has only one planted bug");
+    }
+}
