@@ -12,6 +12,7 @@ pub mod chat;
 pub mod checker;
 pub mod cli;
 pub mod cluster;
+pub mod data_files;
 pub mod export;
 pub mod history;
 pub mod hostile;

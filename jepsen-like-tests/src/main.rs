@@ -13,7 +13,7 @@ use quorate_torture::cluster::Cluster;
 use quorate_torture::cluster::isolation::{self, Isolation};
 use quorate_torture::export;
 use quorate_torture::history;
-use quorate_torture::nemesis::{self, Fault};
+use quorate_torture::nemesis::{self, Fault, self_repair};
 use quorate_torture::run::outcome::Conclusion;
 use quorate_torture::run::settings::{EVERY_MS, FAULTS_AT_ONCE, SECONDS, Settings};
 use quorate_torture::run::{self, Parts};
@@ -69,6 +69,12 @@ struct RunArgs {
     /// time
     #[arg(long, default_value_t = SECONDS, value_parser = clap::value_parser!(u64).range(1..))]
     seconds: u64,
+    /// End the run after this many faults, or at the first that goes wrong. With fewer, the run is inconclusive
+    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(1..))]
+    faults: Option<u64>,
+    /// Fail if no write is acknowledged for longer than this, during or shortly after a fault
+    #[arg(long, value_name = "MILLISECONDS")]
+    write_gap_ms_max: Option<u64>,
     /// Seed that decides which faults occur and what clients send; random by default
     #[arg(long)]
     seed: Option<u64>,
@@ -195,19 +201,25 @@ fn run_command(args: RunArgs) -> Result<u8> {
     if args.workload == [ALL] && !args.accounts {
         workloads.retain(|workload| !workload.needs_accounts());
     }
-    let faults = chosen(&args.nemesis, nemesis::all(), |fault| fault.kind(), "nemesis")?;
+    let faults = chosen_faults(&args.nemesis)?;
     if workloads.is_empty() {
         bail!(Usage("a run without a workload has nothing to check".to_owned()));
     }
     // Entering separate namespaces re-executes this process, so it must happen before any thread is started or any file
     // is created.
-    let isolation = if faults.is_empty() { None } else { isolate() };
+    let isolation = if faults.is_empty() || needs_self_repair(&args.nemesis) {
+        None
+    } else {
+        isolate()
+    };
     let out = folder(args.out, seed)?;
     let settings = Settings {
         nodes: args.nodes,
         workloads: workloads.iter().map(|workload| workload.name().to_owned()).collect(),
         nemeses: faults.iter().map(|fault| fault.kind().to_owned()).collect(),
         seconds: args.seconds,
+        faults: args.faults,
+        write_gap_ms_max: args.write_gap_ms_max,
         seed,
         clients: args.clients,
         faults_at_once: args.faults_at_once,
@@ -227,15 +239,18 @@ async fn run_settings(
     isolation: Option<Isolation>,
 ) -> Result<u8> {
     eprintln!("{}", settings.replay_command());
-    let cluster = Cluster::options()
+    let options = Cluster::options()
         .nodes(settings.nodes)
         .tls(settings.tls)
         .accounts(settings.accounts)
-        .receiver(workloads.iter().any(|workload| workload.needs_receiver()))
-        .for_faults(isolation)
-        .named_peers()
-        .start()
-        .await?;
+        .receiver(workloads.iter().any(|workload| workload.needs_receiver()));
+    let cluster = if needs_self_repair(&settings.nemeses) {
+        let cluster = options.serve_args(&self_repair::SERVE_ARGS).start().await?;
+        cluster.wait_version(quorate_torture::CLUSTER_VERSION).await?;
+        cluster
+    } else {
+        options.for_faults(isolation).named_peers().start().await?
+    };
     let parts = Parts {
         cluster: Arc::new(cluster),
         workloads,
@@ -349,6 +364,20 @@ fn chosen_workloads(names: &[String]) -> Result<Vec<Box<dyn Workload>>> {
     chosen(names, known, |workload| workload.name(), "workload")
 }
 
+fn needs_self_repair(faults: &[String]) -> bool {
+    self_repair::all()
+        .iter()
+        .any(|fault| faults.iter().any(|name| name == fault.kind()))
+}
+
+fn chosen_faults(names: &[String]) -> Result<Vec<Box<dyn Fault>>> {
+    let (known, what) = match needs_self_repair(names) {
+        true => (self_repair::all(), "nemesis for a cluster that repairs itself:"),
+        false => (nemesis::all(), "nemesis"),
+    };
+    chosen(names, known, |fault| fault.kind(), what)
+}
+
 fn check(args: &CheckArgs) -> Result<u8> {
     let checkers = chosen(&args.checker, checker::all(), |checker| checker.name(), "checker")?;
     let named = args.checker != [ALL];
@@ -399,7 +428,7 @@ fn list(here: bool) -> Result<u8> {
         println!("  {:20} {}", workload.name(), workload.description());
     }
     println!("nemeses");
-    for fault in nemesis::all() {
+    for fault in nemesis::all().into_iter().chain(self_repair::all()) {
         println!("  {:20} {}", fault.kind(), fault.description());
         if let Some(why) = refused.get(fault.kind()) {
             println!("  {:20} not here: {why}", "");

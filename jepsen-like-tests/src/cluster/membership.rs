@@ -17,6 +17,8 @@ pub const JOIN_TIMEOUT: Duration = Duration::from_secs(40);
 const REMOVED_TIMEOUT: Duration = Duration::from_secs(20);
 /// The time-out for a membership change. It covers the longest time that the API may keep a caller waiting.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(20);
+/// A node that replaces itself adds this to its id. Tests still know it by its first id.
+const REPLACEMENT_ID_STEP: u64 = 100;
 
 /// A node that is to be added.
 #[derive(Debug, Clone)]
@@ -304,8 +306,8 @@ impl Cluster {
         let mut hashes = nodes.iter().map(|node| (node["id"].as_u64(), node["hash"].as_str()));
         let first = nodes.first().and_then(|node| node["hash"].as_str());
         let whole = first.is_some() && hashes.clone().all(|(_, hash)| hash == first);
-        let same_nodes =
-            hashes.clone().count() == ids.len() && hashes.all(|(id, _)| id.is_some_and(|id| ids.contains(&id)));
+        let is_known = |id: u64| ids.contains(&id) || ids.contains(&(id % REPLACEMENT_ID_STEP));
+        let same_nodes = hashes.clone().count() == ids.len() && hashes.all(|(id, _)| id.is_some_and(is_known));
         ensure!(
             whole && same_nodes && verified["agree"] == true,
             "the states of the nodes {ids:?} are not equal: {verified}"

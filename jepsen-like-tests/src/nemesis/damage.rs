@@ -5,7 +5,6 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
-use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,6 +21,7 @@ use super::membership_change::MembershipChange;
 use super::registry::{Claim, ExitPolicy};
 use super::{ActiveFault, Fault, pick};
 use crate::cluster::Cluster;
+use crate::data_files::{files_below, flip_bits};
 use crate::http::Call;
 
 /// The time-out for comparing the nodes' states. If it passes, the comparison is skipped.
@@ -162,24 +162,13 @@ async fn shows_wrong_state(cluster: &Cluster, id: u64) -> Option<String> {
 /// Returns the files in a data directory that are worth damaging. Skips files that are never read (locks, RocksDB's
 /// info log and options) and files that are deleted at each start.
 fn files(data: &Path) -> Vec<PathBuf> {
-    let mut found = Vec::new();
-    let mut folders = vec![data.to_owned()];
-    while let Some(folder) = folders.pop() {
-        let Ok(entries) = fs::read_dir(&folder) else { continue };
-        for path in entries.flatten().map(|entry| entry.path()) {
-            let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            if path.is_dir() && path != data.join("tmp") {
-                folders.push(path);
-                continue;
-            }
-            let read = [".log", ".sst", ".mark", ".file"].iter().any(|end| name.ends_with(end)) || name == "POINTER";
-            if read && fs::metadata(&path).is_ok_and(|file| file.len() > 0) {
-                found.push(path);
-            }
-        }
-    }
-    // Directory order is arbitrary. Sort, so that the seed alone decides which file is picked.
-    found.sort();
+    let is_read = |name: &str| {
+        [".log", ".sst", ".mark", ".file", "/POINTER"]
+            .iter()
+            .any(|end| name.ends_with(end))
+    };
+    let mut found = files_below(data);
+    found.retain(|path| is_read(&path.to_string_lossy()) && !path.starts_with(data.join("tmp")));
     found
 }
 
@@ -201,17 +190,11 @@ fn used_length(file: &Path) -> Result<u64> {
 }
 
 fn flip(file: &Path, rng: &mut ChaCha8Rng) -> Result<String> {
-    let open = File::options().read(true).write(true).open(file)?;
     let length = used_length(file)?;
     let flips = rng.random_range(1..=FLIPS_MAX);
     for _ in 0..flips {
-        let at = rng.random_range(0..length);
-        let mut byte = [0];
-        open.read_exact_at(&mut byte, at)?;
-        byte[0] ^= 1 << rng.random_range(0..8);
-        open.write_all_at(&byte, at)?;
+        flip_bits(file, rng.random_range(0..length), 1 << rng.random_range(0..8))?;
     }
-    open.sync_all()?;
     Ok(format!("{flips} bits of {length} bytes flipped"))
 }
 

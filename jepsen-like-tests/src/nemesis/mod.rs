@@ -23,6 +23,7 @@ mod registry;
 mod replicas;
 mod requests;
 mod rollback;
+pub mod self_repair;
 mod slow_names;
 
 use std::sync::Arc;
@@ -80,7 +81,7 @@ pub trait Fault: Send + Sync {
     async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>>;
 }
 
-/// Returns all kinds of faults, roughly starting with those that need the least from the machine.
+/// Returns all kinds of faults that can overlap, roughly starting with those that need the least from the machine.
 pub fn all() -> Vec<Box<dyn Fault>> {
     use self::partition::Shape;
     vec![
@@ -121,7 +122,11 @@ mod tests {
 
     #[test]
     fn kinds_are_words_and_no_two_are_the_same() {
-        let kinds: Vec<&str> = all().iter().map(|fault| fault.kind()).collect();
+        let kinds: Vec<&str> = all()
+            .iter()
+            .chain(&self_repair::all())
+            .map(|fault| fault.kind())
+            .collect();
         for (at, kind) in kinds.iter().enumerate() {
             assert!(kind.chars().all(|c| c == '-' || c.is_ascii_lowercase()), "{kind}");
             assert!(!kinds[..at].contains(kind), "{kind} is listed twice");

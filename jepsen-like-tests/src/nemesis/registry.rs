@@ -172,7 +172,7 @@ impl FaultRegistry {
             .extend(panics.map(|line| format!("node {id} had a panic: {line}")));
     }
 
-    /// Records that a node served damaged data instead of refusing or exiting.
+    /// Records that a node served damaged data instead of refusing or exiting, or that it failed to repair itself.
     pub(crate) fn record_served_damage(&self, description: String) {
         self.state().served_damage.push(description);
     }

@@ -34,6 +34,8 @@ pub struct Order {
     pub faults: Vec<Arc<dyn Fault>>,
     pub plan: Plan,
     pub until: Instant,
+    /// If set, the injection ends after this many faults, or after the first error.
+    pub count: Option<u64>,
     /// Becomes true when the run is to end early.
     pub stop: watch::Receiver<bool>,
     pub board: Arc<SharedStatus>,
@@ -92,7 +94,12 @@ pub async fn inject_faults(order: Order) -> InjectorReport {
 
 impl Injector {
     fn is_over(&self) -> bool {
-        Instant::now() >= self.order.until || *self.order.stop.borrow() || !self.broken.stalls.is_empty()
+        let injected: u64 = self.order.plan.times().iter().sum();
+        let is_done = |count| injected >= count || !self.broken.errors.is_empty();
+        self.order.count.is_some_and(is_done)
+            || Instant::now() >= self.order.until
+            || *self.order.stop.borrow()
+            || !self.broken.stalls.is_empty()
     }
 
     async fn step(&mut self) {

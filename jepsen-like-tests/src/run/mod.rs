@@ -189,6 +189,7 @@ async fn work(
         plan: Plan::new(faults.len(), settings.seed, settings.faults_at_once, every),
         faults,
         until,
+        count: settings.faults,
         stop,
         board: board.clone(),
     };
@@ -277,6 +278,16 @@ fn conclude(
     let periods = periods::periods(events);
     let faults = periods::faults(events);
     let measures = measure::measure(events)?;
+    let by_kind = outcome::by_kind(&faults, &measures);
+    for (kind, stats) in &by_kind {
+        let gap_ms = stats.longest_without_write_ms;
+        if settings.write_gap_ms_max.is_some_and(|max| gap_ms > max) {
+            failures.push(format!("writes stopped for {gap_ms} ms during {kind}"));
+        }
+    }
+    if let Some(count) = settings.faults.filter(|count| *count > faults.len() as u64) {
+        doubts.push(format!("only {} of {count} faults were injected", faults.len()));
+    }
     let meant = GateSettings {
         nodes: settings.nodes,
         kinds,
@@ -297,7 +308,7 @@ fn conclude(
         failures,
         doubts,
         skipped: BTreeMap::new(),
-        faults: outcome::by_kind(&faults, &measures),
+        faults: by_kind,
         declined: broken.declined,
         converged_ms,
         verdicts,

@@ -21,6 +21,10 @@ pub struct Settings {
     /// The kinds of faults to inject. Empty for a run without faults.
     pub nemeses: Vec<String>,
     pub seconds: u64,
+    /// The number of faults after which the run ends early.
+    pub faults: Option<u64>,
+    /// The longest time that a fault may leave the cluster without an acknowledged write.
+    pub write_gap_ms_max: Option<u64>,
     pub seed: u64,
     /// The number of clients in each of the workloads append, sends and batches.
     pub clients: u64,
@@ -49,9 +53,10 @@ impl Settings {
             false => names.join(","),
         };
         let binary = self.binary.as_ref().map(|path| format!(" --binary {}", path.display()));
+        let option = |flag, value: Option<u64>| value.map(|value| format!(" {flag} {value}")).unwrap_or_default();
         format!(
             "torture run --nodes {} --workload {} --nemesis {} --seconds {} --seed {} --clients {} \
-             --faults-at-once {} --every-ms {}{}{}{}",
+             --faults-at-once {} --every-ms {}{}{}{}{}{}",
             self.nodes,
             list(&self.workloads),
             list(&self.nemeses),
@@ -60,6 +65,8 @@ impl Settings {
             self.clients,
             self.faults_at_once,
             self.every_ms,
+            option("--faults", self.faults),
+            option("--write-gap-ms-max", self.write_gap_ms_max),
             if self.tls { " --tls" } else { "" },
             if self.accounts { " --accounts" } else { "" },
             binary.unwrap_or_default()

@@ -103,6 +103,8 @@ fn settings(out: &Path, faults: &[Simple], seconds: u64) -> Settings {
         workloads: rooms().iter().map(|workload| workload.name().to_owned()).collect(),
         nemeses: faults.iter().map(|fault| fault.kind().to_owned()).collect(),
         seconds,
+        faults: None,
+        write_gap_ms_max: None,
         seed: 7,
         clients: 2,
         // A cluster of three nodes tolerates one faulty node at a time.

@@ -1,0 +1,137 @@
+//! Faults that a node must repair without an operator. Torture only starts a node that has ended, as systemd would.
+//!
+//! Each of these faults returns only when the node has healed, so they never overlap. They do not mix with other
+//! faults, because a node that replaces itself gets an id that those do not know.
+
+mod bit_rot;
+mod wrong_value;
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use serde_json::Value;
+
+use super::pick::Victim;
+use super::{ActiveFault, Fault};
+use crate::cluster::{Cluster, is_change_in_progress};
+use crate::wait::Deadline;
+
+/// The settings of the nodes. The log is short, so that a scrub is quick.
+pub const SERVE_ARGS: [&str; 4] = [
+    "--scrub-interval-s=1",
+    "--repairs-per-day=10000",
+    "--replace-if-damaged",
+    "--log-bytes-max=16777216",
+];
+/// The time from a fault until the node has healed. It is below the injector's time-out.
+const HEALED_WITHIN: Duration = Duration::from_secs(50);
+/// A node may end when it reads a damaged log, and again when it needs a new id.
+const EXITS_MAX: u32 = 2;
+/// Asking for the metrics more often would disturb the node.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+pub fn all() -> Vec<Box<dyn Fault>> {
+    vec![Box::new(bit_rot::BitRot), Box::new(wrong_value::WrongValue)]
+}
+
+/// One fault, from its injection until the node has healed.
+struct Round<'a> {
+    cluster: &'a Cluster,
+    victim: Victim,
+    begun: Instant,
+    /// The length of each node's output before the fault.
+    logged_bytes: BTreeMap<u64, u64>,
+}
+
+impl<'a> Round<'a> {
+    fn begin(cluster: &'a Cluster, victim: Victim) -> Self {
+        let logged = |id| (id, cluster.node(id).process().log_bytes());
+        Self {
+            cluster,
+            victim,
+            begun: Instant::now(),
+            logged_bytes: cluster.ids().into_iter().map(logged).collect(),
+        }
+    }
+
+    /// Returns what the node has logged in this round.
+    fn log_of(&self, id: u64) -> String {
+        self.cluster.node(id).process().log_since(self.logged_bytes[&id])
+    }
+
+    fn deadline(&self, what: &'static str) -> Deadline<'static> {
+        Deadline::new(what, HEALED_WITHIN.saturating_sub(self.begun.elapsed()))
+    }
+
+    /// Waits until the node has made a whole scrub that began after this call, and all nodes serve and vote.
+    async fn wait_healed(&self) -> Result<()> {
+        let (cluster, id) = (self.cluster, self.victim.id);
+        let deadline = self.deadline("the node has healed");
+        // A restart resets the counter, so count from its lowest value.
+        let (mut scrubs_min, mut exits) = (f64::MAX, 0);
+        loop {
+            if !cluster.node(id).process().is_running() {
+                exits += 1;
+                let log = self.log_of(id);
+                ensure!(
+                    exits <= EXITS_MAX,
+                    "it keeps ending: {}",
+                    log.lines().last().unwrap_or_default()
+                );
+                cluster.restart(id)?;
+            }
+            let healed = async {
+                let scrubs = cluster.metric(id, "quorate_scrubs_total").await?;
+                scrubs_min = scrubs_min.min(scrubs);
+                ensure!(scrubs >= scrubs_min + 2.0, "it has made no whole scrub");
+                check_whole(cluster, id).await
+            };
+            match healed.await {
+                Ok(()) => return Ok(()),
+                Err(why) => deadline.wait_or_fail(format!("{why:#}")).await?,
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Describes the fault and the repairs. An error in `healed` fails the run.
+    fn finish(self, what: &str, healed: Result<()>) -> Result<Option<ActiveFault>> {
+        let what = format!("{}: {what}", self.victim.description);
+        if let Err(error) = healed {
+            self.cluster
+                .active_faults
+                .record_served_damage(format!("{what}: {error:#}"));
+            return Err(error.context(what));
+        }
+        let log = self.log_of(self.victim.id);
+        let repair = |line: &str| Some(serde_json::from_str::<Value>(line).ok()?["repair"].as_str()?.to_owned());
+        let repairs: Vec<String> = log.lines().filter_map(repair).collect();
+        let what = format!(
+            "{what}; healthy after {:.1?}, repairs: {repairs:?}",
+            self.begun.elapsed()
+        );
+        eprintln!("{what}");
+        Ok(Some(ActiveFault::instantaneous(what, vec![self.victim.id])))
+    }
+}
+
+/// Fails unless each process is ready and is a voter.
+async fn check_whole(cluster: &Cluster, via: u64) -> Result<()> {
+    for id in cluster.ids() {
+        cluster.is_ready(id).await.map_err(anyhow::Error::msg)?;
+    }
+    let members = cluster.membership(via).await?;
+    let nodes = members["nodes"].as_array().context("no nodes")?;
+    let is_settled = |node: &Value| {
+        node["id"]
+            .as_u64()
+            .is_some_and(|id| !is_change_in_progress(&members, id))
+    };
+    let votes = |node: &Value| node["role"] == "voter" && is_settled(node);
+    ensure!(
+        nodes.len() == cluster.ids().len() && nodes.iter().all(votes),
+        "{members}"
+    );
+    Ok(())
+}
