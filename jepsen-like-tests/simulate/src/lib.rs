@@ -19,4 +19,5 @@ mod wall;
 mod world;
 
 pub use outcome::{Counts, Outcome};
+pub use world::wrong_value::WrongValue;
 pub use world::{Settings, run};

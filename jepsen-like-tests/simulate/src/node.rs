@@ -46,6 +46,7 @@ const ELECTION_MAX_MS: u64 = 1000;
 pub(crate) enum AdminRequest {
     Snapshot,
     Transfer,
+    Verify,
     Add { id: u64, replaces: Option<u64> },
     AddReplica { id: u64 },
     Promote { id: u64, replaces: Option<u64> },
@@ -277,6 +278,7 @@ async fn execute(core: Core, order: AdminRequest) {
     let done = match order {
         AdminRequest::Snapshot => core.take_snapshot().await,
         AdminRequest::Transfer => core.transfer(None, deadline).await.map(|_| ()),
+        AdminRequest::Verify => Replica::verify(&*core, deadline).await.map(drop),
         AdminRequest::Add { id, replaces } => core.add_node(new_node(id, replaces), deadline).await.map(drop),
         AdminRequest::AddReplica { id } => core.add_read_replica(new_node(id, None), deadline).await.map(drop),
         AdminRequest::Promote { id, replaces } => core.promote(id, replaces, deadline).await.map(drop),

@@ -1,6 +1,7 @@
 //! Drives a simulated cluster: starts it, injects faults, heals it and checks the result.
 
 mod rollback;
+pub(crate) mod wrong_value;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -54,10 +55,14 @@ pub struct Settings {
 
 /// Runs the simulation for one seed.
 pub fn run(seed: u64, settings: Settings) -> Outcome {
+    run_with(seed, settings, World::simulate)
+}
+
+fn run_with(seed: u64, settings: Settings, simulate: impl FnOnce(&mut World) -> Result<(), Violation>) -> Outcome {
     seed_this_thread(seed);
     align_task_ids();
     let mut world = World::new(seed, settings);
-    let ended = catch_unwind(AssertUnwindSafe(|| world.simulate()));
+    let ended = catch_unwind(AssertUnwindSafe(|| simulate(&mut world)));
     let violation = match ended {
         Ok(Ok(())) => None,
         Ok(Err(violation)) => Some(violation),
@@ -498,7 +503,7 @@ impl World {
                     members.contains(&id) && !self.is_replica(id) && replaces.is_none_or(|old| !members.contains(&old))
                 }
                 AdminRequest::Remove { id } => !members.contains(&id),
-                AdminRequest::Snapshot | AdminRequest::Transfer => true,
+                AdminRequest::Snapshot | AdminRequest::Transfer | AdminRequest::Verify => true,
             };
             if is_done {
                 self.pending_change = None;

@@ -1,8 +1,8 @@
 //! Checks that each deliberately planted bug is found by the expected checker within a given number of seeds. Needs the
 //! feature `testing`. The bugs are described in `quorate_state_machine::planted`.
 
-use quorate_simulate::{Settings, run};
-use quorate_state_machine::planted::{Bug, plant};
+use quorate_simulate::{Settings, WrongValue, run};
+use quorate_state_machine::planted::{Bug, Check, plant};
 
 const SETTINGS: Settings = Settings {
     seconds: 20,
@@ -65,4 +65,30 @@ fn a_token_that_starts_again() {
 #[test]
 fn an_expiry_by_the_wall_clock() {
     is_found(Bug::ExpiryByLocalClock, 10, &["locks"]);
+}
+
+/// Asserts that the wrong value causes a violation with these `words` if `check` is off.
+fn is_needed(check: Check, case: WrongValue, words: &str) {
+    check.switch_off();
+    let (checker, what) = case.run(1).violation.expect("the bug is found");
+    assert!(what.contains(words), "{checker}: {what}");
+}
+
+#[test]
+fn states_that_are_not_compared() {
+    is_needed(
+        Check::StateComparison,
+        WrongValue::BeforeComparison,
+        "has noticed nothing",
+    );
+}
+
+#[test]
+fn a_snapshot_that_is_not_compared() {
+    is_needed(Check::CopyComparison, WrongValue::BeforeSnapshot, "differ after");
+}
+
+#[test]
+fn a_learner_that_is_not_compared() {
+    is_needed(Check::LearnerComparison, WrongValue::AtLearner, "has become a voter");
 }

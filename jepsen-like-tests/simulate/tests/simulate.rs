@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use quorate_simulate::{Counts, Outcome, Settings, run};
+use quorate_simulate::{Counts, Outcome, Settings, WrongValue, run};
 use quorate_torture::is_long_run;
 
 #[test]
@@ -29,6 +29,15 @@ fn the_first_seeds_find_nothing() {
         sum.operations > 200 * seeds && sum.elections > 2 * seeds && sum.failovers > 0,
         "too few operations, elections or failovers for a meaningful test"
     );
+}
+
+#[test]
+fn a_wrong_value_is_noticed_and_reaches_no_other_node() {
+    for seed in 1..=if is_long_run() { 10 } else { 1 } {
+        for case in WrongValue::ALL {
+            assert_eq!(case.run(seed).violation, None, "{case:?}, seed {seed}");
+        }
+    }
 }
 
 #[test]

@@ -57,6 +57,8 @@ pub(crate) trait Invariant {
     /// Returns the name of the property and its section in the paper.
     fn name(&self) -> &'static str;
     fn check(&mut self, nodes: &[NodeView]) -> Result<(), String>;
+    /// Called when a fault has given this node a wrong state.
+    fn allow_wrong_state(&mut self, _node: u64) {}
 }
 
 fn all() -> Vec<Box<dyn Invariant>> {
@@ -92,6 +94,12 @@ impl InvariantChecker {
             invariants: all(),
             seen: BTreeMap::new(),
             runs: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) fn allow_wrong_state(&mut self, node: u64) {
+        for invariant in &mut self.invariants {
+            invariant.allow_wrong_state(node);
         }
     }
 

@@ -14,6 +14,7 @@ const REMEMBERED_MAX: usize = 10_000;
 #[derive(Default)]
 pub(super) struct SameStates {
     steps: u64,
+    wrong_node: Option<u64>,
     hashes: BTreeMap<LogId, (u64, u128)>,
 }
 
@@ -22,12 +23,16 @@ impl Invariant for SameStates {
         "the same log makes the same state (§2)"
     }
 
+    fn allow_wrong_state(&mut self, node: u64) {
+        self.wrong_node = Some(node);
+    }
+
     fn check(&mut self, nodes: &[NodeView]) -> Result<(), String> {
         self.steps += 1;
         if !self.steps.is_multiple_of(EVERY_STEPS) {
             return Ok(());
         }
-        for node in nodes {
+        for node in nodes.iter().filter(|node| Some(node.id) != self.wrong_node) {
             let Some(applied) = node.applied else { continue };
             let hash = node.state().state_hash().map_err(|error| error.to_string())?;
             let (first, expected) = *self.hashes.entry(applied).or_insert((node.id, hash));
