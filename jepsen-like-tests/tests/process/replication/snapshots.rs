@@ -196,8 +196,12 @@ async fn one_snapshot_is_enough_although_many_logs_full_are_written_meanwhile() 
     })
     .await
     .unwrap();
+    let logged_bytes = cluster.node(1).process().log_bytes() as usize;
     write(4 * LOG_BYTES_MAX).await;
     cluster.wait_voter(2).await.unwrap();
     let log = cluster.node(1).process().log_since(0);
     assert_eq!(log.matches("sending a snapshot").count(), 1, "{log}");
+    // One snapshot can also be enough by luck, if a purge happens to spare the entries after it.
+    let transfer = logged_bytes..log.find("a snapshot was installed").unwrap();
+    assert!(!log[transfer].contains("took a snapshot"), "{log}");
 }

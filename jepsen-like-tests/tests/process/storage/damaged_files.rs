@@ -12,6 +12,7 @@ use std::time::{Duration, SystemTime};
 
 use quorate_torture::chat::{Chat, fill};
 use quorate_torture::cluster::{Cluster, NewNode};
+use quorate_torture::data_files::find_text;
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
@@ -348,14 +349,7 @@ fn kind_of(path: &str) -> String {
 
 /// Returns the newest segment of the Raft log that contains `text`, and the offset of `text` in it.
 pub(super) fn find_in_log(dir: &Path, text: &str) -> (PathBuf, usize) {
-    let segments = fs::read_dir(dir.join("log/segments")).unwrap();
-    let found = segments.filter_map(|entry| {
-        let path = entry.unwrap().path();
-        let bytes = fs::read(&path).unwrap();
-        let offset = bytes.windows(text.len()).position(|window| window == text.as_bytes())?;
-        Some((path, offset))
-    });
-    found.max().expect("the log holds what the node has confirmed")
+    find_text(&dir.join("log/segments"), text).expect("the log holds what the node has confirmed")
 }
 
 fn apply(damage: Damage, destination: &Path, offset: usize) {

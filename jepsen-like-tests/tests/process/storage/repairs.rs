@@ -3,13 +3,13 @@
 mod copies;
 mod wrong_values;
 
-use std::fs::{self, File};
-use std::os::unix::fs::FileExt;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use quorate_torture::chat::{Chat, fill};
 use quorate_torture::cluster::{Cluster, JOIN_TIMEOUT, node_of};
+use quorate_torture::data_files::{files_below, flip_bits};
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
@@ -58,18 +58,26 @@ fn files_in(dir: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 }
 
 fn flip(path: &Path, offset: u64) {
-    let (file, mut byte) = (File::options().read(true).write(true).open(path).unwrap(), [0]);
-    file.read_exact_at(&mut byte, offset).unwrap();
-    file.write_all_at(&[byte[0] ^ 1], offset).unwrap();
+    flip_bits(path, offset, 1).unwrap();
 }
 
+/// Returns where a table's filter begins. No walk over the rows reads it, so only a check of the table finds damage
+/// there.
+fn filter_offset(table: &[u8]) -> u64 {
+    // The filter follows the rows. This property of the table has their size, with seven bits in each byte.
+    const PROPERTY: &[u8] = b"tail.start.offset";
+    let value = &table[memchr::memmem::rfind(table, PROPERTY).unwrap() + PROPERTY.len()..];
+    let size = value.split_inclusive(|byte| *byte < 0x80).next().unwrap();
+    size.iter().rfold(0, |size, byte| size << 7 | u64::from(byte & 0x7f))
+}
+
+/// Damages the filter of the node's largest table.
 fn damage_table(cluster: &Cluster, id: u64) {
-    let files = files_in(&cluster.node(id).data().join("state")).flat_map(|generation| files_in(&generation));
-    let (bytes, table) = files
-        .filter_map(|path| Some((path.metadata().ok()?.len(), path)))
-        .max()
+    let files = files_below(&cluster.node(id).data().join("state")).into_iter();
+    let table = files
+        .max_by_key(|path| path.metadata().map_or(0, |file| file.len()))
         .unwrap();
-    flip(&table, bytes / 2);
+    flip(&table, filter_offset(&fs::read(&table).unwrap()));
 }
 
 /// Damages an entry that the node has synced, and that is not its last write.
@@ -125,7 +133,8 @@ async fn the_scrubber_repairs_the_leaders_log_and_table_but_not_a_third_time() {
     wait_repaired(&cluster, id, 1).await;
     // This repair restarts the node, which proves that its log is whole again.
     damage_table(&cluster, id);
-    // Earlier writes could start a compaction that replaces the table.
+    // Earlier writes could read the filter, or start a compaction that replaces the table.
+    wait_for_line(&cluster, id, "its state is damaged").await;
     let load = Load::start(&chat, &cluster.ids(), 2, 1);
     wait_repaired(&cluster, id, 2).await;
     chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();

@@ -1,5 +1,7 @@
 //! Damage that nobody has read yet gets into no backup and no other node.
 
+use std::ops::Range;
+
 use quorate_torture::cluster::NewNode;
 use sha2::{Digest, Sha256};
 
@@ -7,17 +9,28 @@ use super::*;
 use crate::replication::snapshots::{LOG_ARGS, purge};
 use crate::storage::backup::path_str;
 
-/// Damages a table in a backup of one piece, and corrects the digests. An older node gave such backups.
+/// Returns where a backup's largest file is within its pieces.
+fn largest_file(manifest: &str) -> Range<usize> {
+    let manifest: serde_json::Value = serde_json::from_str(manifest).unwrap();
+    let ranges = manifest["files"].as_array().unwrap().iter().scan(0..0, |range, file| {
+        *range = range.end..range.end + file["bytes"].as_u64().unwrap() as usize;
+        Some(range.clone())
+    });
+    ranges.max_by_key(Range::len).unwrap()
+}
+
+/// Damages a filter in a backup of one piece, and corrects the digests. An older node gave such backups.
 fn damage_before_digests(backup: &Path) {
     let digest = |bytes: &[u8]| hex::encode(Sha256::digest(bytes));
     let piece = files_in(backup)
         .max_by_key(|path| path.metadata().unwrap().len())
         .unwrap();
-    let old = digest(&fs::read(&piece).unwrap());
-    flip(&piece, ARCHIVE_BYTES / 2);
+    let manifest = fs::read_to_string(backup.join("manifest.json")).unwrap();
+    let bytes = fs::read(&piece).unwrap();
+    let (old, table) = (digest(&bytes), largest_file(&manifest));
+    flip(&piece, table.start as u64 + filter_offset(&bytes[table]));
     let new = digest(&fs::read(&piece).unwrap());
     fs::rename(&piece, path_str(&piece).replace(&old, &new)).unwrap();
-    let manifest = fs::read_to_string(backup.join("manifest.json")).unwrap();
     let (body, _) = manifest.rsplit_once(",\n  \"checksum\"").unwrap();
     let sums = [body.to_owned(), body.replace(&old, &new)].map(|body| digest(body.as_bytes()));
     fs::write(
@@ -89,4 +102,29 @@ async fn a_lost_node_is_replaced_although_the_leaders_table_is_damaged() {
     wait_repaired(&cluster, leader, 1).await;
     cluster.verify().await.unwrap();
     wait_repaired(&cluster, 4, 0).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_snapshot_that_the_receivers_disk_damages_is_sent_again() {
+    let args = [LOG_ARGS, ["--snapshot-bytes-per-s", "1000000"]].concat();
+    let cluster = Cluster::options().nodes(1).serve_args(&args).start().await.unwrap();
+    cluster.create_room(1, "archive").await.unwrap();
+    fill(&cluster, 1, "archive", 4 * ARCHIVE_BYTES, 1).await.unwrap();
+    for _ in 0..100 {
+        cluster.wait_writable(1, "archive").await.unwrap();
+    }
+    purge(&cluster, &[1]).await;
+    cluster.start_new(&NewNode::new(2)).await.unwrap();
+    let offset = ARCHIVE_BYTES / 8;
+    let table = eventually("a table arrives", WAIT_LIMIT, async || {
+        let mut files = files_below(&cluster.node(2).data().join("tmp")).into_iter();
+        files
+            .find(|path| path.metadata().is_ok_and(|file| file.len() > offset))
+            .ok_or("none has arrived")
+    });
+    flip(&table.await.unwrap(), offset);
+    wait_for_line(&cluster, 1, "the snapshot has failed its check").await;
+    cluster.wait_voter(2).await.unwrap();
+    cluster.verify().await.unwrap();
+    wait_repaired(&cluster, 2, 0).await;
 }

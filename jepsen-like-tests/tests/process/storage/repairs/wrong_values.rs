@@ -1,13 +1,13 @@
 //! Wrong values with right checksums, as faulty memory writes them.
 
 use quorate_torture::chat::{messages, whole_room};
+use quorate_torture::data_files::{falsify_log, find_text};
 use serde_json::json;
 
 use super::*;
+use crate::storage::backup::path_str;
 
 const TEXT: &str = "0 tickets are left";
-/// The reversed polynomial of CRC-32C.
-const CASTAGNOLI: u32 = 0x82f6_3b78;
 
 /// Sends [`TEXT`], waits until all nodes have it, and returns its position.
 async fn send_text(cluster: &Cluster) -> String {
@@ -31,20 +31,7 @@ async fn assert_right_everywhere(cluster: &Cluster, position: &str) {
 
 /// Changes the digit of [`TEXT`] in the log of a killed node, which applies that entry again at its start.
 fn falsify(cluster: &Cluster, id: u64, digit: u8) {
-    let (segment, offset) = find_in_log(cluster.node(id).data(), TEXT);
-    let mut bytes = fs::read(&segment).unwrap();
-    let number_at = |at: usize| u32::from_le_bytes(bytes[at..at + 4].try_into().unwrap());
-    // A record has a checksum, the length of its body, two more bytes, and the body.
-    let mut record = 0..0;
-    while record.end <= offset {
-        record = record.end..record.end + 10 + number_at(record.end + 4) as usize;
-    }
-    // A CRC is linear, so it changes by the CRC of the difference.
-    let shift = |sum: u32, _| (sum >> 1) ^ ((sum & 1) * CASTAGNOLI);
-    let checksum = number_at(record.start) ^ (0..8 * (record.end - offset)).fold(digit.into(), shift);
-    bytes[record.start..][..4].copy_from_slice(&checksum.to_le_bytes());
-    bytes[offset] ^= digit;
-    fs::write(segment, bytes).unwrap();
+    falsify_log(cluster.node(id).data(), TEXT, digit).unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -82,5 +69,35 @@ async fn without_a_majority_nothing_is_copied_until_an_operator_names_the_right_
         quorate(&cluster, &["node", "refill", id, "--from", "3"], 0).await;
     }
     wait_for_data(&cluster, &[1, 2, 3], "same").await;
+    assert_right_everywhere(&cluster, &position).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_old_wrong_value_gets_into_no_backup() {
+    let cluster = start(&["--verify-interval-s", "0"]).await;
+    let position = send_text(&cluster).await;
+    cluster.kill(2).await.unwrap();
+    falsify(&cluster, 2, 7);
+    // The others forget what the entry wrote, and do not apply it again.
+    for id in [1, 3] {
+        cluster.take_snapshot(id).await.unwrap();
+        wait_for_line(&cluster, id, "took a snapshot").await;
+    }
+    cluster.kill_together(&[1, 3]).await.unwrap();
+    cluster.start_all().unwrap();
+    cluster.wait_all_ready().await.unwrap();
+    assert_ne!(whole_room(&cluster, 2, "archive", &position).await.unwrap()[0].1, TEXT);
+
+    // The command asks the leader first.
+    cluster.transfer(1, Some(2)).await.unwrap();
+    let (destination, first) = (cluster.folder().join("backups"), cluster.node(2).url());
+    let mut create = cluster.bare_cli(&["backup", "create", path_str(&destination), "--endpoints", &first]);
+    let made = create.output().await.unwrap();
+    assert!(made.status.success(), "{made:?}");
+    assert!(
+        find_text(&destination, TEXT).is_some(),
+        "the backup lacks the right value"
+    );
+    wait_repaired(&cluster, 2, 1).await;
     assert_right_everywhere(&cluster, &position).await;
 }
