@@ -47,10 +47,27 @@ pub(crate) enum AdminRequest {
     Snapshot,
     Transfer,
     Verify,
-    Add { id: u64, replaces: Option<u64> },
-    AddReplica { id: u64 },
-    Promote { id: u64, replaces: Option<u64> },
-    Remove { id: u64 },
+    Add {
+        id: u64,
+        replaces: Option<u64>,
+    },
+    AddReplica {
+        id: u64,
+    },
+    Promote {
+        id: u64,
+        replaces: Option<u64>,
+    },
+    Remove {
+        id: u64,
+    },
+    /// Sends a command that panics at this node, or at all.
+    Panic {
+        at: Option<u64>,
+    },
+    Skip {
+        entry: u64,
+    },
 }
 
 /// A node, running or not. Holds the data that survives a crash, and handles to the running process.
@@ -173,7 +190,7 @@ impl Node {
             tokio::spawn(clients::run_client(self.stage.clone(), core.clone(), rng, number));
         }
         while let Some(order) = given.recv().await {
-            tokio::spawn(execute(core.clone(), order));
+            tokio::spawn(execute(self.stage.clone(), core.clone(), order));
         }
         // This line keeps `dir` open until the node stops. The loop above does not end earlier, because `self.orders`
         // holds the channel's sender.
@@ -273,7 +290,7 @@ pub(crate) fn member(id: u64) -> InitialMember {
     }
 }
 
-async fn execute(core: Core, order: AdminRequest) {
+async fn execute(stage: Arc<ClientState>, core: Core, order: AdminRequest) {
     let deadline = (tokio::time::Instant::now() + ADMIN_TIMEOUT).into_std();
     let done = match order {
         AdminRequest::Snapshot => core.take_snapshot().await,
@@ -282,6 +299,8 @@ async fn execute(core: Core, order: AdminRequest) {
         AdminRequest::Add { id, replaces } => core.add_node(new_node(id, replaces), deadline).await.map(drop),
         AdminRequest::AddReplica { id } => core.add_read_replica(new_node(id, None), deadline).await.map(drop),
         AdminRequest::Promote { id, replaces } => core.promote(id, replaces, deadline).await.map(drop),
+        AdminRequest::Panic { at } => return clients::cause_panic(&stage, &core, at).await,
+        AdminRequest::Skip { entry } => core.skip(entry, deadline).await,
         AdminRequest::Remove { id } => core.remove_node(id, deadline).await,
     };
     if let Err(error) = done {

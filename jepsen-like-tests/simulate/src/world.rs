@@ -1,5 +1,6 @@
 //! Drives a simulated cluster: starts it, injects faults, heals it and checks the result.
 
+pub(crate) mod panics;
 mod rollback;
 pub(crate) mod wrong_value;
 
@@ -166,6 +167,8 @@ struct World {
     /// The entries of `leaders` that were still leading after the last step.
     leading: BTreeSet<(u64, u64)>,
     installed: BTreeMap<u64, Option<quorate_storage::log::LogId>>,
+    /// Whether commands are sent that panic at all nodes.
+    has_panics: bool,
     counts: Counts,
     /// A counter that numbers scheduled actions and faults.
     number: u64,
@@ -219,6 +222,7 @@ impl World {
             leaders: BTreeSet::new(),
             leading: BTreeSet::new(),
             installed: BTreeMap::new(),
+            has_panics: false,
             counts: Counts::default(),
             number: 0,
             trace: String::new(),
@@ -295,6 +299,7 @@ impl World {
             let due = self.scheduled.remove(&(time, number)).expect("it was just there");
             self.run_scheduled(due);
         }
+        self.inject_panics();
         self.check_exit_on_copy()?;
         self.handle_exits()?;
         let of_cluster = self.nodes.values().map(|node| &**node);
@@ -667,6 +672,7 @@ impl World {
         for id in &nodes {
             let state = self.nodes[id].disk().state;
             hashes.insert(*id, state.state_hash().map_err(|error| split(error.to_string()))?);
+            self.check_skipped(&state)?;
             self.drain(*id, &state);
         }
         let events = self.trace_history();

@@ -1,7 +1,7 @@
 //! Checks that each deliberately planted bug is found by the expected checker within a given number of seeds. Needs the
 //! feature `testing`. The bugs are described in `quorate_state_machine::planted`.
 
-use quorate_simulate::{Settings, WrongValue, run};
+use quorate_simulate::{Settings, WrongValue, run, run_with_panic_at_leader, run_with_panics};
 use quorate_state_machine::planted::{Bug, Check, plant};
 
 const SETTINGS: Settings = Settings {
@@ -91,4 +91,28 @@ fn a_snapshot_that_is_not_compared() {
 #[test]
 fn a_learner_that_is_not_compared() {
     is_needed(Check::LearnerComparison, WrongValue::AtLearner, "has become a voter");
+}
+
+#[test]
+fn panics_at_all_nodes_are_skipped_under_every_fault() {
+    for seed in 1..=20 {
+        let outcome = run_with_panics(seed, SETTINGS);
+        assert_eq!(outcome.violation, None, "seed {seed}:\n{}", outcome.trace);
+    }
+}
+
+#[test]
+fn a_panic_at_one_node_is_not_skipped() {
+    for seed in 1..=5 {
+        assert_eq!(run_with_panic_at_leader(seed, SETTINGS).violation, None, "seed {seed}");
+    }
+}
+
+#[test]
+fn a_failure_that_is_not_compared() {
+    Check::FailureComparison.switch_off();
+    let (_, what) = run_with_panic_at_leader(1, SETTINGS)
+        .violation
+        .expect("the bug is found");
+    assert!(what.contains("Internal") || what.contains("has skipped"), "{what}");
 }

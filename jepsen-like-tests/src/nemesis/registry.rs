@@ -166,7 +166,9 @@ impl FaultRegistry {
         let whole = log.rfind('\n').map_or(0, |end| end + 1);
         let mut state = self.state();
         state.scanned_bytes.insert(id, before + whole as u64);
-        let panics = log[..whole].lines().filter(|line| line.contains("panicked"));
+        let panics = log[..whole]
+            .lines()
+            .filter(|line| line.contains("panicked") && !line.contains("a planted panic"));
         state
             .panics
             .extend(panics.map(|line| format!("node {id} had a panic: {line}")));

@@ -99,7 +99,7 @@ fn catch<T>(rules: impl FnOnce() -> Result<T, Fatal>) -> Result<T, String> {
     match catch_unwind(AssertUnwindSafe(rules)) {
         Ok(result) => result.map_err(|error| error.to_string()),
         // The panic hook has logged the message and the place.
-        Err(_) => Err("its rules have panicked".to_owned()),
+        Err(_) => Err("a panic in its rules".to_owned()),
     }
 }
 

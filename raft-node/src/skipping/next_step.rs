@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate_state_machine::planted::Check;
+
 use super::stall::{EntryReport, Failure};
 use crate::integrity::verdict::judge;
 use crate::peers::integrity::{Opinion, Verdict};
@@ -22,6 +24,9 @@ pub(super) fn next_step(
     voters: &BTreeSet<u64>,
     term: u64,
 ) -> Step {
+    if Check::FailureComparison.is_off() {
+        return Step::Skip;
+    }
     let mut agreeing = Vec::new();
     // Only a leader acknowledges writes. After a change of term, any voter may have led and answered a retry.
     let mut may_have_answered = BTreeSet::from([own.entry.leader]);

@@ -11,7 +11,8 @@ use std::time::Duration;
 
 use quorate_service::replica::{Level, ReadOptions, Replica, ReplicaError, WriteOptions};
 use quorate_state_machine::{
-    Caller, Command, Conditions, CreateRoom, Envelope, Idempotency, Outcome, Rejection, RoomKind, SpaceId, TypedQuery,
+    Caller, Code, Command, Conditions, CreateRoom, Envelope, Idempotency, Outcome, Rejection, RoomKind, SpaceId,
+    TypedQuery,
 };
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -47,16 +48,30 @@ pub(crate) const CLIENTS: u64 = 4;
 /// Creates the rooms. Every node tries this, and only the first attempt has an effect.
 async fn create_rooms(stage: &ClientState, core: &Core) {
     for room in ROOMS.into_iter().chain([STREAM_ROOM]) {
-        let command = Command::CreateRoom(CreateRoom {
-            room: room.to_owned(),
-            kind: RoomKind::Public,
-            title: None,
-            members: Vec::new(),
-            attributes: None,
-        });
-        while write(stage, core, command.clone(), None).await.is_err() {
+        while write(stage, core, create_room(room, None), None).await.is_err() {
             tokio::time::sleep(Duration::from_millis(THINK_MS_MAX)).await;
         }
+    }
+}
+
+fn create_room(room: &str, title: Option<String>) -> Command {
+    Command::CreateRoom(CreateRoom {
+        room: room.to_owned(),
+        kind: RoomKind::Public,
+        title,
+        members: Vec::new(),
+        attributes: None,
+    })
+}
+
+/// Sends a command that panics at node `at`, or at all nodes. Only in the second case it must be skipped.
+pub(crate) async fn cause_panic(stage: &ClientState, core: &Core, at: Option<u64>) {
+    let nodes = at.map_or("all nodes".to_owned(), |id| format!("node {id}."));
+    let command = create_room(&stage.new_name(), Some(format!("planted panic at {nodes}")));
+    if let Ok(Outcome { response, .. }) = write(stage, core, command, None).await
+        && matches!(&response, Err(rejection) if rejection.code == Code::Internal) != at.is_none()
+    {
+        stage.report_violation(format!("a panic at {nodes} gave {response:?}"));
     }
 }
 

@@ -4,6 +4,7 @@
 //! faults, because a node that replaces itself gets an id that those do not know.
 
 mod bit_rot;
+mod panic;
 mod wrong_value;
 
 use std::collections::BTreeMap;
@@ -32,7 +33,11 @@ const EXITS_MAX: u32 = 2;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub fn all() -> Vec<Box<dyn Fault>> {
-    vec![Box::new(bit_rot::BitRot), Box::new(wrong_value::WrongValue)]
+    vec![
+        Box::new(bit_rot::BitRot),
+        Box::new(wrong_value::WrongValue),
+        Box::new(panic::Panic),
+    ]
 }
 
 /// One fault, from its injection until the node has healed.

@@ -206,7 +206,7 @@ keys! {
     FileLocation {} = 0x0a, FileLocationRow = 242, Nothing;
     /// The latest commands that the cluster has skipped.
     #[doc(hidden)]
-    Skipped {} = 0x0f, SkippedRow = 239, Nothing;
+    Skipped {} = 0x0f, SkippedRow = 238, Nothing;
 
     /// A user.
     User { user: UserId } = 0x10, UserRow = 17, Nothing;

@@ -23,6 +23,8 @@ pub enum Check {
     RestoredTables,
     /// The leader keeps the entries that the receiver of a snapshot will need.
     KeptLog,
+    /// A command is skipped only if it fails at the other voters too.
+    FailureComparison,
 }
 
 #[cfg(not(feature = "testing"))]
@@ -39,7 +41,7 @@ static OFF: std::sync::OnceLock<Check> = std::sync::OnceLock::new();
 #[cfg(feature = "testing")]
 impl Check {
     /// The name of each bug, and the check that it switches off.
-    pub const BUGS: [(&str, Check); 10] = [
+    pub const BUGS: [(&str, Check); 11] = [
         ("writes-not-compared", Check::WriteHashes),
         ("states-not-compared", Check::StateComparison),
         ("copy-not-compared", Check::CopyComparison),
@@ -50,6 +52,7 @@ impl Check {
         ("received-tables-not-checked", Check::ReceivedTables),
         ("restored-tables-not-checked", Check::RestoredTables),
         ("log-not-kept", Check::KeptLog),
+        ("failure-not-compared", Check::FailureComparison),
     ];
 
     pub fn is_off(self) -> bool {
