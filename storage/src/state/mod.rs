@@ -9,6 +9,7 @@ pub(crate) mod applied;
 mod costs;
 mod damage;
 mod deleted;
+mod empty_ranges;
 mod gaps;
 mod hash;
 mod memory;

@@ -26,6 +26,7 @@ use rocksdb::{BottommostLevelCompaction, Cache, CompactOptions, DB, Range, Write
 
 use super::damage::{DamageAlarm, is_missing_table};
 use super::deleted::{DeletedRanges, KeyRange, WORTHWHILE_BYTES};
+use super::empty_ranges::EmptyRangeSearch;
 use super::gaps::Gaps;
 use super::pointer::Pointer;
 use super::read_cache::ReadCache;
@@ -81,6 +82,8 @@ struct Generation {
     durable: Mutex<Option<LogId>>,
     /// The ranges deleted since the database was opened. Locked only to copy a few ranges.
     deleted: Mutex<DeletedRanges>,
+    /// The search for the ranges that were deleted earlier. Only `reclaim` locks it.
+    deleted_earlier: Mutex<EmptyRangeSearch>,
     removal: Removal,
 }
 
@@ -424,6 +427,7 @@ impl Generation {
             gaps: Gaps::default(),
             durable: Mutex::new(durable),
             deleted: Mutex::default(),
+            deleted_earlier: Mutex::new(EmptyRangeSearch::new()),
             removal: Removal {
                 dir,
                 replaced: AtomicBool::new(false),
@@ -455,6 +459,15 @@ impl Generation {
     /// page of history would then silently lack them.
     fn reclaim(&self) {
         let ranges = self.deleted.lock().unwrap_or_else(PoisonError::into_inner).take();
+        self.compact_deleted(ranges);
+        let mut search = self.deleted_earlier.lock().unwrap_or_else(PoisonError::into_inner);
+        match search.advance(&self.db) {
+            Ok(ranges) => self.compact_deleted(ranges),
+            Err(error) => tracing::warn!(%error, "failed to look for deleted ranges of the state"),
+        }
+    }
+
+    fn compact_deleted(&self, ranges: Vec<KeyRange>) {
         let mut options = CompactOptions::default();
         // An exclusive compaction would block the compactions that follow flushes, which would stall writes.
         options.set_exclusive_manual_compaction(false);

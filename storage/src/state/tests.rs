@@ -826,6 +826,25 @@ fn blocks_in_memory_have_the_bound_that_was_set() {
 }
 
 #[test]
+fn the_space_of_rooms_that_were_deleted_before_a_restart_comes_back() {
+    let dir = tempfile::tempdir().unwrap();
+    let open = || RocksState::open(&dir.path().join("state"), StateOptions::default(), no_failure()).unwrap();
+    let state = open();
+    fill_rooms(&state);
+    state.sync().unwrap();
+    let rooms = vec![delete_range("room0", "room4"), delete_range("room5", "roomx")];
+    state.write(rooms, &applied(20_001)).unwrap();
+    state.sync().unwrap();
+    let hash = state.state_hash().unwrap();
+    drop(state);
+    let state = open();
+    assert!(state.stats().disk_bytes > 20_000_000, "{}", state.stats().disk_bytes);
+    state.reclaim().unwrap();
+    wait_for_bytes_below(&state, 5_000_000);
+    assert_eq!(state.state_hash().unwrap(), hash);
+}
+
+#[test]
 fn the_space_of_deleted_rooms_comes_back() {
     let dir = tempfile::tempdir().unwrap();
     let options = StateOptions {
