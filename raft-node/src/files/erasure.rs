@@ -94,7 +94,25 @@ impl<S: StateStore> Files<S> {
     /// Waits until each content that is unreferenced now has been removed, has become referenced or was uploaded
     /// again.
     pub(crate) async fn erase_unreferenced(&self) -> io::Result<()> {
-        let (began, state, copying) = (Instant::now(), self.core.state.clone(), self.copies.digests());
+        let began = Instant::now();
+        let mut left = self.list_unreferenced().await?;
+        while !left.is_empty() {
+            sleep(HOLD_MIN).await;
+            for (digest, pending) in self.pending.unexpired().iter() {
+                // Otherwise a user who keeps repeating a refused upload could hold up the erasure.
+                if pending.last_began > began {
+                    left.remove(digest);
+                }
+            }
+            self.core.backups.release_finished();
+            left = self.remove_unreferenced(left).await?;
+        }
+        Ok(())
+    }
+
+    /// Marks and returns all unreferenced contents on this node's disk.
+    pub(super) async fn list_unreferenced(&self) -> io::Result<BTreeSet<Digest>> {
+        let (state, copying) = (self.core.state.clone(), self.copies.digests());
         let list = move |dir: &FileDir| {
             let mut left = sweep(dir, &state, copying.clone(), &copying, |_| false)?;
             for first_byte in 0..=u8::MAX {
@@ -102,30 +120,22 @@ impl<S: StateStore> Files<S> {
             }
             Ok(left)
         };
-        let mut left = self.on_disk(list).await?;
-        while !left.is_empty() {
-            sleep(HOLD_MIN).await;
-            let now = Instant::now();
-            // Collect these first. An upload that ends later is then in the state that is read below.
-            let mut in_use = self.copies.digests();
-            for (digest, pending) in self.pending.unexpired().iter() {
-                in_use.insert(*digest);
-                // Otherwise a user who keeps repeating a refused upload could hold up the erasure.
-                if pending.last_began > began {
-                    left.remove(digest);
-                }
-            }
-            if self.core.catch_up().await.is_err() {
-                continue;
-            }
-            self.core.backups.release_finished();
-            let (state, backup) = (self.core.state.clone(), self.core.backups.oldest_began());
-            let is_due = move |since| since + HOLD_MIN <= now && backup.is_none_or(|began| since < began);
-            left = self
-                .on_disk(move |dir| sweep(dir, &state, left, &in_use, is_due))
-                .await?;
+        self.on_disk(list).await
+    }
+
+    /// Removes those of `digests` that have been marked as unreferenced for [`HOLD_MIN`]. Marks and returns those that
+    /// need another call.
+    pub(super) async fn remove_unreferenced(&self, digests: BTreeSet<Digest>) -> io::Result<BTreeSet<Digest>> {
+        let now = Instant::now();
+        // Collect these first. An upload that ends later is then in the state that is read below.
+        let in_use = &self.copies.digests() | &self.pending.digests();
+        if self.core.catch_up().await.is_err() {
+            return Ok(digests);
         }
-        Ok(())
+        let (state, backup) = (self.core.state.clone(), self.core.backups.oldest_began());
+        let is_due = move |since| since + HOLD_MIN <= now && backup.is_none_or(|began| since < began);
+        self.on_disk(move |dir| sweep(dir, &state, digests, &in_use, is_due))
+            .await
     }
 }
 
@@ -146,7 +156,12 @@ fn sweep(
             left.insert(digest);
         } else {
             dir.sweep(digest, Instant::now(), &is_due)?;
-            left.extend((!dir.is_gone(digest)?).then_some(digest));
+            if dir.is_gone(digest)? {
+                // A content that was gone already has just been marked.
+                dir.spare(digest);
+            } else {
+                left.insert(digest);
+            }
         }
     }
     Ok(left)

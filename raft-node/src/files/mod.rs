@@ -9,6 +9,7 @@
 //! | `backfill` | copies all contents that the state references; membership changes wait for that |
 //! | `maintenance` | finds damage, and removes unreferenced contents |
 //! | `erasure` | removes unreferenced contents at once |
+//! | `deleted` | does that for the contents of deleted files |
 //! | `bucket` | keeps the contents in a bucket instead, with a cache on this node |
 //! | [`archive`] | serves all contents as one byte stream, for backups |
 
@@ -16,6 +17,7 @@ pub mod archive;
 mod backfill;
 mod bucket;
 mod copying;
+mod deleted;
 mod erasure;
 mod maintenance;
 mod reading;
@@ -119,6 +121,11 @@ impl<S: StateStore> Files<S> {
             "deleting files from the bucket",
             on_fatal(),
             files.clone().keep_deleting(),
+        );
+        spawn_critical(
+            "removing deleted files",
+            on_fatal(),
+            files.clone().keep_removing_deleted(),
         );
         spawn_critical("removing unreferenced files", on_fatal(), files.keep_sweeping());
         Ok(())

@@ -4,7 +4,7 @@
 
 use quorate_state_machine::chat::contents::Content;
 use quorate_state_machine::chat::files::{File, LinkKey};
-use quorate_state_machine::{AddFile, CheckUpload, FileId, UserId};
+use quorate_state_machine::{AddFile, CheckUpload, FileId, GetFile, UserId};
 
 use super::download::store;
 use super::incoming::Incoming;
@@ -98,7 +98,14 @@ pub async fn record(
         .write(context, terms, command.into())
         .await?
         .into_typed::<AddFile>()?;
-    service.files.unrecorded.recorded(upload.user, upload.content.bytes);
+    // A repeated upload of a deleted file has stored bytes that no quota counts.
+    let file = GetFile {
+        file: committed.result.id,
+        on_behalf_of: None,
+    };
+    if !committed.replayed || service.read(context, Consistency::LINEARIZABLE, file).await.is_ok() {
+        service.files.unrecorded.recorded(upload.user, upload.content.bytes);
+    }
     if let Err(error) = store(service)?.confirm(upload.content).await {
         let unknown = ReplicaError::CommitUnknown(error.to_string());
         return Err(Error::from_replica(unknown, false, ""));

@@ -55,6 +55,23 @@ async fn a_repeated_upload_is_the_same_file_also_when_it_has_filled_the_quota() 
 }
 
 #[tokio::test]
+async fn deleting_and_repeating_uploads_does_not_get_around_the_quota() {
+    let node = small_node().await;
+    let headers = [ANN, ("idempotency-key", "k")];
+    let repeat = || node.send("POST", "/v1/files", &headers, "ten bytes.");
+    let file = repeat().await.expect(201).json();
+    for _ in 0..5 {
+        repeat().await.expect(201);
+    }
+    let path = format!("/v1/files/{}", file["id"].as_str().unwrap());
+    node.send("DELETE", &path, &[ANN], "").await.expect(204);
+    node.send("POST", "/v1/files", &[ANN], "ten others").await.expect(409);
+    for status in [201, 201, 201, 201, 429] {
+        repeat().await.expect(status);
+    }
+}
+
+#[tokio::test]
 async fn a_failed_upload_creates_no_file() {
     let node = Node::with_fixtures().await;
     let before = node.replica.state();

@@ -4,6 +4,8 @@
 //! counts against its sender's quota. A response therefore never reveals what other users have uploaded.
 
 mod access;
+#[doc(hidden)]
+pub mod deleted;
 mod references;
 mod removal;
 mod sweep;
@@ -40,8 +42,10 @@ use crate::ids::UserId;
 use crate::policy::quota::{self, Quota};
 
 pub const MESSAGE_FILES_MAX: usize = 10;
-/// How long a file is kept while no message or avatar refers to it, on the replicated clock.
+/// How long a new upload is kept while no message or avatar refers to it, on the replicated clock.
 pub const UNREFERENCED_TTL_MS: u64 = 24 * 3_600_000;
+/// How long a file is kept after it has lost its last reference. A client can move it to another message meanwhile.
+const RELEASED_TTL_MS: u64 = 60_000;
 /// The maximum number of files per user. Empty files use no quota but still need rows. Further uploads are refused.
 const USER_FILES_MAX: u64 = 1_000_000;
 /// The size limit for decoding the list of files in a message's row. It is well above the largest real size.

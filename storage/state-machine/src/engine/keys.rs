@@ -28,6 +28,7 @@ use crate::bus::services::{InstanceRow, InstanceTimerRow, ServiceRow, ServicesRo
 use crate::chat::calls::CallRow;
 use crate::chat::contents::{ContentByRevisionRow, ContentRow, Digest};
 use crate::chat::direct::DirectRow;
+use crate::chat::files::deleted::DeletedFileRow;
 use crate::chat::files::{
     DroppedRoomRow, FileId, FileRoomRow, FileRow, ReleasedRow, RemovedFileRow, RoomFileRow, UnreferencedRow, UsageRow,
 };
@@ -121,7 +122,7 @@ macro_rules! keys {
         /// A key of any type, for code that scans the whole state.
         #[derive(Clone, Copy, PartialEq, Eq)]
         pub enum Key<'a> {
-            $($key(at::$key $(<$key_lifetime>)?),)*
+            $($(#[$doc])* $key(at::$key $(<$key_lifetime>)?),)*
         }
 
         impl Debug for Key<'_> {
@@ -401,6 +402,9 @@ keys! {
     Unnamed { goes_ms: u64, file: FileId } = 0x76, UnreferencedRow = 146, Nothing;
     /// Marks a file in the removal queue that has had a reference, unlike a new upload.
     Released { file: FileId } = 0x09, ReleasedRow = 241, Nothing;
+    /// A deleted file that still counts against its sender's quota, by the revision of its deletion.
+    #[doc(hidden)]
+    DeletedFile { rev: Revision, file: FileId } = 0x7a, DeletedFileRow = 239, Nothing;
     /// The size and number of the user's files, for the quota.
     Usage { user: UserId } = 0x77, UsageRow = 147, User;
 

@@ -603,7 +603,10 @@ impl Refusal {
                 files,
                 quota_bytes,
                 files_max,
-            } => format!("over your quota: {bytes} of {quota_bytes} bytes and {files} of {files_max} files are in use"),
+            } => format!(
+                "over your quota: {bytes} of {quota_bytes} bytes and {files} of {files_max} files are in use; a \
+                 deleted file may count for two more minutes"
+            ),
             Refusal::ClientIdOfOtherFiles { client_id, seq } => {
                 format!(
                     "client_id \"{client_id}\" was already used for message {seq}, which has different files: use a \

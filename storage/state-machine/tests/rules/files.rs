@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use quorate_state_machine::chat::contents::{self, Content, Digest};
-use quorate_state_machine::chat::files::{File, LinkKey, UNREFERENCED_TTL_MS};
+use quorate_state_machine::chat::files::{File, LinkKey};
 use quorate_state_machine::engine::apply::{Response, Swept};
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::{
@@ -102,12 +102,13 @@ fn furnished(rooms: u32, files: u128) -> World {
 fn the_files_of_a_deleted_room_are_swept_in_steps_even_in_a_new_epoch() {
     let mut world = furnished(1, 600);
     run(&mut world, 0, &root(DeleteRoom { room: "0".to_owned() }.into())).unwrap();
-    for at_ms in [0, UNREFERENCED_TTL_MS] {
+    // The sweep releases the files, then removes them, and then frees their quota.
+    for (at_ms, stored) in [(0, 600), (60_000, 600), (120_000, 0)] {
         let mut new_epoch = NewEpoch::at(1_800_000_000_000_000);
         while let Some(changes) = new_epoch.next(&world.memory).unwrap() {
             world.memory.write(changes);
         }
-        assert_eq!(stored_contents(&world).len(), 600);
+        assert_eq!(stored_contents(&world).len(), stored);
         for more in [true, true, false] {
             assert_eq!(
                 run(&mut world, at_ms, &root(SweepFiles.into())),

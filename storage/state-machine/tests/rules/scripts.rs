@@ -59,6 +59,7 @@ scripts! {
     client_ids
     conditions
     consumers
+    deleted_files
     deletion
     devices
     direct_rooms

@@ -6,7 +6,7 @@
 
 use bincode::{Decode, Encode};
 
-use super::{File, FileId, FileRoomRow, FileRow, access, pack, references, unpack};
+use super::{File, FileId, FileRoomRow, FileRow, access, deleted, pack, references, unpack};
 use crate::accounts::blocks;
 use crate::chat::contents::{self, Content, Digest};
 use crate::chat::edits;
@@ -132,23 +132,14 @@ pub(crate) fn remove_now<V: View>(context: &mut Context<'_, V>, row: &FileRow) -
     Ok(())
 }
 
-/// Deletes a file's own rows, and gives its size back to its sender's quota.
+/// Deletes a file's own rows, and releases its content.
 pub(super) fn delete_rows<V: View>(context: &mut Context<'_, V>, row: &FileRow) -> Result<(), Fatal> {
     let file = row.file.id;
     context.delete(at::File { file });
     if let Some(goes_ms) = row.remove_at_ms {
         references::dequeue(context, at::Unnamed { goes_ms, file });
     }
-    let key = at::Usage { user: row.sender };
-    // The sender may have been deleted.
-    if let Some(mut usage) = context.read().row(key)? {
-        usage.bytes = usage.bytes.saturating_sub(row.file.content.bytes);
-        usage.files -= 1;
-        match usage.files {
-            0 => context.delete(key),
-            _ => context.put(key, &usage),
-        }
-    }
+    deleted::enqueue(context, row)?;
     contents::release(context, row.file.content.digest)
 }
 
