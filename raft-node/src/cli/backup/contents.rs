@@ -1,11 +1,12 @@
 //! Reads the uploaded files of a backup, keeping only a few pieces in memory.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
+use futures::future::join_all;
 use futures::{StreamExt, stream};
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::progress::Progress;
@@ -15,6 +16,7 @@ use raft_node::files::archive::{HEADER_BYTES, parse_header};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
+use super::copy::PIECES_AT_ONCE;
 use super::folder::Folder;
 use super::manifest::Shared;
 use super::shared::SharedFiles;
@@ -71,6 +73,7 @@ pub(super) async fn read(
         folder,
         offset: begin,
         piece: (0, Bytes::new()),
+        ahead: BTreeMap::new(),
         progress: Progress::counting("MiB", &folder.name, end >> 20, begin >> 20),
     };
     let mut shared = Vec::new();
@@ -181,6 +184,8 @@ struct Reader<'a> {
     offset: u64,
     /// The number and the bytes of the piece that was read last.
     piece: (u64, Bytes),
+    /// The pieces that were fetched together with it, by number.
+    ahead: BTreeMap<u64, Result<Vec<u8>, Failure>>,
     progress: Progress,
 }
 
@@ -200,7 +205,7 @@ impl Reader<'_> {
                 return Err(cut_short());
             }
             if self.piece.0 != number {
-                self.piece = (number, folder.piece(number).await?.into());
+                self.piece = (number, self.fetch(number).await?.into());
                 self.progress.set_position(self.offset >> 20);
                 // Yield, so that a signal can interrupt the command here.
                 tokio::task::yield_now().await;
@@ -213,5 +218,16 @@ impl Reader<'_> {
             left -= taken;
         }
         Ok(())
+    }
+
+    /// Returns a piece. Fetches the next ones with it, unless the reader has just skipped pieces.
+    async fn fetch(&mut self, number: u64) -> Result<Vec<u8>, Failure> {
+        if !self.ahead.contains_key(&number) {
+            let count = if number == self.piece.0 + 1 { PIECES_AT_ONCE } else { 1 };
+            let numbers = (number..=self.folder.pieces()).take(count);
+            let pieces = join_all(numbers.map(|number| self.folder.piece(number))).await;
+            self.ahead = (number..).zip(pieces).collect();
+        }
+        self.ahead.remove(&number).expect("it was fetched")
     }
 }

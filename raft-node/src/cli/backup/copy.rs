@@ -24,7 +24,7 @@ use super::shared::SharedFiles;
 use super::shared::store::StoredFiles;
 
 /// The number of pieces copied concurrently. Each one is in memory once, or twice if it is encrypted.
-const PIECES_AT_ONCE: usize = 4;
+pub(super) const PIECES_AT_ONCE: usize = 4;
 /// How long to keep retrying a busy node after the first failure.
 const BUSY_RETRY_MAX: Duration = Duration::from_secs(60);
 /// How long to keep retrying a node that does not respond. This is short, because a node that restarts loses the backup

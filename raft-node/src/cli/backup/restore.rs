@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use futures::{StreamExt, stream};
 use jiff::Timestamp;
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
@@ -18,6 +19,7 @@ use raft_node::lifecycle::bootstrap_from_state::begin_new_epoch;
 use serde::Serialize;
 
 use super::contents::{self, ExtractTo, FileCounts};
+use super::copy::PIECES_AT_ONCE;
 use super::folder::Folder;
 use super::{DestinationArgs, cluster_start_us, room};
 
@@ -161,12 +163,24 @@ pub(super) async fn unpack(folder: &Folder<'_>, dir: &Path) -> Result<(), Failur
     let count = folder.state_pieces()?;
     let writer = PieceWriter::begin(dir, pieces.clone()).map_err(Failure::local)?;
     let mut progress = Progress::counting("MiB", &folder.name, manifest.bytes >> 20, 0);
-    for piece in 1..=count {
+    let fetch = |piece| {
         let is_there = writer
             .stored(piece - 1)
             .is_some_and(|bytes| folder.is_piece(piece, &bytes));
-        if !is_there {
-            let mut bytes = folder.piece(piece).await?;
+        async move {
+            (
+                piece,
+                if is_there {
+                    None
+                } else {
+                    Some(folder.piece(piece).await)
+                },
+            )
+        }
+    };
+    let mut fetched = stream::iter(1..=count).map(fetch).buffered(PIECES_AT_ONCE);
+    while let Some((piece, bytes)) = fetched.next().await {
+        if let Some(mut bytes) = bytes.transpose()? {
             // The last piece of the state also contains the start of the uploaded files. Cut that off.
             bytes.truncate(pieces.bytes_of(piece - 1) as usize);
             writer.write(piece - 1, &bytes).map_err(Failure::local)?;
@@ -175,6 +189,7 @@ pub(super) async fn unpack(folder: &Folder<'_>, dir: &Path) -> Result<(), Failur
         // Yield, so that a signal can interrupt the command here.
         tokio::task::yield_now().await;
     }
+    drop(fetched);
     writer.finish().map_err(Failure::local)
 }
 
