@@ -107,10 +107,15 @@ impl RequestMeta {
             took,
         };
         let id = self.request_id.to_str().unwrap_or_default();
+        let unnamed = if service.accounts.enforced {
+            "(anonymous)"
+        } else {
+            "root"
+        };
         let caller = self
             .caller
             .as_ref()
-            .map_or("root", |caller| caller.to_str().unwrap_or("(not ASCII)"));
+            .map_or(unnamed, |caller| caller.to_str().unwrap_or("(not ASCII)"));
         noted.record(service, id, caller);
     }
 }
