@@ -9,7 +9,6 @@ mod hangs;
 
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use quorate_storage::state::StateStore;
@@ -19,8 +18,8 @@ pub use self::guard::DiskGuard;
 use self::hangs::{Action, Disk, History, Timeouts};
 use crate::node::NodeCore;
 
-/// How often free space is checked. At its top rate of about 200 MB/s a node writes 100 MB in this time, which is less
-/// than the default low-water mark.
+/// How often free space is checked. The leader's poll can take as long again. At its top rate of about 200 MB/s a node
+/// writes less than the default low-water mark in that time.
 const SPACE_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// Writes resume when free space reaches 5/4 of the low-water mark (the free space below which writes are refused). The
 /// margin keeps the node from switching back and forth.
@@ -52,15 +51,14 @@ pub async fn watch_space<S: StateStore>(core: Arc<NodeCore<S>>, free_bytes: Free
         ticks.tick().await;
         match free_bytes() {
             Ok(free) => {
-                core.disk.spare.store(free.saturating_sub(min), Ordering::Relaxed);
                 let was_low = core.disk.is_low();
                 let is_low = low(was_low, free, min);
-                core.disk.own_low.store(is_low, Ordering::Relaxed);
+                core.disk.set_own(free, min, is_low);
                 if is_low && !was_low {
                     tracing::warn!(
                         free,
                         min,
-                        "the disk is nearly full: writes are refused until more space is free"
+                        "the disk is nearly full: writes are refused unless a majority of the voters has room"
                     );
                 }
                 // Keep requesting compactions while space is low, because data that was deleted since the last

@@ -231,7 +231,7 @@ impl Metrics {
             )?,
             disk_low: IntGauge::new(
                 "quorate_disk_low",
-                "1 if less space is free than --disk-free-min: writes are refused with 507.",
+                "1 if less space is free than --disk-free-min: writes may be refused with 507.",
             )?,
             audit_stalled_seconds: IntGauge::new(
                 "quorate_audit_stalled_seconds",

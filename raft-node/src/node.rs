@@ -185,7 +185,7 @@ impl<S: StateStore> NodeCore<S> {
             let leader = self.leader_hint();
             let attempt = match leader {
                 Some(leader) if leader == self.book.id => {
-                    if self.disk.refuses(&command) {
+                    if self.disk.refuses_request(&command, &self.state) {
                         return Err(ReplicaError::DiskFull);
                     }
                     self.proposer
@@ -296,7 +296,7 @@ impl<S: StateStore> NodeCore<S> {
         if !self.leads() || self.integrity.is_quarantined() {
             return Err(ForwardError::NotLeader);
         }
-        if self.disk.refuses(&command) {
+        if self.disk.refuses_request(&command, &self.state) {
             return Err(ForwardError::DiskFull);
         }
         // 60 s is the largest `Request-Timeout-Ms` that the API allows.

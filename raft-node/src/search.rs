@@ -58,7 +58,7 @@ impl<S: StateStore> Source for NodeSource<S> {
     }
 
     fn has_room_for(&self, bytes: u64) -> bool {
-        self.0.disk.has_room_for(bytes)
+        self.0.disk.has_room_for(bytes) || self.0.erasure_may_use_reserve(bytes)
     }
 }
 

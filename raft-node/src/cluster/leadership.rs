@@ -17,6 +17,8 @@ use crate::raft::types::{Vote, to_stored_vote};
 
 /// The time-out for a hand-over. The new leader needs one round trip to catch up and another for its election.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
+/// A voter that lacks more entries than this is not preferred for its free disk space.
+const SUCCESSOR_LAG_MAX: u64 = 100;
 
 impl<S: StateStore> NodeCore<S> {
     /// Records contact with the leader. Called for each heartbeat from a leader that a majority has recently answered.
@@ -155,7 +157,7 @@ impl<S: StateStore> NodeCore<S> {
         })
     }
 
-    /// Returns the best next leader. It prefers voters that answered recently, then the longest log.
+    /// Returns the best next leader. It prefers voters that answered recently, then a disk with room, then the longest log.
     fn best_successor(&self) -> Option<u64> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -172,7 +174,16 @@ impl<S: StateStore> NodeCore<S> {
         };
         replication
             .filter(|(id, _)| **id != self.book.id && voters.contains(id) && !self.integrity.is_in_quarantine(**id))
-            .max_by_key(|(id, matched)| (heard(id), matched.map(|log_id| log_id.index), std::cmp::Reverse(**id)))
+            .max_by_key(|(id, matched)| {
+                let index = matched.map(|log_id| log_id.index);
+                let is_close = index.map(|index| index + SUCCESSOR_LAG_MAX) >= metrics.last_log_index;
+                (
+                    heard(id),
+                    is_close && !self.disk.is_voter_low(**id),
+                    index,
+                    std::cmp::Reverse(**id),
+                )
+            })
             .map(|(id, _)| *id)
     }
 }

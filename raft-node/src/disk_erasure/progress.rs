@@ -46,6 +46,11 @@ impl ErasureProgress {
         (known.step, known.is_blocked) = (step, is_blocked);
     }
 
+    fn is_working(&self) -> bool {
+        let known = self.known();
+        known.step.is_some() && !known.is_blocked
+    }
+
     fn known(&self) -> MutexGuard<'_, Known> {
         self.0.lock().expect("no panic while the lock is held")
     }
@@ -61,6 +66,13 @@ impl<S: StateStore> NodeCore<S> {
         } else {
             0
         }
+    }
+
+    /// Returns whether an admin's erasure is at work, and may write `bytes` although the disk is nearly full.
+    pub(crate) fn erasure_may_use_reserve(&self, bytes: u64) -> bool {
+        self.erasure.is_working()
+            && self.disk.has_reserve_for(bytes)
+            && self.disk_erasure().is_some_and(|request| !request.is_scheduled)
     }
 
     pub(super) fn installed_index(&self) -> u64 {

@@ -17,6 +17,8 @@ const REBUILD_SILENCE_MAX: Duration = Duration::from_secs(10);
 /// The bounds of the pause before a failed step is repeated. It doubles each time.
 const BACKOFF_MIN: Duration = Duration::from_secs(2);
 const BACKOFF_MAX: Duration = Duration::from_mins(10);
+/// The space that the search index needs at least in order to go on.
+const LATER_STEPS_BYTES: u64 = 16 << 20;
 
 impl Eraser {
     pub(super) async fn run_steps(&self) -> io::Result<()> {
@@ -63,7 +65,7 @@ impl Eraser {
     async fn erase_state(&self) -> io::Result<()> {
         // The old tables may stay until the end, because a snapshot has links to them. A full disk would stop the node.
         let bytes = block_in_place(|| self.core.state.stats().disk_bytes);
-        if !self.core.disk.has_room_for(bytes) {
+        if !self.core.disk.has_room_for(bytes) && !self.core.erasure_may_use_reserve(2 * bytes + LATER_STEPS_BYTES) {
             return Err(io::Error::other(format!(
                 "this needs {bytes} bytes of free disk space in addition to --disk-free-min"
             )));

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use openraft::async_runtime::WatchReceiver;
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 
+use crate::leader::low_disks::LowDisks;
 use crate::leader::orphaned_waiters::AbsentNodes;
 use crate::leader::version_upgrade::VersionUpgrade;
 use crate::node::NodeCore;
@@ -62,17 +62,16 @@ impl<S: StateStore> NodeCore<S> {
 pub async fn poll_members_while_leading<S: StateStore>(core: Arc<NodeCore<S>>) {
     let mut raising = VersionUpgrade::default();
     let mut absent = AbsentNodes::default();
+    let mut disks = LowDisks::default();
     let mut leadership = core.server_changes.clone();
     loop {
         drop(leadership.borrow_and_update());
         let mut pause = POLL_INTERVAL;
         if core.leads() {
             let member_poll = core.poll_members().await;
-            // Use the metrics that `leads` has read. openraft's other metrics may still be without voters.
-            let voters = core.server.borrow_watched().membership_config.voter_ids().collect();
-            core.disk.update_from_poll(&voters, &member_poll);
             raising.on_poll(&core, &member_poll);
             absent.on_poll(&core, &member_poll);
+            disks.on_poll(&core, &member_poll).await;
             if let Some(advice) = core.round_trips.advice() {
                 tracing::warn!("{advice}");
             }
@@ -80,7 +79,7 @@ pub async fn poll_members_while_leading<S: StateStore>(core: Arc<NodeCore<S>>) {
                 pause = UPGRADE_POLL_INTERVAL;
             }
         } else {
-            core.disk.clear_poll();
+            disks.on_following(&core);
             absent = AbsentNodes::default();
         }
         tokio::select! {

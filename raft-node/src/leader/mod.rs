@@ -3,6 +3,7 @@
 
 pub mod expiry;
 pub mod journal;
+mod low_disks;
 pub mod member_poll;
 pub mod orphaned_waiters;
 pub(crate) mod retention;

@@ -9,8 +9,7 @@ use quorate_state_machine::{Command, DeleteUser, VERSION_MAX};
 
 use crate::cluster::{Cluster, create_room, send, until};
 
-/// Writes are refused while the disk of the leader or the disks of both followers are nearly full. Deletions are still
-/// allowed.
+/// Writes are refused while two of three disks are nearly full. Deletions are still allowed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_disk_that_fills_refuses_growth_and_recovers_by_itself() {
     let cluster = Cluster::start(3).await;
@@ -25,8 +24,8 @@ async fn a_disk_that_fills_refuses_growth_and_recovers_by_itself() {
             )
         }
     };
-    for followers in [true, false] {
-        let low: Vec<usize> = (0..3).filter(|n| (*n != leader) == followers).collect();
+    for with_room in [leader, (leader + 1) % 3] {
+        let low: Vec<usize> = (0..3).filter(|n| *n != with_room).collect();
         for n in &low {
             cluster.nodes[*n].free.store(0, Ordering::Relaxed);
         }
@@ -46,6 +45,26 @@ async fn a_disk_that_fills_refuses_growth_and_recovers_by_itself() {
             assert!(emptying.elapsed() < Duration::from_secs(20), "writes are still refused");
         }
     }
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_with_a_low_disk_hands_over_to_a_node_with_room() {
+    let cluster = Cluster::start(5).await;
+    let leader = cluster.leader().await;
+    cluster.until_version(VERSION_MAX).await;
+    // Among equal followers, the one with the lowest id would take over.
+    let low = [usize::from(leader == 0), leader];
+    for n in low {
+        cluster.nodes[n].free.store(0, Ordering::Relaxed);
+    }
+    let node = &cluster.nodes[leader];
+    let next = until("another node leads", || {
+        node.core.live_leader().filter(|id| *id != leader as u64 + 1)
+    })
+    .await;
+    assert!(!low.contains(&(next as usize - 1)), "node {next} is low too");
+    node.write(create_room("lobby")).await.unwrap();
     cluster.stop().await;
 }
 

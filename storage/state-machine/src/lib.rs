@@ -20,6 +20,8 @@ pub mod feeds;
 pub mod fields;
 pub mod ids;
 pub mod limits;
+#[doc(hidden)]
+pub mod low_disk;
 pub mod matrix;
 pub mod moderation;
 pub mod names;

@@ -7,7 +7,7 @@ use quorate_torture::chat::{Chat, messages};
 use quorate_torture::cluster::{Cluster, Impairment, SyncCall, isolation};
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
-use quorate_torture::wait::{Deadline, eventually};
+use quorate_torture::wait::eventually;
 use serde_json::json;
 
 use crate::WAIT_LIMIT;
@@ -129,33 +129,23 @@ async fn a_node_whose_disk_fails_exits(cluster: &Cluster) {
 }
 
 async fn a_full_disk_refuses_writes(cluster: &Cluster) {
-    let leader = cluster.leader().await.unwrap();
-    cluster.fill_disk(leader, 64 << 20).unwrap();
-    let write = || Call::post(messages("hall"), &json!({ "text": "no room" }));
-    let deadline = Deadline::new("writes are refused", WAIT_LIMIT);
-    // Write only after the metric shows the low disk. An earlier write could succeed, and the checker does not expect
-    // this message in the room.
-    while !cluster
-        .metric(leader, "quorate_disk_low")
-        .await
-        .is_ok_and(|low| low == 1.0)
-    {
-        deadline.wait_or_fail("the disk is not low yet").await.unwrap();
+    cluster.create_room(1, "side").await.unwrap();
+    let wait_for = async |status| {
+        let write = async || {
+            cluster
+                .expect(1, Call::post(messages("side"), &json!({ "text": "more" })), status)
+                .await
+        };
+        eventually("writes get the status", WAIT_LIMIT, write).await.unwrap()
+    };
+    for id in cluster.ids() {
+        cluster.fill_disk(id, 64 << 20).unwrap();
     }
-    let refused = cluster.send(leader, write()).await.unwrap();
-    assert_eq!(
-        (refused.status, refused.code().as_str()),
-        (507, "disk_full"),
-        "{refused}"
-    );
-    cluster.free_disk_space(leader).unwrap();
-    while !cluster
-        .metric(leader, "quorate_disk_low")
-        .await
-        .is_ok_and(|low| low == 0.0)
-    {
-        deadline.wait_or_fail("the disk is still low").await.unwrap();
+    assert_eq!(wait_for(507).await.code(), "disk_full");
+    for id in cluster.ids() {
+        cluster.free_disk_space(id).unwrap();
     }
+    wait_for(201).await;
 }
 
 async fn a_power_loss_on_all_nodes_loses_nothing(cluster: &Arc<Cluster>, chat: &Chat) {

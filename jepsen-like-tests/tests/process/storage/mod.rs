@@ -6,4 +6,5 @@ mod damaged_files;
 mod erasure;
 mod files;
 mod full_disks;
+mod low_disks;
 mod repairs;

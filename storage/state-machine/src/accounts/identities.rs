@@ -27,7 +27,7 @@ use crate::{fields, names, policy};
 /// The user who has an identity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct IdentityRow {
-    user: UserId,
+    pub(crate) user: UserId,
 }
 
 /// Marks that a user has an identity. All data is in the key.
@@ -50,7 +50,7 @@ impl Identity {
         fields::subject(&self.subject)
     }
 
-    fn name(&self) -> String {
+    pub(crate) fn name(&self) -> String {
         format!("{}{SEPARATOR}{}", self.issuer, self.subject)
     }
 

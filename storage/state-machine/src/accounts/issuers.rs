@@ -93,7 +93,7 @@ impl SignInWithIssuer {
         }
     }
 
-    fn identities(&self) -> impl Iterator<Item = &Identity> {
+    pub(crate) fn identities(&self) -> impl Iterator<Item = &Identity> {
         self.earlier.iter().chain([&self.identity])
     }
 

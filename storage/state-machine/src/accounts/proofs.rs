@@ -109,7 +109,7 @@ impl Rules for SignInWithFactor {
 /// proposes it as root, and only for a client that has the user's password or session.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
-pub struct CountGuess(UserId);
+pub struct CountGuess(pub(crate) UserId);
 
 impl CountGuess {
     pub fn new(user: UserId) -> Self {

@@ -78,6 +78,11 @@ impl SendEvent {
         }
     }
 
+    /// Returns whether the event redacts another one or ends a membership.
+    pub(crate) fn is_removal(&self) -> bool {
+        self.redacts.is_some() || self.kind == MEMBER && content::parse(&self.content)["membership"] == "leave"
+    }
+
     /// Returns the native name of the room, or `None` if the event was sent before and so needs no check.
     pub(crate) fn room_to_check<V: View + ?Sized>(
         &self,

@@ -1,6 +1,7 @@
 //! Tests of suspensions, erasures, exports, checks and look-alike names that a script cannot hold.
 
 mod large;
+mod low_disk;
 pub(crate) mod random;
 
 use std::collections::BTreeSet;

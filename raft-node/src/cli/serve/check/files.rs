@@ -57,7 +57,7 @@ fn data_dir(config: &Config, findings: &mut Findings) -> anyhow::Result<()> {
     let free = disk.blocks_available().saturating_mul(disk.fragment_size());
     if free < config.disk_free_min {
         findings.warn(format!(
-            "data-dir: {} MiB are free, less than disk-free-min, so the node would refuse writes: free up space",
+            "data-dir: {} MiB are free, less than disk-free-min, so writes may be refused: free up space",
             free >> 20
         ));
     }

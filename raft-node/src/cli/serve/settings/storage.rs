@@ -26,8 +26,8 @@ pub(crate) struct StorageSettings {
     /// each node rewrites its data twice in this time [default: 48h]
     #[arg(long, env = "QUORATE_ERASE_WITHIN", value_name = "TIME")]
     pub(crate) erase_within: Option<String>,
-    /// If the leader or half of the voters have less free disk space than this, writes get HTTP status 507. Deletions
-    /// still work [default: 268435456, which is 256 MiB]
+    /// Unless a majority of the voters has this much free disk space, writes get HTTP status 507. Deletions and
+    /// sign-ins still work [default: 268435456, which is 256 MiB]
     #[arg(long, env = "QUORATE_DISK_FREE_MIN", value_name = "BYTES")]
     pub(crate) disk_free_min: Option<u64>,
     /// Memory for caching data that is read often (RocksDB's block cache), from 8 MiB to 1 TiB
