@@ -1,4 +1,5 @@
-//! Fills disks. The cluster must refuse writes before anything breaks, and accept them again when space is freed.
+//! Fills disks. A low leader must hand over. Without a majority that has room, writes must be refused before
+//! anything breaks, and accepted again when space is freed.
 
 use std::sync::Arc;
 
