@@ -324,6 +324,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/cluster/skip": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Skip a command that cannot be applied
+         * @description For root. The cluster waits for this if the command may have been acknowledged.
+         */
+        post: operations["skipCommand"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/cluster/snapshot": {
         parameters: {
             query?: never;
@@ -5042,6 +5062,11 @@ export interface components {
             to?: components["schemas"]["Name"];
             type: string;
         };
+        /** @description A request to skip the commands of a log entry that the cluster cannot apply. */
+        Skip: {
+            /** @description The index of the entry, as the nodes' `problem` names it. */
+            entry: number;
+        };
         /** @description A node's greeting, or its response to a request frame. */
         SocketAnswer: components["schemas"]["Hello"] | {
             id: string;
@@ -6228,6 +6253,28 @@ export interface operations {
                 content: {
                     "application/json": components["schemas"]["Change"];
                 };
+            };
+        };
+    };
+    skipCommand: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["Skip"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
             };
         };
     };

@@ -2724,6 +2724,10 @@ class SignInMethods(TypedDict):
     sign_up: bool
 
 
+class Skip(TypedDict):
+    entry: int
+
+
 class Suspension(TypedDict):
     at: str
     by: NotRequired[str]
