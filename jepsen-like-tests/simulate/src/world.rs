@@ -508,7 +508,11 @@ impl World {
                     members.contains(&id) && !self.is_replica(id) && replaces.is_none_or(|old| !members.contains(&old))
                 }
                 AdminRequest::Remove { id } => !members.contains(&id),
-                AdminRequest::Snapshot | AdminRequest::Transfer | AdminRequest::Verify => true,
+                AdminRequest::Snapshot
+                | AdminRequest::Transfer
+                | AdminRequest::Verify
+                | AdminRequest::Panic { .. }
+                | AdminRequest::Skip { .. } => true,
             };
             if is_done {
                 self.pending_change = None;

@@ -6,7 +6,7 @@ use bincode::config::standard;
 use quorate_state_machine::{Command, Envelope};
 use serde_json::{Value, json};
 
-use super::dice::Dice;
+use super::rng::Random;
 use crate::world::root;
 
 /// The bytes of root's envelope before its command.
@@ -36,7 +36,7 @@ const TEXTS: [&str; 16] = [
 const TEXT_BYTES: [usize; 8] = [32, 64, 128, 255, 256, 1024, 4096, 65_536];
 
 /// Returns the command with one or more changed fields. Some new values come from `donor`.
-pub(super) fn mutate(dice: &mut Dice, command: Command, donor: &Command) -> Command {
+pub(super) fn mutate(rng: &mut Random, command: Command, donor: &Command) -> Command {
     let (bytes, donor) = (root(command.clone()).encode(), root(donor.clone()).encode());
     let (header, fields) = (&bytes[..HEADER_BYTES], split(&bytes[HEADER_BYTES..]));
     let known = [fields.clone(), split(&donor[HEADER_BYTES..])].concat();
@@ -47,14 +47,14 @@ pub(super) fn mutate(dice: &mut Dice, command: Command, donor: &Command) -> Comm
         .collect();
     for _ in 0..ATTEMPTS_MAX {
         let mut fields = fields.clone();
-        for _ in 0..*dice.pick(&[1, 1, 2, 3]) {
-            change_field(dice, &mut fields, &texts);
+        for _ in 0..*rng.pick(&[1, 1, 2, 3]) {
+            change_field(rng, &mut fields, &texts);
         }
         if let Ok(Envelope {
             command: mut changed, ..
         }) = Envelope::decode(&[header, &fields.concat()].concat())
             && changed != command
-            && (dice.one_in(4) || changed.check().is_ok())
+            && (rng.one_in(4) || changed.check().is_ok())
         {
             return changed;
         }
@@ -89,68 +89,68 @@ fn encode(value: impl bincode::Encode) -> Vec<u8> {
     bincode::encode_to_vec(value, standard()).unwrap()
 }
 
-fn change_field(dice: &mut Dice, fields: &mut Vec<Vec<u8>>, texts: &[&str]) {
-    let at = dice.below(fields.len());
+fn change_field(rng: &mut Random, fields: &mut Vec<Vec<u8>>, texts: &[&str]) {
+    let at = rng.below(fields.len());
     let old = number_at(&fields[at]).0;
-    let following = at + 1..fields.len().min(at + 2 + dice.below(10));
-    fields[at] = match (text_at(&fields[at]), old, dice.below(4)) {
-        (Some((old, _)), ..) => encode(text(dice, old, texts)),
+    let following = at + 1..fields.len().min(at + 2 + rng.below(10));
+    fields[at] = match (text_at(&fields[at]), old, rng.below(4)) {
+        (Some((old, _)), ..) => encode(text(rng, old, texts)),
         // Fill an empty option, patch or list.
-        (_, 0, 0) => encode((1 + dice.below(2), number(dice, 0))),
-        (_, 0, 1) => encode((1 + dice.below(2), text(dice, "{}", texts))),
+        (_, 0, 0) => encode((1 + rng.below(2), number(rng, 0))),
+        (_, 0, 1) => encode((1 + rng.below(2), text(rng, "{}", texts))),
         // Repeat or remove the first item of a list.
         (_, 1..8, 0) => [encode(old + 1), fields[following].concat()].concat(),
         (_, 1..8, 1) => {
             fields.drain(following);
             encode(old - 1)
         }
-        _ => encode(number(dice, old)),
+        _ => encode(number(rng, old)),
     };
 }
 
-fn number(dice: &mut Dice, old: u64) -> u64 {
-    match dice.below(4) {
-        0 => dice.below(6) as u64,
-        1 => *dice.pick(&[0, old.wrapping_sub(1), old.wrapping_add(1), old.wrapping_mul(1000)]),
-        _ => (u64::MAX >> (64 - dice.pick(&BITS))).wrapping_add_signed(*dice.pick(&[-1, 0, 0, 1])),
+fn number(rng: &mut Random, old: u64) -> u64 {
+    match rng.below(4) {
+        0 => rng.below(6) as u64,
+        1 => *rng.pick(&[0, old.wrapping_sub(1), old.wrapping_add(1), old.wrapping_mul(1000)]),
+        _ => (u64::MAX >> (64 - rng.pick(&BITS))).wrapping_add_signed(*rng.pick(&[-1, 0, 0, 1])),
     }
 }
 
-fn text(dice: &mut Dice, old: &str, texts: &[&str]) -> String {
+fn text(rng: &mut Random, old: &str, texts: &[&str]) -> String {
     if let Ok(mut value @ Value::Object(_)) = serde_json::from_str(old)
-        && !dice.one_in(5)
+        && !rng.one_in(5)
     {
-        change_json(dice, &mut value, texts);
+        change_json(rng, &mut value, texts);
         return value.to_string();
     }
-    let head = &old[..old.floor_char_boundary(dice.below(old.len() + 1))];
-    match dice.below(6) {
-        0 => (*dice.pick(&TEXTS)).to_owned(),
-        1 => [head, *dice.pick(&TEXTS)].concat(),
+    let head = &old[..old.floor_char_boundary(rng.below(old.len() + 1))];
+    match rng.below(6) {
+        0 => (*rng.pick(&TEXTS)).to_owned(),
+        1 => [head, *rng.pick(&TEXTS)].concat(),
         2 => {
-            let letter = dice.pick(&["x", "9", "é", "张", "\""]);
-            head.to_owned() + &letter.repeat(dice.pick(&TEXT_BYTES).saturating_sub(head.len()) / letter.len())
+            let letter = rng.pick(&["x", "9", "é", "张", "\""]);
+            head.to_owned() + &letter.repeat(rng.pick(&TEXT_BYTES).saturating_sub(head.len()) / letter.len())
         }
-        _ => (*dice.pick(texts)).to_owned(),
+        _ => (*rng.pick(texts)).to_owned(),
     }
 }
 
-fn change_json(dice: &mut Dice, value: &mut Value, texts: &[&str]) {
+fn change_json(rng: &mut Random, value: &mut Value, texts: &[&str]) {
     match value {
-        Value::Object(fields) if !fields.is_empty() && !dice.one_in(6) => {
-            let mut key = fields.keys().nth(dice.below(fields.len())).unwrap().clone();
+        Value::Object(fields) if !fields.is_empty() && !rng.one_in(6) => {
+            let mut key = fields.keys().nth(rng.below(fields.len())).unwrap().clone();
             let mut field = fields.remove(&key).unwrap();
-            match dice.one_in(4) {
-                true => key = text(dice, &key, texts),
-                false => change_json(dice, &mut field, texts),
+            match rng.one_in(4) {
+                true => key = text(rng, &key, texts),
+                false => change_json(rng, &mut field, texts),
             }
             fields.insert(key, field);
         }
-        Value::Array(items) if !items.is_empty() && !dice.one_in(4) => change_json(dice, &mut items[0], texts),
-        Value::String(old) if !dice.one_in(3) => *old = text(dice, old, texts),
+        Value::Array(items) if !items.is_empty() && !rng.one_in(4) => change_json(rng, &mut items[0], texts),
+        Value::String(old) if !rng.one_in(3) => *old = text(rng, old, texts),
         _ => {
-            let extremes = json!([null, true, "", [], {}, [value], {"": value}, -1, 1e308, i64::MIN, number(dice, 50)]);
-            *value = dice.pick(extremes.as_array().unwrap()).clone();
+            let extremes = json!([null, true, "", [], {}, [value], {"": value}, -1, 1e308, i64::MIN, number(rng, 50)]);
+            *value = rng.pick(extremes.as_array().unwrap()).clone();
         }
     }
 }

@@ -5,8 +5,8 @@
 //!
 //! `NO_PANIC_CASES=N` plays N cases for each kind of command, and also plays the older cluster versions.
 
-mod dice;
 mod mutation;
+mod rng;
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -14,8 +14,8 @@ use std::path::Path;
 
 use quorate_state_machine::{Caller, Command, EntryMeta, Envelope, RaiseVersion, VERSION_MAX, VERSION_MIN};
 
-use self::dice::Dice;
 use self::mutation::mutate;
+use self::rng::Random;
 use crate::random::Entry;
 use crate::recorded;
 use crate::world::{World, root};
@@ -55,9 +55,9 @@ fn random_commands_of_every_kind_cause_no_panic() {
         .iter()
         .flat_map(|kind| (0..cases).map(move |seed| (*kind, seed)))
     {
-        let dice = &mut Dice::new(kind, seed);
-        let start = dice.pick(&starts[kind]);
-        let (mut world, steps) = (start.world.clone(), draw_steps(dice, start, &starts));
+        let rng = &mut Random::new(kind, seed);
+        let start = rng.pick(&starts[kind]);
+        let (mut world, steps) = (start.world.clone(), draw_steps(rng, start, &starts));
         for (at, (meta, envelope)) in steps.iter().enumerate() {
             let Ok(outcome) = catch_unwind(AssertUnwindSafe(|| world.apply(*meta, envelope))) else {
                 for (meta, Envelope { caller, command, .. }) in &steps[..=at] {
@@ -113,9 +113,9 @@ fn find_starts(chapters: &[Vec<Step>]) -> Starts<'_> {
     starts
 }
 
-fn draw_steps(dice: &mut Dice, start: &Start, starts: &Starts) -> Vec<Step> {
-    let any_of_kind = |dice: &mut Dice, kind: &str| {
-        let Start { chapter, at, .. } = dice.pick(&starts[kind]);
+fn draw_steps(rng: &mut Random, start: &Start, starts: &Starts) -> Vec<Step> {
+    let any_of_kind = |rng: &mut Random, kind: &str| {
+        let Start { chapter, at, .. } = rng.pick(&starts[kind]);
         Envelope {
             idempotency: None,
             ..chapter[*at].1.clone()
@@ -123,8 +123,8 @@ fn draw_steps(dice: &mut Dice, start: &Start, starts: &Starts) -> Vec<Step> {
     };
     let mut steps = Vec::new();
     // With Matrix enabled, native commands also write its rows.
-    if dice.one_in(3) {
-        steps.push((start.chapter[start.at].0, any_of_kind(dice, "EnableMatrix")));
+    if rng.one_in(3) {
+        steps.push((start.chapter[start.at].0, any_of_kind(rng, "EnableMatrix")));
     }
     let mut jumped_ms = 0;
     let rest = start.chapter.iter().cycle().skip(start.at).take(STEPS_PER_CASE);
@@ -133,21 +133,21 @@ fn draw_steps(dice: &mut Dice, start: &Start, starts: &Starts) -> Vec<Step> {
             elapsed_ms: meta.elapsed_ms + jumped_ms,
             wall_ms: meta.wall_ms + jumped_ms,
         };
-        let (neighbour, kind) = (&dice.pick(start.chapter).1, *dice.pick(Command::NAMES));
-        let extra = match dice.below(8) {
-            0 => Some(dice.pick(start.chapter).1.clone()),
-            1 => Some(any_of_kind(dice, kind)),
+        let (neighbour, kind) = (&rng.pick(start.chapter).1, *rng.pick(Command::NAMES));
+        let extra = match rng.below(8) {
+            0 => Some(rng.pick(start.chapter).1.clone()),
+            1 => Some(any_of_kind(rng, kind)),
             2 => {
-                jumped_ms += dice.pick(&CLOCK_JUMPS_MS) * u64::from(dice.one_in(3));
-                Some(any_of_kind(dice, "Tick"))
+                jumped_ms += rng.pick(&CLOCK_JUMPS_MS) * u64::from(rng.one_in(3));
+                Some(any_of_kind(rng, "Tick"))
             }
             _ => None,
         };
         for mut envelope in [next.clone()].into_iter().chain(extra) {
-            if number == 0 || dice.one_in(3) {
-                envelope.command = mutate(dice, envelope.command, &neighbour.command);
+            if number == 0 || rng.one_in(3) {
+                envelope.command = mutate(rng, envelope.command, &neighbour.command);
             }
-            match dice.below(12) {
+            match rng.below(12) {
                 0 => envelope.caller = Caller::Root,
                 1 => envelope.caller = neighbour.caller.clone(),
                 2 => envelope.conditions = neighbour.conditions.clone(),
