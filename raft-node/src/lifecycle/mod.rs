@@ -9,6 +9,7 @@ pub mod bootstrap;
 pub mod bootstrap_from_state;
 pub mod descriptors;
 mod policy_warning;
+mod port;
 pub mod recovery;
 pub(crate) mod refusal;
 pub mod self_replacement;

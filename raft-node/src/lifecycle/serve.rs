@@ -1,6 +1,5 @@
 //! Startup and shutdown of a node's process.
 
-use std::os::fd::AsFd;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -19,7 +18,6 @@ use quorate_storage::log::{DiskLog, LogOptions};
 use quorate_storage::node_dir::NodeDir;
 use quorate_storage::state::{RocksState, StateOptions, StateStore};
 use quorate_storage::{FatalHook, block_in_place};
-use socket2::SockRef;
 use tokio::net::TcpListener;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::{mpsc, watch};
@@ -36,6 +34,7 @@ use crate::files::Files;
 use crate::lifecycle::awaiting_peers::AwaitingPeers;
 use crate::lifecycle::bootstrap_from_state::{SeedNode, bootstrap_with_progress};
 use crate::lifecycle::descriptors;
+use crate::lifecycle::port::Port;
 use crate::lifecycle::self_replacement;
 use crate::lifecycle::start::{Parts, start_in};
 use crate::lifecycle::supervisor::Supervisor;
@@ -62,9 +61,6 @@ const DISK_HANG_TIMEOUT: Duration = Duration::from_secs(30);
 const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often sizes on disk and in memory are measured.
 const METRICS_INTERVAL: Duration = Duration::from_secs(1);
-/// The maximum number of connections that wait to be accepted, capped by the kernel's `somaxconn`. Beyond it, a client
-/// waits a second and retries.
-const BACKLOG: i32 = 4096;
 
 type Core = NodeCore<RocksState>;
 
@@ -165,8 +161,8 @@ async fn run_as(
 
     let audit = config.audit.as_ref().map(Output::open).transpose()?;
     // Bind the addresses before touching the data directory, because a port in use is the most common mistake.
-    let client_listener = listen(config.client_addr, "client").await?;
-    let peer_listener = listen(config.peer_addr, "peer").await?;
+    let client_port = Port::bind(config.client_addr, "client")?;
+    let peer_listener = Port::bind(config.peer_addr, "peer")?.listen()?;
 
     let registry = Registry::new();
     let (client_tls, transport) = open_tls(&config, &registry)?;
@@ -256,7 +252,12 @@ async fn run_as(
             node: config.id,
             run: parts.run,
         };
-        let _http = serve_during_bootstrap(&config, &client_listener, &limits, AwaitingPeers::new(home, missing))?;
+        let _http = serve_during_bootstrap(
+            &config,
+            client_port.try_clone()?.listen()?,
+            &limits,
+            AwaitingPeers::new(home, missing),
+        )?;
         let cluster_id = tokio::select! {
             founded = bootstrap_with_progress(waits_for, &config, founder, &mut peer_listener, &state, &log) => founded?,
             signal = termination.next() => {
@@ -322,7 +323,7 @@ async fn run_as(
     };
     let drain_timeout = api.limits.shutdown_grace + DRAIN_MARGIN;
     let service = Service::start_with(core.clone(), api, options.service);
-    let mut http = spawn_http(client_listener, client_tls, service, &stop_http);
+    let mut http = spawn_http(client_port.listen()?, client_tls, service, &stop_http);
     tracing::info!(
         node = config.id, client_addr = %config.client_addr, peer_addr = %config.peer_addr,
         data_dir = %config.data_dir.display(), version = env!("CARGO_PKG_VERSION"),
@@ -390,17 +391,14 @@ fn spawn_http(
     tokio::spawn(quorate_api::serve_with(listener, tls, service, matrix, stopped))
 }
 
-/// Serves HTTP while the node waits to bootstrap its cluster, until the returned guard is dropped. The server uses a
-/// duplicate of the listener's socket and its own metrics registry.
+/// Serves HTTP while the node waits to bootstrap its cluster, until the returned guard is dropped. The server uses
+/// its own metrics registry.
 fn serve_during_bootstrap(
     config: &Config,
-    listener: &TcpListener,
+    listener: TcpListener,
     limits: &Limits,
     replica: AwaitingPeers,
 ) -> anyhow::Result<DropGuard> {
-    let copy = listener.as_fd().try_clone_to_owned();
-    let copy = copy.and_then(|socket| TcpListener::from_std(socket.into()));
-    let copy = copy.context("failed to start the HTTP server on the client address")?;
     let registry = Registry::new();
     let (tls, _) = open_tls(config, &registry)?;
     let api = ApiConfig {
@@ -409,7 +407,7 @@ fn serve_during_bootstrap(
         accounts: config.accounts.clone(),
     };
     let stop = CancellationToken::new();
-    spawn_http(copy, tls, Service::start(Arc::new(replica), api), &stop);
+    spawn_http(listener, tls, Service::start(Arc::new(replica), api), &stop);
     Ok(stop.drop_guard())
 }
 
@@ -486,13 +484,6 @@ fn open_tls(config: &Config, registry: &Registry) -> anyhow::Result<(Option<Serv
         None => Arc::new(Tcp),
     };
     Ok((client, transport))
-}
-
-async fn listen(addr: std::net::SocketAddr, what: &str) -> anyhow::Result<TcpListener> {
-    let bound = TcpListener::bind(addr).await;
-    bound
-        .and_then(|listener| SockRef::from(&listener).listen(BACKLOG).map(|()| listener))
-        .with_context(|| format!("failed to listen on the {what} address {addr}"))
 }
 
 async fn shut_down(
@@ -662,21 +653,4 @@ fn resident_bytes(status: &Path) -> Option<u64> {
     let line = text.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
     let kib: u64 = line.trim().strip_suffix(" kB")?.parse().ok()?;
     Some(kib * 1024)
-}
-
-#[cfg(all(test, target_os = "linux"))]
-mod tests {
-    use super::*;
-
-    /// With the default backlog of 128, the kernel would ignore the later connections.
-    #[tokio::test]
-    async fn a_burst_of_connections_waits_to_be_accepted() {
-        let cap = std::fs::read_to_string("/proc/sys/net/core/somaxconn").unwrap();
-        let listener = listen(([127, 0, 0, 1], 0).into(), "client").await.unwrap();
-        let address = listener.local_addr().unwrap();
-        let connect = |_| std::net::TcpStream::connect_timeout(&address, Duration::from_secs(10));
-        let count = cap.trim().parse::<usize>().unwrap().min(300);
-        let connected: std::io::Result<Vec<_>> = (0..count).map(connect).collect();
-        assert_eq!(connected.unwrap().len(), count);
-    }
 }
