@@ -83,6 +83,16 @@ impl Call {
         Err(Problem::forbidden("only root may do this"))
     }
 
+    /// Like [`Self::check_root`], and records a refusal in the audit.
+    pub(crate) async fn check_root_for(&self, intent: &AdminIntent, event: &AuditEvent) -> Result<(), Problem> {
+        let caller = intent.caller.clone()?;
+        self.check_root(intent).await.inspect_err(|problem| {
+            self.app
+                .audit
+                .note_refused(self, Some(caller), event.clone(), problem.refusal_code());
+        })
+    }
+
     /// Redirects to the leader with 307 if the request has `?redirect=true` and this node is not the leader. If the
     /// leader or its URL is unknown, the request is handled as usual.
     pub(crate) async fn check_redirect(&self, intent: &AdminIntent) -> Result<(), Problem> {

@@ -121,7 +121,7 @@ impl<S: StateStore> NodeCore<S> {
         let reports = self.collect_reports(members.keys().copied().collect(), within);
         let builds = self.collect_builds(within);
         let health = self.poll_health(members.keys().copied().collect(), within);
-        let (mut answers, ..) = tokio::join!(self.poll_members_within(within), reports, builds, health);
+        let (answers, ..) = tokio::join!(self.poll_members_within(within), reports, builds, health);
         let leader = self.live_leader();
         let changes = answers
             .values()
@@ -137,8 +137,8 @@ impl<S: StateStore> NodeCore<S> {
         let nodes: Vec<ClusterNode> = members
             .iter()
             .map(|(id, member)| {
-                let answer = answers.remove(id).flatten();
-                let (state, last_log, applied) = match &answer {
+                let answer = answers.get(id).and_then(Option::as_ref);
+                let (state, last_log, applied) = match answer {
                     Some(answer) => (answer.state.into_api(), answer.last_log, answer.applied),
                     None => (RaftState::Unreachable, 0, 0),
                 };
@@ -155,7 +155,9 @@ impl<S: StateStore> NodeCore<S> {
             })
             .collect();
         let is_current = |node: &ClusterNode| {
-            node.state != RaftState::Unreachable && node.lag <= LAG_ENTRIES_MAX && self.node_problem(node.id).is_none()
+            // Writes stop without a majority that has room.
+            let has_room = matches!(answers.get(&node.id), Some(Some(answer)) if !answer.disk_low);
+            has_room && node.lag <= LAG_ENTRIES_MAX && self.node_problem(node.id).is_none()
         };
         let current = nodes.iter().filter(|node| node.voter && is_current(node)).count();
         let majority = voters.len() / 2 + 1;

@@ -99,7 +99,8 @@ impl Opening {
             return self.open_own(Mode::Refilled);
         }
         let Quarantine { cause, reason } = &quarantine;
-        if !matches!(cause, QuarantineCause::Requested { .. }) {
+        // A user could repeat a failing command until the majority stays out.
+        if matches!(cause, QuarantineCause::Damaged | QuarantineCause::Differs) {
             let allowed = self.options.check_limit(dir.path());
             allowed.with_context(|| format!("this node needs a repair ({reason})"))?;
         }

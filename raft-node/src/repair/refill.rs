@@ -125,12 +125,14 @@ impl<S: StateStore> NodeCore<S> {
             Some(QuarantineCause::Requested { from: Some(from) }) if from != giver => Err(format!(
                 "it takes only the state of node {from}: run `quorate node transfer --to {from}`"
             )),
-            Some(QuarantineCause::Differs) => self.doubt_about_others().await.map_or(Ok(()), |doubt| {
-                let id = self.book.id;
-                Err(format!(
-                    "{doubt}, so node {giver} may be wrong. If it is right, run `quorate node refill {id}`"
-                ))
-            }),
+            Some(QuarantineCause::Differs | QuarantineCause::FailedCommand) => {
+                self.doubt_about_others().await.map_or(Ok(()), |doubt| {
+                    let id = self.book.id;
+                    Err(format!(
+                        "{doubt}, so node {giver} may be wrong. If it is right, run `quorate node refill {id}`"
+                    ))
+                })
+            }
             _ => Ok(()),
         }
     }

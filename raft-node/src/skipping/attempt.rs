@@ -6,10 +6,11 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use quorate_state_machine::engine::apply::{Response, VersionRaised};
+use quorate_state_machine::engine::query::query;
 use quorate_state_machine::engine::skipped::{self, CommandId, Skipped};
 use quorate_state_machine::engine::view::Visitor;
 use quorate_state_machine::feeds::journal;
-use quorate_state_machine::{Envelope, Fatal, Outcome, Overlay, PackedEntry, SpaceId, View, apply};
+use quorate_state_machine::{Envelope, Fatal, Outcome, Overlay, PackedEntry, Query, SpaceId, View, WhoAmI, apply};
 use quorate_storage::block_in_place_if;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -93,6 +94,23 @@ pub(crate) fn apply_entry(
         skipped::record(overlay, index, records.collect()).map_err(ApplyError::other)?;
     }
     Ok(outcomes)
+}
+
+/// Returns the name of the user who sent a command of the encoded entry, so that an operator can stop repetitions.
+pub(crate) fn sender_of(view: &dyn View, bytes: &[u8], offset: usize) -> Option<String> {
+    let command = *PackedEntry::decode(bytes).ok()?.commands.get(offset)?;
+    let Envelope { space, caller, .. } = Envelope::decode(command).ok()?;
+    let answered = catch(|| {
+        query(
+            view,
+            &mut Query {
+                space,
+                caller,
+                question: WhoAmI,
+            },
+        )
+    });
+    Some(answered.ok()?.answer.ok()?.user)
 }
 
 fn catch<T>(rules: impl FnOnce() -> Result<T, Fatal>) -> Result<T, String> {

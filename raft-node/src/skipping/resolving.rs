@@ -79,7 +79,7 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     fn give_up_state(&self, reason: &str) {
-        if let Err(why) = self.integrity.enter_quarantine(QuarantineCause::Differs, reason) {
+        if let Err(why) = self.integrity.enter_quarantine(QuarantineCause::FailedCommand, reason) {
             (self.on_fatal)(format!(
                 "this node stops, because {reason}; it cannot repair itself: {why}"
             ));

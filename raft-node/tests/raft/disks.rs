@@ -7,7 +7,7 @@ use openraft::async_runtime::WatchReceiver;
 use quorate_service::replica::{Replica, ReplicaError};
 use quorate_state_machine::{Command, DeleteUser, VERSION_MAX};
 
-use crate::cluster::{Cluster, create_room, send, until};
+use crate::cluster::{Cluster, create_room, default_deadline, send, until};
 
 /// Writes are refused while two of three disks are nearly full. Deletions are still allowed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -64,6 +64,7 @@ async fn a_leader_with_a_low_disk_hands_over_to_a_node_with_room() {
     })
     .await;
     assert!(!low.contains(&(next as usize - 1)), "node {next} is low too");
+    assert_eq!(node.core.cluster(default_deadline()).await.failures_tolerated, 0);
     node.write(create_room("lobby")).await.unwrap();
     cluster.stop().await;
 }

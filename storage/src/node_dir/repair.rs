@@ -40,6 +40,8 @@ pub enum QuarantineCause {
     Damaged,
     /// The state can be read, but a majority of the voters has another.
     Differs,
+    /// The state can be read, but a command had another fate here than in the cluster.
+    FailedCommand,
     /// An operator has asked for a refill, perhaps from a certain node.
     Requested {
         from: Option<u64>,
@@ -96,6 +98,7 @@ impl NodeDir {
         path.exists().then(|| Quarantine {
             cause: match line(&path, "cause").as_deref() {
                 Some("damaged") => QuarantineCause::Damaged,
+                Some("command") => QuarantineCause::FailedCommand,
                 Some("requested") => QuarantineCause::Requested {
                     from: line(&path, "from").and_then(|id| id.parse().ok()),
                 },
@@ -110,6 +113,7 @@ impl NodeDir {
         let (cause, from) = match quarantine.cause {
             QuarantineCause::Damaged => ("damaged", None),
             QuarantineCause::Differs => ("differs", None),
+            QuarantineCause::FailedCommand => ("command", None),
             QuarantineCause::Requested { from } => ("requested", from),
         };
         let mut lines = vec![("cause", cause.to_owned()), ("reason", one_line(&quarantine.reason))];

@@ -74,20 +74,13 @@ async fn begin(call: Call) -> Result<Response, Problem> {
     let level = read.options.level;
     let intent = call.admin_intent(&params)?;
     let caller = read.caller()?;
-    if let Err(problem) = call.check_root(&intent).await {
-        let event = (AuditAction::TakeBackup, Vec::new());
-        call.app
-            .audit
-            .note_refused(&call, Some(caller), event, problem.refusal_code());
-        return Err(problem);
-    }
+    let event = (AuditAction::TakeBackup, Vec::new());
+    call.check_root_for(&intent, &event).await?;
     let deadline = intent.deadline;
     let backup = call
         .administer(deadline, call.app.replica.begin_backup(level, deadline))
         .await?;
-    call.app
-        .audit
-        .note_done(&call, caller, (AuditAction::TakeBackup, Vec::new()));
+    call.app.audit.note_done(&call, caller, event);
     let level = match level {
         Level::Linearizable => "linearizable",
         Level::Local | Level::Present => "local",

@@ -132,10 +132,10 @@ async fn refill(call: Call) -> Result<Response, Problem> {
 async fn skip(call: Call) -> Result<Response, Problem> {
     let wire::Skip { entry, .. } = call.json()?;
     let intent = call.admin_intent(&call.params()?)?;
-    call.check_root(&intent).await?;
+    let event = (AuditAction::SkipCommand, vec![AuditDetail::Name(entry.to_string())]);
+    call.check_root_for(&intent, &event).await?;
     let asked = call.app.replica.skip(entry, intent.deadline);
     call.administer(intent.deadline, asked).await?;
-    let event = (AuditAction::SkipCommand, vec![AuditDetail::Name(entry.to_string())]);
     call.app.audit.note_once(&call, Caller::Root, event);
     Ok(reply::empty(StatusCode::NO_CONTENT))
 }

@@ -10,8 +10,11 @@ acknowledged the command. `quorate status` then names the log entry. Try these s
 
   1. Start the nodes that are down.
   2. If the failure began with an upgrade, stop all nodes and start the earlier build, or one with a fix.
-  3. Skip the command, as root. It is then lost, and later writes that depend on it can have other results:
-       quorate node skip 4711 --accept-data-loss";
+  3. Skip the command, as root. Repeat that if the cluster waits at a later entry.
+       quorate node skip 4711 --accept-data-loss
+
+If the command was acknowledged, it is lost, and the writes after it get other numbers. Their edits and redactions can
+then reach other messages. So stop one node first, copy its data directory, and start it again.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

@@ -11,7 +11,7 @@ use quorate_storage::{block_in_place, block_in_place_if, log};
 
 use super::{AppliedState, Machine, packed, read_applied_state};
 use crate::raft::types::{Entry, EntryPayload, StoredMembership, TypeConfig, to_stored_log_id};
-use crate::skipping::attempt::{ApplyError, Reads, ToSkip, apply_entry};
+use crate::skipping::attempt::{ApplyError, Reads, ToSkip, apply_entry, sender_of};
 use crate::skipping::decisions::decided_by;
 use crate::skipping::stall::{Cause, Failure};
 
@@ -119,7 +119,17 @@ impl<S: StateStore> Machine<S> {
         if let Some(error) = reads.error.into_inner() {
             return Err(io::Error::other(error));
         }
-        tracing::error!(entry = entry.index, offset, kind, reason, "failed to apply a command");
+        let user = self
+            .state
+            .read_once(|view| sender_of(view, packed(&committed.0)?, offset));
+        tracing::error!(
+            entry = entry.index,
+            offset,
+            kind,
+            user,
+            reason,
+            "failed to apply a command"
+        );
         let failure = Failure {
             entry,
             offset,
