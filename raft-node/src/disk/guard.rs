@@ -73,6 +73,10 @@ impl DiskGuard {
         }
     }
 
+    pub(crate) fn is_any_voter_low(&self) -> bool {
+        !self.low_voters().is_empty()
+    }
+
     pub(crate) fn is_voter_low(&self, id: u64) -> bool {
         self.low_voters().contains(&id)
     }

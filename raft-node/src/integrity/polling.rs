@@ -31,6 +31,9 @@ impl<S: StateStore> NodeCore<S> {
             IntegrityRequest::Quarantine { from } => IntegrityReply::Begun(self.accept_refill_request(from).await),
             IntegrityRequest::Entry { index } => IntegrityReply::Entry(self.report_on(index)),
             IntegrityRequest::Skip { index } => IntegrityReply::Skipped(self.approve_skip(index).await),
+            IntegrityRequest::BackupAge => IntegrityReply::BackupAge {
+                ms: (self.backups.oldest_began()).map_or(0, |began| began.elapsed().as_millis() as u64),
+            },
             IntegrityRequest::Refill { to, index, is_chosen } => {
                 IntegrityReply::Begun(self.begin_refill(to, index, is_chosen))
             }

@@ -2,6 +2,7 @@
 //! the same changes, and a new leader continues the work.
 
 pub mod expiry;
+mod file_space;
 pub mod journal;
 mod low_disks;
 pub mod member_poll;

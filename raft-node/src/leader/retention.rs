@@ -60,6 +60,7 @@ pub(crate) async fn enforce_retention<S: StateStore>(core: Arc<NodeCore<S>>) {
         if trimmed.elapsed() >= TRIM_EVERY || erasure.is_some() {
             core.trim_rooms().await;
             core.sweep_files().await;
+            core.free_file_space().await;
             trimmed = Instant::now();
         }
         if let Some(request) = erasure

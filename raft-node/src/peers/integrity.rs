@@ -19,6 +19,8 @@ pub enum IntegrityRequest {
     Entry { index: u64 },
     /// Tells the leader that an operator wants the entry's failing commands skipped.
     Skip { index: u64 },
+    /// Asks for the age of the oldest backup that the peer is serving, or 0.
+    BackupAge,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -29,6 +31,9 @@ pub enum IntegrityReply {
     Entry(EntryReport),
     /// `None` if the outcome is not known yet.
     Skipped(Option<Result<(), String>>),
+    BackupAge {
+        ms: u64,
+    },
 }
 
 /// What a node knows about its own state.

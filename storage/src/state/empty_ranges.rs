@@ -3,6 +3,7 @@
 //!
 //! The search splits the keys at the gap between two rows, and goes on in each part that is large on disk.
 
+use quorate_state_machine::engine::view::successor;
 use rocksdb::{DB, Range};
 
 use super::deleted::{KeyRange, WORTHWHILE_BYTES};
@@ -44,7 +45,7 @@ impl EmptyRangeSearch {
             }
             rows.status()?;
             let before = rows.key().unwrap_or(&first).max(&first).to_vec();
-            found.extend(Some(([&before[..], &[0]].concat(), after.clone())).filter(is_large));
+            found.extend(Some((successor(&before), after.clone())).filter(is_large));
             self.parts
                 .extend([(first, before), (after, last)].into_iter().filter(is_large));
         }

@@ -21,7 +21,7 @@ const EXAMPLES: &str = "Examples:
   quorate file get $id small.jpg --width 320 --as bob
   quorate file link $id --as bob
 
-An unused upload is deleted after a day. Other files go soon after their last message or avatar.";
+A file is deleted once no message or avatar has referred to it for a day.";
 
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = EXAMPLES)]

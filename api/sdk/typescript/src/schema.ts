@@ -663,7 +663,7 @@ export interface paths {
         put?: never;
         /**
          * Upload a file
-         * @description The body is the file. It is deleted unless a message or avatar uses it within a day.
+         * @description The body is the file. A file is deleted once no message or avatar has used it for a day.
          */
         post: operations["uploadFile"];
         delete?: never;

@@ -64,7 +64,7 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Files")
         .add(
             Operation::post("/v1/files", "uploadFile", "Upload a file")
-                .description("The body is the file. It is deleted unless a message or avatar uses it within a day.")
+                .description("The body is the file. A file is deleted once no message or avatar has used it for a day.")
                 .query(&[NAME])
                 .created::<wire::File>()
                 .streamed()

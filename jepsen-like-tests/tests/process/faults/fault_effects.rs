@@ -130,22 +130,30 @@ async fn a_node_whose_disk_fails_exits(cluster: &Cluster) {
 
 async fn a_full_disk_refuses_writes(cluster: &Cluster) {
     cluster.create_room(1, "side").await.unwrap();
-    let wait_for = async |status| {
-        let write = async || {
-            cluster
-                .expect(1, Call::post(messages("side"), &json!({ "text": "more" })), status)
-                .await
-        };
-        eventually("writes get the status", WAIT_LIMIT, write).await.unwrap()
+    let write = async |status| {
+        let call = Call::post(messages("side"), &json!({ "text": "more" }));
+        cluster.expect(1, call, status).await
     };
     for id in cluster.ids() {
         cluster.fill_disk(id, 64 << 20).unwrap();
     }
-    assert_eq!(wait_for(507).await.code(), "disk_full");
+    eventually("the leader knows of the low disks", WAIT_LIMIT, async || {
+        let log = cluster.node(cluster.leader().await?).process().log_since(0);
+        let last = log
+            .lines()
+            .rfind(|line| line.contains("the disk space status of the cluster"));
+        anyhow::ensure!(last.is_some_and(|line| line.contains(r#""low":true"#)), "{last:?}");
+        Ok(())
+    })
+    .await
+    .unwrap();
+    assert_eq!(write(507).await.unwrap().code(), "disk_full");
     for id in cluster.ids() {
         cluster.free_disk_space(id).unwrap();
     }
-    wait_for(201).await;
+    eventually("writes resume", WAIT_LIMIT, async || write(201).await)
+        .await
+        .unwrap();
 }
 
 async fn a_power_loss_on_all_nodes_loses_nothing(cluster: &Arc<Cluster>, chat: &Chat) {

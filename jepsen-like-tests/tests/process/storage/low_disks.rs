@@ -22,8 +22,9 @@ const DISK_BYTES: u64 = 192 << 20;
 const FREE_MIN: u64 = 64 << 20;
 const LOW: u64 = FREE_MIN - (1 << 20);
 const PASSWORD: &str = "a long test password";
-/// A file waits for a minute, and for two sweeps that are 20 s apart.
-const RELEASE_LIMIT: Duration = Duration::from_secs(130);
+/// The leader sweeps every 20 s.
+const RELEASE_LIMIT: Duration = Duration::from_secs(50);
+const QUOTA_BYTES: usize = 33 << 20;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_low_leader_hands_over_and_the_others_outlive_its_full_disk() {
@@ -127,6 +128,34 @@ async fn the_files_of_a_deleted_room_make_room_across_a_restart() {
     site.wait_sends_get(1, 201, RELEASE_LIMIT).await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_keeps_a_deleted_file_and_its_quota() {
+    let Some(site) = Site::start(3).await else { return };
+    let cluster = &site.cluster;
+    cluster.create_user(1, "ada").await.unwrap();
+    let session = site.ask(Call::post("/v1/users/ada/sessions", &json!({})), 201).await;
+    let bytes = uploads::bytes("half", QUOTA_BYTES / 2 + 1);
+    let upload = || uploads::upload(&bytes).token(session["token"].as_str().unwrap());
+    let file = site.ask(upload(), 201).await;
+    site.wait_stored(&bytes, true).await;
+    let giver = cluster.others(cluster.leader().await.unwrap())[0];
+    cluster.expect(giver, Call::get("/v1/backup"), 200).await.unwrap();
+    site.ask(Call::delete(format!("/v1/files/{}", file["id"].as_str().unwrap())), 204)
+        .await;
+
+    // Without a backup, the quota is free after a minute and one sweep.
+    tokio::time::sleep(Duration::from_secs(85)).await;
+    assert!(uploads::is_stored(&site.data[giver as usize - 1], &bytes));
+    site.ask(upload(), 409).await;
+
+    // A restart ends the backup.
+    cluster.kill(giver).await.unwrap();
+    cluster.restart(giver).unwrap();
+    site.wait_stored(&bytes, false).await;
+    let uploaded = async || cluster.expect(1, upload(), 201).await;
+    eventually("the quota is free", RELEASE_LIMIT, uploaded).await.unwrap();
+}
+
 fn send() -> Call {
     Call::post(messages("hall"), &json!({"text": "hello"}))
 }
@@ -145,7 +174,12 @@ impl Site {
             .ok()?;
         let data = (1..=nodes).map(|id| disks.from_outside(id).unwrap()).collect();
         let options = Cluster::options().nodes(nodes).accounts(true).small_disks(disks);
-        let options = options.serve_args(&["--disk-free-min", &FREE_MIN.to_string()]);
+        let options = options.serve_args(&[
+            "--disk-free-min",
+            &FREE_MIN.to_string(),
+            "--file-quota",
+            &QUOTA_BYTES.to_string(),
+        ]);
         let cluster = options.start().await.unwrap();
         cluster.wait_version(CLUSTER_VERSION).await.unwrap();
         cluster.create_room(1, "hall").await.unwrap();

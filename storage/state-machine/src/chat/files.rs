@@ -23,7 +23,6 @@ pub(crate) use self::references::{
 };
 pub use self::removal::{DeleteFile, RemovedFileRow};
 pub(crate) use self::removal::{continue_removal, remove_now};
-pub(crate) use self::sweep::remove_released;
 pub use self::sweep::{SweepFiles, is_sweep_due};
 use crate::chat::contents::{self, Content};
 use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
@@ -42,10 +41,8 @@ use crate::ids::UserId;
 use crate::policy::quota::{self, Quota};
 
 pub const MESSAGE_FILES_MAX: usize = 10;
-/// How long a new upload is kept while no message or avatar refers to it, on the replicated clock.
+/// How long a file is kept while no message or avatar refers to it, on the replicated clock.
 pub const UNREFERENCED_TTL_MS: u64 = 24 * 3_600_000;
-/// How long a file is kept after it has lost its last reference. A client can move it to another message meanwhile.
-const RELEASED_TTL_MS: u64 = 60_000;
 /// The maximum number of files per user. Empty files use no quota but still need rows. Further uploads are refused.
 const USER_FILES_MAX: u64 = 1_000_000;
 /// The size limit for decoding the list of files in a message's row. It is well above the largest real size.

@@ -33,6 +33,7 @@ use crate::chat::calls::{Call, JoinCall, LeaveCall, StartCall};
 use crate::chat::direct::OpenDirect;
 use crate::chat::edits::{EditMessage, RedactMessage, UpdateMessage};
 use crate::chat::files::DeleteFile;
+use crate::chat::files::deleted::FreeFileSpace;
 use crate::chat::files::{AddFile, File, SweepFiles};
 use crate::chat::invitations::Invite;
 use crate::chat::members::{MuteRoom, PutMember, RemoveMember};
@@ -258,12 +259,12 @@ macro_rules! key {
 }
 
 macro_rules! commands {
-    ($($command:ident -> $answer:ty, $key:ident;)*) => {
+    ($($(#[$doc:meta])* $command:ident -> $answer:ty, $key:ident;)*) => {
         /// Any command. A variant's encoded tag is its index in the list of commands.
         #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
         pub enum Command {
             // `self::` is needed because bincode's derive names the field after the source location of its type.
-            $($command(self::$command),)*
+            $($(#[$doc])* $command(self::$command),)*
         }
 
         $(
@@ -474,4 +475,6 @@ commands! {
     AddServiceUser -> Changed, keyed;
     AdvanceAppService -> Changed, once;
     ConfirmWithIssuer -> Changed, once;
+    #[doc(hidden)]
+    FreeFileSpace -> Swept, once;
 }

@@ -3,7 +3,8 @@
 use std::ops::Range;
 
 use quorate_state_machine::chat::contents::{self, Content, Digest};
-use quorate_state_machine::chat::files::{File, LinkKey};
+use quorate_state_machine::chat::files::deleted::{FreeFileSpace, QUEUED_MS};
+use quorate_state_machine::chat::files::{File, LinkKey, UNREFERENCED_TTL_MS};
 use quorate_state_machine::engine::apply::{Response, Swept};
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::{
@@ -102,18 +103,22 @@ fn furnished(rooms: u32, files: u128) -> World {
 fn the_files_of_a_deleted_room_are_swept_in_steps_even_in_a_new_epoch() {
     let mut world = furnished(1, 600);
     run(&mut world, 0, &root(DeleteRoom { room: "0".to_owned() }.into())).unwrap();
-    // The sweep releases the files, then removes them, and then frees their quota.
-    for (at_ms, stored) in [(0, 600), (60_000, 600), (120_000, 0)] {
+    let free = FreeFileSpace {
+        is_disk_low: false,
+        backup_age_ms: 0,
+    };
+    for (at_ms, stored, command) in [
+        (0, 600, root(SweepFiles.into())),
+        (UNREFERENCED_TTL_MS, 600, root(SweepFiles.into())),
+        (UNREFERENCED_TTL_MS + QUEUED_MS, 0, root(free.into())),
+    ] {
         let mut new_epoch = NewEpoch::at(1_800_000_000_000_000);
         while let Some(changes) = new_epoch.next(&world.memory).unwrap() {
             world.memory.write(changes);
         }
         assert_eq!(stored_contents(&world).len(), stored);
         for more in [true, true, false] {
-            assert_eq!(
-                run(&mut world, at_ms, &root(SweepFiles.into())),
-                Ok(Swept { more }.into())
-            );
+            assert_eq!(run(&mut world, at_ms, &command), Ok(Swept { more }.into()));
         }
     }
     let of_files = 0x70..=0x7f;

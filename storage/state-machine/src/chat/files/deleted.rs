@@ -4,18 +4,20 @@
 use bincode::{Decode, Encode};
 
 use super::FileRow;
+use super::sweep::{SWEPT_MAX, remove_released};
 use crate::chat::contents::{Content, Digest};
-use crate::engine::apply::Context;
+use crate::engine::apply::{Applied, CommandProperties, Context, Rules, Swept};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
+use crate::engine::refusal::PrivilegedAction;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::Row;
 use crate::engine::version::PROMPT_FILE_REMOVAL;
-use crate::engine::view::View;
+use crate::engine::view::{View, successor};
 use crate::feeds::journal::Touched;
 use crate::ids::{SpaceId, UserId};
 
-/// How long a file stays in the queue, on the replicated clock.
+/// How long a file stays in the queue at least, on the replicated clock.
 pub const QUEUED_MS: u64 = 60_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -35,7 +37,7 @@ impl Cursor {
         let range = KeyGroup::all::<at::DeletedFile>().range(space);
         let rows = view.scan((&range.start).max(&self.0), &range.end, false, limit)?;
         if let Some((last, _)) = rows.last() {
-            self.0 = [&last[..], &[0]].concat();
+            self.0 = successor(last);
         }
         rows.iter()
             .map(|(_, value)| Ok(DeletedFileRow::from_bytes(value)?.content.digest))
@@ -58,18 +60,65 @@ pub(super) fn enqueue<V: View>(context: &mut Context<'_, V>, file: &FileRow) -> 
     Ok(())
 }
 
+/// Frees the quota of deleted files that have left the disks, in one bounded step. The leader proposes it as root.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct FreeFileSpace {
+    /// Also removes the files that have lost their last reference, without waiting for their day to end.
+    pub is_disk_low: bool,
+    /// The age of the oldest running backup. Its node keeps the files that were deleted since.
+    pub backup_age_ms: u64,
+}
+
+impl FreeFileSpace {
+    /// Returns whether the command has work to do at `now_ms` on the replicated clock.
+    pub fn is_due(self, view: &dyn View, space: SpaceId, now_ms: u64) -> Result<bool, Fatal> {
+        let read = Reader { view, space };
+        Ok(
+            self.is_disk_low && read.first(&KeyGroup::all::<at::Released>())?.is_some()
+                || may_leave(&read, now_ms.saturating_sub(self.backup_age_ms))?,
+        )
+    }
+}
+
+impl Rules for FreeFileSpace {
+    const PROPERTIES: CommandProperties = CommandProperties {
+        since: PROMPT_FILE_REMOVAL,
+        long: true,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::Sweep.into());
+        }
+        context.check_conditions(None)?;
+        let has_more_released = self.is_disk_low && remove_released(context)?;
+        let more = dequeue(context, context.now_ms().saturating_sub(self.backup_age_ms))? || has_more_released;
+        Ok(Applied::new(Swept { more }))
+    }
+}
+
+/// Does one step of an erasure, and returns whether more may be left. The queue has digests, so it is emptied too.
+pub(crate) fn erase<V: View>(context: &mut Context<'_, V>) -> Result<bool, Fatal> {
+    Ok(remove_released(context)? | dequeue(context, u64::MAX)?)
+}
+
 /// Returns whether a file may leave the queue at `now_ms`.
-pub(super) fn is_due<V: View + ?Sized>(read: &Reader<'_, V>, now_ms: u64) -> Result<bool, Fatal> {
+fn may_leave<V: View + ?Sized>(read: &Reader<'_, V>, now_ms: u64) -> Result<bool, Fatal> {
     match read.first(&KeyGroup::all::<at::DeletedFile>())? {
         Some((_, value)) => Ok(DeletedFileRow::from_bytes(&value)?.until_ms <= now_ms),
         None => Ok(false),
     }
 }
 
-/// Takes up to `limit` files out of the queue that are due at `now_ms`.
-pub(super) fn dequeue<V: View>(context: &mut Context<'_, V>, now_ms: u64, limit: usize) -> Result<(), Fatal> {
+/// Takes some of the files out of the queue that may leave it at `now_ms`. Returns whether more are left.
+fn dequeue<V: View>(context: &mut Context<'_, V>, now_ms: u64) -> Result<bool, Fatal> {
     let range = KeyGroup::all::<at::DeletedFile>().range(context.space);
-    for (key, value) in context.state.scan(&range.start, &range.end, false, limit)? {
+    for (key, value) in context.state.scan(&range.start, &range.end, false, SWEPT_MAX)? {
         let row = DeletedFileRow::from_bytes(&value)?;
         if row.until_ms > now_ms {
             break;
@@ -78,7 +127,7 @@ pub(super) fn dequeue<V: View>(context: &mut Context<'_, V>, now_ms: u64, limit:
         free_quota(context, row)?;
         context.touch(Touched::Files);
     }
-    Ok(())
+    may_leave(&context.read(), now_ms)
 }
 
 fn free_quota<V: View>(context: &mut Context<'_, V>, row: DeletedFileRow) -> Result<(), Fatal> {

@@ -4,13 +4,13 @@
 use bincode::{Decode, Encode};
 
 use super::access::{may_read, may_read_as_user};
-use super::{FileId, FileRow, RELEASED_TTL_MS, UNREFERENCED_TTL_MS, pack, unpack};
+use super::{FileId, FileRow, UNREFERENCED_TTL_MS, pack, unpack};
 use crate::engine::apply::Context;
 use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, at};
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::version::{AVATAR_ACCESS, DISK_ERASURE, FILES, PROMPT_FILE_REMOVAL};
+use crate::engine::version::{AVATAR_ACCESS, DISK_ERASURE, FILES};
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq};
@@ -70,17 +70,13 @@ pub(crate) fn keep<V: View>(context: &mut Context<'_, V>, file: FileId) -> Resul
 }
 
 /// Writes a file's row and updates its entry in the removal queue.
-pub(super) fn put<V: View>(context: &mut Context<'_, V>, row: FileRow) {
-    put_with_ttl(context, row, UNREFERENCED_TTL_MS);
-}
-
-fn put_with_ttl<V: View>(context: &mut Context<'_, V>, mut row: FileRow, ttl_ms: u64) {
+pub(super) fn put<V: View>(context: &mut Context<'_, V>, mut row: FileRow) {
     let file = row.file.id;
     if let Some(goes_ms) = row.remove_at_ms.take() {
         dequeue(context, at::Unnamed { goes_ms, file });
     }
     if row.is_unreferenced() {
-        let goes_ms = context.now_ms().saturating_add(ttl_ms);
+        let goes_ms = context.now_ms().saturating_add(UNREFERENCED_TTL_MS);
         context.put(at::Unnamed { goes_ms, file }, &UnreferencedRow {});
         row.remove_at_ms = Some(goes_ms);
     }
@@ -92,10 +88,7 @@ fn put_released<V: View>(context: &mut Context<'_, V>, row: FileRow) {
     if row.is_unreferenced() && context.version >= DISK_ERASURE {
         context.put(at::Released { file: row.file.id }, &ReleasedRow {});
     }
-    match context.version >= PROMPT_FILE_REMOVAL {
-        true => put_with_ttl(context, row, RELEASED_TTL_MS),
-        false => put(context, row),
-    }
+    put(context, row);
 }
 
 /// Takes a file out of the removal queue.

@@ -1,8 +1,8 @@
-//! Releases the files of deleted rooms, removes files without references, and frees the quota of deleted files.
+//! Releases the files of deleted rooms, and removes files without references.
 
 use bincode::{Decode, Encode};
 
-use super::{deleted, references, removal};
+use super::{references, removal};
 use crate::engine::apply::{Applied, CommandProperties, Context, Rules, Swept};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
@@ -14,7 +14,7 @@ use crate::feeds::journal::Touched;
 use crate::ids::SpaceId;
 
 /// The maximum number of files that one command releases, and also the maximum that it removes.
-const SWEPT_MAX: usize = 256;
+pub(super) const SWEPT_MAX: usize = 256;
 
 /// Runs one bounded step of the file sweep. The leader proposes it as root.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -52,7 +52,6 @@ impl Rules for SweepFiles {
             removal::delete_rows(context, &row)?;
             context.touch(Touched::Files);
         }
-        deleted::dequeue(context, context.now_ms(), SWEPT_MAX)?;
         let more = is_sweep_due(&*context.state, context.space, context.now_ms())?;
         Ok(Applied::new(Swept { more }))
     }
@@ -61,21 +60,19 @@ impl Rules for SweepFiles {
 /// Returns whether [`SweepFiles`] has work to do at `now_ms` on the replicated clock.
 pub fn is_sweep_due<V: View + ?Sized>(view: &V, space: SpaceId, now_ms: u64) -> Result<bool, Fatal> {
     let read = Reader { view, space };
-    Ok(dropped_room(&read)?.is_some() || !overdue(&read, now_ms, 1)?.is_empty() || deleted::is_due(&read, now_ms)?)
+    Ok(dropped_room(&read)?.is_some() || !overdue(&read, now_ms, 1)?.is_empty())
 }
 
 /// Removes some of the files that have lost their last reference, before their time is over. Returns whether more may be
 /// left.
-pub(crate) fn remove_released<V: View>(context: &mut Context<'_, V>) -> Result<bool, Fatal> {
+pub(super) fn remove_released<V: View>(context: &mut Context<'_, V>) -> Result<bool, Fatal> {
     let released: Vec<at::Released> = first(&context.read(), &KeyGroup::all::<at::Released>(), SWEPT_MAX)?;
     for &at::Released { file } in &released {
         let row = context.read().require(at::File { file })?;
         removal::delete_rows(context, &row)?;
         context.touch(Touched::Files);
     }
-    // The queue has the digests of deleted files, which an erasure must remove too.
-    deleted::dequeue(context, u64::MAX, SWEPT_MAX)?;
-    Ok(released.len() == SWEPT_MAX || deleted::is_due(&context.read(), u64::MAX)?)
+    Ok(released.len() == SWEPT_MAX)
 }
 
 fn dropped_room<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<Option<at::DroppedRoom>, Fatal> {

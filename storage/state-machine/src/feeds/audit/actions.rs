@@ -475,6 +475,7 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
         | Command::KeepPlace(_)
         | Command::TrimRoom(_)
         | Command::SweepFiles(_)
+        | Command::FreeFileSpace(_)
         | Command::PrepareDiskErasure(_)
         | Command::FinishFileMove(_)
         | Command::RecordObject(_)

@@ -105,7 +105,7 @@ fn find_starts(chapters: &[Vec<Step>]) -> Starts<'_> {
         for (at, (meta, envelope)) in chapter.iter().enumerate() {
             let world = World::from_memory(now.memory.clone());
             if now.apply(*meta, envelope).response.is_ok() {
-                let kind = format!("{:?}", envelope.command).split('(').next().unwrap().to_owned();
+                let kind = envelope.command.name().to_owned();
                 starts.entry(kind).or_default().push(Start { world, chapter, at });
             }
         }

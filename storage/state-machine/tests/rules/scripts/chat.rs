@@ -1,5 +1,6 @@
 //! Script verbs for rooms, members, messages, receipts and files.
 
+use quorate_state_machine::chat::files::deleted::FreeFileSpace;
 use quorate_state_machine::chat::members::CheckTyping;
 use quorate_state_machine::chat::posting::UpdatePosting;
 use quorate_state_machine::disk_erasure::{EraseDisks, PrepareDiskErasure};
@@ -121,6 +122,11 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
             upload
         }
         "sweep-files" => quorate_state_machine::SweepFiles.into(),
+        "free-files" => FreeFileSpace {
+            is_disk_low: word(part) == "low",
+            backup_age_ms: word(part).parse().unwrap(),
+        }
+        .into(),
         "erase-disks" => EraseDisks::default().into(),
         "prepare-erasure" => PrepareDiskErasure::new(Revision(word(part).parse().unwrap())).into(),
         _ => return None,
