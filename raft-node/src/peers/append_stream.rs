@@ -30,6 +30,9 @@ pub use crate::released::append_stream_names::*;
 /// reading ties up about 64 MiB. With a 1 ms round trip, this is far more than the link can carry.
 pub const IN_FLIGHT_APPENDS_MAX: usize = 32;
 
+/// The stream lets other tasks run after this many bytes. Otherwise a peer that is far behind could keep the leader from
+/// sending heartbeats.
+const TURN_BYTES: usize = 256 << 10;
 /// If a peer answers none of the appends in flight for this long, the stream ends and openraft starts a new one. The
 /// time is well above an fsync on a busy disk.
 pub const APPEND_STALL: Duration = Duration::from_secs(3);
@@ -102,6 +105,8 @@ pub struct AppendStream<S> {
     hold: Pin<Box<Sleep>>,
     pace: Pace,
     unflushed: bool,
+    /// The bytes sent in the present poll.
+    bytes_in_turn: usize,
     /// The time of the last progress: a reply, or a send while nothing was in flight.
     last_progress: Instant,
     /// The stall timer. It is reset from `last_progress` only when it fires, not for each append.
@@ -127,6 +132,7 @@ impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<S> {
             hold: Box::pin(sleep(HOLD_MAX)),
             pace: Pace::default(),
             unflushed: false,
+            bytes_in_turn: 0,
             last_progress: Instant::now(),
             stall: Box::pin(sleep(APPEND_STALL)),
         };
@@ -202,11 +208,17 @@ impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<S> {
 
     /// Writes the available requests to the socket, as far as the window allows.
     fn poll_send(&mut self, link: &mut AppendLink, cx: &mut Context<'_>) -> Result<(), StreamError> {
+        self.bytes_in_turn = 0;
         // An append that only announces a commit may be held back in `held`. It still counts toward the limit on
         // appends in flight.
         while self.in_flight.len() + usize::from(self.held.is_some()) < IN_FLIGHT_APPENDS_MAX {
             // Stop if the peer does not read, so that the write buffer stays bounded.
             if link.wire.poll_ready_unpin(cx)?.is_pending() {
+                break;
+            }
+            if self.bytes_in_turn >= TURN_BYTES {
+                // This wakes the task again after the runtime has served its other tasks and its sockets.
+                let _ = std::pin::pin!(tokio::task::yield_now()).poll(cx);
                 break;
             }
             let Some(input) = &mut self.input else { break };
@@ -269,6 +281,7 @@ impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<S> {
                 append: Append::from_raft(request),
             },
         });
+        self.bytes_in_turn += frame.len();
         link.wire.start_send_unpin(frame)?;
         self.unflushed = true;
         self.sent_upto = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);

@@ -9,7 +9,7 @@ use tokio_util::codec::Framed;
 use super::*;
 use crate::peers::framing::Framing;
 use crate::peers::transport::BoxLink;
-use crate::raft::types::{Entry, EntryPayload, to_raft_log_id, to_raft_vote};
+use crate::raft::types::{Entry, EntryPayload, Payload, to_raft_log_id, to_raft_vote};
 
 /// A time shorter than `HOLD_MAX`.
 const SHORT: Duration = Duration::from_micros(300);
@@ -109,7 +109,11 @@ fn in_flight() -> InFlight {
 impl Fixture {
     /// Starts a stream whose first append carries entry 1.
     fn new() -> Self {
-        let (near, far) = duplex(1 << 16);
+        Self::with_buffer(1 << 16)
+    }
+
+    fn with_buffer(bytes: usize) -> Self {
+        let (near, far) = duplex(bytes);
         let hang_up = CancellationToken::new();
         let wire = |link: BoxLink| Framed::new(link, Framing::default());
         let mut link = AppendLink::new(wire(Box::new(near)), hang_up.clone());
@@ -406,4 +410,19 @@ async fn replies_to_an_earlier_stream_are_ignored() {
     // A reply while no append is in flight is a protocol error.
     bench.peer.acknowledge(3).await;
     assert!(matches!(bench.next().await, Some(Err(StreamError::Connection(_)))));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_backlog_is_sent_in_turns() {
+    let mut bench = Fixture::with_buffer(10 * TURN_BYTES);
+    for index in 2..8 {
+        let mut request = append(index, index + 1, 0);
+        request.entries[0].payload = EntryPayload::Normal(Payload(vec![0; TURN_BYTES].into()));
+        bench.input.unbounded_send(request).unwrap();
+    }
+    bench.run();
+    assert_eq!(bench.exchange.in_flight.len(), 2);
+    // The rest follows without a reply from the peer.
+    tokio::time::timeout(LONG, bench.next()).await.unwrap_err();
+    assert_eq!(bench.exchange.in_flight.len(), 7);
 }
