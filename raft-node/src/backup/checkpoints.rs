@@ -90,17 +90,18 @@ impl Reader {
 }
 
 impl HeldBackup {
+    /// Returns whether the backup is checked, and was read completely.
+    fn is_finished(&self) -> bool {
+        self.check.finished && self.unread.is_empty()
+    }
+
     /// Returns whether a new backup may evict this one.
     fn is_evictable(&self, now: Instant) -> bool {
-        self.reader.is_some() && (self.unread.is_empty() || now - self.last_read >= EVICTABLE_AFTER)
+        self.reader.is_some() && (self.is_finished() || now - self.last_read >= EVICTABLE_AFTER)
     }
 
     fn is_expired(&self, now: Instant) -> bool {
-        let idle_max = if self.unread.is_empty() {
-            EVICTABLE_AFTER
-        } else {
-            IDLE_MAX
-        };
+        let idle_max = if self.is_finished() { EVICTABLE_AFTER } else { IDLE_MAX };
         self.reader.is_some() && (now - self.last_read >= idle_max || now - self.began >= AGE_MAX)
     }
 }
@@ -139,8 +140,7 @@ impl Backups {
 
     /// Releases the backups that were read completely, without waiting as long as usual for repeated requests.
     pub(crate) fn release_finished(&self) {
-        let is_read = |held: &HeldBackup| held.reader.is_some() && held.unread.is_empty();
-        drop(self.release(|held| is_read(held) && held.last_read.elapsed() >= FINISHED_AFTER));
+        drop(self.release(|held| held.is_finished() && held.last_read.elapsed() >= FINISHED_AFTER));
     }
 
     /// Reserves a slot, evicting an idle or completely read backup if necessary.
@@ -416,10 +416,12 @@ mod tests {
         now += EVICTABLE_AFTER / 2;
         backups.reserve_slot("c", now).unwrap();
         assert!(backups.reader("b", 1, now).is_none() && !tmp.path().join("b").exists());
-        // A backup that was read completely can be evicted immediately.
+        // A backup that was read completely can be evicted as soon as it is checked.
         backups.fill("c", reader(&tmp.path().join("c")), now);
         assert!(backups.reserve_slot("d", now).is_err());
         assert!(backups.reader("a", 1, now).is_some());
+        assert!(backups.reserve_slot("d", now).is_err());
+        backups.update("a", |held| held.check = BackupCheck::passed(true));
         backups.reserve_slot("d", now).unwrap();
         assert!(backups.reader("a", 1, now).is_none() && backups.reader("c", 1, now).is_some());
         // If creating the checkpoint fails, the backup no longer counts towards `BACKUPS_MAX`.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_cli::cluster::verify::STILL_HASHING;
 use quorate_state_machine::PackedEntry;
 use quorate_storage::state::StateStore;
 use tokio::time::{Instant, timeout_at};
@@ -17,6 +18,10 @@ use crate::raft::types::Payload;
 
 /// The time reserved before the deadline, in addition to a round trip, so that the answer arrives in time.
 const MARGIN: Duration = Duration::from_millis(200);
+/// If a comparison outlasts a request of at least this length, the next such request goes on waiting for it. The nodes'
+/// own requests are shorter, because they need a new mark.
+const LONG_REQUEST: Duration = Duration::from_secs(20);
+const CONTINUE_WITHIN: Duration = Duration::from_secs(5);
 /// The time-out for beginning the leader's periodic comparison.
 const PERIODIC_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -25,10 +30,19 @@ impl<S: StateStore> NodeCore<S> {
     pub(crate) async fn verify_as_leader(&self, deadline: Instant) -> Result<Verification, AdminRefusal> {
         let margin = (MARGIN + self.round_trips.expected()).min(deadline.saturating_duration_since(Instant::now()) / 2);
         let until = deadline - margin;
-        self.begin_comparison(until).await?;
+        let is_long = deadline >= Instant::now() + LONG_REQUEST;
         let mut comparisons = self.integrity.comparison.subscribe();
+        let (newest, unfinished) = (comparisons.borrow().index, self.integrity.known().left_unfinished);
+        let may_continue = unfinished.is_some_and(|(index, at)| index == newest && at.elapsed() < CONTINUE_WITHIN);
+        if !(is_long && may_continue) {
+            self.begin_comparison(until).await?;
+        }
         drop(timeout_at(until, comparisons.wait_for(Comparison::is_finished)).await);
         let comparison = comparisons.borrow().clone();
+        if is_long {
+            self.integrity.known().left_unfinished =
+                comparison.is_hashing().then(|| (comparison.index, Instant::now()));
+        }
         let own = self.local_hash(comparison.index, Instant::now()).await;
         Ok(Verification {
             index: comparison.index,
@@ -84,7 +98,7 @@ fn results(comparison: &Comparison) -> Vec<NodeHash> {
         HashProgress::Done(opinion) => Ok(opinion.hash),
         HashProgress::Failed(reason) => Err(reason.clone()),
         HashProgress::Awaited => Err("it is behind or does not answer".to_owned()),
-        HashProgress::Hashing => Err("it is still reading its data; `quorate status` will show the result".to_owned()),
+        HashProgress::Hashing => Err(STILL_HASHING.to_owned()),
     };
     let node = |(&id, progress)| NodeHash {
         id,

@@ -78,6 +78,8 @@ impl Eraser {
     async fn erase_checkpoints(&self) -> io::Result<()> {
         let list = || block_in_place(|| copies_in(&self.core.incoming_dir));
         let old = list()?;
+        // An interrupted transfer can resume only with the same snapshot.
+        self.await_rebuilds().await?;
         while !list()?.is_disjoint(&old) {
             self.core.snapshots.discard_files(|path| old.contains(path));
             self.core.backups.release_finished();

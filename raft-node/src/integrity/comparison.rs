@@ -87,10 +87,12 @@ impl<S: StateStore> NodeCore<S> {
         let comparison = Comparison { index, voters, nodes };
         let ids: Vec<u64> = comparison.pending().collect();
         let (shown, installed) = (&self.integrity.comparison, self.state.installed());
-        shown.send_replace(comparison);
+        let previous = shown.send_replace(comparison);
+        self.integrity.known().previous_comparison = previous;
         let follow = |id| async move {
             let is_pending = |id| shown.borrow().pending().any(|pending| pending == id);
-            let mut awaited_since = Instant::now();
+            let began = Instant::now();
+            let (mut awaited_since, mut retry_until) = (began, began);
             while is_pending(id) {
                 if is_pending(own) {
                     awaited_since = Instant::now();
@@ -98,6 +100,14 @@ impl<S: StateStore> NodeCore<S> {
                 let progress = match self.ask_for_hash(id, index).await {
                     Ok(HashProgress::Awaited) if awaited_since.elapsed() > AWAITED_MAX => {
                         Err("it is too far behind".to_owned())
+                    }
+                    Ok(HashProgress::Hashing) => {
+                        retry_until = retry_deadline(began);
+                        Ok(HashProgress::Hashing)
+                    }
+                    Err(_) if Instant::now() < retry_until => {
+                        sleep(RETRY_DELAY).await;
+                        continue;
                     }
                     answer => answer,
                 };
@@ -128,10 +138,16 @@ impl<S: StateStore> NodeCore<S> {
         }
         // Writes may be waiting for the receiver of a snapshot, so do not wait for an answer that cannot come.
         let majority_is_gone = async {
+            let began = Instant::now();
+            let mut retry_until = began;
             loop {
                 let (answers, voters) = (self.poll_members_within(MARK_TIMEOUT).await, self.voters());
                 let is_present = |id: &&u64| Some(**id) != absent && matches!(answers.get(id), Some(Some(_)));
-                if voters.iter().filter(is_present).count() <= voters.len() / 2 {
+                let refilled = self.integrity.known().refilling.as_ref().map(|(id, _)| *id);
+                let holds_up_writes = absent.is_some_and(|id| voters.contains(&id)) && absent != refilled;
+                if voters.iter().filter(is_present).count() > voters.len() / 2 {
+                    retry_until = retry_deadline(began);
+                } else if holds_up_writes || Instant::now() >= retry_until {
                     return;
                 }
                 sleep(RETRY_DELAY).await;
@@ -199,6 +215,10 @@ impl<S: StateStore> NodeCore<S> {
         }
         let is_running = comparison.nodes.contains_key(&id) && comparison.verdict(id, None).is_none();
         let mut known = self.integrity.known();
+        // A backup that has waited for its turn begins the next comparison at once.
+        if is_running && known.previous_comparison.admits(id) {
+            return true;
+        }
         let is_due = known.compared_learner_at.is_none_or(|at| at.elapsed() >= RETRY_DELAY);
         if let Some(core) = self
             .this
@@ -210,6 +230,11 @@ impl<S: StateStore> NodeCore<S> {
         }
         false
     }
+}
+
+/// Returns how long to wait for a node that stops answering now. A short outage must not waste a long comparison.
+fn retry_deadline(began: Instant) -> Instant {
+    Instant::now() + began.elapsed().min(AWAITED_MAX)
 }
 
 /// Runs the comparison after each mark. A newer mark ends the comparison before it.

@@ -50,6 +50,9 @@ pub(crate) struct Known {
     pub(crate) chosen_for: Option<u64>,
     /// When this node last began a comparison for a learner.
     pub(crate) compared_learner_at: Option<Instant>,
+    pub(crate) previous_comparison: Comparison,
+    /// The mark of the comparison that a long request has last left unfinished, and when that request ended.
+    pub(crate) left_unfinished: Option<(u64, Instant)>,
 }
 
 impl Integrity {
@@ -69,6 +72,8 @@ impl Integrity {
             refilling: None,
             chosen_for: None,
             compared_learner_at: None,
+            previous_comparison: Comparison::default(),
+            left_unfinished: None,
         };
         Self {
             id,

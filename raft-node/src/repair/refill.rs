@@ -20,12 +20,14 @@ use crate::integrity::status::brief_reason;
 use crate::node::NodeCore;
 use crate::peers::integrity::{Health, IntegrityReply, IntegrityRequest, Verdict};
 use crate::peers::snapshot::sender::{SendError, send_as};
+use crate::peers::snapshot::transfers::IDLE_MAX;
 use crate::tasks::run_blocking_io;
 
 const REPLY_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long either node waits for entries that the other has applied.
 const APPLY_TIMEOUT: Duration = Duration::from_secs(30);
-/// The giver turns to other nodes if the receiver is unreachable for this long.
+/// The giver turns to other nodes if the receiver is unreachable for this long. It waits longer if more work would be
+/// lost, up to [`IDLE_MAX`].
 const ABSENCE_MAX: Duration = Duration::from_secs(60);
 const RECONNECT_DELAY: Duration = Duration::from_millis(200);
 /// Each attempt costs the giver a checkpoint.
@@ -234,15 +236,18 @@ impl<S: StateStore> NodeCore<S> {
         self.await_entry(index).await?;
         let snapshot = self.snapshots.take().await.map_err(|error| error.to_string())?;
         let sent_bytes = || self.pool.transfers.sent_bytes.load(Ordering::Relaxed);
-        let mut progress = (sent_bytes(), Instant::now());
+        let began = Instant::now();
+        let mut retry_until = began + ABSENCE_MAX;
         loop {
+            let (bytes_before, attempt) = (sent_bytes(), Instant::now());
             let sent = send_as(true, &self.pool, to, self.vote(), &snapshot).await;
-            if sent_bytes() != progress.0 {
-                progress = (sent_bytes(), Instant::now());
+            // A long attempt without chunks was waiting for a check.
+            if sent_bytes() != bytes_before || attempt.elapsed() >= ABSENCE_MAX {
+                retry_until = Instant::now() + began.elapsed().clamp(ABSENCE_MAX, IDLE_MAX);
             }
             match sent {
                 Ok(_) => return Ok(()),
-                Err(SendError::Unreachable(_)) if progress.1.elapsed() < ABSENCE_MAX => sleep(RECONNECT_DELAY).await,
+                Err(SendError::Unreachable(_)) if Instant::now() < retry_until => sleep(RECONNECT_DELAY).await,
                 Err(SendError::Unreachable(reason) | SendError::Failed(reason)) => return Err(reason),
             }
         }

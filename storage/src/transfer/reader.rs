@@ -55,6 +55,11 @@ impl SnapshotReader {
     /// Returns the next chunk, or `None` after the last one. After an error the transfer must be aborted: a checkpoint
     /// never changes, so a missing or shortened file means damage.
     pub fn next_chunk(&mut self) -> io::Result<Option<Chunk>> {
+        self.next_chunk_within(CHUNK_BYTES)
+    }
+
+    #[doc(hidden)]
+    pub fn next_chunk_within(&mut self, bytes_max: usize) -> io::Result<Option<Chunk>> {
         loop {
             let Some(entry) = self.manifest.files.get(self.file) else {
                 return Ok(None);
@@ -73,7 +78,7 @@ impl SnapshotReader {
                 none => none.insert(File::open(&path).map_err(failed)?),
             };
             let left = entry.bytes - self.offset;
-            let mut bytes = vec![0; usize::try_from(left).unwrap_or(usize::MAX).min(CHUNK_BYTES)];
+            let mut bytes = vec![0; usize::try_from(left).unwrap_or(usize::MAX).min(bytes_max)];
             opened.read_exact_at(&mut bytes, self.offset).map_err(failed)?;
             let file = u32::try_from(self.file).expect("a checked manifest names fewer files");
             let chunk = Chunk::seal(self.manifest_sum, file, self.offset, bytes);

@@ -3,6 +3,7 @@
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::thread::{Builder, JoinHandle};
 
 use super::manifest::refused;
 use super::{CHUNK_BYTES, Chunk, Manifest, SnapshotDir};
@@ -26,6 +27,8 @@ pub struct SnapshotWriter {
     offset: u64,
     opened: Option<File>,
     unsynced_bytes: u64,
+    /// The running sync of `opened`. The next chunks are written meanwhile.
+    syncing: Option<JoinHandle<io::Result<()>>>,
     received_bytes: u64,
     /// Set after an error. The contents on disk are then unknown, so no more chunks are accepted.
     failed: bool,
@@ -67,6 +70,7 @@ impl SnapshotWriter {
             offset,
             opened: None,
             unsynced_bytes: 0,
+            syncing: None,
             received_bytes: complete_bytes + offset,
             failed: false,
         };
@@ -155,10 +159,20 @@ impl SnapshotWriter {
         self.received_bytes += bytes.len() as u64;
         self.unsynced_bytes += bytes.len() as u64;
         if self.unsynced_bytes >= UNSYNCED_BYTES_MAX {
-            opened.sync_data().map_err(|error| failed("sync", &path, error))?;
+            let file = opened.try_clone()?;
+            self.finish_sync()?;
+            self.syncing = Some(Builder::new().spawn(move || file.sync_data())?);
             self.unsynced_bytes = 0;
         }
         self.pass_complete_files()
+    }
+
+    fn finish_sync(&mut self) -> io::Result<()> {
+        let Some(thread) = self.syncing.take() else {
+            return Ok(());
+        };
+        let synced = thread.join().expect("a sync does not panic");
+        synced.map_err(|error| failed("sync", &self.path(), error))
     }
 
     /// Syncs completed files and advances to the next incomplete one. Empty files are created here, because they get no
@@ -175,6 +189,7 @@ impl SnapshotWriter {
                 Some(opened) => opened,
                 None => append_at(&path, self.offset)?,
             };
+            self.finish_sync()?;
             complete.sync_all().map_err(|error| failed("sync", &path, error))?;
             self.file += 1;
             self.offset = 0;

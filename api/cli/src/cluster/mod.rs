@@ -6,4 +6,5 @@ pub mod file_store;
 pub mod matrix;
 pub mod nodes;
 pub mod status;
-pub(crate) mod verify;
+#[doc(hidden)]
+pub mod verify;

@@ -1,23 +1,51 @@
 //! `quorate status --verify`: checks whether all nodes have the same state.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use quorate_client::Client;
 use quorate_client::wire::{NodeHash, Verification};
+use quorate_client::{Client, Error};
 
 use crate::terminal::exit::Failure;
 use crate::terminal::output::{Format, Output};
+use crate::terminal::status_line::StatusLine;
 
-/// The default time-out. It is long, because each node reads its whole state. It is also the maximum that a node
-/// allows.
-const TIMEOUT: Duration = Duration::from_secs(60);
+/// The default time-out. It is long, because each node reads its whole state.
+const TIMEOUT: Duration = Duration::from_hours(24);
+/// The longest time-out that a node allows. The next request goes on waiting for the same comparison.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+const REQUEST_PAUSE: Duration = Duration::from_secs(1);
+/// The `error` of a node whose hash is yet to come.
+pub const STILL_HASHING: &str = "it is still reading its data; `quorate status` will show the result";
+
+/// Repeats the request while a comparison is running and there is time.
+async fn compare(client: &Client, timeout: Duration, output: &Output) -> Result<Verification, Error> {
+    let (began, mut progress) = (Instant::now(), StatusLine::new(output.format()));
+    let mut time = timeout.min(REQUEST_TIMEOUT);
+    loop {
+        let answer = client.with_times(time, time).verify().await;
+        let is_running = match &answer {
+            Ok(Verification { nodes, .. }) => nodes.iter().any(|node| node.error.as_deref() == Some(STILL_HASHING)),
+            Err(error) => error.code() == Some("conflict"),
+        };
+        time = timeout
+            .saturating_sub(began.elapsed() + REQUEST_PAUSE)
+            .min(REQUEST_TIMEOUT);
+        if !is_running || time < REQUEST_PAUSE {
+            return answer;
+        }
+        progress.report(&format!(
+            "the nodes are still reading their data after {} s",
+            began.elapsed().as_secs()
+        ));
+        tokio::time::sleep(REQUEST_PAUSE).await;
+    }
+}
 
 /// Prints each node's state hash. Fails unless all nodes were compared and their hashes are equal.
 pub(crate) async fn run(client: Client, timeout: Option<Duration>, output: &Output) -> Result<(), Failure> {
     // Find a responsive node first, so that the request with the long time-out does not go to a hung node.
     client.cluster().await?;
-    let timeout = timeout.unwrap_or(TIMEOUT);
-    let verification = client.with_times(timeout, timeout).verify().await?;
+    let verification = compare(&client, timeout.unwrap_or(TIMEOUT), output).await?;
     let printed = output.table(&verification, &["id", "state hash", ""], || {
         verification.nodes.iter().map(row).collect()
     });
@@ -76,6 +104,19 @@ fn disagreement(verification: &Verification) -> Option<String> {
 mod tests {
     use super::*;
     use crate::testing;
+
+    #[tokio::test]
+    async fn verify_waits_for_a_node_that_is_still_hashing() {
+        let hashes = std::sync::Mutex::new(vec![Ok("a"), Err(STILL_HASHING)]);
+        let url = testing::serve(move |_, _, _| {
+            let hash = hashes.lock().unwrap().pop()?;
+            let answer = verification(hash.is_ok(), &[(Ok("a"), false), (hash, false)]);
+            Some((200, serde_json::to_value(answer).unwrap()))
+        })
+        .await;
+        let compared = compare(&testing::client(&url), TIMEOUT, &Output::new(Format::Json)).await;
+        assert!(compared.unwrap().agree);
+    }
 
     #[tokio::test]
     async fn verify_succeeds_only_if_all_nodes_agree() {

@@ -25,8 +25,9 @@ use crate::raft::types::Member;
 /// How long the leader tries to reach a node that is being added. After that, the node was probably never started or
 /// its address is wrong.
 const CONTACT_TIMEOUT: Duration = Duration::from_secs(600);
-/// A learner counts as caught up if it lacks at most this many entries. Fetching them takes only a moment.
-const CAUGHT_UP_ENTRIES: u64 = 256;
+/// A learner counts as caught up if it lacks at most this many entries. Under load, a distant one always lacks
+/// hundreds.
+const CAUGHT_UP_ENTRIES: u64 = crate::cluster::reports::LAG_ENTRIES_MAX;
 
 impl<S: StateStore> NodeCore<S> {
     /// Takes the next step of a change, if there is one and it can be taken.

@@ -24,8 +24,10 @@ use crate::tasks::run_blocking_io;
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time-out for the receiver to check and install the files. After it, the sender connects again and goes on waiting.
 const INSTALL_TIMEOUT: Duration = Duration::from_secs(300);
-/// The maximum number of chunks without a reply. At 1 MiB each, that is more than the window of a TCP connection.
-const CHUNKS_IN_FLIGHT_MAX: usize = 32;
+/// The buffers for such a chunk stay below 1 MiB. The allocator would get each larger one from the kernel anew.
+const CHUNK_BYTES: usize = 384 << 10;
+/// The maximum number of chunks without a reply. Together they are more than the window of a TCP connection.
+const CHUNKS_IN_FLIGHT_MAX: usize = 96;
 /// A cause such as a full disk lasts, and each attempt is logged.
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(1);
 
@@ -186,7 +188,13 @@ impl<'a> Transfer<'a> {
             self.update(|rebuild| rebuild.approved = Some((path, origin)));
             Ok(origin)
         };
-        let (origin, ()) = tokio::try_join!(approved, self.send_chunks(reader))?;
+        let sent = async { tokio::try_join!(approved, self.send_chunks(reader)) };
+        // The approval can take far longer than the chunks. A receiver without a connection would discard its files.
+        let (origin, ()) = tokio::select! {
+            biased;
+            sent = sent => sent?,
+            () = self.connection.closed() => return Err(CallError::Lost.into()),
+        };
         // This node may have found its state wrong during the transfer.
         drop(approve().map_err(SendError::Failed)?);
         if protocol >= PROTOCOL_INTEGRITY {
@@ -208,7 +216,7 @@ impl<'a> Transfer<'a> {
             let mut due = Instant::now();
             loop {
                 let chunk;
-                (chunk, reader) = read_blocking(move || Ok((reader.next_chunk()?, reader))).await?;
+                (chunk, reader) = read_blocking(move || Ok((reader.next_chunk_within(CHUNK_BYTES)?, reader))).await?;
                 let Some(chunk) = chunk else { return Ok(()) };
                 let bytes = chunk.bytes.len() as u64;
                 if let Some(takes_us) = (bytes * 1_000_000).checked_div(bytes_per_s) {

@@ -13,6 +13,7 @@ use tokio::time::Instant;
 
 /// An interrupted transfer is given up after this time. Until then the receiver keeps its part, and the sender its log.
 pub(crate) const IDLE_MAX: Duration = Duration::from_mins(10);
+const IDLE_CHECKS: u32 = 60;
 
 /// The check of a snapshot that is being sent. It yields the state's origin, or `None` if a majority has confirmed the
 /// state. The error says why the snapshot must not be installed.
@@ -95,13 +96,17 @@ impl Transfers {
         }
     }
 
-    /// Removes a partly received snapshot once nothing has arrived for [`IDLE_MAX`].
+    /// Removes a partly received snapshot once no transfer has run for [`IDLE_MAX`].
     pub(crate) async fn discard_abandoned(self: Arc<Self>, dir: PathBuf) {
         let received = || self.received_bytes.load(std::sync::atomic::Ordering::Relaxed);
         loop {
-            let before = received();
-            tokio::time::sleep(IDLE_MAX).await;
-            if received() == before
+            let (before, mut has_run) = (received(), false);
+            for _ in 0..IDLE_CHECKS {
+                tokio::time::sleep(IDLE_MAX / IDLE_CHECKS).await;
+                has_run |= self.arrival().is_some();
+            }
+            if !has_run
+                && received() == before
                 && let Err(error) = self.discard_partial(&dir).await
             {
                 tracing::warn!(%error, "failed to remove a partly received snapshot");
