@@ -5,7 +5,7 @@
 //! requested level requires, and then reads one snapshot of the local state.
 
 use std::path::PathBuf;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
@@ -150,6 +150,8 @@ pub struct NodeCore<S: StateStore> {
     pub are_heartbeats_paused: AtomicBool,
     /// Set when the node stops because the cluster refuses its id.
     pub(crate) is_id_refused: AtomicBool,
+    /// Set until a node that replaces itself is ready for the first time.
+    pub(crate) is_rejoining: AtomicBool,
     /// The hook that ends the process after a fatal error, such as a damaged state.
     pub on_fatal: quorate_storage::FatalHook,
 }
@@ -243,7 +245,19 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     async fn forward(&self, leader: u64, command: Bytes, deadline: Instant) -> Result<Outcome, Attempt> {
-        let within = deadline.saturating_duration_since(Instant::now());
+        let time_left = || deadline.saturating_duration_since(Instant::now());
+        if !self.pool.is_connected(leader, Purpose::Forward) {
+            // A write that is not sent yet can go to the next leader at once.
+            let is_connected = tokio::select! {
+                biased;
+                dialled = Box::pin(self.pool.connection(leader, Purpose::Forward, time_left())) => dialled.is_ok(),
+                _ = self.leader_replaced(leader) => false,
+            };
+            if !is_connected {
+                return Err(Attempt::Retry);
+            }
+        }
+        let within = time_left();
         if within <= FORWARD_MARGIN {
             // There is no time left for a reply. Do not send the write, so that its outcome stays known.
             return Err(Attempt::Retry);
@@ -429,6 +443,15 @@ impl<S: StateStore> NodeCore<S> {
         now.log_id >= self.tail
     }
 
+    /// Clients keep coming to the address of a node that replaces itself. They must not wait for its snapshot.
+    fn check_rejoined(&self) -> Result<(), ReplicaError> {
+        if self.is_rejoining.load(Ordering::Relaxed) {
+            NodeCore::readiness(self).map_err(ReplicaError::NotReady)?;
+            self.is_rejoining.store(false, Ordering::Relaxed);
+        }
+        Ok(())
+    }
+
     async fn wait_recovered(&self, deadline: Instant) -> Result<(), ReplicaError> {
         let mut applied = self.applied.clone();
         match tokio::time::timeout_at(deadline, applied.wait_for(|now| self.has_recovered(now))).await {
@@ -461,7 +484,10 @@ impl<S: StateStore> NodeCore<S> {
             return Err(ReplicaError::PositionExpired);
         }
         let index = match options.level {
-            Level::Linearizable => self.read_index(deadline).await?.index,
+            Level::Linearizable => {
+                self.check_rejoined()?;
+                self.read_index(deadline).await?.index
+            }
             Level::Local => {
                 self.wait_recovered(deadline).await?;
                 0
@@ -490,6 +516,7 @@ enum Attempt {
 impl<S: StateStore> Replica for NodeCore<S> {
     fn write(&self, envelope: Envelope, options: WriteOptions) -> BoxFuture<'_, Result<WriteResult, ReplicaError>> {
         Box::pin(async move {
+            self.check_rejoined()?;
             let encoded = envelope.encode();
             let needed = version::needed_by(&envelope, &encoded);
             self.await_version(needed, Instant::from_std(options.deadline)).await?;
@@ -598,8 +625,8 @@ impl<S: StateStore> Replica for NodeCore<S> {
         Box::pin(self.request_refill(id, from, Instant::from_std(deadline)))
     }
 
-    fn skip(&self, entry: u64, _deadline: std::time::Instant) -> BoxFuture<'_, Result<(), AdminError>> {
-        Box::pin(self.request_skip(entry))
+    fn skip(&self, entry: u64, deadline: std::time::Instant) -> BoxFuture<'_, Result<(), AdminError>> {
+        Box::pin(self.request_skip(entry, Instant::from_std(deadline)))
     }
 
     fn add_node(

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use quorate_client::wire::Cluster;
+use quorate_client::wire::{Cluster, ClusterNode};
 use quorate_storage::node_dir::{NodeDir, OfflineDir};
 
 use crate::cluster::join::client;
@@ -43,8 +43,7 @@ pub(crate) struct NoCluster;
 /// keeps its id, because it may belong to a member that its leader has not contacted yet.
 pub(crate) async fn choose_id(mut config: Config) -> anyhow::Result<Config> {
     check(&config)?;
-    let others = config.initial_cluster.iter().filter(|member| member.id != config.id);
-    let others: Vec<String> = others.map(|member| member.client_url.clone()).collect();
+    let others = other_urls(&config);
     let marks = [ID_REFUSED, NO_CLUSTER].map(|name| config.data_dir.join(name));
     let [is_refused, has_no_cluster] = marks.each_ref().map(|mark| mark.exists());
     let (mut refused, mut is_empty) = (None, true);
@@ -76,6 +75,16 @@ pub(crate) async fn choose_id(mut config: Config) -> anyhow::Result<Config> {
     Ok(config)
 }
 
+/// Returns the client URLs of the other nodes that the settings name.
+pub(crate) fn other_urls(config: &Config) -> Vec<String> {
+    let others = config.initial_cluster.iter().filter(|member| member.id != config.id);
+    others
+        .map(|member| &member.client_url)
+        .chain(&config.join)
+        .cloned()
+        .collect()
+}
+
 /// If the node stopped because it needs another id, writes a marker file and adds advice to the error.
 pub(crate) fn mark_if_id_must_change(data_dir: &Path, error: anyhow::Error) -> anyhow::Error {
     let (mark, next_id) = match (error.is::<IdRefused>(), error.is::<NoCluster>()) {
@@ -93,11 +102,8 @@ pub(crate) fn mark_if_id_must_change(data_dir: &Path, error: anyhow::Error) -> a
 
 /// Checks that `--replace-if-empty` is compatible with the other settings.
 pub fn check(config: &Config) -> anyhow::Result<()> {
-    if config.initial_cluster.len() < 3 || !config.join.is_empty() {
-        bail!(
-            "replace-if-empty: this setting needs an --initial-cluster of at least three nodes, and no \
-         --join"
-        );
+    if config.initial_cluster.len() < 3 && config.join.is_empty() {
+        bail!("replace-if-empty: this setting needs an --initial-cluster of at least three nodes, or --join");
     }
     if config.tls.peer.is_some() {
         bail!(
@@ -110,7 +116,11 @@ pub fn check(config: &Config) -> anyhow::Result<()> {
 
 /// Returns the id that an earlier start took in place of the configured one, if the data directory has such an id.
 pub fn successor_in_directory(config: &Config) -> Option<u64> {
-    NodeDir::node_id_in(&config.data_dir).filter(|id| *id > config.id && (id - config.id).is_multiple_of(ID_STEP))
+    NodeDir::node_id_in(&config.data_dir).filter(|id| is_successor(config, *id))
+}
+
+fn is_successor(config: &Config, id: u64) -> bool {
+    id > config.id && (id - config.id).is_multiple_of(ID_STEP)
 }
 
 /// Returns the greatest member id at this node's peer address, or `None` if there is none or no cluster answers.
@@ -119,7 +129,11 @@ async fn member_at_own_address(config: &Config, urls: &[String]) -> anyhow::Resu
     let answers = fetch_cluster_views(urls, token, &config.tls).await?;
     let members = answers.into_iter().flat_map(|cluster| cluster.nodes);
     let at_own_address = members.filter(|member| member.peer_addr == config.advertise_peer_addr);
-    Ok(at_own_address.map(|member| member.id).max())
+    // Before the first start with --join, an operator may have added this node, or may want it to replace another one.
+    let has_run_here = |member: &ClusterNode| {
+        config.join.is_empty() || is_successor(config, member.id) || member.id == config.id && member.role == "voter"
+    };
+    Ok(at_own_address.filter(has_run_here).map(|member| member.id).max())
 }
 
 /// Asks each node for its view of the cluster. Nodes that fail or do not answer in time are left out.

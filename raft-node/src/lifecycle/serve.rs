@@ -128,11 +128,16 @@ pub async fn run_with(
         _ => JoinMode::Added,
     };
     let run = async {
-        let config = match joining {
+        let chosen = match joining {
             JoinMode::AtOwnAddress => self_replacement::choose_id(config.clone()).await?,
             JoinMode::Replica | JoinMode::Added => config.clone(),
         };
-        Box::pin(run_as(joining, config, options, restart.clone(), lines_dropped)).await
+        let joining = match joining {
+            // Under its configured id, a node with --join replaces nobody unless an operator asks for that.
+            JoinMode::AtOwnAddress if chosen.id == config.id && !config.join.is_empty() => JoinMode::Added,
+            joining => joining,
+        };
+        Box::pin(run_as(joining, chosen, options, restart.clone(), lines_dropped)).await
     };
     let Err(mut error) = Box::pin(run).await else {
         return Ok(());
@@ -162,7 +167,7 @@ async fn run_as(
     let audit = config.audit.as_ref().map(Output::open).transpose()?;
     // Bind the addresses before touching the data directory, because a port in use is the most common mistake.
     let client_port = Port::bind(config.client_addr, "client")?;
-    let peer_listener = Port::bind(config.peer_addr, "peer")?.listen()?;
+    let peer_port = Port::bind(config.peer_addr, "peer")?;
 
     let registry = Registry::new();
     let (client_tls, transport) = open_tls(&config, &registry)?;
@@ -212,7 +217,8 @@ async fn run_as(
 
     let identity = node_dir.identity();
     let store_cluster_id = node_dir.clone();
-    let mut peer_listener: BoxListener = Box::new(peer_listener);
+    // Until here, refused connections have told the followers of a restarted leader that it is gone.
+    let mut peer_listener: BoxListener = Box::new(peer_port.listen()?);
     let mut parts = Parts {
         store_id: u128::from_str_radix(&identity.store_id, 16)
             .context("the store id in the data directory's IDENTITY file is not a hexadecimal number")?,

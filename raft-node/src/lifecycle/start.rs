@@ -244,6 +244,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             stopping: CancellationToken::new(),
             are_heartbeats_paused: false.into(),
             is_id_refused: false.into(),
+            is_rejoining: (joining == JoinMode::AtOwnAddress && !config.join.is_empty() && tail.is_none()).into(),
             on_fatal: on_fatal.clone(),
         }
     });

@@ -85,10 +85,12 @@ impl Sources {
         };
         let flags = FLAGS.iter().map(|(name, help, read)| Ok((gauge(*name, *help)?, *read)));
         let flags = flags.collect::<prometheus::Result<Vec<_>>>()?;
-        let last_day = gauge(
-            "quorate_repairs_last_day",
-            "Repairs of this node's data in the last 24 hours.",
-        )?;
+        let labelled = |name: &str, help: &str, label: &str| {
+            let gauges = IntGaugeVec::new(Opts::new(name, help), &[label])?;
+            registry.register(Box::new(gauges.clone())).map(|()| gauges)
+        };
+        let help = "Repairs of this node's data in the last 24 hours.";
+        let last_day = labelled("quorate_repairs_last_day", help, "cause")?;
         let repairs = counter(
             "quorate_repairs_total",
             "Repairs of this node's data, also before its last start.",
@@ -98,8 +100,7 @@ impl Sources {
             "Times that this node has read its whole log and state.",
         )?;
         let help = "Commands of the last 24 hours that the cluster has skipped, because their rules failed.";
-        let skipped = IntGaugeVec::new(Opts::new("quorate_commands_skipped_last_day", help), &["kind"])?;
-        registry.register(Box::new(skipped.clone()))?;
+        let skipped = labelled("quorate_commands_skipped_last_day", help, "kind")?;
         let mut counts = BTreeMap::new();
         let mut update = move |sources: &Self| {
             counts.values_mut().for_each(|count| *count = 0);
@@ -114,7 +115,10 @@ impl Sources {
                 gauge.set(read(sources).into());
             }
             let history = RepairHistory::load(sources.dir.path());
-            last_day.set(history.in_last_day(wall_ms()).cast_signed());
+            for cause in super::cause::ALL {
+                let repairs = history.in_last_day(wall_ms()).filter(|(_, it)| *it == cause);
+                last_day.with_label_values(&[cause]).set(repairs.count() as i64);
+            }
             repairs.inc_by(history.total.saturating_sub(repairs.get()));
         };
         tokio::spawn(async move {

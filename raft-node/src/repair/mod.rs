@@ -55,7 +55,12 @@ impl Default for RepairOptions {
 impl RepairOptions {
     /// Fails if the node in `dir` may not repair itself again.
     fn check_limit(&self, dir: &Path) -> anyhow::Result<()> {
-        let (repairs, limit) = (RepairHistory::load(dir).in_last_day(wall_ms()), self.repairs_per_day);
+        let (history, limit) = (RepairHistory::load(dir), self.repairs_per_day);
+        // A user could repeat a failing command until the limit is used up.
+        let counted = history
+            .in_last_day(wall_ms())
+            .filter(|(_, it)| *it != cause::FAILED_COMMAND);
+        let repairs = counted.count() as u64;
         anyhow::ensure!(
             repairs < limit,
             "it stays out, because --repairs-per-day is {limit}, and it has made {repairs} in the last 24 hours. Its \
@@ -65,10 +70,26 @@ impl RepairOptions {
     }
 }
 
+/// The causes of repairs, as the metrics and `doctor` name them.
+mod cause {
+    pub(super) const DAMAGED_STATE: &str = "damaged_state";
+    pub(super) const DAMAGED_LOG: &str = "damaged_log";
+    pub(super) const DAMAGED_IDENTITY: &str = "damaged_identity";
+    pub(super) const WRONG_VALUE: &str = "wrong_value";
+    pub(super) const FAILED_COMMAND: &str = "failed_command";
+    pub(super) const ALL: [&str; 5] = [
+        DAMAGED_STATE,
+        DAMAGED_LOG,
+        DAMAGED_IDENTITY,
+        WRONG_VALUE,
+        FAILED_COMMAND,
+    ];
+}
+
 /// Logs and counts a repair that the node in `dir` has made by itself.
-fn record(dir: &Path, repair: &str, reason: &str) {
-    tracing::warn!(repair, reason, "this node has repaired its data");
-    if let Err(error) = RepairHistory::record(dir, wall_ms()) {
+fn record(dir: &Path, repair: &str, cause: &str, reason: &str) {
+    tracing::warn!(repair, cause, reason, "this node has repaired its data");
+    if let Err(error) = RepairHistory::record(dir, wall_ms(), cause) {
         tracing::warn!(%error, "failed to count a repair");
     }
 }

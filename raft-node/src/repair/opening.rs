@@ -9,7 +9,7 @@ use quorate_storage::node_dir::{NodeDir, Quarantine, QuarantineCause};
 use quorate_storage::state::{Applied, RocksState, StateOptions, StateStore};
 use quorate_storage::{FatalHook, OpenError, check_consistency};
 
-use super::{RepairOptions, Restart, marker, record};
+use super::{RepairOptions, Restart, cause, marker, record};
 use crate::lifecycle::stores::open_stores;
 
 pub(crate) struct Opening {
@@ -44,7 +44,12 @@ impl Opening {
         let has_lost_state = !dir.state_dir().exists() && dir.applied().is_some();
         match self.open_own(Mode::Normal) {
             Ok(opened) if has_lost_state => {
-                record(dir.path(), "replay of the log", "its state was missing");
+                record(
+                    dir.path(),
+                    "replay of the log",
+                    cause::DAMAGED_STATE,
+                    "its state was missing",
+                );
                 Ok(opened)
             }
             Err(error) if may_be_damaged_state(&error) && dir.applied().is_some() => {
@@ -128,9 +133,12 @@ impl Opening {
         }
         drop((state, log));
         self.dir.leave_quarantine(was_readable)?;
+        let refilled = |cause| record(self.dir.path(), "refill", cause, &quarantine.reason);
         match quarantine.cause {
             QuarantineCause::Requested { .. } => tracing::info!("this node was refilled, as an operator has asked"),
-            _ => record(self.dir.path(), "refill", &quarantine.reason),
+            QuarantineCause::Damaged => refilled(cause::DAMAGED_STATE),
+            QuarantineCause::Differs => refilled(cause::WRONG_VALUE),
+            QuarantineCause::FailedCommand => refilled(cause::FAILED_COMMAND),
         }
         Ok(())
     }

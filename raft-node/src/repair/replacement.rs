@@ -9,9 +9,9 @@ use quorate_storage::OpenError;
 use quorate_storage::node_dir::NodeDir;
 use tokio::time::{Instant, sleep};
 
-use super::{MustRestart, RepairOptions, record};
+use super::{MustRestart, RepairOptions, cause, record};
 use crate::config::Config;
-use crate::lifecycle::self_replacement::fetch_cluster_views;
+use crate::lifecycle::self_replacement::{fetch_cluster_views, other_urls};
 
 /// How long to wait for a healthy majority. The others may just be electing a leader in place of this node.
 const MAJORITY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -35,7 +35,12 @@ pub(crate) async fn replace_if_damaged(config: &Config, options: RepairOptions, 
     };
     match set_aside.await {
         Ok(()) => {
-            record(&config.data_dir, "replacement", &format!("{error:#}"));
+            record(
+                &config.data_dir,
+                "replacement",
+                cause::DAMAGED_LOG,
+                &format!("{error:#}"),
+            );
             MustRestart.into()
         }
         Err(why) => error.context(format!("this node does not replace itself ({why:#})")),
@@ -43,8 +48,7 @@ pub(crate) async fn replace_if_damaged(config: &Config, options: RepairOptions, 
 }
 
 async fn await_healthy_majority(config: &Config) -> anyhow::Result<()> {
-    let others = config.initial_cluster.iter().filter(|member| member.id != config.id);
-    let urls: Vec<String> = others.map(|member| member.client_url.clone()).collect();
+    let urls = other_urls(config);
     let token = config.accounts.root_token.as_ref().map(|token| token.text().to_owned());
     let until = Instant::now() + MAJORITY_TIMEOUT;
     while Instant::now() < until {

@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::metrics::Sources;
-use super::{RepairOptions, marker, record};
+use super::{RepairOptions, cause, marker, record};
 use crate::config::Config;
 use crate::disk_erasure::log::discard_log;
 use crate::node::NodeCore;
@@ -85,7 +85,12 @@ impl Scrubber {
     async fn scrub(&self) -> anyhow::Result<()> {
         let Self { core, dir, .. } = self;
         if block_in_place(|| dir.repair_identity())? {
-            record(dir.path(), "rewrite", "the file IDENTITY was damaged");
+            record(
+                dir.path(),
+                "rewrite",
+                cause::DAMAGED_IDENTITY,
+                "the file IDENTITY was damaged",
+            );
         }
         let version = core.applied.borrow().version;
         block_in_place(|| marker::copy_applied(dir, &core.state, version));
@@ -133,7 +138,7 @@ impl Scrubber {
             Ok(()) => {
                 tracing::warn!(reason, "beginning a new log");
                 discard_log(&self.core, &self.log).await?;
-                block_in_place(|| record(self.dir.path(), "new log", &reason));
+                block_in_place(|| record(self.dir.path(), "new log", cause::DAMAGED_LOG, &reason));
             }
             Err(why) => (self.core.on_fatal)(format!("this node needs a repair ({reason}): {why}")),
         }

@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::join_all;
 use quorate_service::replica::{AdminError, ReplicaError};
 use quorate_storage::node_dir::QuarantineCause;
 use quorate_storage::state::StateStore;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::decisions::decision_on;
 use super::next_step::{Step, next_step};
@@ -55,7 +54,7 @@ impl<S: StateStore> NodeCore<S> {
             // A voter that is about to reach the entry may be able to apply it.
             let is_early =
                 begun.elapsed() < self.poll_timeout() && reports.values().any(|it| *it == EntryReport::NotReached);
-            let is_approved = self.stall.approved.load(Ordering::Relaxed) == command.entry;
+            let is_approved = self.stall.is_approved(command.entry);
             let mut obstacle =
                 "no leader has committed a decision: start all nodes, or else restart the leader".to_owned();
             match next_step(failure, &reports, &self.voters(), self.term()) {
@@ -131,13 +130,12 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     /// Carries out `quorate node skip`.
-    pub(crate) async fn request_skip(&self, index: u64) -> Result<(), AdminError> {
+    pub(crate) async fn request_skip(&self, index: u64, deadline: Instant) -> Result<(), AdminError> {
         let leader = self.live_leader().ok_or(ReplicaError::NoLeader)?;
         let unknown = |why| Err(ReplicaError::CommitUnknown(why).into());
-        match self
-            .ask_integrity(leader, IntegrityRequest::Skip { index }, 2 * DECISION_TIME)
-            .await
-        {
+        let asked = self.ask_integrity(leader, IntegrityRequest::Skip { index }, 2 * DECISION_TIME);
+        let too_late = Ok(Some(IntegrityReply::Skipped(None)));
+        match timeout_at(deadline, asked).await.unwrap_or(too_late) {
             Ok(Some(IntegrityReply::Skipped(Some(result)))) => result.map_err(AdminError::Conflict),
             Ok(Some(_)) => unknown("the decision was not carried out in time".to_owned()),
             Ok(None) => Err(AdminError::Conflict("the leader runs an older build".to_owned())),
@@ -150,7 +148,9 @@ impl<S: StateStore> NodeCore<S> {
         let stalled_at = self.stall.failure().map(|failure| failure.entry.index);
         if stalled_at == Some(index) {
             tracing::warn!(entry = index, "an operator has asked to skip a command");
-            self.stall.approved.store(index, Ordering::Relaxed);
+            self.stall
+                .approved
+                .send_replace(Some((index, Instant::now() + DECISION_TIME)));
             let mut applied = self.applied.clone();
             drop(
                 timeout(DECISION_TIME, applied.wait_for(|now| now.index() >= index))

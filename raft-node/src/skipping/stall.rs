@@ -1,11 +1,10 @@
 //! Where this node has stopped applying the log, and what it tells others about that.
 
-use std::sync::atomic::AtomicU64;
-
 use bincode::{Decode, Encode};
 use quorate_state_machine::engine::skipped::{CommandId, Skipped};
 use quorate_storage::log::LogId;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 #[derive(Debug, Default)]
 pub(crate) struct Stall {
@@ -13,14 +12,18 @@ pub(crate) struct Stall {
     pub(crate) cause: watch::Sender<Option<Cause>>,
     /// The cause and the cure in words, once the stall has lasted too long for requests to wait.
     pub(crate) problem: watch::Sender<Option<String>>,
-    /// The entry whose failing commands an operator wants skipped, or 0.
-    pub(crate) approved: AtomicU64,
+    /// The entry whose failing commands an operator wants skipped, and when that request ends.
+    pub(crate) approved: watch::Sender<Option<(u64, Instant)>>,
 }
 
 impl Stall {
     /// Fails if a request should not wait for this node to apply further entries.
     pub(crate) fn check(&self) -> Result<(), String> {
         self.problem.borrow().clone().map_or(Ok(()), Err)
+    }
+
+    pub(crate) fn is_approved(&self, entry: u64) -> bool {
+        (self.approved.borrow()).is_some_and(|(approved, until)| approved == entry && Instant::now() < until)
     }
 
     pub(crate) fn failure(&self) -> Option<Failure> {

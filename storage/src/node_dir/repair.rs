@@ -4,7 +4,7 @@
 //! APPLIED      a recent applied entry and its membership, with which Raft can run without the state
 //! COPIED_FROM  only while the state is a copy that no other node has confirmed: the node that gave it
 //! QUARANTINE   only while the state must not be used: why
-//! REPAIRS      how often and when the node has repaired itself
+//! REPAIRS      how often, when and why the node has repaired itself
 //! refill/      only in quarantine: an empty state, and then the new one
 //! aside/       the state or the whole data that the last repair has replaced
 //! ```
@@ -52,40 +52,35 @@ pub enum QuarantineCause {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RepairHistory {
     pub total: u64,
-    /// The Unix times of the repairs in the day up to the last one, in milliseconds.
-    times_ms: Vec<u64>,
+    /// The repairs in the day up to the last one: the Unix time in milliseconds, and one word for the cause.
+    recent: Vec<(u64, String)>,
 }
 
 impl RepairHistory {
     /// Reads the history in the data directory `dir`. A damaged file counts as empty.
     pub fn load(dir: &Path) -> Self {
         let read = |name| line(&dir.join(REPAIRS), name).unwrap_or_default();
+        let parse = |repair: &str| {
+            let (time, cause) = repair.split_once(':')?;
+            Some((time.parse().ok()?, cause.to_owned()))
+        };
         Self {
             total: read("total").parse().unwrap_or(0),
-            times_ms: read("times").split(' ').filter_map(|time| time.parse().ok()).collect(),
+            recent: read("recent").split(' ').filter_map(parse).collect(),
         }
     }
 
-    pub fn in_last_day(&self, now_ms: u64) -> u64 {
-        self.recent(now_ms).count() as u64
-    }
-
-    fn recent(&self, now_ms: u64) -> impl Iterator<Item = u64> {
-        self.times_ms
-            .iter()
-            .copied()
-            .filter(move |time| time.abs_diff(now_ms) < DAY_MS)
+    pub fn in_last_day(&self, now_ms: u64) -> impl Iterator<Item = (u64, &str)> {
+        let all = self.recent.iter().map(|(time, cause)| (*time, cause.as_str()));
+        all.filter(move |(time, _)| time.abs_diff(now_ms) < DAY_MS)
     }
 
     /// Durably adds a repair to the history in `dir`.
-    pub fn record(dir: &Path, now_ms: u64) -> io::Result<()> {
+    pub fn record(dir: &Path, now_ms: u64, cause: &str) -> io::Result<()> {
         let history = Self::load(dir);
-        let times: Vec<_> = history
-            .recent(now_ms)
-            .chain([now_ms])
-            .map(|time| time.to_string())
-            .collect();
-        let lines = [("total", (history.total + 1).to_string()), ("times", times.join(" "))];
+        let recent = history.in_last_day(now_ms).chain([(now_ms, cause)]);
+        let recent: Vec<_> = recent.map(|(time, cause)| format!("{time}:{cause}")).collect();
+        let lines = [("total", (history.total + 1).to_string()), ("recent", recent.join(" "))];
         small_file::replace(&dir.join(REPAIRS), &lines)
     }
 }

@@ -16,7 +16,7 @@ Examples:
   quorate status            show the nodes, the leader, and membership changes in progress
   quorate status --verify   compare hashes of all nodes' data at the same log entry
 
-Exits with 1 if the cluster has no leader. With --verify, exits with 1 unless all nodes have the same data.";
+Exits with 1 if the cluster has no leader, or no voter can serve. With --verify, exits with 1 unless all nodes have the same data.";
 
 /// How long to wait for a node that has just started to find out who the leader is. This covers several Raft
 /// heartbeats.
@@ -27,7 +27,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 #[command(after_help = EXAMPLES)]
 pub struct Status {
     /// Check that all nodes have the same data. Each node has to read all of its data for this, so --timeout defaults
-    /// to 60 seconds
+    /// to a day
     #[arg(long)]
     verify: bool,
 }
@@ -83,11 +83,16 @@ fn show(cluster: &Cluster, output: &Output) -> Result<(), Failure> {
     let Some(leader) = cluster.leader else {
         return Err(Failure::no_leader("the cluster has no leader now".into()));
     };
-    let is_stuck = |node: &ClusterNode| node.state == "unreachable" || node.data.as_deref() == Some("quarantined");
+    let is_stuck = |node: &ClusterNode| match node.data.as_deref() {
+        Some("quarantined") => true,
+        // Nodes whose data differs go on serving.
+        Some("differs") => false,
+        _ => node.state == "unreachable" || node.problem.is_some(),
+    };
     let voters = || cluster.nodes.iter().filter(|node| node.role == "voter");
     if voters().all(is_stuck) && voters().any(|node| node.data.is_some()) {
         return Err(Failure::no_leader(
-            "no node with healthy data leads: run `quorate doctor`".into(),
+            "no voter can serve requests: run `quorate doctor`".into(),
         ));
     }
     if people {
@@ -126,6 +131,24 @@ fn changes(cluster: &Cluster) -> String {
 mod tests {
     use super::*;
     use quorate_client::wire::{Change, ChangeKind};
+
+    #[test]
+    fn a_leader_is_not_enough_if_no_voter_can_serve() {
+        for (data, problem, serves) in [
+            ("same", None, true),
+            ("differs", Some("its data differs"), true),
+            ("same", Some("it cannot apply a command"), false),
+            ("quarantined", None, false),
+        ] {
+            let cluster = serde_json::json!({
+                "cluster_id": "c", "version": 6, "leader": 1, "term": 1, "failures_tolerated": 0, "changes": [],
+                "nodes": [{"id": 1, "client_url": "", "peer_addr": "", "role": "voter", "state": "leader",
+                           "last_log": 9, "applied": 8, "lag": 1, "data": data, "problem": problem}],
+            });
+            let shown = show(&serde_json::from_value(cluster).unwrap(), &Output::new(Format::Json));
+            assert_eq!(shown.is_ok(), serves, "{data}, {problem:?}");
+        }
+    }
 
     #[test]
     fn changes_under_way_and_failed_ones_are_shown() {

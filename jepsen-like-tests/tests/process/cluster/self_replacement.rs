@@ -56,6 +56,9 @@ async fn a_node_that_lost_its_disk_comes_back_under_a_new_id_once_there_is_a_maj
     })
     .await
     .unwrap();
+    // A request that had waited for its time-out would get `no_leader`.
+    let refused = cluster.expect(2, Call::get("/v1/rooms/hall"), 503).await.unwrap();
+    assert_eq!(refused.code(), "not_ready", "{refused}");
     cluster.restart(3).unwrap();
     expect_voters(&cluster, [1, 3, 102]).await;
 

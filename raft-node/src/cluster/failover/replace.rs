@@ -30,6 +30,9 @@ const CHECK_ROUND_TRIPS: u32 = 3;
 const NETWORK_ROUND_TRIPS: u32 = 5;
 /// How long to wait for the remaining voters once enough have answered. One of them may have a longer log.
 const STRAGGLER_WAIT: Duration = Duration::from_millis(20);
+/// How long a voter waits for evidence before it denies a candidate. The evidence lapses for a moment if the leader
+/// restarts, and a denied candidate would have to wait for the election time-out.
+const EVIDENCE_WAIT: Duration = Duration::from_millis(50);
 /// The first pause between two rounds of asking the voters. By then the candidate has campaigned, or is unable to.
 const RETRY_DELAY_MIN: Duration = Duration::from_millis(50);
 /// The longest pause between two rounds of asking the voters. If too few nodes are left, no election can succeed, so
@@ -40,9 +43,9 @@ impl<S: StateStore> NodeCore<S> {
     /// Returns this node's current leader if it is lost. Checks the vote in the Raft core itself, which may have voted
     /// a moment ago.
     pub(crate) async fn lost_leader(&self) -> Option<Vote> {
-        if !self.failover.is_lost(self.vote()) {
-            return None;
-        }
+        timeout(EVIDENCE_WAIT, self.failover.wait_until_lost(self.vote()))
+            .await
+            .ok()?;
         let (vote, _) = self.vote_and_log().await?;
         self.failover.is_lost(vote).then_some(vote)
     }

@@ -84,16 +84,15 @@ pub(super) fn check_integrity(examination: &Examination, Node { id, metrics, .. 
         let advice = "Free up disk space. Its log gives the cause (`failed to check the disk`).";
         found.add("not_checked", "it has not checked its disk for over a day", advice);
     }
-    if let Some(repairs) = metrics
-        .value("quorate_repairs_last_day")
-        .filter(|repairs| *repairs > 0.0)
-    {
-        let advice = "Check its disk and its memory. Its log says what was wrong (`repaired`).";
-        found.add(
-            "repair",
-            format!("repairs of its data in the last 24 hours: {repairs}"),
-            advice,
-        );
+    for repairs in metrics.all("quorate_repairs_last_day").filter(|it| it.value > 0.0) {
+        let (count, cause) = (repairs.value, repairs.label("cause").replace('_', " "));
+        let advice = match cause.as_str() {
+            "failed command" => "Report this bug, with the lines of its log around `failed to apply a command`.",
+            "wrong value" => "Check its memory. If that is sound, report this as a bug.",
+            _ => "Check its disk and its memory. Its log has the details (`repaired`).",
+        };
+        let finding = format!("repairs of its data in the last 24 hours: {count}, because of a {cause}");
+        found.add("repair", finding, advice);
     }
     if is_set("quorate_data_set_aside") {
         found.add(

@@ -418,7 +418,7 @@ mod tests {
             ),
             (
                 "quorate_repairs_last_day 0",
-                "quorate_repairs_last_day 1",
+                "quorate_repairs_last_day{cause=\"damaged_log\"} 1",
                 "repair",
                 Some(1),
             ),

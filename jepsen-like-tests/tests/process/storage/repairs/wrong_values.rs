@@ -47,7 +47,10 @@ async fn a_wrong_value_is_repaired_without_a_comparison_of_whole_states() {
     wait_for_data(&cluster, &[1, 2, 3], "same").await;
     assert!(cluster.node(2).data().join("aside/state").exists());
     let findings = quorate(&cluster, &["doctor"], 1).await.stdout;
-    assert!(findings.contains("node 2: repairs of its data"), "{findings}");
+    assert!(
+        findings.contains("node 2: repairs of its data in the last 24 hours: 1, because of a wrong value"),
+        "{findings}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
