@@ -1,4 +1,4 @@
-//! Finds and changes bytes in the files of a node.
+//! Finds and changes bytes in the files of a node or a backup.
 
 use std::fs::{self, File};
 use std::io;
@@ -6,6 +6,8 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
+use serde::Deserialize;
+use sha2::{Digest, Sha256};
 
 /// The reversed polynomial of CRC-32C.
 const CASTAGNOLI: u32 = 0x82f6_3b78;
@@ -57,4 +59,80 @@ pub fn falsify_log(data: &Path, text: &str, mask: u8) -> Result<()> {
     bytes[record.start..][..4].copy_from_slice(&checksum.to_le_bytes());
     bytes[offset] ^= mask;
     Ok(fs::write(segment, bytes)?)
+}
+
+/// Returns the largest of RocksDB's tables below `dir`, and its size.
+pub fn largest_table(dir: &Path) -> Option<(PathBuf, u64)> {
+    let tables = files_below(dir).into_iter().filter(|path| is_table(path));
+    let sized = tables.filter_map(|path| path.metadata().ok().map(|file| (path, file.len())));
+    sized.max_by_key(|(_, bytes)| *bytes)
+}
+
+fn is_table(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension == "sst")
+}
+
+/// Returns where a table's filter begins. No walk over the rows reads it, so only a check of the table finds damage
+/// there.
+fn filter_offset(table: &[u8]) -> Option<u64> {
+    // The filter follows the rows. This property of the table has their size, with seven bits in each byte.
+    const PROPERTY: &[u8] = b"tail.start.offset";
+    let value = &table[memchr::memmem::rfind(table, PROPERTY)? + PROPERTY.len()..];
+    let size = value.split_inclusive(|byte| *byte < 0x80).next()?;
+    Some(size.iter().rfold(0, |size, byte| size << 7 | u64::from(byte & 0x7f)))
+}
+
+/// Damages the filter of the largest table in a node's state.
+pub fn damage_filter(data: &Path) -> Result<()> {
+    let (table, _) = largest_table(&data.join("state")).context("the state has no table")?;
+    let offset = filter_offset(&fs::read(&table)?).context("the table is unfinished")?;
+    Ok(flip_bits(&table, offset, 1)?)
+}
+
+/// Damages the filter of a backup's largest table, and corrects the digests. An older node gave such backups.
+pub fn falsify_backup(backup: &Path) -> Result<()> {
+    #[derive(Deserialize)]
+    struct Manifest {
+        files: Vec<Entry>,
+        piece_bytes: usize,
+        pieces: Vec<String>,
+    }
+    #[derive(Deserialize)]
+    struct Entry {
+        name: PathBuf,
+        bytes: usize,
+    }
+    let text = fs::read_to_string(backup.join("manifest.json"))?;
+    let manifest: Manifest = serde_json::from_str(&text)?;
+    let path_of = |index: usize, digest: &str| backup.join(format!("piece-{:06}-{digest}", index + 1));
+    let pieces = manifest
+        .pieces
+        .iter()
+        .enumerate()
+        .map(|(index, digest)| fs::read(path_of(index, digest)));
+    let bytes = pieces.collect::<io::Result<Vec<_>>>()?.concat();
+    let tables = manifest.files.iter().scan(0..0, |range, file| {
+        *range = range.end..range.end + file.bytes;
+        Some(is_table(&file.name).then(|| range.clone()))
+    });
+    let table = tables
+        .flatten()
+        .max_by_key(|range| range.len())
+        .context("the backup has no table")?;
+    let offset = table.start + filter_offset(&bytes[table]).context("the table has no filter")? as usize;
+
+    let digest = |bytes: &[u8]| hex::encode(Sha256::digest(bytes));
+    let index = offset / manifest.piece_bytes;
+    let old = &manifest.pieces[index];
+    flip_bits(&path_of(index, old), (offset % manifest.piece_bytes) as u64, 1)?;
+    let new = digest(&fs::read(path_of(index, old))?);
+    fs::rename(path_of(index, old), path_of(index, &new))?;
+    let (body, _) = text
+        .rsplit_once(",\n  \"checksum\"")
+        .context("the manifest has no checksum")?;
+    let sums = [body.to_owned(), body.replace(old, &new)].map(|body| digest(body.as_bytes()));
+    Ok(fs::write(
+        backup.join("manifest.json"),
+        text.replace(old, &new).replace(&sums[0], &sums[1]),
+    )?)
 }

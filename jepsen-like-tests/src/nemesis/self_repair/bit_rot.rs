@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use async_trait::async_trait;
 use rand::RngExt;
 use rand::seq::{IndexedRandom, IteratorRandom};
@@ -13,9 +14,10 @@ use rand_chacha::ChaCha8Rng;
 
 use super::Round;
 use crate::cluster::Cluster;
-use crate::data_files::{files_below, flip_bits};
+use crate::data_files::{files_below, flip_bits, largest_table};
 use crate::nemesis::registry::ExitPolicy;
 use crate::nemesis::{ActiveFault, Fault, pick};
+use crate::wait::Deadline;
 
 /// The classes of files that hold nearly all of the data. They get over half of the damage.
 const TABLES: &str = "state/gen-/.sst";
@@ -26,6 +28,8 @@ const FOLDERS: [&str; 5] = [SEGMENTS, "files", "search", "tmp", "aside"];
 const FOOTER_BYTES: u64 = 53;
 /// One in this many nodes crashes before a scrub finds the damage. Only such a node needs its damaged log.
 const CRASH_ONE_IN: u32 = 4;
+/// How long RocksDB may take to delete a table that it no longer needs.
+const DELETED_WITHIN: Duration = Duration::from_secs(5);
 
 pub(super) struct BitRot;
 
@@ -45,6 +49,9 @@ impl Fault for BitRot {
         };
         let (id, node) = (victim.id, cluster.node(victim.id));
         let round = Round::begin(cluster, victim);
+        if largest_table(&node.data().join("state")).is_none() {
+            round.take_snapshot(id).await?;
+        }
         // The node may delete the file at any moment.
         let Some((name, offset, damaged)) = flip_any(node.data(), rng) else {
             return Ok(None);
@@ -57,10 +64,16 @@ impl Fault for BitRot {
         }
         let healed = async {
             let must_go = class(&name) == TABLES && offset + FOOTER_BYTES < damaged.len() as u64;
-            let deadline = round.deadline("the damaged table is gone");
             round.wait_healed().await?;
+            let deadline = Deadline::new("the damaged table is gone", DELETED_WITHIN);
             while must_go && fs::read(node.data().join(&name)).is_ok_and(|now| now == damaged) {
-                deadline.wait_or_fail("the scrubs miss it").await?;
+                deadline.wait_or_fail("the scrubs miss a damaged table").await?;
+            }
+            if class(&name) == SEGMENTS && round.repairs().is_empty() {
+                // The damage must be in a part that no start reads.
+                cluster.kill_running(&[id]).await?;
+                round.wait_healed().await?;
+                ensure!(round.repairs().is_empty(), "the scrubs miss a damaged log");
             }
             Ok(())
         };

@@ -4,7 +4,9 @@
 //! faults, because a node that replaces itself gets an id that those do not know.
 
 mod bit_rot;
+mod damaged_backup;
 mod panic;
+mod rebuild;
 mod wrong_value;
 
 use std::collections::BTreeMap;
@@ -15,16 +17,9 @@ use serde_json::Value;
 
 use super::pick::Victim;
 use super::{ActiveFault, Fault};
-use crate::cluster::{Cluster, is_change_in_progress};
+use crate::cluster::{Cluster, Options, is_change_in_progress};
 use crate::wait::Deadline;
 
-/// The settings of the nodes. The log is short, so that a scrub is quick.
-pub const SERVE_ARGS: [&str; 4] = [
-    "--scrub-interval-s=1",
-    "--repairs-per-day=10000",
-    "--replace-if-damaged",
-    "--log-bytes-max=16777216",
-];
 /// The time from a fault until the node has healed. It is below the injector's time-out.
 const HEALED_WITHIN: Duration = Duration::from_secs(50);
 /// A node may end when it reads a damaged log, and again when it needs a new id.
@@ -37,7 +32,26 @@ pub fn all() -> Vec<Box<dyn Fault>> {
         Box::new(bit_rot::BitRot),
         Box::new(wrong_value::WrongValue),
         Box::new(panic::Panic),
+        Box::new(rebuild::Rebuild::Interrupted),
+        Box::new(rebuild::Rebuild::Damaged),
+        Box::new(damaged_backup::DamagedBackup),
     ]
+}
+
+/// Adds the settings that these faults need.
+pub fn configure(options: Options, faults: &[String]) -> Options {
+    let has = |fault: &dyn Fault| faults.iter().any(|kind| kind == fault.kind());
+    // Frequent scrubs would find the damage before the check of the backup does.
+    let scrubs = match has(&damaged_backup::DamagedBackup) {
+        true => "--scrub-interval-s=8",
+        false => "--scrub-interval-s=1",
+    };
+    let options = options.serve_args(&[scrubs, "--repairs-per-day=10000", "--replace-if-damaged"]);
+    // The log is short, so that a scrub is quick. It is shorter still if a node is to miss a part of it.
+    match has(&rebuild::Rebuild::Interrupted) || has(&rebuild::Rebuild::Damaged) {
+        true => options.breakable_links().serve_args(&["--log-bytes-max=1048576"]),
+        false => options.serve_args(&["--log-bytes-max=16777216"]),
+    }
 }
 
 /// One fault, from its injection until the node has healed.
@@ -67,6 +81,23 @@ impl<'a> Round<'a> {
 
     fn deadline(&self, what: &'static str) -> Deadline<'static> {
         Deadline::new(what, HEALED_WITHIN.saturating_sub(self.begun.elapsed()))
+    }
+
+    /// Makes the node write its state to tables, and shorten its log.
+    async fn take_snapshot(&self, id: u64) -> Result<()> {
+        let taken = || self.log_of(id).matches("took a snapshot").count();
+        let (before, deadline) = (taken(), self.deadline("a snapshot is taken"));
+        self.cluster.take_snapshot(id).await?;
+        while taken() == before {
+            deadline.wait_or_fail("the node has logged none").await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the kinds of repair that the node has made in this round.
+    fn repairs(&self) -> Vec<String> {
+        let repair = |line: &str| Some(serde_json::from_str::<Value>(line).ok()?["repair"].as_str()?.to_owned());
+        self.log_of(self.victim.id).lines().filter_map(repair).collect()
     }
 
     /// Waits until the node has made a whole scrub that began after this call, and all nodes serve and vote.
@@ -109,9 +140,7 @@ impl<'a> Round<'a> {
                 .record_served_damage(format!("{what}: {error:#}"));
             return Err(error.context(what));
         }
-        let log = self.log_of(self.victim.id);
-        let repair = |line: &str| Some(serde_json::from_str::<Value>(line).ok()?["repair"].as_str()?.to_owned());
-        let repairs: Vec<String> = log.lines().filter_map(repair).collect();
+        let repairs = self.repairs();
         let what = format!(
             "{what}; healthy after {:.1?}, repairs: {repairs:?}",
             self.begun.elapsed()

@@ -18,6 +18,7 @@ use crate::data_files::{falsify_log, find_text};
 use crate::http::Call;
 use crate::nemesis::registry::ExitPolicy;
 use crate::nemesis::{ActiveFault, Fault, pick};
+use crate::wait::Deadline;
 
 /// The time from the start of the process, which then applies the wrong value, until its quarantine.
 const QUARANTINED_WITHIN: Duration = Duration::from_secs(5);
@@ -98,7 +99,10 @@ async fn check_everywhere(round: &Round<'_>, room: &str, text: &str) -> Result<(
 }
 
 async fn wait_quarantined(round: &Round<'_>) -> Result<()> {
-    let (id, deadline) = (round.victim.id, round.deadline("the node is in quarantine"));
+    let (id, deadline) = (
+        round.victim.id,
+        Deadline::new("the node is in quarantine", QUARANTINED_WITHIN),
+    );
     while !round.log_of(id).contains(OUTVOTED) {
         deadline.wait_or_fail("it has noticed nothing").await?;
     }

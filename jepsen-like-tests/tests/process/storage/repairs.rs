@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use quorate_torture::chat::{Chat, fill};
-use quorate_torture::cluster::{Cluster, JOIN_TIMEOUT, node_of};
-use quorate_torture::data_files::{files_below, flip_bits};
+use quorate_torture::cluster::{Cluster, JOIN_TIMEOUT, NewNode, node_of};
+use quorate_torture::data_files::{damage_filter, flip_bits};
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
@@ -61,23 +61,8 @@ fn flip(path: &Path, offset: u64) {
     flip_bits(path, offset, 1).unwrap();
 }
 
-/// Returns where a table's filter begins. No walk over the rows reads it, so only a check of the table finds damage
-/// there.
-fn filter_offset(table: &[u8]) -> u64 {
-    // The filter follows the rows. This property of the table has their size, with seven bits in each byte.
-    const PROPERTY: &[u8] = b"tail.start.offset";
-    let value = &table[memchr::memmem::rfind(table, PROPERTY).unwrap() + PROPERTY.len()..];
-    let size = value.split_inclusive(|byte| *byte < 0x80).next().unwrap();
-    size.iter().rfold(0, |size, byte| size << 7 | u64::from(byte & 0x7f))
-}
-
-/// Damages the filter of the node's largest table.
 fn damage_table(cluster: &Cluster, id: u64) {
-    let files = files_below(&cluster.node(id).data().join("state")).into_iter();
-    let table = files
-        .max_by_key(|path| path.metadata().map_or(0, |file| file.len()))
-        .unwrap();
-    flip(&table, filter_offset(&fs::read(&table).unwrap()));
+    damage_filter(cluster.node(id).data()).unwrap();
 }
 
 /// Damages an entry that the node has synced, and that is not its last write.
@@ -197,6 +182,18 @@ async fn a_node_with_a_damaged_log_replaces_itself_only_beside_a_healthy_majorit
     assert!(node.data().join("aside/log").exists());
     quorate(&cluster, &["erase"], 0).await;
     assert!(!node.data().join("aside").exists());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_has_joined_replaces_itself_too() {
+    let cluster = start(&["--replace-if-damaged"]).await;
+    cluster.kill(3).await.unwrap();
+    cluster.replace(3, &NewNode::new(4)).await.unwrap();
+    damage_log(&cluster, 4, "damaged-entry").await;
+    cluster.kill(4).await.unwrap();
+    cluster.restart(4).unwrap();
+    wait_repaired(&cluster, 4, 1).await;
+    wait_for_data(&cluster, &[1, 2, 104], "same").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

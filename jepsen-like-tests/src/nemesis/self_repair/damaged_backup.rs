@@ -1,0 +1,65 @@
+//! Damages a table of the leader just before a backup, and then a table of that backup.
+
+use std::sync::Arc;
+
+use anyhow::{Context, Result, ensure};
+use async_trait::async_trait;
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+
+use super::Round;
+use crate::chat::fill;
+use crate::cluster::Cluster;
+use crate::data_files::{damage_filter, falsify_backup, find_text};
+use crate::nemesis::registry::ExitPolicy;
+use crate::nemesis::{ActiveFault, Fault, pick};
+
+pub(super) struct DamagedBackup;
+
+#[async_trait]
+impl Fault for DamagedBackup {
+    fn kind(&self) -> &'static str {
+        "damaged-backup"
+    }
+
+    fn description(&self) -> &'static str {
+        "a bit flips in a table just before a backup, and then in that backup; not part of `all`"
+    }
+
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
+        // `backup create` asks the leader first.
+        let leader = cluster.leader().await?;
+        let claimed = pick::claim_one(cluster, rng, ExitPolicy::Expected).await;
+        let Some((victim, _claim)) = claimed.filter(|(victim, _)| victim.id == leader) else {
+            return Ok(None);
+        };
+        let (round, seed) = (Round::begin(cluster, victim), rng.random::<u64>());
+        let room = format!("archive-{seed:x}");
+        cluster.create_room(leader, &room).await?;
+        fill(cluster, leader, &room, 1 << 20, seed).await?;
+        round.take_snapshot(leader).await?;
+        // A compaction may be writing or deleting the table.
+        if damage_filter(cluster.node(leader).data()).is_err() {
+            return Ok(None);
+        }
+        let destination = tempfile::tempdir_in(cluster.folder())?;
+        let run = |verb| cluster.cli(&["backup", verb]).arg(destination.path()).output();
+        let healed = async {
+            let made = run("create").await?;
+            ensure!(made.status.success(), "no node gave a backup: {made:?}");
+            let verified = run("verify").await?;
+            ensure!(verified.status.success(), "the damage got into a backup: {verified:?}");
+
+            let (manifest, _) = find_text(destination.path(), "piece_bytes").context("no manifest")?;
+            falsify_backup(&manifest.with_file_name(""))?;
+            let refusal = String::from_utf8(run("verify").await?.stderr)?;
+            ensure!(
+                refusal.contains("damaged data"),
+                "`backup verify` does not name the damaged source: {refusal}"
+            );
+            round.wait_healed().await
+        };
+        let healed = healed.await;
+        round.finish("a damaged table before a backup", healed)
+    }
+}
