@@ -122,10 +122,7 @@ impl Rules for PrepareDiskErasure {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
-        if !context.caller.is_root() {
-            return Err(PrivilegedAction::Sweep.into());
-        }
-        context.check_conditions(None)?;
+        context.check_sweep()?;
         let mut row = current(context.state, context.space)?;
         let is_open = row.prepared < self.request && self.request <= row.requested;
         if !is_open || is_deleting(context.state, context.space)? {

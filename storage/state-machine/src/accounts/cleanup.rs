@@ -12,7 +12,6 @@ use crate::chat::{files, push};
 use crate::engine::apply::{Applied, CommandProperties, Context, Rules, Swept};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
-use crate::engine::refusal::PrivilegedAction;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::Row;
 use crate::engine::version::STEPWISE_DELETION;
@@ -51,10 +50,7 @@ impl Rules for ContinueCleanup {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
-        if !context.caller.is_root() {
-            return Err(PrivilegedAction::Sweep.into());
-        }
-        context.check_conditions(None)?;
+        context.check_sweep()?;
         suspensions::lift_expired(context)?;
         eviction::continue_next(context)?;
         files::continue_removal(context)?;

@@ -11,7 +11,6 @@ use crate::chat::reactions::is_in_use;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
-use crate::engine::refusal::PrivilegedAction;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{FeedRow, Row};
 use crate::engine::version::DISK_ERASURE;
@@ -41,10 +40,7 @@ impl Rules for EraseReactionKeys {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
-        if !context.caller.is_root() {
-            return Err(PrivilegedAction::Sweep.into());
-        }
-        context.check_conditions(None)?;
+        context.check_sweep()?;
         let mut is_changed = false;
         for (room, rev, index) in self.0 {
             let key = at::Feed { room, rev, index };

@@ -10,7 +10,6 @@ use super::traces::{self, Targets};
 use crate::engine::apply::{Applied, CommandProperties, Context, Rules, Swept};
 use crate::engine::keys::{Key, KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
-use crate::engine::refusal::PrivilegedAction;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::version::ERASURE;
 use crate::engine::view::{View, successor};
@@ -72,10 +71,7 @@ impl Rules for ContinueErasure {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
-        if !context.caller.is_root() {
-            return Err(PrivilegedAction::Sweep.into());
-        }
-        context.check_conditions(None)?;
+        context.check_sweep()?;
         match (context.read().row(at::ErasureScan {})?, self.0) {
             (None, None) => begin(context)?,
             (Some(scan), Some(step)) if scan.next == step.from => apply_step(context, scan, step)?,

@@ -9,7 +9,6 @@ use crate::chat::contents::{Content, Digest};
 use crate::engine::apply::{Applied, CommandProperties, Context, Rules, Swept};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
-use crate::engine::refusal::PrivilegedAction;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::Row;
 use crate::engine::version::PROMPT_FILE_REMOVAL;
@@ -92,10 +91,7 @@ impl Rules for FreeFileSpace {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
-        if !context.caller.is_root() {
-            return Err(PrivilegedAction::Sweep.into());
-        }
-        context.check_conditions(None)?;
+        context.check_sweep()?;
         let has_more_released = self.is_disk_low && remove_released(context)?;
         let more = dequeue(context, context.now_ms().saturating_sub(self.backup_age_ms))? || has_more_released;
         Ok(Applied::new(Swept { more }))

@@ -6,7 +6,6 @@ use super::{references, removal};
 use crate::engine::apply::{Applied, CommandProperties, Context, Rules, Swept};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
-use crate::engine::refusal::PrivilegedAction;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::version::FILES;
 use crate::engine::view::View;
@@ -32,10 +31,7 @@ impl Rules for SweepFiles {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
-        if !context.caller.is_root() {
-            return Err(PrivilegedAction::Sweep.into());
-        }
-        context.check_conditions(None)?;
+        context.check_sweep()?;
         if let Some(dropped) = dropped_room(&context.read())? {
             let files: Vec<at::RoomFile> =
                 first(&context.read(), &KeyGroup::of::<at::RoomFile>(dropped.room), SWEPT_MAX)?;

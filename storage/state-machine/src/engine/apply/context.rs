@@ -10,7 +10,7 @@ use crate::engine::codec::Since;
 use crate::engine::command::{Command, Conditions};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::Refusal;
+use crate::engine::refusal::{PrivilegedAction, Refusal};
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::rows::{FeedRow, Row, StoredResult, SystemRow, TimersRow};
 use crate::engine::version::FEEDS;
@@ -351,6 +351,14 @@ impl<'a, V: View> Context<'a, V> {
         }
         self.emit(room, body);
         Ok(())
+    }
+
+    /// Checks the caller and the conditions of a command that the leader proposes by itself, as root.
+    pub(crate) fn check_sweep(&self) -> Result<(), Stop> {
+        if !self.caller.is_root() {
+            return Err(PrivilegedAction::Sweep.into());
+        }
+        self.check_conditions(None)
     }
 
     /// Checks the request's conditions (412). `entity` is the entity's current revision, or `None` if it does not

@@ -13,7 +13,6 @@ use crate::accounts::sessions;
 use crate::bus::{elections, locks, records, services};
 use crate::chat::{calls, streaming};
 use crate::engine::keys::{Expiring, KeyGroup, RowKey, at};
-use crate::engine::refusal::PrivilegedAction;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{ExpiryRow, TimersRow};
 use crate::engine::version::{BUS, LOCKS_SESSIONS_EDITS};
@@ -83,10 +82,7 @@ impl Rules for Tick {
 }
 
 fn tick<V: View>(context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
-    if !context.caller.is_root() {
-        return Err(PrivilegedAction::Sweep.into());
-    }
-    context.check_conditions(None)?;
+    context.check_sweep()?;
     if context.version >= BUS {
         context.persist_clock();
     }
