@@ -1,4 +1,4 @@
-//! Damages a table of the leader just before a backup, and then a table of that backup.
+//! Damages a table of a node just before a backup, and then a table of that backup.
 
 use std::sync::Arc;
 
@@ -27,23 +27,28 @@ impl Fault for DamagedBackup {
     }
 
     async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>> {
-        // `backup create` asks the leader first.
-        let leader = cluster.leader().await?;
-        let claimed = pick::claim_one(cluster, rng, ExitPolicy::Expected).await;
-        let Some((victim, _claim)) = claimed.filter(|(victim, _)| victim.id == leader) else {
+        let Some((victim, _claim)) = pick::claim_one(cluster, rng, ExitPolicy::Expected).await else {
             return Ok(None);
         };
+        let id = victim.id;
         let (round, seed) = (Round::begin(cluster, victim), rng.random::<u64>());
         let room = format!("archive-{seed:x}");
-        cluster.create_room(leader, &room).await?;
-        fill(cluster, leader, &room, 1 << 20, seed).await?;
-        round.take_snapshot(leader).await?;
+        cluster.create_room(id, &room).await?;
+        fill(cluster, id, &room, 1 << 20, seed).await?;
+        round.take_snapshot(id).await?;
         // A compaction may be writing or deleting the table.
-        if damage_filter(cluster.node(leader).data()).is_err() {
+        if damage_filter(cluster.node(id).data()).is_err() {
             return Ok(None);
         }
         let destination = tempfile::tempdir_in(cluster.folder())?;
-        let run = |verb| cluster.cli(&["backup", verb]).arg(destination.path()).output();
+        // The command asks this node first, and learns of the others from it.
+        let url = cluster.node(id).url();
+        let run = |verb| {
+            cluster
+                .bare_cli(&["backup", verb, "--endpoints", &url])
+                .arg(destination.path())
+                .output()
+        };
         let healed = async {
             let made = run("create").await?;
             ensure!(made.status.success(), "no node gave a backup: {made:?}");

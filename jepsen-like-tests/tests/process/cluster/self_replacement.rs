@@ -56,6 +56,8 @@ async fn a_node_that_lost_its_disk_comes_back_under_a_new_id_once_there_is_a_maj
     })
     .await
     .unwrap();
+    let is_open = async || cluster.expect(2, Call::get("/livez"), 200).await;
+    eventually("its port is open", WAIT_LIMIT, is_open).await.unwrap();
     // A request that had waited for its time-out would get `no_leader`.
     let refused = cluster.expect(2, Call::get("/v1/rooms/hall"), 503).await.unwrap();
     assert_eq!(refused.code(), "not_ready", "{refused}");

@@ -12,7 +12,6 @@ async fn a_backup_comes_from_a_healthy_node_and_replaces_another_only_when_it_is
     let destination = cluster.folder().join("backups");
     let create = ["backup", "create", path_str(&destination), "--keep", "1"];
     let verify = ["backup", "verify", path_str(&destination)];
-    // The command asks the leader first.
     let leader = cluster.leader().await.unwrap();
     damage_table(&cluster, leader);
     let first = cluster.node(leader).url();

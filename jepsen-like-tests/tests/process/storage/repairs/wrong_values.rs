@@ -91,7 +91,6 @@ async fn an_old_wrong_value_gets_into_no_backup() {
     cluster.wait_all_ready().await.unwrap();
     assert_ne!(whole_room(&cluster, 2, "archive", &position).await.unwrap()[0].1, TEXT);
 
-    // The command asks the leader first.
     cluster.transfer(1, Some(2)).await.unwrap();
     let (destination, first) = (cluster.folder().join("backups"), cluster.node(2).url());
     let mut create = cluster.bare_cli(&["backup", "create", path_str(&destination), "--endpoints", &first]);
