@@ -447,7 +447,6 @@ impl<S: StateStore> NodeCore<S> {
     fn check_rejoined(&self) -> Result<(), ReplicaError> {
         if self.is_rejoining.load(Ordering::Relaxed) {
             NodeCore::readiness(self).map_err(ReplicaError::NotReady)?;
-            self.is_rejoining.store(false, Ordering::Relaxed);
         }
         Ok(())
     }
@@ -703,12 +702,15 @@ impl<S: StateStore> Replica for NodeCore<S> {
     }
 
     fn verify(&self, deadline: std::time::Instant) -> BoxFuture<'_, Result<Verification, AdminError>> {
-        Box::pin(async move {
-            match self.admin(AdminRequest::Verify, Instant::from_std(deadline)).await? {
-                AdminReply::Verified(verification) => Ok(verification.into_api()),
-                other => Err(unexpected(&other)),
-            }
-        })
+        Box::pin(self.compare_states(AdminRequest::Verify, deadline))
+    }
+
+    fn verify_since(
+        &self,
+        index: u64,
+        deadline: std::time::Instant,
+    ) -> BoxFuture<'_, Result<Verification, AdminError>> {
+        Box::pin(self.compare_states(AdminRequest::VerifySince { index }, deadline))
     }
 
     fn erasure_progress(&self, deadline: std::time::Instant) -> BoxFuture<'_, Vec<(u64, DiskProgress)>> {

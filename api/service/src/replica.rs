@@ -155,6 +155,12 @@ pub trait Replica: Send + Sync + 'static {
     /// Makes every node hash its state at the same log entry, and compares the hashes.
     fn verify(&self, deadline: Instant) -> BoxFuture<'_, Result<Verification, AdminError>>;
 
+    /// Like [`Self::verify`], but uses a comparison that has begun at log entry `index` or later, if there is one.
+    #[doc(hidden)]
+    fn verify_since(&self, _index: u64, deadline: Instant) -> BoxFuture<'_, Result<Verification, AdminError>> {
+        self.verify(deadline)
+    }
+
     /// Asks each node how far it has erased deleted data from its disk. By default there are no nodes.
     fn erasure_progress(&self, _deadline: Instant) -> BoxFuture<'_, Vec<(u64, DiskProgress)>> {
         Box::pin(async { Vec::new() })

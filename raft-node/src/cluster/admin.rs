@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use quorate_service::address::is_encrypted;
-use quorate_service::replica::{AdminError, MembershipChange, ReplicaError};
-use quorate_state_machine::engine::version::{ENCRYPTED_URLS, READ_REPLICAS};
+use quorate_service::replica::{AdminError, MembershipChange, ReplicaError, Verification};
+use quorate_state_machine::engine::version::{ENCRYPTED_URLS, READ_REPLICAS, REPAIRS};
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 
@@ -32,6 +32,10 @@ impl<S: StateStore> NodeCore<S> {
         }
         if let AdminRequest::AddReplica { .. } | AdminRequest::Promote { .. } = request {
             let allowed = self.await_version_for(READ_REPLICAS, "a read replica", deadline).await;
+            allowed.map_err(AdminError::Conflict)?;
+        }
+        if let AdminRequest::VerifySince { .. } = request {
+            let allowed = self.require_version(REPAIRS, "waiting for an earlier comparison").await;
             allowed.map_err(AdminError::Conflict)?;
         }
         if let AdminRequest::AddNode { client_url, .. } | AdminRequest::Moved { client_url, .. } = &request
@@ -79,6 +83,18 @@ impl<S: StateStore> NodeCore<S> {
     ) -> Result<MembershipChange, AdminError> {
         match self.admin(request, Instant::from_std(deadline)).await? {
             AdminReply::Begun(change) => Ok(change.into_api()),
+            other => Err(unexpected(&other)),
+        }
+    }
+
+    /// Executes a request that compares the states, and returns the result.
+    pub(crate) async fn compare_states(
+        &self,
+        request: AdminRequest,
+        deadline: std::time::Instant,
+    ) -> Result<Verification, AdminError> {
+        match self.admin(request, Instant::from_std(deadline)).await? {
+            AdminReply::Verified(verification) => Ok(verification.into_api()),
             other => Err(unexpected(&other)),
         }
     }
@@ -143,7 +159,11 @@ impl<S: StateStore> NodeCore<S> {
             AdminRequest::Promote { id, replaces } => self.promote_as_leader(id, replaces).await.map(AdminReply::Begun),
             AdminRequest::RemoveNode { id } => self.remove_node_as_leader(id).await,
             AdminRequest::Transfer { to } => self.transfer_as_leader(to).await.map(AdminReply::Transferred),
-            AdminRequest::Verify => self.verify_as_leader(deadline).await.map(AdminReply::Verified),
+            AdminRequest::Verify => self.verify_as_leader(None, deadline).await.map(AdminReply::Verified),
+            AdminRequest::VerifySince { index } => self
+                .verify_as_leader(Some(index), deadline)
+                .await
+                .map(AdminReply::Verified),
             AdminRequest::Moved {
                 id,
                 store_id,

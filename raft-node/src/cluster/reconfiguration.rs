@@ -31,6 +31,7 @@ use self::progress::{Pending, RemovalGuard, change, removal};
 use crate::config::InitialMember;
 use crate::node::NodeCore;
 use crate::peers::admin::{AdminRefusal, AdminReply, Change, ChangeStep};
+use crate::peers::snapshot::transfers::describe_time_left;
 use crate::raft::types::{Member, TypeConfig};
 
 /// The detail of a change whose node was removed before it became a member.
@@ -93,7 +94,10 @@ impl<S: StateStore> NodeCore<S> {
             };
             let behind = match self.reports.problem(id) {
                 Some(problem) => problem,
-                None if self.has_caught_up(id) => format!("its data is being compared with the voters'{files}"),
+                None if self.has_caught_up(id) => {
+                    let left = describe_time_left(self.integrity.known().comparison_due - Instant::now());
+                    format!("its data is being compared with the voters'{left}{files}")
+                }
                 None => format!("{} entries behind{files}", last.saturating_sub(matched)),
             };
             changes.push(change(id, member.replaces, ChangeStep::CatchingUp, behind));

@@ -85,7 +85,9 @@ impl<S: StateStore> NodeCore<S> {
         if applied + LAG_ENTRIES_MAX < committed {
             return Err(format!("it has applied {applied} of {committed} committed entries"));
         }
-        self.reports.behind(now.log_id).map_or(Ok(()), Err)
+        self.reports.behind(now.log_id).map_or(Ok(()), Err)?;
+        self.is_rejoining.store(false, std::sync::atomic::Ordering::Relaxed);
+        Ok(())
     }
 
     /// Returns why this member does not count as working, as far as the member has reported it.

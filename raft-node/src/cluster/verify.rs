@@ -18,31 +18,27 @@ use crate::raft::types::Payload;
 
 /// The time reserved before the deadline, in addition to a round trip, so that the answer arrives in time.
 const MARGIN: Duration = Duration::from_millis(200);
-/// If a comparison outlasts a request of at least this length, the next such request goes on waiting for it. The nodes'
-/// own requests are shorter, because they need a new mark.
-const LONG_REQUEST: Duration = Duration::from_secs(20);
-const CONTINUE_WITHIN: Duration = Duration::from_secs(5);
 /// The time-out for beginning the leader's periodic comparison.
 const PERIODIC_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl<S: StateStore> NodeCore<S> {
     /// Compares the states of all members, and returns the hashes that have arrived by the deadline.
-    pub(crate) async fn verify_as_leader(&self, deadline: Instant) -> Result<Verification, AdminRefusal> {
+    ///
+    /// With `since`, it uses the comparison at that log entry or a later one, and begins one only if there is none.
+    pub(crate) async fn verify_as_leader(
+        &self,
+        since: Option<u64>,
+        deadline: Instant,
+    ) -> Result<Verification, AdminRefusal> {
         let margin = (MARGIN + self.round_trips.expected()).min(deadline.saturating_duration_since(Instant::now()) / 2);
         let until = deadline - margin;
-        let is_long = deadline >= Instant::now() + LONG_REQUEST;
         let mut comparisons = self.integrity.comparison.subscribe();
-        let (newest, unfinished) = (comparisons.borrow().index, self.integrity.known().left_unfinished);
-        let may_continue = unfinished.is_some_and(|(index, at)| index == newest && at.elapsed() < CONTINUE_WITHIN);
-        if !(is_long && may_continue) {
+        let newest = comparisons.borrow().index;
+        if since.is_none_or(|since| newest < since.max(1)) {
             self.begin_comparison(until).await?;
         }
         drop(timeout_at(until, comparisons.wait_for(Comparison::is_finished)).await);
         let comparison = comparisons.borrow().clone();
-        if is_long {
-            self.integrity.known().left_unfinished =
-                comparison.is_hashing().then(|| (comparison.index, Instant::now()));
-        }
         let own = self.local_hash(comparison.index, Instant::now()).await;
         Ok(Verification {
             index: comparison.index,

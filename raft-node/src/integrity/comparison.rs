@@ -88,7 +88,7 @@ impl<S: StateStore> NodeCore<S> {
         let ids: Vec<u64> = comparison.pending().collect();
         let (shown, installed) = (&self.integrity.comparison, self.state.installed());
         let previous = shown.send_replace(comparison);
-        self.integrity.known().previous_comparison = previous;
+        self.integrity.known().begin_comparison(previous);
         let follow = |id| async move {
             let is_pending = |id| shown.borrow().pending().any(|pending| pending == id);
             let began = Instant::now();
@@ -124,6 +124,7 @@ impl<S: StateStore> NodeCore<S> {
                     true => {}
                     false => metrics.forget(),
                 }
+                self.integrity.known().compared.end = Instant::now();
                 shown.send_replace(comparison);
             }
         };
@@ -216,7 +217,12 @@ impl<S: StateStore> NodeCore<S> {
         let is_running = comparison.nodes.contains_key(&id) && comparison.verdict(id, None).is_none();
         let mut known = self.integrity.known();
         // A backup that has waited for its turn begins the next comparison at once.
-        if is_running && known.previous_comparison.admits(id) {
+        if is_running
+            && known
+                .previous_comparison
+                .as_ref()
+                .is_some_and(|previous| previous.admits(id))
+        {
             return true;
         }
         let is_due = known.compared_learner_at.is_none_or(|at| at.elapsed() >= RETRY_DELAY);

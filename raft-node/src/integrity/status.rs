@@ -1,8 +1,10 @@
 //! What a node knows about its own data and about that of its peers.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 
 use quorate_storage::block_in_place;
 use quorate_storage::node_dir::{NodeDir, Quarantine, QuarantineCause};
@@ -13,6 +15,9 @@ use super::verdict::Comparison;
 use super::write_hashes::WriteHashes;
 use crate::peers::integrity::{Health, Verdict};
 use crate::repair::marker;
+
+/// The result of a comparison still counts during the next one, if that begins within this time.
+const COMPARISON_PAUSE_MAX: Duration = Duration::from_secs(10);
 
 pub(crate) struct Integrity {
     id: u64,
@@ -50,9 +55,21 @@ pub(crate) struct Known {
     pub(crate) chosen_for: Option<u64>,
     /// When this node last began a comparison for a learner.
     pub(crate) compared_learner_at: Option<Instant>,
-    pub(crate) previous_comparison: Comparison,
-    /// The mark of the comparison that a long request has last left unfinished, and when that request ended.
-    pub(crate) left_unfinished: Option<(u64, Instant)>,
+    /// The comparison before the newest one, unless there was a long pause between the two.
+    pub(crate) previous_comparison: Option<Comparison>,
+    /// When the newest comparison began, and when it got its latest answer.
+    pub(crate) compared: Range<Instant>,
+    /// When the newest comparison ends if it takes as long as the one before.
+    pub(crate) comparison_due: Instant,
+}
+
+impl Known {
+    pub(crate) fn begin_comparison(&mut self, previous: Comparison) {
+        let now = Instant::now();
+        let Range { start, end } = std::mem::replace(&mut self.compared, now..now);
+        self.previous_comparison = (now - end < COMPARISON_PAUSE_MAX).then_some(previous);
+        self.comparison_due = now + (end - start);
+    }
 }
 
 impl Integrity {
@@ -72,8 +89,9 @@ impl Integrity {
             refilling: None,
             chosen_for: None,
             compared_learner_at: None,
-            previous_comparison: Comparison::default(),
-            left_unfinished: None,
+            previous_comparison: None,
+            compared: Instant::now()..Instant::now(),
+            comparison_due: Instant::now(),
         };
         Self {
             id,

@@ -63,11 +63,13 @@ pub(crate) async fn choose_id(mut config: Config) -> anyhow::Result<Config> {
         false => successor_in_directory(&config),
     };
     if let Some(id) = id {
-        tracing::warn!(
-            configured = config.id,
-            id,
-            "this node has a new id, because its earlier data is gone"
-        );
+        if is_empty {
+            tracing::warn!(
+                configured = config.id,
+                id,
+                "this node has a new id, because its earlier data is gone"
+            );
+        }
         config.id = id;
         config.join = others;
         config.initial_cluster.clear();
@@ -94,7 +96,8 @@ pub(crate) fn mark_if_id_must_change(data_dir: &Path, error: anyhow::Error) -> a
     };
     match std::fs::write(data_dir.join(mark), error.to_string()) {
         Ok(()) => error.context(format!(
-            "start this node again: if its directory holds no data, it then takes {next_id}"
+            "disable this node if it is no longer needed. Otherwise start it again: if its directory holds no data, it \
+             then takes {next_id}"
         )),
         Err(cause) => error.context(format!("failed to record that this node needs {next_id}: {cause}")),
     }

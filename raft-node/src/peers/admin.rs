@@ -37,6 +37,10 @@ pub enum AdminRequest {
         id: u64,
         replaces: Option<u64>,
     },
+    /// Used from cluster version 6 on.
+    VerifySince {
+        index: u64,
+    },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

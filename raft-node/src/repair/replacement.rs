@@ -59,6 +59,12 @@ async fn await_healthy_majority(config: &Config) -> anyhow::Result<()> {
         {
             return Ok(());
         }
+        let mut members = views.iter().flat_map(|view| &view.nodes);
+        if views.iter().any(|view| view.leader.is_some())
+            && !members.any(|node| node.peer_addr == config.advertise_peer_addr)
+        {
+            bail!("no member of the cluster has its address, so it was probably removed");
+        }
         sleep(POLL_INTERVAL).await;
     }
     bail!("the other nodes are no healthy majority, so its data may still be needed")

@@ -90,6 +90,15 @@ async fn a_node_is_added_by_snapshot_and_the_leader_removes_itself() {
     cluster.assert_equal_states().await;
     let verified = cluster.nodes[0].core.verify(default_deadline()).await.unwrap();
     assert_eq!(verified.nodes.len(), 3);
+    let continued = cluster.nodes[0]
+        .core
+        .verify_since(verified.index, default_deadline())
+        .await;
+    assert_eq!(
+        continued.unwrap().index,
+        verified.index,
+        "it has begun another comparison"
+    );
     assert!(
         verified.nodes.iter().all(|node| node.hash.is_ok() && !node.differs),
         "{verified:?}"

@@ -21,8 +21,8 @@ pub const STILL_HASHING: &str = "it is still reading its data; `quorate status` 
 async fn compare(client: &Client, timeout: Duration, output: &Output) -> Result<Verification, Error> {
     let (began, mut progress) = (Instant::now(), StatusLine::new(output.format()));
     let mut time = timeout.min(REQUEST_TIMEOUT);
+    let mut answer = client.with_times(time, time).verify().await;
     loop {
-        let answer = client.with_times(time, time).verify().await;
         let is_running = match &answer {
             Ok(Verification { nodes, .. }) => nodes.iter().any(|node| node.error.as_deref() == Some(STILL_HASHING)),
             Err(error) => error.code() == Some("conflict"),
@@ -38,6 +38,15 @@ async fn compare(client: &Client, timeout: Duration, output: &Output) -> Result<
             began.elapsed().as_secs()
         ));
         tokio::time::sleep(REQUEST_PAUSE).await;
+        let client = client.with_times(time, time);
+        answer = match answer {
+            Ok(unfinished) => match client.verify_since(unfinished.index).await {
+                // During an upgrade, the cluster refuses to continue a comparison.
+                Err(Error::Refused(_)) => return Ok(unfinished),
+                answer => answer,
+            },
+            Err(_) => client.verify().await,
+        };
     }
 }
 
@@ -107,14 +116,13 @@ mod tests {
 
     #[tokio::test]
     async fn verify_waits_for_a_node_that_is_still_hashing() {
-        let hashes = std::sync::Mutex::new(vec![Ok("a"), Err(STILL_HASHING)]);
-        let url = testing::serve(move |_, _, _| {
-            let hash = hashes.lock().unwrap().pop()?;
+        let url = testing::serve(move |_, path, _| {
+            let hash = path.ends_with("?since=7").then_some("a").ok_or(STILL_HASHING);
             let answer = verification(hash.is_ok(), &[(Ok("a"), false), (hash, false)]);
             Some((200, serde_json::to_value(answer).unwrap()))
         })
         .await;
-        let compared = compare(&testing::client(&url), TIMEOUT, &Output::new(Format::Json)).await;
+        let compared = compare(&testing::client(&url), REQUEST_TIMEOUT, &Output::new(Format::Json)).await;
         assert!(compared.unwrap().agree);
     }
 

@@ -9,7 +9,7 @@ use super::json;
 use crate::attempt::{Request, decode};
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
+use crate::path::{path, with_query};
 use crate::wire::{present, schema};
 
 /// The result of one node's readiness check (`/readyz`).
@@ -340,6 +340,13 @@ impl Client {
     /// node, so set [`Options::attempt`](crate::Options::attempt) high enough.
     pub async fn verify(&self) -> Result<Verification, Error> {
         self.read(path(&["cluster", "verify"])?).await
+    }
+
+    /// Goes on waiting for the comparison whose unfinished result had this `index`.
+    #[doc(hidden)]
+    pub async fn verify_since(&self, index: u64) -> Result<Verification, Error> {
+        let query = [("since", Some(index.to_string()))];
+        self.read(with_query(path(&["cluster", "verify"])?, &query)).await
     }
 
     /// Checks the readiness of all known endpoints concurrently, without retries, and returns a result for each.

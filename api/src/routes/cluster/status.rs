@@ -16,11 +16,17 @@ use serde::{Deserialize, Serialize};
 
 use crate::http::checks;
 use crate::http::header_names::{X_FOR_NODE, X_LEVEL};
-use crate::http::operation::Operation;
+use crate::http::operation::{Operation, Parameter};
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
 use crate::routes::Table;
+
+const SINCE: Parameter = Parameter::optional(
+    "since",
+    || serde_json::json!({"type": "integer", "minimum": 0}),
+    "The `index` of an unfinished result. The request goes on waiting for that comparison, or for a later one.",
+);
 
 pub(super) fn routes(table: Table) -> Table {
     table
@@ -59,6 +65,7 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::read("/v1/cluster/verify", "verifyCluster", "Compare the states of all nodes")
                 .description("Each node hashes its whole state at the same log entry. Allow a long enough time-out.")
+                .query(&[SINCE])
                 .without_min_position()
                 .admin()
                 .responds::<wire::Verification>(200),
@@ -140,7 +147,11 @@ pub(super) async fn verify(call: Call) -> Result<Response, Problem> {
     let intent = call.admin_intent(&params)?;
     call.check_admin(&intent, None).await?;
     let deadline = intent.deadline;
-    let verification = call.administer(deadline, call.app.replica.verify(deadline)).await?;
+    let compared = match params.seq(SINCE.name)? {
+        Some(index) => call.app.replica.verify_since(index, deadline),
+        None => call.app.replica.verify(deadline),
+    };
+    let verification = call.administer(deadline, compared).await?;
     let response = reply::json(StatusCode::OK, &render_verification(verification))?;
     Ok(response.with(X_LEVEL, HeaderValue::from_static("linearizable")))
 }

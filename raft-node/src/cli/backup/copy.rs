@@ -289,12 +289,15 @@ impl<'a> Source<'a> {
         Ok(Some(check.compared))
     }
 
-    /// Keeps the backup alive by periodically requesting a piece past the last one. The node refuses that cheaply, but
-    /// counts the backup as in use.
+    /// Sends requests that make the node count the backup as in use.
     async fn keep_alive(&self) -> Infallible {
         loop {
             tokio::time::sleep(KEEP_ALIVE_INTERVAL).await;
-            let _ = self.request_piece(Piece::Data(self.held.pieces + 1)).await;
+            match self.held.check {
+                Some(_) => drop(Box::pin(self.client.backup_check(self.held.node, &self.held.backup)).await),
+                // An older node has no checks. It refuses a piece past the last one cheaply.
+                None => drop(self.request_piece(Piece::Data(self.held.pieces + 1)).await),
+            }
         }
     }
 }

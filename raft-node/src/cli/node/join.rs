@@ -14,7 +14,7 @@ use quorate_service::address;
 
 use quorate_cli::terminal::status_line::StatusLine;
 
-/// The default time to wait. It is long, because the new node may need a whole snapshot.
+/// The default time to wait. It begins again while a new node answers, because a snapshot can have any size.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(600);
 /// The time-out of one request to the cluster, including failover and retries. Waiting continues after it expires.
 const POLL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -111,10 +111,25 @@ pub(super) async fn carry_out(
     let change = if no_wait {
         wanted.request(client).await?
     } else {
-        let deadline = Instant::now() + timeout.unwrap_or(TIMEOUT);
         let mut progress = StatusLine::new(output.format());
+        let done = async {
+            loop {
+                match wait(
+                    client,
+                    wanted,
+                    Instant::now() + timeout.unwrap_or(TIMEOUT),
+                    &mut progress,
+                )
+                .await
+                {
+                    Err(Failure::OutcomeUnknown(_))
+                        if timeout.is_none() && is_reachable(client, wanted.ids().0).await => {}
+                    ended => return ended,
+                }
+            }
+        };
         tokio::select! {
-            change = wait(client, wanted, deadline, &mut progress) => change?,
+            change = Box::pin(done) => change?,
             interrupted = tokio::signal::ctrl_c() => {
                 interrupted.map_err(Failure::local)?;
                 return Err(Failure::OutcomeUnknown(format!("interrupted; {}", resume_hint(wanted))));
@@ -130,6 +145,11 @@ pub(super) async fn carry_out(
         (ChangeStep::Done, (id, Some(old))) => format!("node {id} is a {role} in the place of node {old}"),
         _ => describe_change(&change),
     })
+}
+
+async fn is_reachable(client: &Client, id: u64) -> bool {
+    let nodes = client.cluster().await.map(|cluster| cluster.nodes).unwrap_or_default();
+    nodes.iter().any(|node| node.id == id && node.state != "unreachable")
 }
 
 /// Requests the change, and polls until it is done.

@@ -32,7 +32,7 @@ pub(crate) struct Refill {
 impl Refill {
     pub(crate) async fn run(self, client: &Client, timeout: Option<Duration>, output: &Output) -> Result<(), Failure> {
         let Self { id, from } = self;
-        let deadline = Instant::now() + timeout.unwrap_or(TIMEOUT);
+        let (mut deadline, mut last_problem) = (Instant::now() + timeout.unwrap_or(TIMEOUT), String::new());
         // This call gives the client the other nodes' addresses.
         client.cluster().await?;
         client.refill(id, from).await?;
@@ -57,6 +57,10 @@ impl Refill {
                 _ => "it does not answer",
             };
             progress.report(&format!("refill node {id}: {problem}"));
+            // Without --timeout, it waits as long as there is progress.
+            if timeout.is_none() && last_problem != problem {
+                (deadline, last_problem) = (Instant::now() + TIMEOUT, problem.to_owned());
+            }
             if Instant::now() >= deadline {
                 let late =
                     format!("node {id} is not refilled yet: {problem}. The refill goes on: see `quorate status`");

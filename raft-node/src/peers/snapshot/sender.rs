@@ -25,7 +25,7 @@ const CHUNK_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time-out for the receiver to check and install the files. After it, the sender connects again and goes on waiting.
 const INSTALL_TIMEOUT: Duration = Duration::from_secs(300);
 /// The buffers for such a chunk stay below 1 MiB. The allocator would get each larger one from the kernel anew.
-const CHUNK_BYTES: usize = 384 << 10;
+const SENT_CHUNK_BYTES: usize = 384 << 10;
 /// The maximum number of chunks without a reply. Together they are more than the window of a TCP connection.
 const CHUNKS_IN_FLIGHT_MAX: usize = 96;
 /// A cause such as a full disk lasts, and each attempt is logged.
@@ -216,7 +216,8 @@ impl<'a> Transfer<'a> {
             let mut due = Instant::now();
             loop {
                 let chunk;
-                (chunk, reader) = read_blocking(move || Ok((reader.next_chunk_within(CHUNK_BYTES)?, reader))).await?;
+                (chunk, reader) =
+                    read_blocking(move || Ok((reader.next_chunk_within(SENT_CHUNK_BYTES)?, reader))).await?;
                 let Some(chunk) = chunk else { return Ok(()) };
                 let bytes = chunk.bytes.len() as u64;
                 if let Some(takes_us) = (bytes * 1_000_000).checked_div(bytes_per_s) {

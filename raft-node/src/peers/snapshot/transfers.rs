@@ -120,6 +120,15 @@ pub(super) fn received_dir(dir: &Path) -> PathBuf {
     dir.with_added_extension(RECEIVED_EXTENSION)
 }
 
+/// Returns the end of a sentence on progress. It is empty if no time is left, because the estimate was then too low.
+pub(crate) fn describe_time_left(left: Duration) -> String {
+    match left.as_millis().div_ceil(1000) {
+        0 => String::new(),
+        seconds @ ..120 => format!(", about {seconds} s left"),
+        seconds => format!(", about {} min left", seconds.div_ceil(60)),
+    }
+}
+
 impl Arrival {
     fn describe(self, now: Instant) -> String {
         let (total, (since, first)) = (format_size(self.total_bytes), self.began);
@@ -130,10 +139,7 @@ impl Arrival {
         let left = match self.bytes - first {
             // The first files of a snapshot are too small to show the rate.
             arrived if arrived < CHUNK_BYTES as u64 => String::new(),
-            arrived => match (left_ms / u128::from(arrived)).div_ceil(1000) {
-                seconds @ ..120 => format!(", about {seconds} s left"),
-                seconds => format!(", about {} min left", seconds.div_ceil(60)),
-            },
+            arrived => describe_time_left(Duration::from_millis((left_ms / u128::from(arrived)) as u64)),
         };
         format!(
             "it is receiving a snapshot: {} of {total}{left}",
