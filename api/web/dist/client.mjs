@@ -3478,7 +3478,7 @@ var RoomRequests = class extends Store {
   setPosting(posting) {
     return this.update(posting);
   }
-  /** Permanently deletes the room with all its messages. For owners. */
+  /** Deletes the room with all its messages. For owners. An admin can undo it for a limited time. */
   async delete() {
     await this.#quorate.delete("/v1/rooms/{room}", { path: { room: this.name } });
   }
@@ -5266,6 +5266,25 @@ var Admin = class {
       (query) => this.#quorate.get("/v1/erasures", { ...options, query }),
       ({ erasures }) => erasures
     );
+  }
+  /** Yields the deleted rooms and users that can still be brought back, oldest first. */
+  deletions(options = {}) {
+    return paginate(
+      (query) => this.#quorate.get("/v1/deletions", { ...options, query }),
+      ({ deletions }) => deletions
+    );
+  }
+  /** Brings back a room or user of `deletions()`. Rejects with `already_exists` if the name has been taken since. */
+  async undelete(deletion, { name, ...options } = {}) {
+    await this.#quorate.post("/v1/deletions/{deletion}/undelete", { ...options, path: { deletion }, body: { name } });
+  }
+  /** Returns how long a deletion can be undone. */
+  undo(options = {}) {
+    return this.#quorate.get("/v1/undo", options);
+  }
+  /** Sets how long a deletion can be undone; 0 turns it off. A shorter time also applies to earlier deletions. */
+  async setUndo({ within_ms }, options = {}) {
+    await this.#quorate.put("/v1/undo", { ...options, body: { within_ms } });
   }
 };
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "./browser.js";
+import { checkAccessibility, until } from "./browser.js";
 import { PHONE, checkAppearance, useFixture } from "./fixture.js";
 
 const fixture = useFixture();
@@ -171,6 +171,37 @@ test("the policy form changes only what was edited, and does not lock the admin 
   delete users.messages_per_minute;
   const guests = { ...before.guests, bytes_per_day: 1_500_000 };
   assert.deepEqual({ ...(await admin.policy()), rev }, { ...before, rev, users, guests });
+});
+
+test("an admin brings a room back, also under another name, and a member's open page shows it again", async (t) => {
+  const { root } = fixture.cluster;
+  const kim = await fixture.newUser(t, "kim");
+  await (await kim.create({ room: "plans", kind: "group", title: "<b>Plans</b>" })).send("Meet at noon");
+  const member = await fixture.open(t, kim, "#/room/plans");
+  const message = member.getByRole("main").getByText("Meet at noon");
+  const remove = async () => {
+    await message.waitFor();
+    await root.delete("/v1/rooms/{room}", { path: { room: "plans" } });
+    await message.waitFor({ state: "detached" });
+  };
+  await remove();
+  const page = await openAsAdmin(t, "una", "deleted");
+  await page.getByRole("main").getByText("<b>Plans</b>").waitFor();
+  await checkAccessibility(page);
+  await press(page, "Bring back plans");
+
+  await remove();
+  await root.post("/v1/rooms", { body: { room: "plans", kind: "group" } });
+  await press(page, "Change the time");
+  await page.getByLabel("Time to undo").selectOption("1 hour");
+  await confirm(page, "Save");
+  await page.getByText("brought back for 1 hour").waitFor();
+  await press(page, "Bring back plans");
+  await page.getByLabel("Another name").fill("old-plans");
+  await confirm(page, "Bring back");
+  await page.getByText("There is nothing to bring back.").waitFor();
+  await member.locator('a[href="#/room/old-plans"]').click();
+  await message.waitFor();
 });
 
 test("others neither see nor load administration", async (t) => {

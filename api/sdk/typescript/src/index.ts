@@ -1,11 +1,14 @@
 export type {
   Admin,
+  Deletion,
   EraseOptions,
   Erasure,
   Policy,
   PolicyChange,
   Suspension,
   SuspensionTerms,
+  UndeleteOptions,
+  Undo,
 } from "./client/admin.js";
 export type { CallOptions } from "./client/calls.js";
 export { Chat, type ChatOptions, type ChatStatus } from "./chat/chat.js";

@@ -557,6 +557,40 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/deletions": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the deleted rooms and users that can come back */
+        get: operations["listDeletions"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/deletions/{deletion}/undelete": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Bring a deleted room or user back */
+        post: operations["undelete"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/direct/{user}": {
         parameters: {
             query?: never;
@@ -2589,6 +2623,24 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/undo": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Show how long a deletion can be undone */
+        get: operations["getUndo"];
+        /** Set how long a deletion can be undone */
+        put: operations["setUndo"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/unread": {
         parameters: {
             query?: never;
@@ -3239,6 +3291,28 @@ export interface components {
         };
         DeadList: {
             dead: components["schemas"]["DeadLetter"][];
+            next_cursor?: string;
+        };
+        /** @description The deletion of a room or a user, which can still be undone. */
+        Deletion: {
+            /** @description Who deleted it. Absent if that account is gone. */
+            by?: string;
+            deleted_at: components["schemas"]["Time"];
+            /** @description The number of the deletion. */
+            deletion: components["schemas"]["Rev"];
+            /** @description The id of the room or the user. */
+            id: number;
+            /** @enum {string} */
+            kind: "room" | "user";
+            name: components["schemas"]["Name"];
+            /** @description The room's title, or the user's display name. */
+            title?: string;
+            /** @description When the deletion becomes final. */
+            until: components["schemas"]["Time"];
+        };
+        DeletionList: {
+            /** @description Oldest first. */
+            deletions: components["schemas"]["Deletion"][];
             next_cursor?: string;
         };
         Deliveries: {
@@ -4272,6 +4346,10 @@ export interface components {
         NewTotp: {
             code: components["schemas"]["FactorCode"];
             secret: string;
+        };
+        NewUndo: {
+            /** @description How long a deletion can be undone, also an earlier one. With 0, deletions are final at once. */
+            within_ms: number;
         };
         NewUser: {
             attributes?: components["schemas"]["Attributes"];
@@ -5438,6 +5516,16 @@ export interface components {
             typing: boolean;
             user: components["schemas"]["Name"];
         };
+        Undeletion: {
+            /** @description Another name for the room or the user. It is needed if the old one has been taken. */
+            name?: components["schemas"]["Name"];
+        };
+        Undo: {
+            /** @description How long a deletion can be undone. */
+            within_ms: number;
+            /** @description The longest time that can be chosen: half of the nodes' `--erase-within`. */
+            within_ms_max: number;
+        };
         User: {
             attributes?: components["schemas"]["Attributes"];
             /** @description The URL of a picture, or the id of an uploaded file. */
@@ -5576,6 +5664,8 @@ export interface components {
         "path-check": components["schemas"]["Name"];
         /** @description The collection's name, percent-encoded. */
         "path-collection": components["schemas"]["Name"];
+        /** @description The number of the deletion. */
+        "path-deletion": components["schemas"]["Rev"];
         /** @description The caller's name for the device, percent-encoded. */
         "path-device": components["schemas"]["Name"];
         /** @description The election's name, percent-encoded. */
@@ -5732,6 +5822,8 @@ export interface components {
         "query-room-of-search": string;
         /** @description Only messages sent by this user. */
         "query-sender": string;
+        /** @description The `index` of an unfinished result. The request goes on waiting for that comparison, or for a later one. */
+        "query-since": number;
         /** @description List the deliveries in this state. A hook keeps only the last 100 that were `delivered`. */
         "query-state": "pending" | "failed" | "delivered";
         /** @description The `sub` claim of the identity's JWTs. */
@@ -6334,6 +6426,8 @@ export interface operations {
             query?: {
                 /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
+                /** @description The `index` of an unfinished result. The request goes on waiting for that comparison, or for a later one. */
+                since?: components["parameters"]["query-since"];
             };
             header?: never;
             path?: never;
@@ -6632,6 +6726,61 @@ export interface operations {
                 content: {
                     "application/json": components["schemas"]["Deliveries"];
                 };
+            };
+        };
+    };
+    listDeletions: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+                /** @description The maximum number of items to return. */
+                limit?: components["parameters"]["query-limit"];
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
+                cursor?: components["parameters"]["query-cursor"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DeletionList"];
+                };
+            };
+        };
+    };
+    undelete: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The number of the deletion. */
+                deletion: components["parameters"]["path-deletion"];
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["Undeletion"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
             };
         };
     };
@@ -10387,6 +10536,54 @@ export interface operations {
                 content: {
                     "application/json": components["schemas"]["TxnOutcome"];
                 };
+            };
+        };
+    };
+    getUndo: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Undo"];
+                };
+            };
+        };
+    };
+    setUndo: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewUndo"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
             };
         };
     };

@@ -5,6 +5,7 @@ import { t } from "./texts.js";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
+export const DURATIONS_MS = [HOUR_MS, DAY_MS, 7 * DAY_MS, 30 * DAY_MS];
 
 interface Properties {
   title: string;
@@ -37,7 +38,7 @@ export function TermsFields(): VNode {
         {t.banDuration}
         <select name="ms">
           <option value="0">{t.untilLifted}</option>
-          {[HOUR_MS, DAY_MS, 7 * DAY_MS, 30 * DAY_MS].map((ms) => (
+          {DURATIONS_MS.map((ms) => (
             <option key={ms} value={ms}>
               {ui.durationOf(ms)}
             </option>

@@ -5,7 +5,14 @@ import { language, languages } from "../texts.js";
 import * as policy from "./policy-texts.js";
 
 const en = {
-  sections: { people: "People", reports: "Reports", policy: "Policy", health: "Health", cluster: "Cluster" },
+  sections: {
+    people: "People",
+    reports: "Reports",
+    deleted: "Deleted",
+    policy: "Policy",
+    health: "Health",
+    cluster: "Cluster",
+  },
   changesSaved: "Saved.",
   refresh: "Refresh",
 
@@ -64,6 +71,22 @@ const en = {
   closeReport: "Close the report",
   reportClosed: "The report is closed.",
 
+  undoWithin: (time: string) => `Deleted rooms and accounts can be brought back for ${time}.`,
+  undoIsOff: "Deleted rooms and accounts cannot be brought back.",
+  undoExplained: "Erased accounts never come back. Erasing the disks, or a full disk, empties this list.",
+  changeUndo: "Change the time",
+  undoTime: "Time to undo a deletion",
+  noUndo: "None",
+  shorterUndo: "A shorter time also applies to earlier deletions. What is older is then gone for good.",
+  nothingDeleted: "There is nothing to bring back.",
+  deletedKinds: { room: "Room", user: "Account" },
+  deletedOn: (time: string, by?: string) => `Deleted on ${time}${by === undefined ? "" : ` by ${by}`}`,
+  backUntil: (time: string) => `Can be brought back until ${time}`,
+  bringBack: "Bring back",
+  takenSince: (name: string) => `The name ${name} is taken`,
+  otherName: "Another name, without spaces or slashes",
+  isBack: (name: string) => `${name} is back.`,
+
   checkAgain: "Check again",
   findings: (count: number) =>
     count === 0 ? "No problems were found." : count === 1 ? "1 problem was found." : `${count} problems were found.`,
@@ -71,7 +94,7 @@ const en = {
 };
 
 const zh: typeof en = {
-  sections: { people: "用户", reports: "举报", policy: "策略", health: "诊断", cluster: "集群" },
+  sections: { people: "用户", reports: "举报", deleted: "已删除", policy: "策略", health: "诊断", cluster: "集群" },
   changesSaved: "已保存。",
   refresh: "刷新",
 
@@ -129,6 +152,22 @@ const zh: typeof en = {
   banFromRoomQuestion: (user, room) => `要在 ${room} 中封禁 ${user} 吗？`,
   closeReport: "关闭举报",
   reportClosed: "举报已关闭。",
+
+  undoWithin: (time) => `已删除的聊天室和账号可在${time}内恢复。`,
+  undoIsOff: "已删除的聊天室和账号无法恢复。",
+  undoExplained: "已抹除的账号无法恢复。抹除磁盘数据或磁盘已满时，此列表会被清空。",
+  changeUndo: "更改期限",
+  undoTime: "撤销删除的期限",
+  noUndo: "不可撤销",
+  shorterUndo: "缩短期限也适用于之前的删除，超过期限的内容将永久无法恢复。",
+  nothingDeleted: "没有可恢复的内容。",
+  deletedKinds: { room: "聊天室", user: "账号" },
+  deletedOn: (time, by) => `删除于 ${time}${by === undefined ? "" : `，操作人：${by}`}`,
+  backUntil: (time) => `可在 ${time} 前恢复`,
+  bringBack: "恢复",
+  takenSince: (name) => `名称 ${name} 已被使用`,
+  otherName: "新名称（不含空格或斜杠）",
+  isBack: (name) => `已恢复 ${name}。`,
 
   checkAgain: "重新检查",
   findings: (count) => (count === 0 ? "没有发现问题。" : `发现 ${count} 个问题。`),

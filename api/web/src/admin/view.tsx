@@ -4,13 +4,21 @@ import { Icon } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { ClusterView } from "../cluster/view.js";
 import { ADMIN_SECTIONS, type AdminSection, hrefOf } from "../routing/route.js";
+import { Deleted } from "./deleted.js";
 import { Health } from "./health.js";
 import { People } from "./people.js";
 import { PolicyView } from "./policy.js";
 import { Reports } from "./reports.js";
 import { t } from "./texts.js";
 
-const VIEWS = { people: People, reports: Reports, policy: PolicyView, health: Health, cluster: ClusterView };
+const VIEWS = {
+  people: People,
+  reports: Reports,
+  deleted: Deleted,
+  policy: PolicyView,
+  health: Health,
+  cluster: ClusterView,
+};
 
 export function AdminView({ section }: { section: AdminSection }): VNode {
   const View = VIEWS[section];

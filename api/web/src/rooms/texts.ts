@@ -58,7 +58,8 @@ export const en = {
   retentionQuestion: "Delete all messages beyond this limit, for good?",
   roomSaved: "The settings are saved.",
   deleteRoom: "Delete the room",
-  deleteRoomQuestion: (room: string) => `Delete ${room} with all its messages for everybody, for good?`,
+  deleteRoomQuestion: (room: string) =>
+    `Delete ${room} with all its messages for everybody? An admin may be able to undo this for a limited time.`,
 };
 
 export const zh: typeof en = {
@@ -121,5 +122,5 @@ export const zh: typeof en = {
   retentionQuestion: "要永久删除超出此限制的所有消息吗？",
   roomSaved: "设置已保存。",
   deleteRoom: "删除聊天室",
-  deleteRoomQuestion: (room) => `要为所有人永久删除${room}及其全部消息吗？`,
+  deleteRoomQuestion: (room) => `要为所有人删除${room}及其全部消息吗？系统管理员或可在限定时间内恢复。`,
 };

@@ -4,7 +4,7 @@
 export type Side = (typeof PANELS)[number] | number;
 const PANELS = ["people", "threads", "pins", "reports", "settings"] as const;
 
-export const ADMIN_SECTIONS = ["people", "reports", "policy", "health", "cluster"] as const;
+export const ADMIN_SECTIONS = ["people", "reports", "deleted", "policy", "health", "cluster"] as const;
 export type AdminSection = (typeof ADMIN_SECTIONS)[number];
 
 export type Route =

@@ -49,6 +49,7 @@ WITHOUT_LOCK = (
     "POST /v1/cluster/skip",
     "POST /v1/cluster/snapshot",
     "POST /v1/cluster/transfer",
+    "POST /v1/deletions/{deletion}/undelete",
     "POST /v1/files",
     "POST /v1/files/{file}/link",
     "POST /v1/me/confirmation/begin",
@@ -59,6 +60,7 @@ WITHOUT_LOCK = (
     "POST /v1/rooms/{room}/signals",
     "PUT /v1/rooms/{room}/typing",
     "POST /v1/sessions/passkey/begin",
+    "PUT /v1/undo",
 )
 
 # The required fields of successful answers. `204` stands for that status.
@@ -95,6 +97,8 @@ ANSWERS = {
     "POST /v1/consumers/{group}/extend": "late",
     "POST /v1/consumers/{group}/nack": "204",
     "POST /v1/consumers/{group}/next": "deliveries",
+    "GET /v1/deletions": "deletions",
+    "POST /v1/deletions/{deletion}/undelete": "204",
     "PUT /v1/direct/{user}": "created_at created_by first_seq id kind last_seq member_count rev room",
     "GET /v1/elections/{election}": "candidates election rev",
     "DELETE /v1/elections/{election}/candidates/{id}": "204",
@@ -223,6 +227,8 @@ ANSWERS = {
     "GET /v1/suspensions": "suspensions",
     "GET /v1/sync": "events more position",
     "POST /v1/txn": "results rev succeeded",
+    "GET /v1/undo": "within_ms within_ms_max",
+    "PUT /v1/undo": "204",
     "GET /v1/unread": "mentions rooms thread_mentions thread_unread unread",
     "GET /v1/users": "users",
     "POST /v1/users": "created_at display_name id rev role user",

@@ -942,6 +942,22 @@ class DeadList(TypedDict):
     next_cursor: NotRequired[str]
 
 
+class Deletion(TypedDict):
+    by: NotRequired[str]
+    deleted_at: str
+    deletion: int
+    id: int
+    kind: Literal["room", "user"]
+    name: str
+    title: NotRequired[str]
+    until: str
+
+
+class DeletionList(TypedDict):
+    deletions: list[Deletion]
+    next_cursor: NotRequired[str]
+
+
 class DeliveryAccount(TypedDict):
     attempt: int
     data: AccountChange
@@ -2140,6 +2156,10 @@ class NewTotp(TypedDict):
     secret: str
 
 
+class NewUndo(TypedDict):
+    within_ms: int
+
+
 class NewUser(TypedDict):
     attributes: NotRequired[Attributes]
     display_name: NotRequired[str]
@@ -2820,6 +2840,15 @@ class TxnOutcome(TypedDict):
 
 class Typing(TypedDict):
     typing: bool
+
+
+class Undeletion(TypedDict):
+    name: NotRequired[str]
+
+
+class Undo(TypedDict):
+    within_ms: int
+    within_ms_max: int
 
 
 class UserList(TypedDict):

@@ -88,7 +88,7 @@ export class RoomRequests extends Store {
     return this.update(posting);
   }
 
-  /** Permanently deletes the room with all its messages. For owners. */
+  /** Deletes the room with all its messages. For owners. An admin can undo it for a limited time. */
   async delete(): Promise<void> {
     await this.#quorate.delete("/v1/rooms/{room}", { path: { room: this.name } });
   }

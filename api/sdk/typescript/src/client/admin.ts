@@ -6,6 +6,8 @@ export type Policy = ResponseOf<"get", "/v1/policy">;
 export type PolicyChange = BodyOf<"patch", "/v1/policy">;
 export type Suspension = ResponseOf<"get", "/v1/suspensions">["suspensions"][number];
 export type Erasure = ResponseOf<"get", "/v1/erasures">["erasures"][number];
+export type Deletion = ResponseOf<"get", "/v1/deletions">["deletions"][number];
+export type Undo = ResponseOf<"get", "/v1/undo">;
 
 export interface SuspensionTerms {
   /** The user sees the reason. */
@@ -19,7 +21,12 @@ export interface EraseOptions extends CallOptions {
   id?: number;
 }
 
-/** The policy, guests, suspensions and erasures. Only admins may use these calls. */
+export interface UndeleteOptions extends CallOptions {
+  /** Another name for the room or user. Default: the old one. */
+  name?: string;
+}
+
+/** The policy, guests, suspensions, deletions and erasures. Only admins may use these calls. */
 export class Admin {
   readonly #quorate: Quorate;
 
@@ -74,5 +81,28 @@ export class Admin {
       (query) => this.#quorate.get("/v1/erasures", { ...options, query }),
       ({ erasures }) => erasures,
     );
+  }
+
+  /** Yields the deleted rooms and users that can still be brought back, oldest first. */
+  deletions(options: CallOptions = {}): AsyncGenerator<Deletion, void> {
+    return paginate(
+      (query) => this.#quorate.get("/v1/deletions", { ...options, query }),
+      ({ deletions }) => deletions,
+    );
+  }
+
+  /** Brings back a room or user of `deletions()`. Rejects with `already_exists` if the name has been taken since. */
+  async undelete(deletion: number, { name, ...options }: UndeleteOptions = {}): Promise<void> {
+    await this.#quorate.post("/v1/deletions/{deletion}/undelete", { ...options, path: { deletion }, body: { name } });
+  }
+
+  /** Returns how long a deletion can be undone. */
+  undo(options: CallOptions = {}): Promise<Undo> {
+    return this.#quorate.get("/v1/undo", options);
+  }
+
+  /** Sets how long a deletion can be undone; 0 turns it off. A shorter time also applies to earlier deletions. */
+  async setUndo({ within_ms }: BodyOf<"put", "/v1/undo">, options: CallOptions = {}): Promise<void> {
+    await this.#quorate.put("/v1/undo", { ...options, body: { within_ms } });
   }
 }
