@@ -105,6 +105,9 @@ impl Injector {
     async fn step(&mut self) {
         if self.order.plan.round_is_over() {
             self.all_healed().await;
+            if self.order.plan.is_uneven() {
+                self.await_replacements().await;
+            }
             self.order.plan.next_round();
             return self.quiet().await;
         }
@@ -118,6 +121,15 @@ impl Injector {
             return;
         }
         if !self.inject_one().await {
+            self.wait(RETRY_DELAY).await;
+        }
+    }
+
+    /// Some faults need a cluster without a damaged node. They never get their turn if replacements overlap.
+    async fn await_replacements(&mut self) {
+        let faults = self.order.stage.cluster.active_faults.clone();
+        let until = Instant::now() + QUIET_WITHIN;
+        while faults.try_lock_membership().is_none() && Instant::now() < until && !self.is_over() {
             self.wait(RETRY_DELAY).await;
         }
     }

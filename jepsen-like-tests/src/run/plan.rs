@@ -70,6 +70,11 @@ impl Plan {
         self.made += 1;
     }
 
+    /// Returns whether some kind of fault has fallen behind the others.
+    pub(super) fn is_uneven(&self) -> bool {
+        self.times.iter().min().map(|least| least + 1) < self.times.iter().max().copied()
+    }
+
     pub fn times(&self) -> &[u64] {
         &self.times
     }
