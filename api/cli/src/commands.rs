@@ -10,9 +10,9 @@ use crate::chat::{
 };
 use crate::cluster::matrix;
 use crate::global::{DEFAULT_TIMEOUT, Global, UNATTENDED_TIMEOUT, block_on};
-use crate::import;
 use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
+use crate::{import, undo};
 
 #[derive(Debug, Subcommand)]
 pub enum ClientCommand {
@@ -51,6 +51,9 @@ pub enum ClientCommand {
     /// Invite and ban users, redact all of a user's messages, and file and handle reports
     #[command(subcommand)]
     Moderate(moderation::Moderate),
+    /// List the deleted rooms and users that can come back, and set for how long (admins only)
+    #[command(subcommand)]
+    Undo(undo::Undo),
     /// Send a message, or send each line of standard input as a message
     Send(send::Send),
     /// Upload and download files, and create download links
@@ -171,6 +174,7 @@ impl ClientCommand {
             }
             Self::File(file) => block_on(file.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Moderate(moderate) => block_on(moderate.run(global.client(DEFAULT_TIMEOUT)?, output)),
+            Self::Undo(undo) => block_on(undo.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Edit(edit) => block_on(edit.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Redact(redact) => block_on(redact.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Revisions(revisions) => block_on(revisions.run(global.client(DEFAULT_TIMEOUT)?, output)),

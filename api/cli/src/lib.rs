@@ -22,6 +22,8 @@ mod pagination;
 pub mod terminal;
 #[doc(hidden)]
 pub mod testing;
+#[doc(hidden)]
+pub mod undo;
 
 /// Whether this build is unoptimised.
 pub const QUICK_BUILD: bool = cfg!(quick_build);

@@ -9,6 +9,7 @@ mod cluster;
 mod disk_erasure;
 mod file_store;
 mod matrix;
+mod undo;
 
 use std::time::Duration;
 
@@ -25,6 +26,7 @@ pub use self::cluster::*;
 pub use self::disk_erasure::*;
 pub use self::file_store::*;
 pub use self::matrix::*;
+pub use self::undo::*;
 use crate::attempt::{Request, decode};
 use crate::client::Client;
 use crate::error::Error;

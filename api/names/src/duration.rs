@@ -33,7 +33,7 @@ pub fn parse(text: &str, bounds: RangeInclusive<Duration>) -> Result<Duration, S
 pub fn parse_with_unit(text: &str, bounds: RangeInclusive<Duration>) -> Result<Duration, String> {
     let time = parse_number(text).or_else(|| parse_span(text));
     time.filter(|time| bounds.contains(time)).ok_or_else(|| {
-        let (min, max) = (format_bound(*bounds.start()), format_bound(*bounds.end()));
+        let (min, max) = (format(*bounds.start()), format(*bounds.end()));
         format!("expected a time from {min} to {max}: a number with the unit ms, s, m, h or d")
     })
 }
@@ -53,9 +53,10 @@ fn parse_span(text: &str) -> Option<Duration> {
     time.try_into().ok()
 }
 
-/// Formats a bound in the largest unit that divides it.
-fn format_bound(bound: Duration) -> String {
-    let ms = bound.as_millis();
+/// Formats a time in the largest unit that divides it.
+#[doc(hidden)]
+pub fn format(time: Duration) -> String {
+    let ms = time.as_millis();
     match UNITS.iter().rfind(|(_, unit)| ms.is_multiple_of(unit.as_millis())) {
         Some((name, unit)) if ms > 0 => format!("{}{name}", ms / unit.as_millis()),
         _ => "0".to_owned(),

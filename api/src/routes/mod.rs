@@ -5,6 +5,7 @@ mod bus;
 mod chat;
 pub(crate) mod cluster;
 mod description;
+mod undo;
 mod web_page;
 
 use std::sync::Arc;
@@ -47,6 +48,7 @@ pub(crate) fn build(app: Arc<App>) -> Router {
     let mut table = Table::new(app);
     table = accounts::routes(table);
     table = chat::routes(table);
+    table = undo::routes(table);
     table = bus::routes(table);
     table = cluster::routes(table);
     table = description::routes(table);

@@ -16,6 +16,8 @@ Examples:
   quorate erase             erase now, and wait for all nodes
   quorate erase --status    show how far the nodes are with the latest erasure
 
+All deletions so far become final: what `quorate undo list` shows can no longer come back.
+
 Each node rewrites its data and keeps serving requests meanwhile. The command waits without a limit
 unless --timeout is given. The nodes continue if it ends early.
 
@@ -33,7 +35,17 @@ impl Erase {
     pub(crate) async fn run(self, client: Client, timeout: Option<Duration>, output: &Output) -> Result<(), Failure> {
         let began = Instant::now();
         if !self.status {
+            let ends_undo = client
+                .deletions(1, None)
+                .await
+                .is_ok_and(|list| !list.deletions.is_empty());
             client.erase_disks().await?;
+            if ends_undo {
+                output.warn(
+                    "undo_ended",
+                    "the rooms and users that were deleted so far can no longer come back",
+                );
+            }
         }
         let mut erasure = client.disk_erasure().await?;
         // Do not wait for requests that are made later.

@@ -1,13 +1,19 @@
-//! Keeps the promise of `--erase-within`. The leader makes a request after half of that time. The nodes start at
-//! different times within the next quarter, and the last quarter is left for the work.
+//! Keeps the promise of `--erase-within`. The leader makes a request after half of that time.
+//!
+//! A deleted room or user may be retained for half of the time, so only the other half is left once it is purged. The
+//! leader then makes the request after a quarter. The nodes start at different times within the next eighth, and the
+//! last eighth is left for the work.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use prometheus::IntGauge;
-use quorate_state_machine::Revision;
 use quorate_state_machine::disk_erasure::{DiskErasure, EraseDisks};
-use quorate_state_machine::engine::version::DISK_ERASURE;
+use quorate_state_machine::engine::version::{DISK_ERASURE, UNDO};
+use quorate_state_machine::undo::{self, ExpireDeletions};
+use quorate_state_machine::{Revision, SpaceId};
+use quorate_storage::block_in_place;
+use quorate_storage::state::StateStore;
 
 use super::Eraser;
 
@@ -16,14 +22,18 @@ impl Eraser {
     pub(super) async fn keep_schedule(self: Arc<Self>, overdue: IntGauge) {
         while let Some(request) = self.next_poll().await {
             let (applied, finished) = (*self.core.applied.borrow(), Revision(self.core.finished_erasure()));
-            let is_old = self.age(&request) >= self.within / 2;
+            let is_old = self.age(&request) >= self.within / 4;
             let has_missed_one = request.is_scheduled && finished < request.previous;
             overdue.set(i64::from(has_missed_one || is_old && finished < request.requested));
 
-            if is_old
+            if applied.version < DISK_ERASURE || !self.core.leads() {
+                continue;
+            }
+            let Some(purged_in) = self.expire_deletions().await else {
+                return;
+            };
+            if self.age(&request) >= interval(self.within, &request, purged_in)
                 && needs_another(&request, applied.revision)
-                && applied.version >= DISK_ERASURE
-                && self.core.leads()
             {
                 let mut command = EraseDisks::default();
                 command.is_scheduled = true;
@@ -33,11 +43,36 @@ impl Eraser {
         }
     }
 
+    /// Ends the time for undoing old deletions, and returns the revision of the latest purge. If the state cannot be
+    /// read, stops the node and returns `None`.
+    async fn expire_deletions(&self) -> Option<Revision> {
+        let (applied, wall_ms) = (*self.core.applied.borrow(), (self.core.wall)());
+        let command = ExpireDeletions {
+            within_ms_max: (self.within / 2).as_millis() as u64,
+            is_disk_low: self.core.disk.is_any_voter_low(),
+        };
+        let read = block_in_place(|| {
+            self.core.state.read(|view| {
+                let is_due = command.is_due(view, SpaceId::MAIN, applied.estimated_ms(), wall_ms)?;
+                undo::current(view, SpaceId::MAIN).map(|undo| (is_due, undo.purged_in))
+            })
+        });
+        let (is_due, purged_in) = read.map_err(|error| (self.core.on_fatal)(error.to_string())).ok()?;
+        if is_due
+            && applied.version >= UNDO
+            && self.core.propose_own(command.into()).await.is_some()
+            && command.is_disk_low
+        {
+            tracing::warn!("a disk is low, so the deletions so far can no longer be undone");
+        }
+        Some(purged_in)
+    }
+
     /// Returns whether it is this node's turn. It does not wait for an admin's request, or if it has missed a request.
     pub(super) fn may_start(&self, request: &DiskErasure, finished: Revision) -> bool {
         let members = self.core.book.members();
         let earlier = members.keys().filter(|id| **id < self.core.book.id).count();
-        let delay = (self.within / 4).mul_f64(earlier as f64 / members.len().max(1) as f64);
+        let delay = (self.within / 8).mul_f64(earlier as f64 / members.len().max(1) as f64);
         !request.is_scheduled || finished < request.previous || self.age(request) >= delay
     }
 
@@ -45,6 +80,11 @@ impl Eraser {
         let elapsed_ms = self.core.applied.borrow().estimated_ms();
         Duration::from_millis(request.age_ms(elapsed_ms, (self.core.wall)()))
     }
+}
+
+/// Returns the time from `request` to the next one.
+fn interval(within: Duration, request: &DiskErasure, purged_in: Revision) -> Duration {
+    within / if purged_in > request.prepared_in { 4 } else { 2 }
 }
 
 /// Returns whether a store at `revision` has changes that `request` will not cover.
@@ -55,6 +95,14 @@ fn needs_another(request: &DiskErasure, revision: Revision) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_purge_brings_the_next_erasure_forward() {
+        let mut request = DiskErasure::default();
+        request.prepared_in = Revision(7);
+        let intervals = [6, 8].map(|purged_in| interval(Duration::from_hours(48), &request, Revision(purged_in)));
+        assert_eq!(intervals, [24, 12].map(Duration::from_hours));
+    }
 
     #[test]
     fn an_erasure_does_not_cause_the_next_one() {

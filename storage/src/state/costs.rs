@@ -3,6 +3,8 @@
 //!
 //! Cost is measured as the number of keys that RocksDB compares on the test's thread.
 
+use quorate_state_machine::accounts::cleanup::ContinueCleanup;
+use quorate_state_machine::disk_erasure::EraseDisks;
 use quorate_state_machine::feeds::journal;
 use quorate_state_machine::moderation::bulk_redactions;
 use quorate_state_machine::{
@@ -205,6 +207,8 @@ fn a_room_costs_the_same_however_many_were_deleted() {
         store.create_room(&room);
         store.send("ida", &room, None);
         store.apply(Caller::Root, DeleteRoom { room });
+        store.apply(Caller::Root, EraseDisks::default());
+        store.apply(Caller::Root, ContinueCleanup::default());
         let task = store
             .state
             .read(|view| bulk_redactions::next_task(view, SpaceId::MAIN, 10));

@@ -17,6 +17,7 @@ use crate::engine::version::DISK_ERASURE;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, SpaceId};
+use crate::undo;
 
 /// The latest request. All fields are zero until there is one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
@@ -61,7 +62,7 @@ pub fn current<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<DiskErasure
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 #[non_exhaustive]
 pub struct EraseDisks {
-    /// Lets the nodes start at different times.
+    /// Lets the nodes start at different times, and spares the deletions that can still be undone.
     pub is_scheduled: bool,
 }
 
@@ -81,6 +82,9 @@ impl Rules for EraseDisks {
             return Err(PrivilegedAction::EraseDisks.into());
         }
         context.check_conditions(None)?;
+        if !self.is_scheduled {
+            undo::expire_all(context)?;
+        }
         let before = current(context.state, context.space)?;
         let row = DiskErasure {
             requested: context.rev,

@@ -28,6 +28,8 @@ pub mod names;
 pub mod planted;
 pub mod policy;
 mod released;
+#[doc(hidden)]
+pub mod undo;
 
 pub use accounts::blocks::{BlockUser, ListBlocked};
 pub use accounts::identities::{Identity, LinkIdentity, ListIdentities, ProlongSession, SignInAs, UnlinkIdentity};

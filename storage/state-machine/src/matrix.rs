@@ -28,6 +28,7 @@ pub(crate) mod refusal;
 pub(crate) mod rows;
 mod send;
 mod timeline;
+pub(crate) mod undo;
 mod uploads;
 pub(crate) mod users;
 pub(crate) mod visibility;

@@ -60,7 +60,7 @@ async fn find(client: &Client, user: &str) -> Result<u64, Failure> {
         .await?
         .into_iter()
         .find(|erasure| erasure.user.as_deref() == Some(user));
-    let hint = "if the account is already deleted, add --id with the `sender_id` of one of its messages";
+    let hint = "if the account is already deleted, add --id with its id from `quorate undo list`, or the `sender_id` of one of its messages";
     running
         .map(|erasure| erasure.id)
         .ok_or_else(|| Failure::from(error).with_hint(hint.to_owned()))

@@ -12,6 +12,7 @@ use crate::pagination;
 use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
 use crate::terminal::password;
+use crate::undo::Undelete;
 
 const EXAMPLES: &str = "Examples:
   quorate user create alice --display-name 'Alice L.' --email alice@example.org
@@ -152,8 +153,11 @@ pub enum User {
         #[arg(long, num_args = 2, value_names = ["ISSUER", "SUBJECT"])]
         remove: Vec<String>,
     },
-    /// Delete a user; their messages stay
+    /// Delete a user; their messages stay, and for a while an admin can undo it
     Delete { user: String },
+    /// Bring a deleted user back, with their password and rooms (admins only)
+    #[doc(hidden)]
+    Undelete(Undelete),
     /// Delete a user and all that they made, and remove their name everywhere (admins only)
     #[command(after_help = ERASE)]
     Erase {
@@ -331,6 +335,7 @@ impl User {
                     list.identities.iter().map(row).collect()
                 })
             }
+            User::Undelete(undelete) => undelete.run("user", &client, output).await,
             User::Delete { user } => {
                 client.delete_user(&user).await?;
                 output.value(&serde_json::json!({ "deleted": user }), || {

@@ -13,6 +13,7 @@ use crate::accounts::user::{attributes_row, parse_object, patch};
 use crate::pagination;
 use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
+use crate::undo::Undelete;
 
 const EXAMPLES: &str = "Examples:
   quorate room create lobby
@@ -104,8 +105,11 @@ pub enum Room {
         #[arg(long, value_name = "TIME", value_parser = |text: &str| duration::parse_with_unit(text, Duration::ZERO..=Duration::from_secs(86_400)))]
         slow: Option<Duration>,
     },
-    /// Delete a room and its messages
+    /// Delete a room and its messages; for a while, an admin can undo that
     Delete { room: String },
+    /// Bring a deleted room back, with its members and messages (admins only)
+    #[doc(hidden)]
+    Undelete(Undelete),
     /// List a room's members
     Members {
         room: String,
@@ -251,6 +255,7 @@ impl Room {
                 ])?;
                 show(&client.update_room(&room, &patch).await?, output)
             }
+            Room::Undelete(undelete) => undelete.run("room", &client, output).await,
             Room::Delete { room } => {
                 client.delete_room(&room).await?;
                 output.value(&serde_json::json!({ "deleted": room }), || {

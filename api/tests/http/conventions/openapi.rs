@@ -287,6 +287,10 @@ fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
             200,
         ),
         ("DELETE", "/v1/rooms/new", None, 204),
+        ("GET", "/v1/deletions?limit=1", None, 200),
+        ("POST", "/v1/deletions/1/undelete", None, 404),
+        ("PUT", "/v1/undo", Some(json!({"within_ms": 1000})), 204),
+        ("GET", "/v1/undo", None, 200),
         ("PUT", "/v1/rooms/hall/members/ann", Some(json!({"role": "owner"})), 201),
         ("PUT", "/v1/rooms/hall/members/ann", None, 200),
         ("GET", "/v1/rooms/hall/members", None, 200),
@@ -623,23 +627,27 @@ async fn the_page_shows_everything_and_fetches_nothing() {
     assert_eq!(page.header("content-type"), "text/html; charset=utf-8");
     assert!(page.header("content-security-policy").starts_with("default-src 'none'"));
     let html = String::from_utf8(page.body.clone()).unwrap();
+    let values = |after: &str| -> BTreeSet<&str> {
+        html.split(after)
+            .skip(1)
+            .map(|rest| rest.split('"').next().unwrap())
+            .collect()
+    };
+    let (articles, ids) = (values("<article id=\""), values("id=\""));
     let document = contract::document().await;
     for (method, path, operation) in operations(document) {
         let id = operation["operationId"].as_str().unwrap();
-        assert!(html.contains(&format!("<article id=\"{id}\"")), "{id}");
+        assert!(articles.contains(id), "{id}");
         assert!(
             html.contains(&format!("<b>{method}</b> <code>{path}</code>")),
             "{method} {path}"
         );
     }
     for name in document["components"]["schemas"].as_object().unwrap().keys() {
-        assert!(html.contains(&format!("id=\"schema-{name}\"")), "{name}");
+        assert!(ids.contains(format!("schema-{name}").as_str()), "{name}");
     }
-    for reference in html.split("href=\"").skip(1) {
-        let target = reference.split('"').next().unwrap();
-        let inside = target
-            .strip_prefix('#')
-            .is_some_and(|id| html.contains(&format!("id=\"{id}\"")));
+    for target in values("href=\"") {
+        let inside = target.strip_prefix('#').is_some_and(|id| ids.contains(id));
         assert!(inside || target == "/openapi.json", "{target}");
     }
     for word in ["<script", "src=", "@import", "url("] {

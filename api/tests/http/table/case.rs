@@ -236,6 +236,7 @@ fn filled(text: &str, world: &Fixture) -> String {
         .replace("FILE", &world.file)
         .replace("DELIVERY", &world.delivery)
         .replace("RESET", &world.password_token)
+        .replace("DELETION", &world.deletion.to_string())
         .replace("REPORT", &world.report.to_string())
         .replace("LATE", &world.late_token.to_string());
     if text.contains("MEMBERS1001") {

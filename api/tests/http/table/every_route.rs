@@ -136,7 +136,7 @@ fn path(route: &Route) -> Vec<Case> {
             "{id}" if route.pattern.starts_with("/v1/hooks/") => &["1", "1.1", "one", "%zz"],
             "{election}" | "{service}" | "{instance}" | "{collection}" | "{group}" | "{hook}" | "{check}" => &names,
             "{user}" | "{room}" | "{lock}" | "{key}" | "{name}" | "{device}" | "{backup}" => &names,
-            "{seq}" | "{id}" | "{session}" | "{report}" | "{piece}" => &["one", "-1", "1.5", "%31"],
+            "{seq}" | "{id}" | "{session}" | "{report}" | "{deletion}" | "{piece}" => &["one", "-1", "1.5", "%31"],
             "{asset}" => &["%zz", "%ff"],
             "{file}" => &["abc", "%zz", "0123456789ABCDEF0123456789ABCDEF"],
             fixed => {
@@ -378,6 +378,8 @@ fn conditions(route: &Route, world: &Fixture) -> Vec<Case> {
         "/v1/me/recovery-codes",
         "/v1/me/totp",
         "/v1/cluster/erase",
+        "/v1/deletions/{deletion}/undelete",
+        "/v1/undo",
         "/v1/matrix",
         "/v1/files/{file}",
         "/v1/rooms/{room}/incoming",

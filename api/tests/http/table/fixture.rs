@@ -40,6 +40,8 @@ pub(super) struct Fixture {
     pub(super) late_token: u64,
     /// The id of a moderation report.
     pub(super) report: u64,
+    /// The number of the deletion of the room `attic`.
+    pub(super) deletion: u64,
     /// The id of a text file that ann uploaded and nothing refers to.
     pub(super) file: String,
     /// The id of a pending delivery of the hook `crm`.
@@ -117,6 +119,18 @@ impl Fixture {
         let reason = json!({"reason": "rude"});
         send_ok(&node, "ann", "POST", "/v1/rooms/hall/messages/3/reports", reason).await;
         let report = first_report(&node, "hall").await;
+        send_ok(
+            &node,
+            "",
+            "POST",
+            "/v1/rooms",
+            json!({"room": "attic", "kind": "public"}),
+        )
+        .await;
+        send_ok(&node, "", "DELETE", "/v1/rooms/attic", Value::Null).await;
+        let deletion = node.get("/v1/deletions").await.json()["deletions"][0]["deletion"]
+            .as_u64()
+            .unwrap();
 
         // Sam is suspended. These nodes ask no checks.
         send_ok(&node, "", "PUT", "/v1/users/sam/suspension", json!({"reason": "spam"})).await;
@@ -196,6 +210,7 @@ impl Fixture {
             held_token: held,
             late_token: late,
             report,
+            deletion,
             delivery,
             file: file["id"].as_str().unwrap().to_owned(),
         }

@@ -22,7 +22,39 @@ async fn the_commands_of_moderation_take_effect_on_every_node() {
     restrict_a_room(&cluster).await;
     dismiss_a_report(&cluster).await;
     export_and_delete_a_file(&cluster).await;
+    undo_deletions(&cluster).await;
     suspend(&cluster).await;
+}
+
+async fn undo_deletions(cluster: &Cluster) {
+    add_user(cluster, "ben").await;
+    run(cluster, "room create plans --kind group --member ben").await;
+    ask(cluster, 1, say("plans", "picnic"), 201).await;
+    // This read fills the node's cache, whose messages name the room.
+    ask(cluster, 2, Call::get(messages("plans")), 200).await;
+    run(cluster, "room delete plans").await;
+    run(cluster, "user delete ben").await;
+    assert!(!run(cluster, "search picnic").await.contains("plans"));
+    assert!(run(cluster, "undo list").await.contains("plans"));
+
+    run(cluster, "room undelete plans --name ideas").await;
+    run(cluster, "user undelete ben").await;
+    assert_eq!(
+        ask(cluster, 2, Call::get(messages("ideas")), 200).await["messages"][0]["room"],
+        "ideas"
+    );
+    assert!(run(cluster, "room members ideas").await.contains("ben"));
+    assert!(run(cluster, "search picnic").await.contains("ideas"));
+
+    run(cluster, "room delete ideas").await;
+    run(cluster, "undo time 100ms").await;
+    let is_final = async || {
+        let listed = ask(cluster, 3, Call::get("/v1/deletions"), 200).await;
+        items(&listed, "deletions").is_empty().then_some(()).ok_or(listed)
+    };
+    eventually("the leader makes the deletion final", WAIT_LIMIT, is_final)
+        .await
+        .unwrap();
 }
 
 async fn check_messages(cluster: &Cluster) {

@@ -105,15 +105,12 @@ async fn deleted_data_is_gone_after_erase_within() {
     write_marks(&cluster).await;
     delete_marks(&cluster, 1).await;
     let is_gone = async || {
-        let now = cluster.expect(1, Call::get("/v1/cluster/erase"), 200).await?.json()?;
-        let is_done = |node: &Value| node["finished"].as_u64() > Some(0);
-        anyhow::ensure!(now["nodes"].as_array().unwrap().iter().all(is_done), "{now}");
-        Ok(())
+        cluster
+            .ids()
+            .into_iter()
+            .try_for_each(|node| check_erased(cluster.node(node).data()))
     };
-    eventually("all nodes are done", WITHIN, is_gone).await.unwrap();
-    for node in cluster.ids() {
-        check_erased(cluster.node(node).data()).unwrap();
-    }
+    eventually("no node has deleted data", WITHIN, is_gone).await.unwrap();
 }
 
 async fn start(args: &[&str]) -> Cluster {

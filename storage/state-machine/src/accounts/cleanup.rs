@@ -17,9 +17,9 @@ use crate::engine::rows::Row;
 use crate::engine::version::STEPWISE_DELETION;
 use crate::engine::view::View;
 use crate::ids::{Revision, SpaceId, UserId};
-use crate::matrix;
 use crate::moderation::suspensions;
 use crate::policy::look_alikes;
+use crate::{matrix, undo};
 
 /// The maximum number of memberships that one of the leader's steps ends. It is small, so that other writes do not wait
 /// long behind a step.
@@ -58,6 +58,7 @@ impl Rules for ContinueCleanup {
         push::continue_backfill(context)?;
         matrix::continue_backfill(context)?;
         context.next_revision();
+        undo::continue_work(context)?;
         if let Some((user, task)) = next_task(context.state, context.space)? {
             let is_deleting = context.read().user(user)?.is_deleting.0;
             step(context, user, task, is_deleting.then_some(ROOMS_PER_STEP_MAX))?;
@@ -77,13 +78,15 @@ pub fn is_due<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal>
         KeyGroup::all::<at::LookAlikeBackfill>(),
         KeyGroup::all::<at::AddressBackfill>(),
         KeyGroup::all::<at::MatrixBackfill>(),
+        KeyGroup::all::<at::RoomTask>(),
+        KeyGroup::all::<at::UserTask>(),
     ];
     for group in tasks {
         if (Reader { view, space }).first(&group)?.is_some() {
             return Ok(true);
         }
     }
-    Ok(false)
+    Ok(undo::next_purge(&Reader { view, space })?.is_some())
 }
 
 /// Does the first step of a user's deletion, and returns whether the user is gone.

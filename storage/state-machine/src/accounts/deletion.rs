@@ -25,8 +25,8 @@ use crate::ids::UserId;
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
 use crate::matrix::devices;
 use crate::moderation::{former_accounts, suspensions};
-use crate::names;
 use crate::policy::look_alikes;
+use crate::{names, undo};
 
 /// The maximum number of rooms that a refusal names. It is bounded because an idempotency record stores the refusal for
 /// a day.
@@ -58,6 +58,7 @@ impl Rules for DeleteUser {
             remove_account(context, user, &row)?;
             return Ok(Applied::new(Deleted));
         }
+        undo::users::retain(context, user, &row)?;
         // With Matrix, each departure also writes an event, which takes several times as long.
         let rooms_max = match context.read().row(at::Matrix {})? {
             Some(_) => cleanup::ROOMS_PER_STEP_MAX,
@@ -112,7 +113,11 @@ pub(super) fn leave_rooms<V: View>(
     if members_read > 0 {
         context.next_revision();
     }
+    let is_retained = context.read().row(at::RetainedUser { user })?.is_some();
     for (room_name, room) in rooms {
+        if is_retained {
+            undo::members::retain_of_user(context, room, name)?;
+        }
         members::end_membership(context, room, room_name, name, true)?;
         let (user, role) = (name.to_owned(), None);
         context.emit_and_record(room, EventBody::Member { user, role })?;
@@ -167,10 +172,14 @@ pub(super) fn remove_account<V: View>(context: &mut Context<'_, V>, user: UserId
     if row.is_bot.0 {
         bots::delete_group(context, user)?;
     }
-    for group in keys::of_user(user) {
-        context.delete_if_any(&group)?;
+    if !undo::users::retain_rows(context, user)? {
+        delete_private_rows(context, user)?;
     }
     context.delete(at::User { user });
     context.touch(Touched::User { user });
     Ok(())
+}
+
+pub(crate) fn delete_private_rows<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    keys::of_user(user).try_for_each(|group| context.delete_if_any(&group))
 }

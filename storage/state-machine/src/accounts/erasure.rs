@@ -14,6 +14,7 @@ use bincode::{Decode, Encode};
 
 pub use self::scan::{ContinueErasure, ErasureScanRow, is_due, next_step};
 pub use self::traces::erased_client_id;
+pub(crate) use self::traces::forget_erased;
 use crate::accounts::{cleanup, deletion, identities, users};
 use crate::bus::eviction;
 use crate::chat::files;
@@ -31,6 +32,7 @@ use crate::ids::UserId;
 use crate::matrix;
 use crate::moderation::refusal::ModerationRefusal;
 use crate::names;
+use crate::undo;
 
 /// The name that replaces that of an erased user.
 pub const ERASED_NAME: &str = "(erased)";
@@ -48,7 +50,7 @@ pub struct ErasureRow {
     proof: Proof,
 }
 
-/// Whether the name is known to belong to the id. If the account is already deleted, only a message shows that, and a
+/// Whether the name is known to belong to the id. If the account is deleted for good, only a message shows that, and a
 /// mistyped id must not erase somebody else.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 enum Proof {
@@ -108,8 +110,12 @@ impl Rules for EraseUser {
             user: self.user.clone(),
         })?;
         let account = context.read().row(at::User { user })?;
-        let was_deleted = account.is_none() && user != UserId::ROOT && user < context.system.next_user;
-        if named != Some(user) && !was_deleted {
+        let retained = context.read().row(at::RetainedUser { user })?.map(|row| row.account);
+        let known = account.as_ref().or(retained.as_ref());
+        let names = known.map(|row| users::all_names(context, user, row)).transpose()?;
+        let names = names.filter(|names| names.contains(&self.user));
+        let is_gone = known.is_none() && user != UserId::ROOT && user < context.system.next_user;
+        if names.is_none() && !is_gone {
             return Err(ModerationRefusal::NoUserWithId {
                 user: self.user,
                 id: user,
@@ -125,17 +131,15 @@ impl Rules for EraseUser {
             };
         }
         let identities = identities::identities_of(context.state, context.space, user)?;
+        undo::users::purge(context, user)?;
         let row = ErasureRow {
-            names: match &account {
-                Some(account) => users::all_names(context, user, account)?,
-                None => vec![self.user],
-            },
+            names: names.unwrap_or_else(|| vec![self.user]),
             subjects: identities.into_iter().map(|identity| identity.subject).collect(),
             by: context.caller.id,
             at_ms: context.wall_ms,
             done_at_ms: None,
             counts: ErasedCounts::default(),
-            proof: match account.is_some() || before.is_some_and(|row| row.proof == Proof::Found) {
+            proof: match !is_gone || before.is_some_and(|row| row.proof == Proof::Found) {
                 true => Proof::Found,
                 false => Proof::Missing,
             },

@@ -185,19 +185,21 @@ fn item(
         return Ok(None);
     };
     Ok(Some(match key {
-        Key::Message(at::Message { room, seq }) if MessageRowRef::from_bytes(value)?.sender == who.id => {
+        Key::Message(at::Message { room, seq })
+            if MessageRowRef::from_bytes(value)?.sender == who.id && read.has_room(room)? =>
+        {
             MadeItem::Message(Box::new(
                 MessageRow::from_bytes(value)?.entity(read.room(room)?.name, seq),
             ))
         }
         Key::MessageRevision(at::MessageRevision { room, seq, rev })
-            if read.require(at::Message { room, seq })?.sender == who.id =>
+            if read.require(at::Message { room, seq })?.sender == who.id && read.has_room(room)? =>
         {
             let MessageRevisionRow { text, at_ms, .. } = Row::from_bytes(value)?;
             let (room, revision) = (read.room(room)?.name, MessageRevision { rev, text, at_ms });
             MadeItem::EarlierText { room, seq, revision }
         }
-        Key::Reacted(key) if key.user == who.id => {
+        Key::Reacted(key) if key.user == who.id && read.has_room(key.room)? => {
             let (room, keys) = (read.room(key.room)?.name, reactions::keys_of(read, key)?);
             MadeItem::Reactions {
                 room,

@@ -249,6 +249,18 @@ pub(crate) fn delete_for_user<V: View>(context: &mut Context<'_, V>, user: UserI
     Ok(())
 }
 
+/// Gives an undeleted user the identities back that nobody else has taken.
+pub(crate) fn restore_for_user<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    for identity in identities_of(context.state, context.space, user)? {
+        let name = &identity.name();
+        match context.read().row(at::Identity { name })? {
+            None => context.put(at::Identity { name }, &IdentityRow { user }),
+            Some(_) => context.delete(at::UserIdentity { user, name }),
+        }
+    }
+    Ok(())
+}
+
 // ---- Helpers ----
 
 /// Creates the user of a new identity. The user inherits the bans of a deleted account that had this identity, or one of

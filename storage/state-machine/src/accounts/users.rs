@@ -428,6 +428,7 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateUser) -> Result<
         is_guest: Since(false),
         is_suspended: Since(false),
         is_bot: Since(false),
+        undeleted_rev: Since::default(),
     };
     if row.password_hash.is_some() {
         enforce::check_password(&context.read(), &row)?;
@@ -489,6 +490,7 @@ pub(crate) fn create_external<V: View>(
         is_guest: Since(is_guest),
         is_suspended: Since(false),
         is_bot: Since(false),
+        undeleted_rev: Since::default(),
     };
     let id = add(context, &row)?;
     Ok(ResolvedUser::of(id, row))
@@ -649,8 +651,15 @@ fn rename<V: View>(context: &mut Context<'_, V>, user: UserId, from: &str, to: &
         let (user, names_max) = (from.to_owned(), FORMER_NAMES_MAX as u64);
         return Err(Refusal::TooManyNames { user, names_max }.into());
     }
-    context.put(at::FormerName { user, name: from }, &FormerNameRow {});
+    put_former_name(context, user, from);
     look_alikes::add(context, user, to);
+    for (_, room) in memberships(context, user, from)? {
+        members::rename(context, room.room, from, to)?;
+    }
+    Ok(())
+}
+
+fn put_former_name<V: View>(context: &mut Context<'_, V>, user: UserId, name: &str) {
     let named = UserNameRow {
         user,
         role: Since(UserRole::User),
@@ -659,11 +668,43 @@ fn rename<V: View>(context: &mut Context<'_, V>, user: UserId, from: &str, to: &
         is_guest: Since(false),
         is_suspended: Since(false),
     };
-    context.put(at::UserName { name: from }, &named);
-    for (_, room) in memberships(context, user, from)? {
-        members::rename(context, room.room, from, to)?;
+    context.put(at::UserName { name }, &named);
+    context.put(at::FormerName { user, name }, &FormerNameRow {});
+}
+
+/// Writes the account of an undeleted user, with those of its earlier names that are still free.
+pub(crate) fn reinstate<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    mut row: UserRow,
+    name: Option<String>,
+) -> Result<(), Stop> {
+    let (earlier, name) = (
+        all_names(context, user, &row)?,
+        name.unwrap_or_else(|| row.name.clone()),
+    );
+    if name == names::ROOT || context.read().user_named(&name)?.is_some() {
+        return Err(Refusal::UserExists { user: name }.into());
     }
-    Ok(())
+    if row.display_name == row.name {
+        row.display_name.clone_from(&name);
+    }
+    (row.name, row.rev, row.undeleted_rev) = (name, context.rev, Since(context.rev));
+    context.put(at::User { user }, &row);
+    put_name(context, user, &row);
+    look_alikes::add(context, user, &row.name);
+    context.delete_if_any(&KeyGroup::of::<at::FormerName>(user))?;
+    for name in earlier.iter().filter(|name| **name != row.name).take(FORMER_NAMES_MAX) {
+        if context.read().user_named(name)?.is_none() {
+            put_former_name(context, user, name);
+            look_alikes::add(context, user, name);
+        }
+    }
+    if row.role.0 == UserRole::Admin {
+        context.put(at::Admin { user }, &AdminRow {});
+    }
+    context.touch(Touched::User { user });
+    Ok(matrix::users::user_created(context, user)?)
 }
 
 /// Returns the rooms that the user is in. Refuses if there are more than one command may write to.

@@ -19,6 +19,7 @@ use crate::entity::Role;
 use crate::feeds::changes::ChangeSelector;
 use crate::ids::{Revision, RoomId, SpaceId, UserId};
 use crate::names;
+use crate::undo;
 
 /// The number of failures after which a delivery is given up. With five minutes between attempts, this is about a day.
 pub const FAILURES_MAX: u32 = 300;
@@ -214,7 +215,12 @@ fn has_permission<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, room: Op
         _ if who.may_use_bus() => true,
         // Keep the hook running if its room was deleted. There is nothing left to protect, and the hook must still
         // deliver the deletion.
-        Some(room) => read.role(&who, room)? == Some(Role::Owner) || read.row(at::Room { room })?.is_none(),
+        Some(room) if !read.has_room(room)? => true,
+        Some(room) => {
+            read.role(&who, room)?
+                .or(undo::members::returning_role(read, room, user)?)
+                == Some(Role::Owner)
+        }
         None => false,
     })
 }
@@ -229,6 +235,25 @@ pub(crate) fn set_suspended<V: View>(
         true => (None, Some(Paused::Suspended)),
         false => (Some(Paused::Suspended), None),
     };
+    change_pauses(context, user, from, to)
+}
+
+/// Resumes the hooks of an undeleted user, unless the user is suspended. A hook that still lacks its right pauses again.
+pub(crate) fn restore_for_user<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    is_suspended: bool,
+) -> Result<(), Fatal> {
+    change_pauses(context, user, Some(Paused::NoRight), None)?;
+    set_suspended(context, user, is_suspended)
+}
+
+fn change_pauses<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    from: Option<Paused>,
+    to: Option<Paused>,
+) -> Result<(), Fatal> {
     for (queue, row) in consumers::all(&context.read(), QueueKind::Hook)? {
         if row
             .hook

@@ -207,7 +207,7 @@ impl TypedQuery for FindIncoming {
                 Caller::User(row.name)
             }
         };
-        let room = read.room(room)?.name;
+        let room = read.row(at::Room { room })?.ok_or(QueueRefusal::NoIncoming)?.name;
         Ok(IncomingTarget {
             room,
             name,

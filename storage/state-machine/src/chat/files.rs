@@ -18,8 +18,8 @@ use bincode::{Decode, Encode};
 pub(crate) use self::access::may_attach;
 pub use self::access::{GetFile, ReadableFile};
 pub(crate) use self::references::{
-    DroppedRoomRow, FileRoomRow, ReleasedRow, RoomFileRow, UnreferencedRow, add_references, change_avatar, drop_room,
-    keep, remove_references,
+    DroppedRoomRow, FileRoomRow, ReleasedRow, RetainedAvatar, RoomFileRow, UnreferencedRow, add_references,
+    change_avatar, drop_room, keep, remove_references, retained_avatar,
 };
 pub use self::removal::{DeleteFile, RemovedFileRow};
 pub(crate) use self::removal::{continue_removal, remove_now};
@@ -81,6 +81,8 @@ pub(crate) struct FileRow {
     remove_at_ms: Option<u64>,
     /// Whether the file stays without a reference, and every user may read it: see [`crate::matrix::KeepUpload`].
     is_kept: Since<5, bool>,
+    /// The number of retained users who had the file as their avatar. They give nobody access to it.
+    retained_avatars: Since<6, u64>,
 }
 
 /// The total size and number of a user's files.
@@ -134,6 +136,7 @@ impl Rules for AddFile {
             avatars: 0,
             remove_at_ms: None,
             is_kept: Since(false),
+            retained_avatars: Since(0),
         };
         references::put(context, row);
         context.touch(Touched::Files);

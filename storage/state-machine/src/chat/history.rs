@@ -109,6 +109,7 @@ impl TypedQuery for GetPage<'_> {
             revision: system.revision,
             room: found.room,
             room_name: &self.room,
+            undeleted_rev: found.undeleted_rev.0,
             reader: who.id,
             start,
             stop,

@@ -16,7 +16,7 @@ use crate::entity::{Role, RoomKind};
 use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, RoomId, UserId};
-use crate::matrix::mirror;
+use crate::matrix::{self, mirror};
 use crate::moderation::bans;
 use crate::names;
 use crate::policy::quota::{self, Quota};
@@ -108,13 +108,7 @@ pub(crate) fn create<V: View>(
         KeyGroup::of::<at::Invitation>(room),
         KeyGroup::of::<at::UserInvitation>(user),
     ] {
-        let range = group.range(context.space);
-        if context
-            .state
-            .scan(&range.start, &range.end, false, INVITATIONS_MAX)?
-            .len()
-            == INVITATIONS_MAX
-        {
+        if is_full(context, &group)? {
             let invitations_max = INVITATIONS_MAX as u64;
             return Err(Refusal::TooManyInvitations { invitations_max }.into());
         }
@@ -142,23 +136,63 @@ pub(crate) fn delete<V: View>(
         return Ok(false);
     }
     context.delete(key);
-    context.delete(at::UserInvitation { user, room });
-    notify(context, user, room_name.to_owned(), false)?;
+    // The user was told when the room was deleted.
+    if context.retained_room.is_none() {
+        context.delete(at::UserInvitation { user, room });
+        notify(context, user, room_name.to_owned(), false)?;
+    } else {
+        context.touch(Touched::Invitation { user });
+    }
     mirror::member_changed(context, room, user)?;
     Ok(true)
 }
 
-/// Deletes all invitations to a room that is being deleted.
-pub(crate) fn delete_for_room<V: View>(
+fn invited_to<V: View>(context: &Context<'_, V>, room: RoomId) -> Result<Vec<UserId>, Fatal> {
+    let range = KeyGroup::of::<at::Invitation>(room).range(context.space);
+    let rows = context.state.scan(&range.start, &range.end, false, INVITATIONS_MAX)?;
+    rows.iter()
+        .map(|(key, _)| Ok(at::Invitation::decode(key)?.user))
+        .collect()
+}
+
+/// Takes the invitations to a room that is being deleted from their users. The room's own rows of them stay.
+pub(crate) fn end_for_room<V: View>(context: &mut Context<'_, V>, room: RoomId, room_name: &str) -> Result<(), Fatal> {
+    for user in invited_to(context, room)? {
+        context.delete(at::UserInvitation { user, room });
+        notify(context, user, room_name.to_owned(), false)?;
+        mirror::member_changed(context, room, user)?;
+    }
+    Ok(())
+}
+
+/// Undoes [`end_for_room`], except for users who are gone or have too many invitations by now.
+pub(crate) fn restore_for_room<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
     room_name: &str,
 ) -> Result<(), Fatal> {
-    let range = KeyGroup::of::<at::Invitation>(room).range(context.space);
-    for (key, _) in context.state.scan(&range.start, &range.end, false, INVITATIONS_MAX)? {
-        delete(context, (room, room_name), at::Invitation::decode(&key)?.user)?;
+    for user in invited_to(context, room)? {
+        if context.read().row(at::User { user })?.is_some()
+            && !is_full(context, &KeyGroup::of::<at::UserInvitation>(user))?
+        {
+            context.put(at::UserInvitation { user, room }, &UserInvitationRow {});
+            notify(context, user, room_name.to_owned(), true)?;
+            matrix::undo::reinvite(context, room, user)?;
+        } else {
+            context.delete(at::Invitation { room, user });
+            matrix::undo::leave(context, room, user)?;
+        }
     }
     Ok(())
+}
+
+fn is_full<V: View>(context: &Context<'_, V>, invitations: &KeyGroup) -> Result<bool, Fatal> {
+    let range = invitations.range(context.space);
+    Ok(context
+        .state
+        .scan(&range.start, &range.end, false, INVITATIONS_MAX)?
+        .len()
+        == INVITATIONS_MAX)
 }
 
 /// Deletes the invitations that `user` got from the user named `by`.

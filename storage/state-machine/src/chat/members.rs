@@ -15,7 +15,7 @@ use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_l
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, RoomTailRow, Row, StoredResult, UserRoomRow};
-use crate::engine::version::{DIRECT_ROOM_RIGHTS, MODERATION, VERSION_FIRST};
+use crate::engine::version::{DIRECT_ROOM_RIGHTS, MODERATION, UNDO, VERSION_FIRST};
 use crate::engine::view::View;
 use crate::entity::{Member, Role, RoomKind};
 use crate::event::EventBody;
@@ -26,8 +26,8 @@ use crate::limits::MEMBERSHIPS_ENDED_MAX;
 use crate::matrix::mirror;
 use crate::matrix::visibility::may_join_restricted;
 use crate::moderation::bans;
-use crate::names;
 use crate::policy::enforce::Restriction;
+use crate::{names, undo};
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PutMember {
@@ -401,6 +401,8 @@ fn remove<V: View>(context: &mut Context<'_, V>, room_name: &str, user: &str) ->
     let room = found.room;
     let named = read.require_user(&context.caller, user)?;
     let (id, user) = (named.id, named.name.as_str());
+    undo::members::restore_now(context, (room, room_name), id)?;
+    let read = context.read();
     let is_self = context.caller.id == id;
     let Some(member) = read.member(room, id, user)? else {
         let (user, room) = (user.to_owned(), room_name.to_owned());
@@ -465,16 +467,30 @@ pub(crate) fn end_membership<V: View>(
     tail.rev = context.rev;
     context.put(at::RoomTail { room }, &tail);
     context.delete(at::Member { room, user });
-    // Also delete the member's read receipts for threads, followed threads and mentions.
-    context.delete_if_any(&KeyGroup::of::<at::Follow>((room, member.user)))?;
-    context.delete_if_any(&KeyGroup::of::<at::ThreadRead>((room, member.user)))?;
-    context.delete_if_any(&KeyGroup::of::<at::Mention>((room, member.user)))?;
-    context.delete_if_any(&KeyGroup::of::<at::ThreadMention>((room, member.user)))?;
+    delete_mentions(context, room, member.user)?;
+    if context.read().row(at::RetainedUser { user: member.user })?.is_none() {
+        delete_thread_positions(context, room, member.user)?;
+    }
     Ok(mirror::member_changed(context, room, member.user)?)
 }
 
-/// If `leaving` is the room's last owner, makes the longest-standing other member an owner too, guests aside. Only the
-/// first [`MEMBERSHIPS_ENDED_MAX`] members by name are considered. Returns how many members it has read.
+/// Mentions are not retained with a deleted user, because a redaction finds them by the user's name.
+pub(crate) fn delete_mentions<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
+    context.delete_if_any(&KeyGroup::of::<at::Mention>((room, user)))?;
+    context.delete_if_any(&KeyGroup::of::<at::ThreadMention>((room, user)))
+}
+
+/// Deletes which threads a former member follows, and how far the member has read them.
+pub(crate) fn delete_thread_positions<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    user: UserId,
+) -> Result<(), Fatal> {
+    context.delete_if_any(&KeyGroup::of::<at::Follow>((room, user)))?;
+    context.delete_if_any(&KeyGroup::of::<at::ThreadRead>((room, user)))
+}
+
+/// Calls [`appoint_owner`] if `leaving` is the room's last owner.
 pub(crate) fn replace_last_owner<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
@@ -485,6 +501,17 @@ pub(crate) fn replace_last_owner<V: View>(
     if tail.owners > 1 || read.require(at::Member { room, user: leaving })?.role != Role::Owner {
         return Ok(0);
     }
+    appoint_owner(context, room, Some(leaving))
+}
+
+/// Makes the longest-standing member an owner, guests and `leaving` aside. Only the first [`MEMBERSHIPS_ENDED_MAX`]
+/// members by name are considered. Returns how many members it has read.
+pub(crate) fn appoint_owner<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    leaving: Option<&str>,
+) -> Result<usize, Fatal> {
+    let read = context.read();
     let range = KeyGroup::of::<at::Member>(room).range(context.space);
     let rows = read.view.scan(&range.start, &range.end, false, MEMBERSHIPS_ENDED_MAX)?;
     let decoded = rows
@@ -492,9 +519,13 @@ pub(crate) fn replace_last_owner<V: View>(
         .map(|(key, value)| Ok((at::Member::decode(key)?.user, MemberRow::from_bytes(value)?)));
     let mut members: Vec<(&str, MemberRow)> = decoded.collect::<Result<_, Fatal>>()?;
     members.sort_by_key(|(_, row)| (row.joined_rev.0, row.joined_at_ms, row.user));
+    if context.version >= UNDO {
+        // A membership that comes back has a new `joined_rev`.
+        members.sort_by_key(|(_, row)| row.joined_at_ms);
+    }
     let mut successor = None;
     for (name, _) in members {
-        if name != leaving && read.active_user(name)?.is_some_and(|user| !user.is_guest) {
+        if Some(name) != leaving && read.active_user(name)?.is_some_and(|user| !user.is_guest) {
             successor = Some(name);
             break;
         }

@@ -36,7 +36,7 @@ use crate::moderation::retention;
 use crate::moderation::retention::RetentionPatch;
 use crate::policy::enforce::{self, Restriction};
 use crate::policy::quota::{self, Quota};
-use crate::{fields, names};
+use crate::{fields, names, undo};
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct CreateRoom {
@@ -401,6 +401,7 @@ pub(crate) fn insert<V: View>(
             posting: Since::default(),
             join: Since(None),
             is_matrix: Since(false),
+            undeleted_rev: Since::default(),
         },
     );
     context.put(at::Room { room }, &row);
@@ -519,7 +520,10 @@ pub(super) fn update<V: View>(
 fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Applied<Deleted>, Stop> {
     let found = authorize(context, name, |caller| caller.check_delete())?;
     check_may_delete(context, &found)?;
-    remove(context, found.room, name)?;
+    match undo::rooms::retain(context, found)? {
+        true => remove_retained(context, found.room, name)?,
+        false => remove(context, found.room, name)?,
+    }
     Ok(Applied::new(Deleted))
 }
 
@@ -531,27 +535,53 @@ pub(crate) fn remove<V: View>(context: &mut Context<'_, V>, room: RoomId, name: 
     let members = context
         .state
         .scan(&members.start, &members.end, false, MEMBERSHIPS_ENDED_MAX + 1)?;
-    if members.len() > MEMBERSHIPS_ENDED_MAX && context.version >= FEEDS {
+    for (_, value) in members.iter().take(MEMBERSHIPS_ENDED_MAX) {
+        let MemberRow { user, .. } = MemberRow::from_bytes(value).map_err(Fatal::from)?;
+        unlist(context, room, name, user)?;
+    }
+    close(context, room, name, members.len() > MEMBERSHIPS_ENDED_MAX)?;
+    Ok(delete_contents(context, room)?)
+}
+
+/// Like [`remove`], for a room that can come back.
+fn remove_retained<V: View>(context: &mut Context<'_, V>, room: RoomId, name: &str) -> Result<(), Fatal> {
+    let has_more_members = undo::members::retain_of_room(context, room, MEMBERSHIPS_ENDED_MAX)?;
+    close(context, room, name, has_more_members)
+}
+
+/// Takes a deleted room off a member's list, and tells the member.
+pub(crate) fn unlist<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    name: &str,
+    user: UserId,
+) -> Result<(), Fatal> {
+    context.delete(at::UserRoom { user, room: name });
+    context.touch(Touched::Left { room, user });
+    private_events::record(context, user, PrivateEvent::Left { room: name.to_owned() })
+}
+
+/// Deletes the rows through which a room is found, and tells its readers.
+fn close<V: View>(context: &mut Context<'_, V>, room: RoomId, name: &str, has_more_members: bool) -> Result<(), Fatal> {
+    if has_more_members && context.version >= FEEDS {
         let (name, rev) = (name.to_owned(), context.rev);
         context.put(at::GoneRoom { room }, &DeletedRoomRow { name, rev });
     }
-    for (_, value) in members.into_iter().take(MEMBERSHIPS_ENDED_MAX) {
-        let MemberRow { user, .. } = MemberRow::from_bytes(&value).map_err(Fatal::from)?;
-        context.delete(at::UserRoom { user, room: name });
-        private_events::record(context, user, PrivateEvent::Left { room: name.to_owned() })?;
-        context.touch(Touched::Left { room, user });
-    }
     mirror::room_deleted(context, room)?;
-    invitations::delete_for_room(context, room, name)?;
-    files::drop_room(context, room)?;
-    for group in keys::of_room(room) {
-        context.delete_group(&group);
-    }
+    invitations::end_for_room(context, room, name)?;
     context.delete(at::RoomTail { room });
     context.delete(at::Room { room });
     context.delete(at::RoomName { name });
     changes::record_deleted_room(context, name);
     context.emit(room, EventBody::RoomDeleted);
+    Ok(())
+}
+
+pub(crate) fn delete_contents<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
+    files::drop_room(context, room)?;
+    for group in keys::of_room(room) {
+        context.delete_group(&group);
+    }
     Ok(())
 }
 

@@ -104,6 +104,9 @@ impl TypedQuery for GetScope {
     }
 }
 
+/// The number of retained rooms that the index leaves out. [`GetHits`] drops the messages of further ones.
+const RETAINED_ROOMS_MAX: usize = 1000;
+
 /// The first message that the caller may read, in those rooms of a [`Scope`] that hide earlier ones.
 pub type FirstSeqs = BTreeMap<RoomId, Seq>;
 
@@ -138,6 +141,12 @@ impl TypedQuery for GetReadableScope {
                     first_seqs.insert(room, first);
                 }
             }
+        }
+        // The index keeps the messages of the deleted rooms that can come back.
+        if scope.rooms.is_none() {
+            let [from, to] = [0, u64::MAX].map(|room| at::RetainedRoom { room: RoomId(room) });
+            let retained = read.rows(from..to, RETAINED_ROOMS_MAX)?;
+            first_seqs.extend(retained.into_iter().map(|(key, _)| (key.room, Seq(u64::MAX))));
         }
         Ok((scope, first_seqs))
     }

@@ -79,6 +79,7 @@ use crate::moderation::reports::{CloseReport, ReportMessage};
 use crate::moderation::retention::TrimRoom;
 use crate::moderation::suspensions::SuspendUser;
 use crate::policy::{Policy, UpdatePolicy};
+use crate::undo::{ExpireDeletions, SetUndo, Undelete};
 
 /// The two clocks of an entry, stamped by the leader that proposes it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
@@ -477,4 +478,10 @@ commands! {
     ConfirmWithIssuer -> Changed, once;
     #[doc(hidden)]
     FreeFileSpace -> Swept, once;
+    #[doc(hidden)]
+    Undelete -> Changed, keyed;
+    #[doc(hidden)]
+    SetUndo -> Changed, keyed;
+    #[doc(hidden)]
+    ExpireDeletions -> Changed, once;
 }

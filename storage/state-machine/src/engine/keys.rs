@@ -77,6 +77,10 @@ use crate::moderation::suspensions::{SuspensionEndRow, SuspensionRow};
 use crate::policy::Policy as PolicyRow;
 use crate::policy::look_alikes::{LookAlikeBackfillRow, LookAlikeRow};
 use crate::policy::quota::QuotaRow;
+use crate::undo::members::{RetainedMemberRow, RetainedUserRoomRow, RoomTaskRow, UserTaskRow};
+use crate::undo::rooms::RetainedRoomRow;
+use crate::undo::users::RetainedUserRow;
+use crate::undo::{DeletionRow, UndoRow};
 
 /// A row key, with the type of the row that is stored under it.
 pub(crate) trait RowKey<'a>: Copy + Debug {
@@ -386,6 +390,31 @@ keys! {
     /// A user who has reported the message.
     Reported { room: RoomId, seq: Seq, user: UserId } = 0x3c, ReportedRow = 131, Message;
 
+    /// How long deletions can be undone, and which of them are final.
+    #[doc(hidden)]
+    Undo {} = 0x48, UndoRow = 229, Nothing;
+    /// The queue of the deletions whose rooms or users are retained.
+    #[doc(hidden)]
+    Deletion { rev: Revision } = 0x49, DeletionRow = 233, Nothing;
+    /// A deleted room that can come back.
+    #[doc(hidden)]
+    RetainedRoom { room: RoomId } = 0x4a, RetainedRoomRow = 234, Room;
+    /// A deleted user who can come back.
+    #[doc(hidden)]
+    RetainedUser { user: UserId } = 0x4b, RetainedUserRow = 235, Nothing;
+    /// A membership whose room or user is retained.
+    #[doc(hidden)]
+    RetainedMember { room: RoomId, user: UserId } = 0x4c, RetainedMemberRow = 236, Room;
+    /// A room that a retained user has left by being deleted.
+    #[doc(hidden)]
+    RetainedUserRoom { user: UserId, room: RoomId } = 0x4d, RetainedUserRoomRow = 237, Nothing;
+    /// A room with memberships that have yet to be retained, or to come back.
+    #[doc(hidden)]
+    RoomTask { room: RoomId } = 0x4e, RoomTaskRow = 252, Room;
+    /// A user with retained memberships that have yet to come back, or to be purged.
+    #[doc(hidden)]
+    UserTask { user: UserId } = 0x4f, UserTaskRow = 253, Nothing;
+
     /// A file content, keyed by its digest.
     Content { digest: Digest } = 0x70, ContentRow = 140, Nothing;
     /// An index of file contents, keyed by the revision that added the content.
@@ -656,6 +685,14 @@ pub(crate) fn of_room(room: RoomId) -> impl Iterator<Item = KeyGroup> {
         .iter()
         .filter(|(_, deleted_with)| matches!(deleted_with, DeletedWith::Room | DeletedWith::Message));
     theirs.map(move |(tag, _)| KeyGroup::with_tag(*tag, room))
+}
+
+/// Returns the room with which the row under an encoded key is deleted, if there is one.
+pub(crate) fn room_of(key: &[u8]) -> Option<RoomId> {
+    let mut reader = Reader(key);
+    let [_, _, _, _, tag] = reader.take()?;
+    let room = RoomId(reader.u64()?);
+    of_room(room).any(|group| group.tag == tag).then_some(room)
 }
 
 /// Returns the key groups that are deleted when a message is redacted.

@@ -128,6 +128,17 @@ impl<V: View + ?Sized> Reader<'_, V> {
         Ok(self.view.scan(&range.start, &range.end, false, 1)?.pop())
     }
 
+    /// Returns the first `limit` rows in a range of keys.
+    pub(crate) fn rows<K: for<'k> RowKey<'k, Row = R>, R: Row>(
+        &self,
+        keys: std::ops::Range<K>,
+        limit: usize,
+    ) -> Result<Vec<(K, R)>, Fatal> {
+        let (from, to) = (keys.start.encode(self.space), keys.end.encode(self.space));
+        let decode = |(key, value): &Pair| Ok((K::decode(key)?, R::from_bytes(value)?));
+        self.view.scan(&from, &to, false, limit)?.iter().map(decode).collect()
+    }
+
     pub(crate) fn system(&self) -> Result<SystemRow, Fatal> {
         Ok(self.row(at::System {})?.unwrap_or_default())
     }
@@ -188,6 +199,11 @@ impl<V: View + ?Sized> Reader<'_, V> {
 
     pub(crate) fn room(&self, room: RoomId) -> Result<RoomRow, Fatal> {
         self.require(at::Room { room })
+    }
+
+    /// Code that has only a room's id must ask this first, because the contents of a deleted room are retained.
+    pub(crate) fn has_room(&self, room: RoomId) -> Result<bool, Fatal> {
+        self.view.look(&at::Room { room }.encode(self.space), &mut |_| Ok(()))
     }
 
     pub(crate) fn tail(&self, room: RoomId) -> Result<RoomTailRow, Fatal> {
@@ -312,7 +328,7 @@ impl<V: View + ?Sized> Reader<'_, V> {
     }
 
     /// Returns the current state of the message that had this room name and seq at revision `rev`, or `None` if it is
-    /// gone. A room that was created later under the same name does not match.
+    /// gone. A room that was created or undeleted later under the same name does not match.
     pub(crate) fn message_named(
         &self,
         who: &AuthenticatedCaller,
@@ -320,7 +336,9 @@ impl<V: View + ?Sized> Reader<'_, V> {
         seq: Seq,
         rev: Revision,
     ) -> Result<Option<Message>, Fatal> {
-        let found = self.find_room(who, room_name)?.filter(|room| room.created_rev <= rev);
+        let found = self
+            .find_room(who, room_name)?
+            .filter(|room| room.created_rev.max(room.undeleted_rev.0) <= rev);
         let Some(found) = found else {
             return Ok(None);
         };

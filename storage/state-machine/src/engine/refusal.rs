@@ -435,6 +435,7 @@ pub enum PrivilegedAction {
     Erase,
     EraseDisks,
     FileLocation,
+    Undo,
 }
 
 impl Refusal {
@@ -855,6 +856,7 @@ impl PrivilegedAction {
             PrivilegedAction::FileLocation => {
                 "only root may choose where files are kept, and only admins and root see it"
             }
+            PrivilegedAction::Undo => "only admins and root may see and undo deletions",
             PrivilegedAction::EraseDisks => "only admins and root may erase deleted data from the disks",
             PrivilegedAction::Notify => "only a node may send notifications",
         }

@@ -88,6 +88,8 @@ pub(crate) struct UserRow {
     /// Whether the user has a `Suspension` row.
     pub(crate) is_suspended: Since<5, bool>,
     pub(crate) is_bot: Since<5, bool>,
+    /// The revision in which the user last came back.
+    pub(crate) undeleted_rev: Since<6, Revision>,
 }
 
 impl UserRow {
@@ -201,6 +203,8 @@ pub(crate) struct RoomNameRow {
     pub(crate) posting: Since<5, Posting>,
     /// True if a Matrix client created the room, so that power levels and history visibility are its rules.
     pub(crate) is_matrix: Since<5, bool>,
+    /// The revision in which the room last came back. Another room may have had the name before that.
+    pub(crate) undeleted_rev: Since<6, Revision>,
 }
 
 impl RoomNameRow {

@@ -29,6 +29,7 @@ use crate::entity::UserRole;
 use crate::feeds::journal::{self, Touched};
 use crate::ids::{Position, Revision, SpaceId, UserId};
 use crate::limits::AUDIT_NOTES_MAX;
+use crate::undo;
 
 /// The audit records of one revision.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -101,12 +102,15 @@ impl PendingRecord {
         request_id: &str,
         command: &Command,
     ) -> Result<Option<Self>, Fatal> {
-        let Some((action, about)) = of_command(command) else {
+        let Some((action, mut about)) = of_command(command) else {
             return Ok(None);
         };
         let by_node = who.is_root() && request_id == INTERNAL_REQUEST_ID;
         if by_node || !is_enabled(read.view, read.space)? {
             return Ok(None);
+        }
+        if let Command::Undelete(it) = command {
+            about.extend(undo::audit_subject(read, it.deletion)?);
         }
         Ok(Some(Self {
             who: who.into(),

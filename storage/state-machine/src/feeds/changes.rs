@@ -405,6 +405,7 @@ fn kind_from_journal(part: Touched) -> Option<ChangeKind> {
         | Touched::Unread { .. }
         | Touched::Thread { .. }
         | Touched::Audit
+        | Touched::Retained { .. }
         | Touched::DiskErasure
         | Touched::Timeline { .. }
         | Touched::MatrixMember { .. }

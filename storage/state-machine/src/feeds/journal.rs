@@ -131,6 +131,12 @@ pub enum Touched {
         user: UserId,
         room: RoomId,
     },
+    /// The retained rows of a room changed, which only the search index follows. `seq` is a changed message, or 0.
+    #[doc(hidden)]
+    Retained {
+        room: RoomId,
+        seq: Seq,
+    },
 }
 
 /// Writes the journal row for a log entry. Call it once per entry, after the entry's last command.

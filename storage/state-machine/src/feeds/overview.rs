@@ -194,11 +194,11 @@ impl TypedQuery for ListActivity {
         let tails = read.view.scan(&from, &range.end, false, self.limit)?;
         let active = tails.iter().map(|(key, value)| {
             let (at::RoomTail { room }, tail) = (RowKey::decode(key)?, RoomTailRow::from_bytes(value)?);
+            let found = read.require(at::RoomName {
+                name: &read.room(room)?.name,
+            })?;
             let message = match tail.is_empty() {
-                true => {
-                    let name = read.room(room)?.name;
-                    read.require(at::RoomName { name: &name })?.created_rev
-                }
+                true => found.created_rev,
                 false => {
                     let mut created = tail.rev;
                     let seq = tail.last_seq;
@@ -212,7 +212,8 @@ impl TypedQuery for ListActivity {
             };
             Ok(Activity {
                 room,
-                message,
+                // A running node lists a room that comes back like a new one.
+                message: message.max(found.undeleted_rev.0),
                 change: tail.rev.max(tail.feed_rev.0),
             })
         });

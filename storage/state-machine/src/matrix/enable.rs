@@ -19,6 +19,7 @@ use crate::engine::rows::{MemberRow, Row};
 use crate::engine::view::{Pair, View, successor};
 use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, UserId};
+use crate::moderation::refusal::ModerationRefusal;
 
 /// With this limit, every user id fits into the specification's 255 bytes.
 pub(super) const SERVER_NAME_BYTES_MAX: usize = 100;
@@ -88,6 +89,20 @@ impl Rules for EnableMatrix {
     }
 }
 
+/// Starts the backfill of a room that was deleted when the others had theirs.
+pub(super) fn backfill_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Stop> {
+    if context.read().row(at::MatrixBackfill {})?.is_some() {
+        return Err(ModerationRefusal::BackfillRunning.into());
+    }
+    if context.read().row(at::MatrixRoom { room })?.is_none() {
+        let row = context.read().room(room)?;
+        at_creation(Timeline::create(context, room))?.begin_native_room(&row)?;
+    }
+    let (end, from) = (RoomId(room.0 + 1), Vec::new());
+    context.put(at::MatrixBackfill {}, &MatrixBackfillRow { room, end, from });
+    Ok(())
+}
+
 /// Does one step of the backfill, if it is running.
 pub(crate) fn continue_backfill<V: View>(context: &mut Context<'_, V>) -> Result<(), Fatal> {
     let Some(mut task) = context.read().row(at::MatrixBackfill {})? else {
@@ -120,6 +135,7 @@ fn next_rows<V: View>(context: &Context<'_, V>, task: &MatrixBackfillRow) -> Res
     // The groups are in the order of their keys.
     let groups = match task.room {
         RoomId(0) => vec![KeyGroup::all::<at::User>()],
+        room if !context.read().has_room(room)? => Vec::new(),
         room => vec![
             KeyGroup::of::<at::Member>(room),
             KeyGroup::of::<at::Ban>(room),

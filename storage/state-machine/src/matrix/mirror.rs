@@ -66,7 +66,7 @@ pub(crate) fn room_changed<V: View>(
     let Some(mut timeline) = open(context, room)? else {
         return Ok(());
     };
-    if before.title != after.title {
+    if before.title != after.title || matrix_name(before, is_native) != matrix_name(after, is_native) {
         timeline.put_state(NAME, "", &json!({ "name": matrix_name(after, is_native) }))?;
     }
     if before.join != after.join {
@@ -93,7 +93,7 @@ pub(crate) fn room_deleted<V: View>(context: &mut Context<'_, V>, room: RoomId) 
 /// Call it after a change of the user's membership, role, invitation or ban.
 pub(crate) fn member_changed<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
     match context.read().row(at::MatrixRoom { room })? {
-        Some(row) if row.deleted.is_some() => {
+        Some(row) if row.deleted.is_some() && context.retained_room.is_none() => {
             context.touch(Touched::MatrixMember {
                 room,
                 user,
@@ -294,7 +294,12 @@ impl<V: View> Timeline<'_, '_, V> {
     pub(super) fn mirror_member(&mut self, user: UserId) -> Result<(), Fatal> {
         users::assign(self.context, user)?;
         let (room, read) = (self.room, self.context.read());
-        let Some(account) = read.row(at::User { user })? else {
+        let account = match read.row(at::User { user })? {
+            // A ban or an invitation can end while its user is retained.
+            None => read.row(at::RetainedUser { user })?.map(|row| row.account),
+            account => account,
+        };
+        let Some(account) = account else {
             return Ok(());
         };
         let is_matrix = !self.row.is_native;
@@ -329,7 +334,7 @@ impl<V: View> Timeline<'_, '_, V> {
         }
     }
 
-    fn mirror_role(&mut self, user: UserId, role: Role, is_matrix: bool) -> Result<(), Fatal> {
+    pub(super) fn mirror_role(&mut self, user: UserId, role: Role, is_matrix: bool) -> Result<(), Fatal> {
         let read = self.context.read();
         let (id, mut content) = (
             users::id_of(&read, user)?,

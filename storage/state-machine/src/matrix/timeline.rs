@@ -33,6 +33,8 @@ pub(super) struct Timeline<'c, 'a, V: View> {
     pub(super) sender: UserId,
     /// The transaction of the next event.
     pub(super) transaction: Option<Transaction>,
+    /// Whether a state event is appended even if the current one has its content.
+    pub(super) repeats_state: bool,
 }
 
 impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
@@ -48,7 +50,7 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
     /// Returns `None` if Matrix is not enabled, the backfill has not reached the room, or the room is being deleted.
     pub(super) fn open(context: &'c mut Context<'a, V>, room: RoomId) -> Result<Option<Self>, Fatal> {
         let row = context.read().row(at::MatrixRoom { room })?;
-        let row = row.filter(|row| row.deleted.is_none());
+        let row = row.filter(|row| row.deleted.is_none() || context.retained_room == Some(room));
         Ok(row.map(|row| Self::new(context, room, row)))
     }
 
@@ -66,6 +68,7 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
             at_ms: context.wall_ms,
             sender: context.caller.id,
             transaction: None,
+            repeats_state: false,
             context,
         }
     }
@@ -191,7 +194,10 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
         let (room, text) = (self.room, content.to_string());
         let before = state_event(&self.context.read(), room, kind, key)?;
         let before_text = before.as_ref().map(|(_, event)| event.inline_content());
-        if let Some((point, _)) = before.as_ref().filter(|_| before_text == Some(&text)) {
+        if let Some((point, _)) = before
+            .as_ref()
+            .filter(|_| before_text == Some(&text) && !self.repeats_state)
+        {
             return Ok(*point);
         }
         self.count_state(kind, key, before_text, &text);

@@ -103,6 +103,7 @@ pub(crate) fn may_join_restricted<V: View + ?Sized>(
         if rule["type"] == "m.room_membership"
             && let Some(other) = rule["room_id"].as_str().and_then(|id| parse_room_id(id, &server_name))
             && read.member(other, who.id, &who.name)?.is_some()
+            && read.has_room(other)?
         {
             return Ok(true);
         }

@@ -234,7 +234,9 @@ impl Rules for AdvanceRedactions {
             redacted,
         } = self;
         let mut is_done = true;
-        if let Some(mut row) = context.read().row(at::Purge { room, began })? {
+        if context.read().has_room(room)?
+            && let Some(mut row) = context.read().row(at::Purge { room, began })?
+        {
             // A proposal that timed out may have been applied anyway. Do not count its retry twice.
             if next > row.next {
                 row.next = next;

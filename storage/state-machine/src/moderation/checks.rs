@@ -346,6 +346,20 @@ pub(crate) fn applying<V: View + ?Sized>(
     Ok(checks)
 }
 
+/// Makes the checks of a room show the name under which it has come back.
+pub(crate) fn rename_room<V: View>(context: &mut Context<'_, V>, room: RoomId, name: &str) -> Result<(), Fatal> {
+    for mut row in all(&context.read())?.into_iter().filter(|row| row.room == Some(room)) {
+        row.settings.room = Some(name.to_owned());
+        context.put(
+            at::Check {
+                name: &row.settings.check,
+            },
+            &row,
+        );
+    }
+    Ok(())
+}
+
 fn all<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<Vec<CheckRow>, Fatal> {
     let range = KeyGroup::all::<at::Check>().range(read.space);
     let rows = read.view.scan(&range.start, &range.end, false, CHECKS_MAX)?;

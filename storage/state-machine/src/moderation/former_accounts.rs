@@ -140,6 +140,18 @@ pub(crate) fn inherit<V: View>(context: &mut Context<'_, V>, user: UserId, name:
     Ok(())
 }
 
+/// Makes the bans and blocks of an undeleted user apply to that user alone again.
+pub(crate) fn end_succession<V: View>(context: &mut Context<'_, V>, former: UserId) -> Result<(), Fatal> {
+    if let Some(SuccessorRow(user)) = context.read().row(at::Successor { user: former })?
+        && let Some(mut row) = context.read().row(at::Predecessors { user })?
+    {
+        row.0.retain(|other| *other != former);
+        context.put(at::Predecessors { user }, &row);
+        context.delete(at::Successor { user: former });
+    }
+    Ok(())
+}
+
 /// Derives the key from the current request's id and time, because the rules have no other source of randomness.
 fn create_key<V: View>(context: &mut Context<'_, V>) -> FormerAccountKeyRow {
     let seed = format!("{} {} {}", context.request_id, context.wall_ms, context.rev);

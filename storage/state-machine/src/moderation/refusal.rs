@@ -1,4 +1,4 @@
-//! The refusals of suspensions, posting rules, checks and erasures.
+//! The refusals of suspensions, posting rules, checks, erasures and undo.
 
 use bincode::{Decode, Encode};
 
@@ -11,34 +11,67 @@ use crate::ids::UserId;
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
 pub enum ModerationRefusal {
-    Suspended { reason: String, left_s: Option<u64> },
-    NotSuspended { user: String },
+    Suspended {
+        reason: String,
+        left_s: Option<u64>,
+    },
+    NotSuspended {
+        user: String,
+    },
     SuspendedAdmin,
     SuspensionEndsInPast,
-    ReadOnly { senders: Senders },
-    SlowMode { wait_s: u64 },
+    ReadOnly {
+        senders: Senders,
+    },
+    SlowMode {
+        wait_s: u64,
+    },
     PostingInDirectRoom,
-    NoCheck { check: String },
-    TooManyChecks { checks_max: u64 },
-    NoUserWithId { user: String, id: UserId },
+    NoCheck {
+        check: String,
+    },
+    TooManyChecks {
+        checks_max: u64,
+    },
+    NoUserWithId {
+        user: String,
+        id: UserId,
+    },
     FileOfAnother,
     ReservedName,
     LookAlikeName,
     ErasureRunning,
     ReorderedName,
+    #[doc(hidden)]
+    NoDeletion,
+    #[doc(hidden)]
+    DeletionRunning,
+    #[doc(hidden)]
+    BackfillRunning,
+    #[doc(hidden)]
+    UndoTooLong {
+        ms_max: u64,
+    },
 }
 
 impl ModerationRefusal {
     pub(crate) fn code(&self) -> Code {
         match self {
             Self::Suspended { .. } | Self::ReadOnly { .. } | Self::FileOfAnother => Code::Forbidden,
-            Self::NotSuspended { .. } | Self::NoCheck { .. } | Self::NoUserWithId { .. } => Code::NotFound,
-            Self::SuspendedAdmin | Self::ErasureRunning | Self::PostingInDirectRoom | Self::TooManyChecks { .. } => {
-                Code::Conflict
+            Self::NotSuspended { .. } | Self::NoCheck { .. } | Self::NoUserWithId { .. } | Self::NoDeletion => {
+                Code::NotFound
             }
-            Self::SuspensionEndsInPast | Self::ReservedName | Self::LookAlikeName | Self::ReorderedName => {
-                Code::Invalid
-            }
+            Self::SuspendedAdmin
+            | Self::ErasureRunning
+            | Self::PostingInDirectRoom
+            | Self::TooManyChecks { .. }
+            | Self::DeletionRunning
+            | Self::BackfillRunning => Code::Conflict,
+            Self::SuspensionEndsInPast
+            | Self::ReservedName
+            | Self::LookAlikeName
+            | Self::ReorderedName
+            | Self::UndoTooLong { .. } => Code::Invalid,
             Self::SlowMode { .. } => Code::RateLimited,
         }
     }
@@ -83,6 +116,12 @@ impl ModerationRefusal {
             }
             Self::ReorderedName => {
                 "display_name: must not contain characters that override the direction of text".to_owned()
+            }
+            Self::NoDeletion => "there is no such deletion: it may be final, or have been undone".to_owned(),
+            Self::DeletionRunning => "this large deletion is still running: undo it in a moment".to_owned(),
+            Self::BackfillRunning => "the Matrix API is being enabled: undo this deletion after that".to_owned(),
+            Self::UndoTooLong { ms_max } => {
+                format!("within_ms: must be at most {ms_max}, which is half of the nodes' --erase-within")
             }
             Self::ReservedName => "this name is reserved for the staff: choose another".to_owned(),
             Self::LookAlikeName => "this name looks like that of another user: choose another".to_owned(),

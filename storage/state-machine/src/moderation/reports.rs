@@ -261,12 +261,15 @@ impl ReportRow {
 
     pub(crate) fn entity<V: View + ?Sized>(self, read: &Reader<'_, V>, report: Revision) -> Result<Report, Fatal> {
         let (room, seq) = (self.room, self.seq);
-        let message = read.row(at::Message { room, seq })?;
+        // The room may have come back under another name.
+        let name = read.row(at::Room { room })?.map(|row| row.name);
+        let message = read.row(at::Message { room, seq })?.filter(|_| name.is_some());
+        let name = name.unwrap_or(self.room_name);
         Ok(Report {
             report,
-            message: message.map(|row| row.entity(self.room_name.clone(), seq)),
-            copy: self.copy.0.map(|row| row.entity(self.room_name.clone(), seq)),
-            room: self.room_name,
+            message: message.map(|row| row.entity(name.clone(), seq)),
+            copy: self.copy.0.map(|row| row.entity(name.clone(), seq)),
+            room: name,
             seq,
             by: self.by,
             reason: self.reason,

@@ -26,6 +26,7 @@ use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, SpaceId};
 use crate::matrix::mirror;
+use crate::undo;
 
 const HOUR_MS: u64 = 3_600_000;
 /// The largest age limit that a room may have: a hundred years.
@@ -173,11 +174,10 @@ pub fn rooms_to_trim<V: View + ?Sized>(
     for (key, _) in &rows {
         let room = at::Forgetful::decode(key)?.room;
         last = Some(room);
-        let Some(retention) = read.row(at::Room { room })?.and_then(|row| row.retention.0) else {
-            continue;
-        };
-        let tail = read.tail(room)?;
-        if first_kept(&read, room, &tail, retention, now_ms)? > tail.first_seq {
+        if let Some((row, tail)) = undo::rooms::find(&read, room)?
+            && let Some(retention) = row.retention.0
+            && first_kept(&read, room, &tail, retention, now_ms)? > tail.first_seq
+        {
             found.push(room);
         }
     }
@@ -206,6 +206,12 @@ impl Rules for TrimRoom {
             return Err(PrivilegedAction::TrimRoom.into());
         }
         context.check_conditions(None)?;
+        undo::rooms::open(context, self.room, |context| self.trim(context))
+    }
+}
+
+impl TrimRoom {
+    fn trim<V: View>(&self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
         let (read, room) = (context.read(), self.room);
         let nothing = Applied::new(Swept { more: false });
         let Some(retention) = read.row(at::Room { room })?.and_then(|row| row.retention.0) else {

@@ -214,10 +214,8 @@ fn shares_a_room<V: View + ?Sized>(
             .view
             .scan(&range.start, &range.end, false, SHARED_ROOMS_SEARCHED_MAX)?;
         for (_, value) in &rooms {
-            if read
-                .member(UserRoomRow::from_bytes(value)?.room, two, two_name)?
-                .is_some()
-            {
+            let room = UserRoomRow::from_bytes(value)?.room;
+            if read.member(room, two, two_name)?.is_some() && read.has_room(room)? {
                 return Ok(true);
             }
         }

@@ -102,6 +102,7 @@ fn furnished(rooms: u32, files: u128) -> World {
 #[test]
 fn the_files_of_a_deleted_room_are_swept_in_steps_even_in_a_new_epoch() {
     let mut world = furnished(1, 600);
+    run(&mut world, 0, &crate::scripts::envelope("set-undo 0")).unwrap();
     run(&mut world, 0, &root(DeleteRoom { room: "0".to_owned() }.into())).unwrap();
     let free = FreeFileSpace {
         is_disk_low: false,

@@ -20,7 +20,12 @@ pub(crate) fn check(world: &World) {
     let view = world.memory.snapshot();
     let keys: Vec<Key<'_>> = view.iter().map(|(key, _)| Key::decode(key).unwrap().1).collect();
     let user = |user| Key::User(at::User { user });
-    let room = |room| Key::Room(at::Room { room });
+    let retained_user = |user| Key::RetainedUser(at::RetainedUser { user });
+    let retained_room = |room| Key::RetainedRoom(at::RetainedRoom { room });
+    let room = |room| match keys.contains(&retained_room(room)) {
+        true => retained_room(room),
+        false => Key::Room(at::Room { room }),
+    };
     let message = |room, seq| Key::Message(at::Message { room, seq });
     macro_rules! any {
         ($($pattern:tt)*) => {
@@ -43,13 +48,20 @@ pub(crate) fn check(world: &World) {
             Key::OutboxSize(at::OutboxSize { user }) => {
                 has(Key::Devices(at::Devices { user })) && any!(Key::Outbox(it) if it.user == user)
             }
-            Key::Usage(it) => it.user == UserId::ROOT || has(user(it.user)),
+            Key::Usage(it) => it.user == UserId::ROOT || has(user(it.user)) || has(retained_user(it.user)),
+            Key::RetainedRoom(it) => {
+                !has(Key::Room(at::Room { room: it.room })) && !any!(Key::Member(member) if member.room == it.room)
+            }
+            Key::RetainedMember(at::RetainedMember { room, user }) => {
+                has(retained_room(room)) || has(Key::RetainedUserRoom(at::RetainedUserRoom { user, room }))
+            }
+            Key::RetainedUserRoom(it) => has(retained_user(it.user)),
             Key::SuspensionEnd(it) => has(Key::Suspension(at::Suspension { user: it.user })),
             Key::PendingErasure(it) => has(Key::Erasure(at::Erasure { user: it.user })),
             Key::Member(it) => has(room(it.room)) && has(Key::UserName(at::UserName { name: it.user })),
             Key::UserRoom(it) => has(user(it.user)) && has(Key::RoomName(at::RoomName { name: it.room })),
             Key::Invitation(at::Invitation { room, user }) => {
-                has(Key::UserInvitation(at::UserInvitation { user, room }))
+                has(Key::UserInvitation(at::UserInvitation { user, room })) != has(retained_room(room))
             }
             Key::UserInvitation(at::UserInvitation { user, room }) => {
                 has(Key::Invitation(at::Invitation { room, user }))

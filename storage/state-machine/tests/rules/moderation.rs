@@ -1,8 +1,9 @@
-//! Tests of suspensions, erasures, exports, checks and look-alike names that a script cannot hold.
+//! Tests of suspensions, erasures, exports, undo, checks and look-alike names that a script cannot hold.
 
 mod large;
 mod low_disk;
 pub(crate) mod random;
+pub(crate) mod undo;
 
 use std::collections::BTreeSet;
 

@@ -20,6 +20,7 @@ mod push;
 mod runner;
 mod sign_in;
 mod streaming;
+mod undo;
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -116,6 +117,7 @@ scripts! {
     suspensions
     threads
     transactions
+    undo_matrix undo_rooms undo_users
     user_data
     users
     versions

@@ -412,6 +412,7 @@ impl Index {
             | Touched::Data { .. }
             | Touched::Invitation { .. }
             | Touched::Files
+            | Touched::Retained { .. }
             | Touched::DiskErasure
             | Touched::Timeline { .. }
             | Touched::MatrixMember { .. }

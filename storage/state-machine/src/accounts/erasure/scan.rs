@@ -8,13 +8,14 @@ use bincode::{Decode, Encode};
 
 use super::traces::{self, Targets};
 use crate::engine::apply::{Applied, CommandProperties, Context, Rules, Swept};
-use crate::engine::keys::{Key, KeyGroup, RowKey, at};
+use crate::engine::keys::{self, Key, KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::version::ERASURE;
 use crate::engine::view::{View, successor};
 use crate::feeds::audit;
 use crate::ids::{Revision, SpaceId, UserId};
+use crate::undo;
 
 /// The maximum number of users that one scan erases. Further ones wait for the next scan.
 const USERS_PER_SCAN_MAX: usize = 100;
@@ -121,11 +122,15 @@ fn apply_step<V: View>(context: &mut Context<'_, V>, mut scan: ErasureScanRow, s
             && traces::is_trace(&targets, key, &value)?
         {
             context.next_revision();
-            traces::remove(context, &mut targets, key, &value)?;
+            let mut remove = |context: &mut Context<'_, V>| traces::remove(context, &mut targets, key, &value);
+            match keys::room_of(bytes).filter(|_| !matches!(key, Key::RetainedRoom(_))) {
+                Some(room) => undo::rooms::open(context, room, remove)?,
+                None => remove(context)?,
+            }
         }
     }
     targets.store_counts(context);
-    if (step.to.group as usize) < traces::groups().len() {
+    if (step.to.group as usize) < traces::groups(context.version).len() {
         if step.to.group != scan.next.group {
             scan.group_began_ms = context.now_ms();
         }
@@ -149,7 +154,7 @@ pub fn next_step<V: View + ?Sized>(view: &V, space: SpaceId, now_ms: u64) -> Res
     let Some(scan) = read.row(at::ErasureScan {})? else {
         return Ok(is_due(view, space)?.then_some(ContinueErasure(None)));
     };
-    let (targets, groups) = (Targets::read(&read, &scan.users)?, traces::groups());
+    let (targets, groups) = (Targets::read(&read, &scan.users)?, traces::groups(read.version()?));
     let exported = audit::cursors(view, space)?
         .iter()
         .map(|(_, position)| position.revision)
@@ -166,7 +171,8 @@ pub fn next_step<V: View + ?Sized>(view: &V, space: SpaceId, now_ms: u64) -> Res
                     matches!(key, Key::Audit(at::Audit { rev }) if exported.is_some_and(|last| last < rev));
                 let may_wait = to.group != scan.next.group || now_ms < scan.group_began_ms + AUDIT_WAIT_MS;
                 // A room takes a step of its own, because apply may read its messages.
-                let is_full = keys.len() == CHANGES_PER_STEP_MAX || (matches!(key, Key::Room(_)) && !keys.is_empty());
+                let is_full = keys.len() == CHANGES_PER_STEP_MAX
+                    || (matches!(key, Key::Room(_) | Key::RetainedRoom(_)) && !keys.is_empty());
                 if is_full || (is_unexported && may_wait) {
                     to.key.clone_from(bytes);
                     break 'scan;

@@ -20,8 +20,9 @@ use crate::engine::keys::{Key, KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::rows::{
-    ClientIdRow, DedupRow, FeedRow, LockRow, MessageRow, MessageRowRef, RoomRow, Row, StoredResult,
+    ClientIdRow, DedupRow, FeedRow, LockRow, MessageRow, MessageRowRef, RoomRow, RoomTailRow, Row, StoredResult,
 };
+use crate::engine::version::UNDO;
 use crate::engine::view::View;
 use crate::entity::RoomKind;
 use crate::event::EventBody;
@@ -32,6 +33,7 @@ use crate::matrix::erasure::ErasedIds;
 use crate::moderation::bans::BanRow;
 use crate::moderation::bulk_redactions::PurgeRow;
 use crate::moderation::reports::{self, ReportRow};
+use crate::undo::{self, rooms::RetainedRoomRow};
 
 /// A room with more messages than this is never deleted, because each of them would have to be read in one step.
 const DELETED_ROOM_MESSAGES_MAX: u64 = 1000;
@@ -112,8 +114,8 @@ impl Targets {
 
 /// Returns the groups of rows to scan. Their order is part of the stored position. Messages come before files, so
 /// that few messages are left that name a file.
-pub(super) fn groups() -> [KeyGroup; 22] {
-    [
+pub(super) fn groups(version: u32) -> Vec<KeyGroup> {
+    let mut groups = vec![
         KeyGroup::all::<at::Invitation>(),
         KeyGroup::all::<at::Incoming>(),
         KeyGroup::all::<at::Queue>(),
@@ -136,7 +138,9 @@ pub(super) fn groups() -> [KeyGroup; 22] {
         KeyGroup::all::<at::AccountData>(),
         KeyGroup::all::<at::ToDevice>(),
         KeyGroup::all::<at::UserSignature>(),
-    ]
+    ];
+    groups.extend((version >= UNDO).then(KeyGroup::all::<at::RetainedRoom>));
+    groups
 }
 
 /// Returns whether a row needs a change.
@@ -150,6 +154,11 @@ pub(super) fn is_trace(targets: &Targets, key: Key<'_>, value: &[u8]) -> Result<
             row.filter.room.is_some() && row.hook.is_some_and(|hook| targets.has(hook.maker))
         }
         Key::Room(_) => targets.has(RoomRow::from_bytes(value)?.created_by),
+        Key::RetainedRoom(_) => {
+            let row = RetainedRoomRow::from_bytes(value)?;
+            let mut hooks = row.hooks.iter().flat_map(|(_, row)| &row.hook);
+            targets.has(row.room.created_by) || hooks.any(|hook| targets.has(hook.maker))
+        }
         Key::Message(_) => {
             let row = MessageRowRef::from_bytes(value)?;
             let is_erased = row.sender_name == ERASED_NAME && row.redacted_at_ms.is_some();
@@ -210,6 +219,7 @@ pub(super) fn remove<V: View>(
         }
         Key::Queue(key) => consumers::delete(context, &Queue::hook(key.name.to_owned()), &decode(value)?)?,
         Key::Room(at::Room { room }) => erase_in_room(context, targets, room, decode(value)?)?,
+        Key::RetainedRoom(key) => erase_in_retained_room(context, targets, key.room, decode(value)?)?,
         Key::Message(at::Message { room, seq }) => erase_in_message(context, targets, room, seq, decode(value)?)?,
         Key::Reacted(key) => {
             for reaction in reactions::keys_of(&context.read(), key)? {
@@ -252,9 +262,67 @@ fn erase_in_room<V: View>(
     mut row: RoomRow,
 ) -> Result<(), Stop> {
     let tail = context.read().tail(room)?;
+    if (row.kind == RoomKind::Direct || tail.members == 0) && has_no_other_sender(context, targets, room, &tail)? {
+        targets.count(row.created_by, |counts| &mut counts.rooms);
+        return rooms::remove(context, room, &row.name);
+    }
+    forget_creator(&mut row);
+    context.put_invisible(at::Room { room }, &row);
+    Ok(())
+}
+
+/// Like [`erase_in_room`], for a deleted room that could come back.
+fn erase_in_retained_room<V: View>(
+    context: &mut Context<'_, V>,
+    targets: &Targets,
+    room: RoomId,
+    mut row: RetainedRoomRow,
+) -> Result<(), Fatal> {
+    let user = row.room.created_by;
+    let own = u64::from(context.read().row(at::RetainedMember { room, user })?.is_some());
+    let is_private = row.room.kind == RoomKind::Direct || row.tail.members <= own;
+    if targets.has(user) && is_private && has_no_other_sender(context, targets, room, &row.tail)? {
+        return undo::rooms::purge(context, room);
+    }
+    forget_erased(&context.read(), &mut row)?;
+    context.put_invisible(at::RetainedRoom { room }, &row);
+    Ok(())
+}
+
+/// Removes an erased creator, and the hooks of erased users.
+pub(crate) fn forget_erased<V: View>(read: &Reader<'_, V>, row: &mut RetainedRoomRow) -> Result<(), Fatal> {
+    if super::is_erased(read, row.room.created_by)? && row.room.created_by_name != ERASED_NAME {
+        forget_creator(&mut row.room);
+    }
+    for (name, queue) in std::mem::take(&mut row.hooks) {
+        if !queue
+            .hook
+            .as_ref()
+            .map_or(Ok(false), |hook| super::is_erased(read, hook.maker))?
+        {
+            row.hooks.push((name, queue));
+        }
+    }
+    Ok(())
+}
+
+fn forget_creator(row: &mut RoomRow) {
+    ERASED_NAME.clone_into(&mut row.created_by_name);
+    // The other member of a direct room may lack the right to change these.
+    if row.kind == RoomKind::Direct {
+        (row.title, row.attributes) = (None, None);
+    }
+}
+
+fn has_no_other_sender<V: View>(
+    context: &Context<'_, V>,
+    targets: &Targets,
+    room: RoomId,
+    tail: &RoomTailRow,
+) -> Result<bool, Fatal> {
     let messages = tail.last_seq.0 + 1 - tail.first_seq.0;
-    let mut is_deleted = (row.kind == RoomKind::Direct || tail.members == 0) && messages <= DELETED_ROOM_MESSAGES_MAX;
-    if is_deleted {
+    let mut has_no_other = messages <= DELETED_ROOM_MESSAGES_MAX;
+    if has_no_other {
         visit_messages(
             &*context.state,
             context.space,
@@ -262,22 +330,12 @@ fn erase_in_room<V: View>(
             tail.first_seq,
             messages as usize,
             &mut |_, message| {
-                is_deleted &= targets.has(message.sender);
+                has_no_other &= targets.has(message.sender);
                 Ok(())
             },
         )?;
     }
-    if is_deleted {
-        targets.count(row.created_by, |counts| &mut counts.rooms);
-        return rooms::remove(context, room, &row.name);
-    }
-    ERASED_NAME.clone_into(&mut row.created_by_name);
-    // The other member of a direct room may lack the right to change these.
-    if row.kind == RoomKind::Direct {
-        (row.title, row.attributes) = (None, None);
-    }
-    context.put_invisible(at::Room { room }, &row);
-    Ok(())
+    Ok(has_no_other)
 }
 
 /// Redacts a message of the user, or removes the user from the mentions of somebody else's message.

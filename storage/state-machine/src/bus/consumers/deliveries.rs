@@ -20,6 +20,7 @@ use crate::engine::view::View;
 use crate::feeds::changes::{self, ScanProgress, Start};
 use crate::fields;
 use crate::ids::{Position, Revision};
+use crate::undo;
 
 /// The maximum number of deliveries that one `TakeDeliveries` command leases.
 pub const DELIVERIES_MAX: u32 = 1000;
@@ -108,6 +109,7 @@ impl Rules for TakeDeliveries {
         let deliveries = window.leased(row.id, self.taker);
         let lost = lost_of(&window, self.taker);
         if is_finished_hook(&context.read(), context.system.revision, &row, &window)? {
+            undo::rooms::retain_hook(context, &self.queue.name, &row)?;
             super::delete(context, &self.queue, &row)?;
         } else if window != before {
             super::save_window(context, &self.queue, &row, &window);

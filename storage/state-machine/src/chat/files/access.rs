@@ -11,7 +11,7 @@ use crate::engine::rejection::{Fatal, Rejection, Stop, split_fatal};
 use crate::engine::rows::Row;
 use crate::engine::view::View;
 use crate::entity::UserRole;
-use crate::ids::UserId;
+use crate::ids::{RoomId, UserId};
 use crate::matrix::visibility::Floor;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,7 +53,7 @@ impl TypedQuery for GetFile {
             ),
         };
         // The sender can still read a file that has lost its last reference, but a link ends with that reference.
-        if other.is_some() && read.row(at::Released { file })?.is_some() {
+        if other.is_some() && has_lost_references(read, &row)? {
             return Err(Refusal::FileForbidden { file }.into());
         }
         let who = other.as_ref().unwrap_or(who);
@@ -66,6 +66,24 @@ impl TypedQuery for GetFile {
             link_key: row.link_key,
         })
     }
+}
+
+/// The references of deleted rooms and users count as lost, although they can come back.
+fn has_lost_references<V: View + ?Sized>(read: &Reader<'_, V>, row: &FileRow) -> Result<bool, Fatal> {
+    let file = row.file.id;
+    if row.avatars > 0 || row.is_kept.0 || row.rooms + row.retained_avatars.0 == 0 {
+        return Ok(read.row(at::Released { file })?.is_some());
+    }
+    let [from, to] = [0, u64::MAX].map(|room| at::FileRoom {
+        file,
+        room: RoomId(room),
+    });
+    for (key, _) in read.rows(from..to, row.rooms as usize)? {
+        if read.row(at::RetainedRoom { room: key.room })?.is_none() {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 /// Returns the refusal for a file that the caller may not read. A guest does not learn that it exists.

@@ -45,7 +45,7 @@ pub(crate) struct ReleasedRow {}
 
 impl FileRow {
     fn is_unreferenced(&self) -> bool {
-        self.rooms == 0 && self.avatars == 0 && !self.is_kept.0
+        self.rooms == 0 && self.avatars == 0 && self.retained_avatars.0 == 0 && !self.is_kept.0
     }
 }
 
@@ -284,4 +284,33 @@ pub(crate) fn change_avatar<V: View>(
         put_released(context, row);
     }
     Ok(())
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RetainedAvatar {
+    Hold,
+    Restore,
+    Release,
+}
+
+/// Counts the reference of a retained user to an avatar. Returns false if that was a file which no longer exists.
+pub(crate) fn retained_avatar<V: View>(
+    context: &mut Context<'_, V>,
+    avatar: Option<&str>,
+    change: RetainedAvatar,
+) -> Result<bool, Fatal> {
+    let Some(Ok(file)) = avatar.map(str::parse) else {
+        return Ok(true);
+    };
+    let Some(mut row) = context.read().row(at::File { file })? else {
+        return Ok(false);
+    };
+    row.retained_avatars.0 = match change {
+        RetainedAvatar::Hold => row.retained_avatars.0 + 1,
+        RetainedAvatar::Restore | RetainedAvatar::Release => row.retained_avatars.0.saturating_sub(1),
+    };
+    row.avatars += u64::from(change == RetainedAvatar::Restore);
+    put_released(context, row);
+    context.touch(Touched::Files);
+    Ok(true)
 }

@@ -22,6 +22,7 @@ use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq};
 use crate::matrix::mirror;
 use crate::moderation::refusal::ModerationRefusal;
+use crate::undo;
 
 /// The number of messages that one step reads. Each may have 80 KiB.
 const MESSAGES_PER_STEP_MAX: usize = 200;
@@ -167,7 +168,8 @@ fn step<V: View>(
         let before = cursor
             .filter(|(searched, _)| *searched == room)
             .map_or(end, |(_, seq)| seq);
-        next = search_room(context, file, room, before)?.map(|seq| (room, seq));
+        next = undo::rooms::open(context, room, |context| search_room(context, file, room, before))?
+            .map(|seq| (room, seq));
     }
     match context.read().first(&rooms)? {
         Some(_) => context.put_invisible(at::RemovedFile { file }, &RemovedFileRow(next)),

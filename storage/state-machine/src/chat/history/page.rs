@@ -49,6 +49,7 @@ pub struct StoredPage<'a> {
     pub(super) revision: Revision,
     pub(crate) room: RoomId,
     pub(super) room_name: &'a str,
+    pub(super) undeleted_rev: Revision,
     /// The user who reads the page.
     pub(super) reader: UserId,
     /// The page's seqs are `start..stop`. All of these messages exist.
@@ -99,6 +100,10 @@ impl<'a> StoredPage<'a> {
     pub fn edited_since(&self, rev: Revision) -> Result<bool, Fatal> {
         if rev >= self.revision {
             return Ok(false);
+        }
+        // A message shows the name of its room, which may have come back under another one.
+        if rev < self.undeleted_rev {
+            return Ok(true);
         }
         let room = self.room;
         let start = at::Feed {

@@ -12,6 +12,7 @@ use crate::engine::rows::{JournalRow, MessageRowRef, Row};
 use crate::engine::view::View;
 use crate::feeds::journal::{self, Touched};
 use crate::ids::{Revision, RoomId, Seq, SpaceId, UserId};
+use crate::undo;
 
 /// The maximum number of rows of the journal of changes that are read from one view of the state.
 const ROWS_AT_ONCE: usize = 256;
@@ -72,10 +73,10 @@ pub(super) fn file_names(packed: &[u8]) -> Result<String, Fatal> {
     Ok(names.collect::<Vec<_>>().join("\n"))
 }
 
-/// Returns the lowest seq that the room may still have, or the largest possible seq for a deleted room.
+/// Returns the lowest seq that the room may still have, or the largest possible seq if its deletion is final.
 pub fn first_kept(view: &dyn View, space: SpaceId, room: RoomId) -> Result<Seq, Fatal> {
-    let tail = Reader { view, space }.row(at::RoomTail { room })?;
-    Ok(tail.map_or(Seq(u64::MAX), |tail| tail.first_seq))
+    let found = undo::rooms::find(&Reader { view, space }, room)?;
+    Ok(found.map_or(Seq(u64::MAX), |(_, tail)| tail.first_seq))
 }
 
 /// The changes to message texts in a range of the journal. They are grouped by room, so that new messages can be read
@@ -137,16 +138,21 @@ impl TextChanges {
                 sent.get_or_insert(first..first).end = Seq(last.0 + 1);
                 self.count += last.0 + 1 - first.0;
             }
-            Touched::Edited { room, seq } | Touched::Redacted { room, seq } => {
+            Touched::Edited { room, seq }
+            | Touched::Redacted { room, seq }
+            | Touched::Retained {
+                room,
+                seq: seq @ Seq(1..),
+            } => {
                 let room = self.rooms.entry(room).or_default();
                 if room.sent.as_ref().is_none_or(|sent| seq < sent.start) {
                     room.rewritten.insert(seq);
                 }
                 self.count += 1;
             }
-            // In both cases messages may have been removed: whenever a room's retention limit removes messages,
+            // In all cases messages may have been removed: whenever a room's retention limit removes messages,
             // `Unread` is written to the journal of changes.
-            Touched::Unread { room, .. } | Touched::RoomDeleted { room } => {
+            Touched::Unread { room, .. } | Touched::RoomDeleted { room } | Touched::Retained { room, .. } => {
                 self.rooms.entry(room).or_default().may_be_cut = true;
                 self.count += 1;
             }

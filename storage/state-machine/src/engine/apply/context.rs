@@ -17,7 +17,7 @@ use crate::engine::version::FEEDS;
 use crate::engine::view::{Overlay, View};
 use crate::event::{Event, EventBody, Topic};
 use crate::feeds::journal::Touched;
-use crate::ids::{Revision, RoomId, SpaceId};
+use crate::ids::{Revision, RoomId, Seq, SpaceId};
 use crate::policy::enforce;
 
 pub(crate) struct Context<'a, V: View> {
@@ -37,6 +37,8 @@ pub(crate) struct Context<'a, V: View> {
     pub(crate) request_id: String,
     /// Whether native commands add their Matrix events. It is false in a Matrix command, which writes its own.
     pub(crate) mirrors_to_matrix: bool,
+    /// The deleted room that the command is changing, of which no reader is told: see [`crate::undo::rooms::open`].
+    pub(crate) retained_room: Option<RoomId>,
     conditions: Conditions,
     /// Whether the command has changed anything in its current revision, `rev`.
     changed: bool,
@@ -131,6 +133,7 @@ impl<'a, V: View> Context<'a, V> {
             key,
             request_id,
             mirrors_to_matrix: true,
+            retained_room: None,
             conditions,
             changed: false,
             changed_before: false,
@@ -293,6 +296,10 @@ impl<'a, V: View> Context<'a, V> {
 
     /// Emits an event to the room's current watchers without storing it in the room's feed.
     pub(crate) fn emit(&mut self, room: RoomId, body: EventBody) {
+        if self.retained_room.is_some() {
+            let seq = body.seq().unwrap_or_default();
+            return self.touch(Touched::Retained { room, seq });
+        }
         self.emitted.events.push(Event {
             space: self.space,
             room,
@@ -303,6 +310,10 @@ impl<'a, V: View> Context<'a, V> {
 
     /// Records a change in the journal, for changes that have no room event.
     pub(crate) fn touch(&mut self, what: Touched) {
+        let what = match (self.retained_room, what) {
+            (None, _) | (_, Touched::Retained { .. } | Touched::Files) => what,
+            (Some(room), _) => Touched::Retained { room, seq: Seq(0) },
+        };
         // Skip consecutive duplicates. They occur when the removal of expired items changes the same lock several times
         // in a row.
         if self.emitted.touched.last() != Some(&(self.rev, what)) {

@@ -19,6 +19,7 @@ use crate::engine::version::{BUS, LOCKS_SESSIONS_EDITS};
 use crate::engine::view::View;
 use crate::limits::TICK_SWEPT_MAX;
 use crate::matrix::mirror;
+use crate::undo::rooms;
 
 /// Adds an item to the expiry queue.
 pub(crate) fn set<V: View>(context: &mut Context<'_, V>, at_ms: u64, what: Expiring) -> Result<(), Stop> {
@@ -102,9 +103,13 @@ fn tick<V: View>(context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
             Expiring::Sharer(lock, token) => locks::expire_sharer(context, lock, token)?,
             Expiring::Record(rev) => records::expire(context, rev)?,
             Expiring::Instance(rev) => services::expire(context, rev)?,
-            Expiring::Message(room, seq) => streaming::expire(context, *at_ms, room, seq)?,
-            Expiring::Call(room) => calls::expire(context, *at_ms, room)?,
-            Expiring::Ban(room, user) => mirror::ban_expired(context, *at_ms, room, user)?,
+            Expiring::Message(room, seq) => {
+                rooms::open(context, room, |context| streaming::expire(context, *at_ms, room, seq))?
+            }
+            Expiring::Call(room) => rooms::open(context, room, |context| calls::expire(context, *at_ms, room))?,
+            Expiring::Ban(room, user) => rooms::open(context, room, |context| {
+                mirror::ban_expired(context, *at_ms, room, user)
+            })?,
             Expiring::Candidate(election, since) => {
                 // Give the change of leader its own revision. Tokens are derived from revisions, and `If-Lock` accepts
                 // the tokens of both locks and elections, so a new leader's token must differ from every lock's token.

@@ -215,6 +215,7 @@ fn rows() {
             is_deleting: Since::default(),
             is_guest: Since::default(),
             is_bot: Since::default(),
+            undeleted_rev: Since::default(),
         },
         "1101016101410101650001027b7dfc7011010002",
     );
@@ -267,6 +268,7 @@ fn rows() {
             join: Since(None),
             has_hidden: Since::default(),
             is_matrix: Since::default(),
+            undeleted_rev: Since::default(),
         },
         "1401030204",
     );
@@ -867,6 +869,7 @@ fn outcomes() {
         is_deleting: Since::default(),
         is_guest: Since::default(),
         is_bot: Since::default(),
+        undeleted_rev: Since::default(),
     };
     let room = RoomRow {
         posting: Since::default(),

@@ -108,6 +108,10 @@ actions! {
     RefillNode = "node.refill";
     #[doc(hidden)]
     SkipCommand = "cluster.skip";
+    #[doc(hidden)]
+    Undelete = "deletion.undo";
+    #[doc(hidden)]
+    SetUndo = "undo.update";
 }
 
 impl AuditAction {
@@ -145,7 +149,7 @@ pub enum AuditDetail {
     Replaces(u64),
     Lock(String),
     /// The name of a consumer group, a hook, a check or a key, the id of a file, the location of files, the kind
-    /// of a second factor, or the index of a log entry.
+    /// of a second factor, the index of a log entry, the number of a deletion, or the time for undoing one.
     Name(String),
 }
 
@@ -404,6 +408,17 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
                 AuditDetail::Session(it.session),
             ],
         ),
+        Command::Undelete(it) => {
+            let (deletion, name) = (
+                AuditDetail::Name(it.deletion.to_string()),
+                it.name.clone().map(AuditDetail::NewName),
+            );
+            (AuditAction::Undelete, [deletion].into_iter().chain(name).collect())
+        }
+        Command::SetUndo(it) => (
+            AuditAction::SetUndo,
+            vec![AuditDetail::Name(format!("{}ms", it.within_ms))],
+        ),
         Command::EraseDisks(_) => (AuditAction::EraseDisks, vec![]),
         Command::SetFileLocation(it) => {
             let store = it.bucket.as_ref().map_or("nodes", |bucket| &bucket.url);
@@ -476,6 +491,7 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
         | Command::TrimRoom(_)
         | Command::SweepFiles(_)
         | Command::FreeFileSpace(_)
+        | Command::ExpireDeletions(_)
         | Command::PrepareDiskErasure(_)
         | Command::FinishFileMove(_)
         | Command::RecordObject(_)

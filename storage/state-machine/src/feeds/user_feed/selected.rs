@@ -37,6 +37,7 @@ pub fn may_concern(touched: Touched, user: UserId, rooms: &[RoomId]) -> bool {
         | Touched::Timeline { .. }
         | Touched::MatrixMember { .. }
         | Touched::AccountData { .. }
+        | Touched::Retained { .. }
         | Touched::DiskErasure => false,
     }
 }

@@ -15,7 +15,7 @@ use crate::scripts::envelope;
 use crate::world::{World, seeded};
 
 /// The user `marked` has the id 3.
-const BEGINNING: &[&str] = &[
+pub(super) const BEGINNING: &[&str] = &[
     "raise-version 5",
     "create-user a",
     "create-user b",
@@ -30,7 +30,7 @@ const BEGINNING: &[&str] = &[
 ];
 
 /// Regular expressions for script lines, each with its weight. `USER` stands for any user.
-const LINES: &[(u32, &str)] = &[
+pub(super) const LINES: &[(u32, &str)] = &[
     (
         6,
         "@USER send [xyz] p( client_id=[12])?( thread=[12])?( mentions=USER)?( files=(1|2|1,2))?",
@@ -68,8 +68,8 @@ const LINES: &[(u32, &str)] = &[
     (3, "continue-cleanup"),
     (5, ERASURE_STEP),
 ];
-const RETENTION: (u32, &str) = (2, "(update-room [xy] keep=[12]|trim-room [12])");
-const ERASURE_STEP: &str = "erasure-step";
+pub(super) const RETENTION: (u32, &str) = (2, "(update-room [xy] keep=[12]|trim-room [12])");
+pub(super) const ERASURE_STEP: &str = "erasure-step";
 
 /// Generates a history. A step of an erasure is read before its entry, so the commands before it can make it stale.
 pub(crate) fn moderation_history(with_retention: bool) -> impl Strategy<Value = Vec<Entry>> {

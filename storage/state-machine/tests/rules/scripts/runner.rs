@@ -16,9 +16,10 @@ use quorate_state_machine::{
 
 use super::{
     accounts, bucket_files, bus, calls, chat, consumers, engine, erasure, feeds, matrix, matrix_devices, moderation,
-    push, sign_in, streaming, word,
+    push, sign_in, streaming, undo, word,
 };
 use crate::line::{Line, Part};
+use crate::moderation::undo::undelete;
 use crate::moderation::{erasure_step, leader_step};
 use crate::world::{World, root};
 use crate::{indexes, show};
@@ -44,6 +45,7 @@ const COMMAND_VERBS: &[ParseCommand] = &[
     push::command,
     sign_in::command,
     streaming::command,
+    undo::command,
 ];
 const QUERY_VERBS: &[RunQuery] = &[
     accounts::query,
@@ -61,6 +63,7 @@ const QUERY_VERBS: &[RunQuery] = &[
     push::query,
     sign_in::query,
     streaming::query,
+    undo::query,
 ];
 
 #[derive(Default)]
@@ -188,6 +191,7 @@ impl Runner {
     fn parse(&self, verb: &str, part: &mut Part, more: &mut [Part]) -> Command {
         match verb {
             "renew" | "release" => self.token_command(verb, part),
+            "undelete" => undelete(&self.world, &word(part), part.take("name")),
             "batch" => chat::batch(part, more),
             verb => COMMAND_VERBS
                 .iter()
@@ -250,6 +254,7 @@ impl Runner {
                     | Command::ContinueCleanup(_)
                     | Command::ContinueErasure(_)
                     | Command::CountGuess(_)
+                    | Command::ExpireDeletions(_)
                     | Command::KeepSignInKey(_)
                     | Command::NoteKeyUse(_)
                     | Command::Checkpoint(_)
@@ -290,6 +295,7 @@ impl Runner {
                     | Command::EraseUser(_)
                     | Command::ContinueErasure(_)
                     | Command::DeleteFile(_)
+                    | Command::Undelete(_)
                     | Command::CreateMatrixRoom(_)
                     | Command::SendEvent(_)
                     | Command::PutReadMarkers(_)

@@ -1,0 +1,148 @@
+//! `quorate undo …`, `room undelete` and `user undelete`.
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use quorate_client::Client;
+use quorate_client::wire::Deletion;
+use quorate_names::duration;
+use serde_json::json;
+
+use crate::chat::history::time;
+use crate::pagination;
+use crate::terminal::exit::Failure;
+use crate::terminal::output::Output;
+
+const EXAMPLES: &str = "Examples:
+  quorate undo list
+  quorate room undelete plans
+  quorate user undelete bob --name bob2    somebody else has taken the name
+  quorate undo time 12h";
+
+/// The nodes know the real limit.
+const TIME_MAX: Duration = Duration::from_hours(24 * 36_500);
+
+#[derive(Debug, Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub enum Undo {
+    /// List the deleted rooms and users that can come back
+    List,
+    /// Show or set how long a deletion can be undone
+    Time {
+        /// The new time, such as 12h. It also applies to earlier deletions, so 0s makes them all final
+        #[arg(value_parser = |text: &str| duration::parse_with_unit(text, Duration::ZERO..=TIME_MAX))]
+        time: Option<Duration>,
+    },
+}
+
+impl Undo {
+    pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        match self {
+            Self::List => list(&client, output).await,
+            Self::Time { time } => set_time(&client, time, output).await,
+        }
+    }
+}
+
+async fn set_time(client: &Client, time: Option<Duration>, output: &Output) -> Result<(), Failure> {
+    let (mut undo, format) = (client.undo().await?, |ms| duration::format(Duration::from_millis(ms)));
+    let longest = format!("the longest possible time is {}", format(undo.within_ms_max));
+    if let Some(time) = time {
+        undo.within_ms = time.as_millis() as u64;
+        let before = all(client).await?.len();
+        match client.set_undo(undo.within_ms).await {
+            Err(error) if error.code() == Some("invalid") => return Err(Failure::from(error).with_hint(longest)),
+            set => set?,
+        }
+        if let ended @ 1.. = before.saturating_sub(all(client).await?.len()) {
+            output.warn(
+                "undo_ended",
+                &format!("{ended} of the earlier deletions can no longer be undone"),
+            );
+        }
+    }
+    output.value(&undo, || match undo.within_ms {
+        0 => format!("deletions are final at once; {longest}"),
+        ms => format!("a deletion can be undone for {}; {longest}", format(ms)),
+    })
+}
+
+async fn list(client: &Client, output: &Output) -> Result<(), Failure> {
+    let deletions = all(client).await?;
+    let row = |one: Deletion| {
+        let (title, by) = (one.title.unwrap_or_default(), one.by.unwrap_or_default());
+        vec![
+            one.kind,
+            one.name,
+            one.id.to_string(),
+            title,
+            by,
+            time(&one.deleted_at),
+            time(&one.until),
+        ]
+    };
+    let columns = ["kind", "name", "id", "title", "by", "deleted", "until"];
+    output.table(&json!({ "deletions": deletions }), &columns, || {
+        deletions.iter().cloned().map(row).collect()
+    })
+}
+
+async fn all(client: &Client) -> Result<Vec<Deletion>, Failure> {
+    let page = async |limit, cursor: Option<String>| {
+        let page = client.deletions(limit, cursor.as_deref()).await?;
+        Ok((page.deletions, page.next_cursor))
+    };
+    Ok(pagination::all(None, page).await?)
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub struct Undelete {
+    /// The name at the time of the deletion
+    #[arg(value_name = "OLD_NAME")]
+    deleted: String,
+    /// Another name; needed if the old one has been taken
+    #[arg(long)]
+    name: Option<String>,
+    /// The id from `quorate undo list`; needed if several deletions have this name
+    #[arg(long, value_name = "NUMBER")]
+    id: Option<u64>,
+}
+
+impl Undelete {
+    /// `kind` is `room` or `user`.
+    pub(crate) async fn run(self, kind: &str, client: &Client, output: &Output) -> Result<(), Failure> {
+        let Self { deleted, name, id } = self;
+        let mut found = all(client).await?;
+        found.retain(|one| one.kind == kind && one.name == deleted && id.is_none_or(|id| id == one.id));
+        let [deletion] = &found[..] else {
+            let with_id = id.map(|id| format!(" with the id {id}")).unwrap_or_default();
+            let name = name.as_ref().unwrap_or(&deleted);
+            let exists = match kind {
+                "room" => client.room(name).await.is_ok(),
+                _ => client.user(name).await.is_ok(),
+            };
+            return Err(match found.len() {
+                0 if exists => Failure::not_found(format!(
+                    "there is no such deletion, but the {kind} \"{name}\" exists: it may be back already"
+                )),
+                0 => Failure::not_found(format!(
+                    "no deleted {kind} \"{deleted}\"{with_id} can come back: see `quorate undo list`"
+                )),
+                count => Failure::conflict(format!(
+                    "{count} deleted {kind}s had this name: choose one with --id from `quorate undo list`"
+                )),
+            });
+        };
+        match client.undelete(deletion.deletion, name.as_deref()).await {
+            Err(error) if error.code() == Some("already_exists") => {
+                return Err(Failure::from(error).with_hint("choose another name with --name".to_owned()));
+            }
+            done => done?,
+        }
+        let name = name.unwrap_or(deleted);
+        output.value(&json!({ "undeleted": name, "id": deletion.id }), || {
+            format!("{kind} {name} is back")
+        })
+    }
+}

@@ -1,0 +1,101 @@
+//! Undoing the deletion of a room or a user.
+
+use reqwest::Method;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::calls::{json, list};
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::path;
+use crate::wire::{present, schema};
+
+/// The deletion of a room or a user, which can still be undone.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Deletion {
+    /// The number of the deletion.
+    #[schemars(with = "schema::Rev")]
+    pub deletion: u64,
+    #[schemars(extend("enum" = ["room", "user"]))]
+    pub kind: String,
+    /// The id of the room or the user.
+    pub id: u64,
+    #[schemars(with = "schema::Name")]
+    pub name: String,
+    /// The room's title, or the user's display name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub title: Option<String>,
+    /// Who deleted it. Absent if that account is gone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub by: Option<String>,
+    #[schemars(with = "schema::Time")]
+    pub deleted_at: String,
+    /// When the deletion becomes final.
+    #[schemars(with = "schema::Time")]
+    pub until: String,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct DeletionList {
+    /// Oldest first.
+    pub deletions: Vec<Deletion>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Undeletion {
+    /// Another name for the room or the user. It is needed if the old one has been taken.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Name")]
+    pub name: Option<String>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Undo {
+    /// How long a deletion can be undone.
+    pub within_ms: u64,
+    /// The longest time that can be chosen: half of the nodes' `--erase-within`.
+    pub within_ms_max: u64,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct NewUndo {
+    /// How long a deletion can be undone, also an earlier one. With 0, deletions are final at once.
+    pub within_ms: u64,
+}
+
+impl Client {
+    /// Returns one page of the deletions that can be undone. Admins only. `limit` is 1 to 500.
+    pub async fn deletions(&self, limit: u32, cursor: Option<&str>) -> Result<DeletionList, Error> {
+        self.read(list(path(&["deletions"])?, limit, cursor)).await
+    }
+
+    /// Brings a deleted room or user back, under its old name unless `name` is given. Admins only.
+    pub async fn undelete(&self, deletion: u64, name: Option<&str>) -> Result<(), Error> {
+        let (path, name) = (
+            path(&["deletions", &deletion.to_string(), "undelete"])?,
+            name.map(str::to_owned),
+        );
+        self.write_body_no_content(Method::POST, path, json(&Undeletion { name }))
+            .await
+    }
+
+    /// Returns how long a deletion can be undone. Admins only.
+    pub async fn undo(&self) -> Result<Undo, Error> {
+        self.read(path(&["undo"])?).await
+    }
+
+    /// Sets how long a deletion can be undone. Admins only.
+    pub async fn set_undo(&self, within_ms: u64) -> Result<(), Error> {
+        self.write_body_no_content(Method::PUT, path(&["undo"])?, json(&NewUndo { within_ms }))
+            .await
+    }
+}

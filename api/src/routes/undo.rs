@@ -1,0 +1,109 @@
+//! The routes that list deleted rooms and users, and bring them back.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_state_machine::undo::{Deletion, GetUndo, ListDeletions, SetUndo, Subject, Undelete};
+use quorate_state_machine::{Code, Revision};
+
+use crate::http::cursor::{self, List};
+use crate::http::operation::Operation;
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::Call;
+use crate::render::time::format_ms;
+use crate::routes::{Table, page_params, with_next_link};
+
+const LIST: List = List('D');
+
+pub(super) fn routes(table: Table) -> Table {
+    table
+        .section("Undo")
+        .add(
+            Operation::read(
+                "/v1/deletions",
+                "listDeletions",
+                "List the deleted rooms and users that can come back",
+            )
+            .errors(&[Code::Forbidden])
+            .list::<wire::DeletionList>(),
+            list,
+        )
+        .add(
+            Operation::post(
+                "/v1/deletions/{deletion}/undelete",
+                "undelete",
+                "Bring a deleted room or user back",
+            )
+            .segment::<wire::schema::Rev>("deletion", "The number of the deletion.")
+            .optional_json::<wire::Undeletion>()
+            .errors(&[Code::Forbidden, Code::AlreadyExists, Code::Conflict])
+            .no_content(),
+            undelete,
+        )
+        .add(
+            Operation::read("/v1/undo", "getUndo", "Show how long a deletion can be undone")
+                .responds::<wire::Undo>(200)
+                .errors(&[Code::Forbidden]),
+            get,
+        )
+        .add(
+            Operation::put("/v1/undo", "setUndo", "Set how long a deletion can be undone")
+                .json::<wire::NewUndo>()
+                .errors(&[Code::Forbidden, Code::Conflict, Code::Invalid])
+                .no_content(),
+            put,
+        )
+}
+
+async fn list(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let (after, limit) = page_params(&params, LIST)?;
+    let after = after.map(|rev| cursor::number(&rev).map(Revision)).transpose()?;
+    let read = call
+        .read(call.read_intent(&params)?, ListDeletions { after, limit })
+        .await?;
+    let mut list = wire::DeletionList::default();
+    list.deletions = read.answer.items.into_iter().map(render).collect();
+    list.next_cursor = read
+        .answer
+        .next
+        .map(|Revision(last)| cursor::encode(LIST, &last.to_string()));
+    let response = reply::json(StatusCode::OK, &list)?.with_position(read.position);
+    Ok(with_next_link(response, &call, &params, list.next_cursor.as_deref()))
+}
+
+fn render(deletion: Deletion) -> wire::Deletion {
+    let mut shown = wire::Deletion::default();
+    (shown.kind, shown.id) = match deletion.subject {
+        Subject::Room(room) => ("room".to_owned(), room.0),
+        Subject::User(user) => ("user".to_owned(), user.0),
+    };
+    (shown.deletion, shown.by) = (deletion.deletion.0, deletion.by);
+    (shown.name, shown.title) = (deletion.name, deletion.title);
+    (shown.deleted_at, shown.until) = (format_ms(deletion.at_ms), format_ms(deletion.until_ms));
+    shown
+}
+
+async fn undelete(call: Call) -> Result<Response, Problem> {
+    let wire::Undeletion { name, .. } = call.json_or_default()?;
+    let (intent, deletion) = (call.write_intent()?, Revision(call.seq("deletion")?.0));
+    if let Some(why) = name.as_deref().and_then(quorate_service::names::refusal) {
+        return Err(Problem::bad_request(format!("name: {why}")));
+    }
+    let committed = call.write(intent, Undelete { deletion, name }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+async fn get(call: Call) -> Result<Response, Problem> {
+    let read = call.read(call.read_intent(&call.params()?)?, GetUndo).await?;
+    let mut shown = wire::Undo::default();
+    (shown.within_ms, shown.within_ms_max) = (read.answer.within_ms(), read.answer.within_ms_max);
+    Ok(reply::json(StatusCode::OK, &shown)?.with_position(read.position))
+}
+
+async fn put(call: Call) -> Result<Response, Problem> {
+    let wire::NewUndo { within_ms, .. } = call.json()?;
+    let committed = call.write(call.write_intent()?, SetUndo { within_ms }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}

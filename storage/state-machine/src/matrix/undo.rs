@@ -1,0 +1,160 @@
+//! The Matrix side of [undoing a deletion](crate::undo). Clients have seen the deletion as a leave, so each membership
+//! that returns gets a new event.
+
+use bincode::{Decode, Encode};
+use serde_json::json;
+
+use super::kinds::MEMBER;
+use super::rows::{AliasRow, MatrixMemberRow, Membership, PublishedRow, Stay};
+use super::timeline::{Timeline, state_event};
+use super::{Point, content, directory, enable, mirror, users};
+use crate::engine::apply::Context;
+use crate::engine::keys::at;
+use crate::engine::read::Reader;
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::rows::RoomRow;
+use crate::engine::view::View;
+use crate::entity::Role;
+use crate::feeds::journal::Touched;
+use crate::ids::{RoomId, Seq, UserId};
+
+/// How Matrix clients found a room before it was deleted.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct RetainedListing {
+    aliases: Vec<(String, AliasRow)>,
+    is_published: bool,
+    /// Whether the deletion has interrupted the room's backfill.
+    was_in_backfill: bool,
+}
+
+pub(crate) fn retain_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<RetainedListing, Fatal> {
+    let read = context.read();
+    let with_row = |alias: String| {
+        read.require(at::Alias { alias: &alias })
+            .map(|row| (alias.clone(), row))
+    };
+    let listing = RetainedListing {
+        aliases: directory::aliases_of(&read, room)?
+            .into_iter()
+            .map(with_row)
+            .collect::<Result<_, _>>()?,
+        is_published: read.row(at::Published { room })?.is_some(),
+        was_in_backfill: read.row(at::MatrixBackfill {})?.is_some_and(|task| task.room == room),
+    };
+    context.delete(at::Published { room });
+    Ok(listing)
+}
+
+/// Call it when the room's native rows are back. `before` is its row at the time of the deletion.
+pub(crate) fn restore_room<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    listing: RetainedListing,
+    before: &RoomRow,
+) -> Result<(), Stop> {
+    if context.read().row(at::Matrix {})?.is_none() {
+        return Ok(());
+    }
+    if listing.was_in_backfill || context.read().row(at::MatrixRoom { room })?.is_none() {
+        enable::backfill_room(context, room)?;
+    }
+    let mut timeline = Timeline::require(context, room)?;
+    timeline.row.deleted = None;
+    timeline.store(Touched::Timeline { room });
+    for (alias, row) in &listing.aliases {
+        match directory::resolve(&context.read(), alias)?.is_none_or(|found| found == room) {
+            true => context.put(at::Alias { alias }, row),
+            false => context.delete(at::RoomAlias { room, alias }),
+        }
+    }
+    if listing.is_published {
+        context.put(at::Published { room }, &PublishedRow {});
+    }
+    let after = context.read().room(room)?;
+    Ok(mirror::room_changed(context, room, before, &after)?)
+}
+
+/// Returns the first event and the first message that a member may read.
+pub(crate) fn floor<V: View>(read: &Reader<'_, V>, room: RoomId, user: UserId) -> Result<Option<(Point, Seq)>, Fatal> {
+    let stay = read.row(at::MatrixMember { user, room })?.and_then(|row| row.stay);
+    Ok(stay.map(|stay| (stay.first, stay.first_seq)))
+}
+
+/// Call it when a membership is back. The member may read as much of the history as before.
+pub(crate) fn rejoin<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    user: UserId,
+    floor: Option<(Point, Seq)>,
+) -> Result<(), Fatal> {
+    let Some(mut timeline) = Timeline::open(context, room)? else {
+        return Ok(());
+    };
+    let key = at::MatrixMember { user, room };
+    let before = timeline.context.read().row(key)?;
+    match before.filter(|row| row.membership == Membership::Join) {
+        Some(row) => {
+            // The new event then begins a new stay, for which `/sync` sends the room's whole state.
+            let membership = Membership::Leave;
+            timeline
+                .context
+                .put_invisible(key, &MatrixMemberRow { membership, ..row });
+            timeline.repeat_member(user, &row)?;
+        }
+        None => timeline.mirror_member(user)?,
+    }
+    if let Some((first, first_seq)) = floor {
+        let row = context.read().require(key)?;
+        let stay = row.stay.map(|stay| Stay {
+            first,
+            first_seq,
+            ..stay
+        });
+        context.put_invisible(key, &MatrixMemberRow { stay, ..row });
+    }
+    Ok(())
+}
+
+/// Call it when an invitation is back.
+pub(crate) fn reinvite<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
+    let before = context.read().row(at::MatrixMember { user, room })?;
+    match before.filter(|row| row.membership == Membership::Invite) {
+        Some(row) => Timeline::require(context, room)?.repeat_member(user, &row),
+        None => mirror::member_changed(context, room, user),
+    }
+}
+
+/// Ends a membership or an invitation that does not come back with its room.
+pub(crate) fn leave<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
+    let (read, key) = (context.read(), at::MatrixMember { user, room });
+    let Some((_, event)) = state_event(&read, room, MEMBER, &user.to_string())? else {
+        return Ok(());
+    };
+    let is_purged = read.row(key)?.is_none();
+    let was_invited = content::parse(event.inline_content())["membership"] == Membership::Invite.word();
+    let mut timeline = Timeline::require(context, room)?;
+    timeline.sender = user;
+    timeline.row.invited -= u64::from(is_purged && was_invited);
+    timeline.put_member(user, Membership::Leave, json!({}))?;
+    if timeline.row.is_native {
+        timeline.mirror_role(user, Role::Member, false)?;
+    }
+    if is_purged {
+        context.delete_invisible(key);
+    }
+    Ok(())
+}
+
+impl<V: View> Timeline<'_, '_, V> {
+    /// Appends the user's member event again. It gets the user's profile, if the account has changed since.
+    fn repeat_member(&mut self, user: UserId, row: &MatrixMemberRow) -> Result<(), Fatal> {
+        let (read, room, point) = (self.context.read(), self.room, row.event);
+        let event = read.require(at::Timeline { room, point })?;
+        let content = match row.membership == Membership::Join && read.user(user)?.rev > point.rev {
+            true => users::profile(&read, user)?,
+            false => content::parse(event.inline_content()),
+        };
+        (self.sender, self.repeats_state) = (event.sender, true);
+        self.put_member(user, row.membership, content).map(drop)
+    }
+}

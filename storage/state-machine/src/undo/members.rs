@@ -1,0 +1,297 @@
+//! Retained memberships. A membership is retained when its room or its user is deleted, and returns once both exist
+//! again. There can be too many for one command, so the leader's cleanup does the steps after the first.
+
+use bincode::{Decode, Encode};
+
+use crate::chat::receipts::ReadState;
+use crate::chat::{members, rooms};
+use crate::engine::apply::Context;
+use crate::engine::codec::Since;
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::read::Reader;
+use crate::engine::rejection::Fatal;
+use crate::engine::rows::{MemberRow, RoomTailRow, Row, UserRoomRow, UserRow};
+use crate::engine::view::{View, successor};
+use crate::entity::{Role, RoomKind};
+use crate::event::EventBody;
+use crate::feeds::journal::Touched;
+use crate::ids::{Revision, RoomId, Seq, UserId};
+use crate::matrix::{Point, undo as matrix};
+
+/// The number of memberships in one step. It is small, so that other writes do not wait long.
+const STEP_MEMBERSHIPS_MAX: usize = 500;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct RetainedMemberRow {
+    member: MemberRow,
+    /// The first event and the first message that the member may read.
+    floor: Option<(Point, Seq)>,
+    since: Revision,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct RetainedUserRoomRow {}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+pub(crate) struct RoomTaskRow {
+    /// The id of the first user whose membership has yet to return.
+    next: u64,
+    had_owner: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct UserTaskRow {}
+
+fn retain<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    tail: &RoomTailRow,
+    mut member: MemberRow,
+) -> Result<(), Fatal> {
+    // The read position also depends on the room's list of recent senders, which may drop the user meanwhile.
+    let state = ReadState::of(tail, &member);
+    (member.read.0, member.read_count.0) = (state.read, tail.count.0 - state.unread);
+    let (user, since) = (member.user, context.rev);
+    let floor = matrix::floor(&context.read(), room, user)?;
+    context.put_invisible(
+        at::RetainedMember { room, user },
+        &RetainedMemberRow { member, floor, since },
+    );
+    Ok(())
+}
+
+/// Retains a membership that is about to end because its user is deleted.
+pub(crate) fn retain_of_user<V: View>(context: &mut Context<'_, V>, room: RoomId, name: &str) -> Result<(), Fatal> {
+    let (member, tail) = (
+        context.read().require(at::Member { room, user: name })?,
+        context.read().tail(room)?,
+    );
+    let user = member.user;
+    context.put_invisible(at::RetainedUserRoom { user, room }, &RetainedUserRoomRow {});
+    retain(context, room, &tail, member)
+}
+
+/// Ends and retains up to `limit` memberships of a retained room. Returns whether more are left.
+pub(crate) fn retain_of_room<V: View>(context: &mut Context<'_, V>, room: RoomId, limit: usize) -> Result<bool, Fatal> {
+    let retained = context.read().require(at::RetainedRoom { room })?;
+    let (name, range) = (
+        &retained.room.name,
+        KeyGroup::of::<at::Member>(room).range(context.space),
+    );
+    let mut rows = context.state.scan(&range.start, &range.end, false, limit + 1)?;
+    let has_more = rows.len() > limit;
+    rows.truncate(limit);
+    for (_, value) in &rows {
+        let member = MemberRow::from_bytes(value)?;
+        retain(context, room, &retained.tail, member)?;
+        // Since the first step, the user may have been deleted, or have joined a new room of this name.
+        let listed = context.read().row(at::UserRoom {
+            user: member.user,
+            room: name,
+        })?;
+        if listed.is_some_and(|listed| listed.room == room) {
+            rooms::unlist(context, room, name, member.user)?;
+        }
+    }
+    if let Some((last, _)) = rows.last() {
+        context.delete_rows_invisible(range.start..successor(last))?;
+    }
+    match has_more {
+        true => context.put_invisible(at::RoomTask { room }, &RoomTaskRow::default()),
+        false => context.delete_invisible(at::RoomTask { room }),
+    }
+    Ok(has_more)
+}
+
+/// Does one step for a room that was deleted or has come back.
+pub(super) fn continue_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
+    let Some(row) = context.read().row(at::Room { room })? else {
+        return retain_of_room(context, room, STEP_MEMBERSHIPS_MAX).map(drop);
+    };
+    let mut task = context.read().row(at::RoomTask { room })?.unwrap_or_default();
+    let [from, to] = [task.next, u64::MAX].map(|user| at::RetainedMember {
+        room,
+        user: UserId(user),
+    });
+    let rows = context.read().rows(from..to, STEP_MEMBERSHIPS_MAX)?;
+    for &(at::RetainedMember { user, .. }, retained) in &rows {
+        task.next = user.0 + 1;
+        task.had_owner |= retained.member.role == Role::Owner;
+        match active_account(context, user)? {
+            Some(account) => drop(restore(context, (room, &row.name), &account, retained)?),
+            None => leave(context, room, user)?,
+        }
+    }
+    if rows.len() == STEP_MEMBERSHIPS_MAX {
+        context.put_invisible(at::RoomTask { room }, &task);
+        return Ok(());
+    }
+    context.delete_invisible(at::RoomTask { room });
+    if task.had_owner {
+        ensure_owner(context, &row.name)?;
+    }
+    Ok(())
+}
+
+/// Appoints an owner in place of deleted ones, in a room that needs one.
+fn ensure_owner<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<(), Fatal> {
+    let found = context.read().require(at::RoomName { name })?;
+    if found.kind != RoomKind::Direct && !found.is_matrix.0 && context.read().tail(found.room)?.owners == 0 {
+        context.next_revision();
+        members::appoint_owner(context, found.room, None)?;
+    }
+    Ok(())
+}
+
+/// Does one step for a user who has come back or was purged.
+pub(super) fn continue_user<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    let (account, range) = (
+        active_account(context, user)?,
+        KeyGroup::of::<at::RetainedUserRoom>(user).range(context.space),
+    );
+    let rows = match context.read().row(at::RetainedUser { user })? {
+        // The user has been deleted again.
+        Some(_) => Vec::new(),
+        None => context
+            .state
+            .scan(&range.start, &range.end, false, STEP_MEMBERSHIPS_MAX)?,
+    };
+    for (key, _) in &rows {
+        let room = at::RetainedUserRoom::decode(key)?.room;
+        context.delete_invisible(at::RetainedUserRoom { user, room });
+        let Some(retained) = context.read().row(at::RetainedMember { room, user })? else {
+            continue;
+        };
+        let Some(account) = &account else {
+            discard(context, room, user)?;
+            continue;
+        };
+        if let Some(row) = context.read().row(at::Room { room })?
+            && let Some(role) = restore(context, (room, &row.name), account, retained)?
+        {
+            mark_changed(context, room)?;
+            let (user, role) = (account.name.clone(), Some(role));
+            context.emit_and_record(room, EventBody::Member { user, role })?;
+            // A room that root has created needs no owner.
+            if row.created_by != UserId::ROOT && context.read().tail(room)?.members == 1 {
+                ensure_owner(context, &row.name)?;
+            }
+        }
+    }
+    match rows.len() == STEP_MEMBERSHIPS_MAX {
+        true => context.put_invisible(at::UserTask { user }, &UserTaskRow {}),
+        false => context.delete_invisible(at::UserTask { user }),
+    }
+    Ok(())
+}
+
+/// Brings a membership back before its step, so that a command can end it.
+pub(crate) fn restore_now<V: View>(
+    context: &mut Context<'_, V>,
+    (room, name): (RoomId, &str),
+    user: UserId,
+) -> Result<(), Fatal> {
+    if let Some(retained) = context.read().row(at::RetainedMember { room, user })? {
+        let account = context.read().user(user)?;
+        restore(context, (room, name), &account, retained)?;
+        context.next_revision();
+    }
+    Ok(())
+}
+
+/// Returns the role of a member whom the steps have yet to bring back.
+pub(crate) fn returning_role<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    user: UserId,
+) -> Result<Option<Role>, Fatal> {
+    Ok(read.row(at::RetainedMember { room, user })?.map(|row| row.member.role))
+}
+
+fn active_account<V: View>(context: &Context<'_, V>, user: UserId) -> Result<Option<UserRow>, Fatal> {
+    Ok(context.read().row(at::User { user })?.filter(|row| !row.is_deleting.0))
+}
+
+/// Gives the room a new revision, because its members have changed.
+fn mark_changed<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
+    let (tail, rev) = (context.read().tail(room)?, context.rev);
+    context.put(at::RoomTail { room }, &RoomTailRow { rev, ..tail });
+    context.touch(Touched::Retained { room, seq: Seq(0) });
+    Ok(())
+}
+
+/// Brings a membership back, and returns its role. `None` if the user has joined or was banned before this step.
+fn restore<V: View>(
+    context: &mut Context<'_, V>,
+    (room, name): (RoomId, &str),
+    account: &UserRow,
+    RetainedMemberRow {
+        mut member,
+        floor,
+        since,
+    }: RetainedMemberRow,
+) -> Result<Option<Role>, Fatal> {
+    let user = member.user;
+    context.delete_invisible(at::RetainedMember { room, user });
+    let read = context.read();
+    let ban = read.row(at::Ban { room, user })?;
+    if ban.is_some_and(|ban| ban.expires_ms.is_none_or(|end| end > context.now_ms())) {
+        return Ok(None);
+    }
+    let (found, mut tail) = (read.require(at::RoomName { name })?, read.tail(room)?);
+    if account.is_guest.0 && found.kind != RoomKind::Direct {
+        member.role = Role::Member;
+    }
+    if let Some(joined) = read.member(room, user, &account.name)? {
+        if joined.role == Role::Member {
+            context.next_revision();
+            members::set_role(context, room, &account.name, member.role)?;
+        }
+        return matrix::rejoin(context, room, user, floor).map(|()| None);
+    }
+    if account.undeleted_rev.0 > since {
+        members::delete_mentions(context, room, user)?;
+    }
+    let is_hidden = Since(member.is_hidden.0 && found.has_hidden.0);
+    (member.joined_rev, member.is_hidden) = (Since(context.rev), is_hidden);
+    tail.members += 1;
+    tail.owners += u64::from(member.role == Role::Owner);
+    tail.feed_rev = Since(context.rev);
+    context.put(at::RoomTail { room }, &tail);
+    context.put(
+        at::Member {
+            room,
+            user: &account.name,
+        },
+        &member,
+    );
+    context.put(at::UserRoom { user, room: name }, &UserRoomRow { room, is_hidden });
+    context.touch(match is_hidden.0 {
+        true => Touched::Retained { room, seq: Seq(0) },
+        false => Touched::Joined { room, user },
+    });
+    matrix::rejoin(context, room, user, floor)?;
+    Ok(Some(member.role))
+}
+
+/// Handles a deleted member of a room that has come back.
+fn leave<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
+    if context.read().row(at::RetainedUserRoom { user, room })?.is_some() {
+        // The user was deleted before the room, and left it then.
+        return Ok(());
+    }
+    mark_changed(context, room)?;
+    members::delete_mentions(context, room, user)?;
+    matrix::leave(context, room, user)?;
+    if context.read().row(at::RetainedUser { user })?.is_none() {
+        return discard(context, room, user);
+    }
+    context.put_invisible(at::RetainedUserRoom { user, room }, &RetainedUserRoomRow {});
+    Ok(())
+}
+
+fn discard<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
+    context.delete(at::RetainedMember { room, user });
+    context.touch(Touched::DiskErasure);
+    members::delete_thread_positions(context, room, user)
+}

@@ -1,0 +1,109 @@
+//! Retained users. Private data stays under its keys, because only its user can read it. The rows that others read by
+//! the user's id move into one [`RetainedUserRow`]. Sessions, keys, devices and invitations are not retained.
+
+use bincode::{Decode, Encode};
+
+use super::{Subject, members};
+use crate::accounts::{deletion, identities, users};
+use crate::bus::hooks;
+use crate::chat::files::{self, RetainedAvatar};
+use crate::engine::apply::Context;
+use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::rows::UserRow;
+use crate::engine::view::{Pair, View};
+use crate::ids::{Revision, UserId};
+use crate::moderation::former_accounts;
+use crate::moderation::refusal::ModerationRefusal;
+use crate::moderation::suspensions::SuspensionRow;
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct RetainedUserRow {
+    deletion: Revision,
+    pub(crate) account: UserRow,
+    /// A suspension outlives the account, but loses its reason.
+    suspension: Option<SuspensionRow>,
+    moved: Vec<Pair>,
+}
+
+/// Retains a user who is about to be deleted, unless undo is off.
+pub(crate) fn retain<V: View>(context: &mut Context<'_, V>, user: UserId, account: &UserRow) -> Result<(), Fatal> {
+    let Some(deletion) = super::enqueue(context, Subject::User(user))? else {
+        return Ok(());
+    };
+    let row = RetainedUserRow {
+        deletion,
+        account: account.clone(),
+        suspension: context.read().row(at::Suspension { user })?,
+        moved: Vec::new(),
+    };
+    context.put_invisible(at::RetainedUser { user }, &row);
+    files::retained_avatar(context, account.avatar.0.as_deref(), RetainedAvatar::Hold).map(drop)
+}
+
+/// Does the last step of a deletion. Returns false if the user is not retained.
+pub(crate) fn retain_rows<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<bool, Fatal> {
+    let Some(mut row) = context.read().row(at::RetainedUser { user })? else {
+        return Ok(false);
+    };
+    let space = context.space;
+    for key in [
+        at::Factors { user }.encode(space),
+        at::Issued { user }.encode(space),
+        at::SigningKeys { user }.encode(space),
+        at::Wishes { user }.encode(space),
+    ] {
+        row.moved
+            .extend(context.state.get(&key)?.map(|value| (key.clone(), value)));
+        context.state.delete(key);
+    }
+    context.put(at::RetainedUser { user }, &row);
+    context.delete(at::Admin { user });
+    context.delete(at::PasswordToken { user });
+    context.delete_if_any(&KeyGroup::of::<at::Own>(user))?;
+    context.delete_if_any(&KeyGroup::of::<at::UserInvitation>(user))?;
+    Ok(true)
+}
+
+pub(super) fn restore<V: View>(context: &mut Context<'_, V>, user: UserId, name: Option<String>) -> Result<(), Stop> {
+    if context.read().row(at::User { user })?.is_some() {
+        return Err(ModerationRefusal::DeletionRunning.into());
+    }
+    let RetainedUserRow {
+        mut account,
+        suspension,
+        moved,
+        ..
+    } = context.read().require(at::RetainedUser { user })?;
+    context.delete(at::RetainedUser { user });
+    for (key, value) in moved {
+        context.state.put(key, value);
+    }
+    account.is_suspended.0 = context.read().row(at::Suspension { user })?.is_some();
+    if let Some(row) = suspension.filter(|_| account.is_suspended.0) {
+        context.put(at::Suspension { user }, &row);
+    }
+    if !files::retained_avatar(context, account.avatar.0.as_deref(), RetainedAvatar::Restore)? {
+        account.avatar.0 = None;
+    }
+    hooks::restore_for_user(context, user, account.is_suspended.0)?;
+    former_accounts::end_succession(context, user)?;
+    users::reinstate(context, user, account, name)?;
+    identities::restore_for_user(context, user)?;
+    Ok(members::continue_user(context, user)?)
+}
+
+/// Makes the user's deletion final, if the user is retained.
+pub(crate) fn purge<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    let Some(row) = context.read().row(at::RetainedUser { user })? else {
+        return Ok(());
+    };
+    context.delete(at::RetainedUser { user });
+    files::retained_avatar(context, row.account.avatar.0.as_deref(), RetainedAvatar::Release)?;
+    // A deletion that is still running does this at its end.
+    if context.read().row(at::User { user })?.is_none() {
+        deletion::delete_private_rows(context, user)?;
+    }
+    members::continue_user(context, user)?;
+    super::record_purge(context, row.deletion)
+}

@@ -1,0 +1,218 @@
+//! Tests undo in random histories, and with more memberships than one command takes.
+
+use proptest::collection::vec;
+use proptest::prelude::*;
+use proptest::strategy::Union;
+use proptest::string::string_regex;
+use quorate_state_machine::engine::keys::Key;
+use quorate_state_machine::limits::MEMBERSHIPS_ENDED_MAX;
+use quorate_state_machine::undo::{ListDeletions, Undelete};
+use quorate_state_machine::{Caller, Code, Command, Envelope, GetRoom, PutMember, Revision};
+
+use super::random::{BEGINNING, ERASURE_STEP, LINES, RETENTION};
+use super::{at, erasure_step, finish, rows_with};
+use crate::bus::{count, run};
+use crate::indexes;
+use crate::new_epoch::begin_new_epoch;
+use crate::scripts::{self, envelope};
+use crate::world::{World, create_user, root, seeded};
+
+const MORE_LINES: &[(u32, &str)] = &[
+    (10, "(delete-room [xy]|delete-user USER)"),
+    (14, "undelete (x|y|USER)( [zc])?"),
+    (
+        3,
+        "(matrix-enable s|update-user (a name=c|c name=a)|make-guest b|@USER matrix-forget [12])",
+    ),
+    (
+        4,
+        "(@USER (start [xy] s|call [xy] d|follow [xy] 1|receipts [xy] read=[12])|tick)",
+    ),
+    (1, "(expire-deletions low=1|erase-disks)"),
+    RETENTION,
+];
+const READS: &str = "rooms;get-room x;members x;history x;threads x;pins x;bans x;invited x;reactions x 1;summary x;read-by x;\
+                     unread;invitations;find-rooms;reports;users;blocked;file 1;file 2;export b messages;export b reactions";
+const STEP_MS: u64 = 9000;
+
+/// Returns the command that undoes the latest deletion of a name.
+pub(crate) fn undelete(world: &World, deleted: &str, name: Option<String>) -> Command {
+    let list = world
+        .query(
+            Caller::Root,
+            ListDeletions {
+                after: None,
+                limit: 500,
+            },
+        )
+        .answer
+        .unwrap();
+    let found = list.items.into_iter().rfind(|it| it.name == deleted);
+    let deletion = found.map_or(Revision(0), |it| it.deletion);
+    Undelete { deletion, name }.into()
+}
+
+/// Returns what root and each user read.
+fn answers(world: &World) -> String {
+    let of_caller = |caller| READS.split(';').map(move |read| format!("{caller}{read}\n"));
+    let reads: String = ["", "@a ", "@b "].into_iter().flat_map(of_caller).collect();
+    scripts::run(&format!("# Reads.\n{reads}---\n"), world.clone())
+}
+
+fn play(lines: &[String]) -> (World, u64) {
+    let (mut world, mut now_ms) = (World::default(), 0);
+    for line in BEGINNING.iter().chain(&["raise-version 6"]) {
+        run(&mut world, 0, line).response.unwrap();
+    }
+    for line in lines {
+        now_ms += STEP_MS;
+        let command = match line.split(' ').collect::<Vec<_>>()[..] {
+            ["undelete", deleted, ref name @ ..] => Some(root(undelete(
+                &world,
+                deleted,
+                name.first().map(|&name| name.to_owned()),
+            ))),
+            [ERASURE_STEP] => erasure_step(&world, now_ms),
+            _ => Some(envelope(line)),
+        };
+        world.entry(at(now_ms), command.as_slice());
+        indexes::check(&world);
+    }
+    (world, now_ms)
+}
+
+#[test]
+fn after_any_history_a_deletion_looks_final_and_can_be_undone_and_erased() {
+    let compile = |(weight, line): &(u32, &str)| {
+        (
+            *weight,
+            string_regex(&line.replace("USER", "(a|b|marked)")).unwrap().boxed(),
+        )
+    };
+    let line = Union::new_weighted(LINES.iter().chain(MORE_LINES).map(compile).collect());
+    let cases = std::env::var("NO_PANIC_CASES").map_or(30, |cases| cases.parse().unwrap());
+    seeded(cases, vec(line, 10..50), |lines| {
+        let (mut world, now_ms) = play(&lines);
+        finish(&mut world, now_ms);
+        for deletion in ["delete-room x", "delete-user a"] {
+            let [final_at_once, retained] = ["set-undo 0", "set-undo 1"].map(|setting| {
+                let mut world = world.clone();
+                world.entry(at(now_ms), &[setting, deletion].map(envelope));
+                answers(&world)
+            });
+            assert_eq!(final_at_once, retained);
+        }
+
+        run(&mut world, now_ms, "tick");
+        let before = answers(&world);
+        if run(&mut world, now_ms, "delete-room x").response.is_ok() {
+            let mut undone = world.clone();
+            undone
+                .apply(at(now_ms), &root(undelete(&world, "x", None)))
+                .response
+                .unwrap();
+            assert_eq!(answers(&undone), before);
+        }
+
+        let is_known = count(&world, |key| match key {
+            Key::User(it) => it.user.0 == 3,
+            Key::RetainedUser(it) => it.user.0 == 3,
+            _ => false,
+        });
+        run(&mut world, now_ms, "erase-user marked id=3");
+        finish(&mut world, now_ms);
+        let left = rows_with(&world, "marked");
+        assert!(is_known == 0 || left.iter().all(|row| row == "Report"), "{left:?}");
+
+        run(&mut world, now_ms, "erase-disks");
+        finish(&mut world, now_ms);
+        indexes::check(&world);
+        assert_eq!(count(&world, |key| format!("{key:?}").starts_with("Retained")), 0);
+    });
+}
+
+fn world_after(commands: impl Iterator<Item = Envelope>) -> World {
+    let mut world = World::default();
+    let first = ["raise-version 6", "create-user ada", "@ada create-room hall group"].map(envelope);
+    for outcome in world.entry(at(0), &first.into_iter().chain(commands).collect::<Vec<_>>()) {
+        outcome.response.unwrap();
+    }
+    world
+}
+
+fn try_undelete(world: &mut World, deleted: &str) -> Result<(), Code> {
+    let outcome = world.apply(at(0), &root(undelete(world, deleted, None)));
+    outcome.response.map(drop).map_err(|refusal| refusal.code)
+}
+
+fn memberships(world: &World) -> usize {
+    let members = count(world, |key| matches!(key, Key::Member(_)));
+    assert_eq!(members, count(world, |key| matches!(key, Key::UserRoom(_))));
+    members
+}
+
+#[test]
+fn a_very_large_room_goes_and_returns_in_steps() {
+    let join = |number| {
+        let (room, user) = ("hall".to_owned(), format!("u{number}"));
+        [create_user(&user), root(PutMember { room, user, role: None }.into())]
+    };
+    let mut world = world_after((0..=MEMBERSHIPS_ENDED_MAX).flat_map(join));
+    run(&mut world, 0, "delete-room hall").response.unwrap();
+    assert_eq!(try_undelete(&mut world, "hall"), Err(Code::Conflict));
+    // The first step has not reached this member.
+    run(&mut world, 0, "delete-user u9999").response.unwrap();
+    finish(&mut world, 0);
+    assert_eq!(memberships(&world), 0);
+
+    try_undelete(&mut world, "hall").unwrap();
+    run(&mut world, 0, "delete-room hall").response.unwrap();
+    try_undelete(&mut world, "hall").unwrap();
+    run(&mut world, 0, "put-member hall u9000").response.unwrap();
+    run(&mut world, 0, "remove-member hall u9001").response.unwrap();
+    assert!(finish(&mut world, 0) > 1);
+    try_undelete(&mut world, "u9999").unwrap();
+    let hall = world
+        .query(
+            Caller::Root,
+            GetRoom {
+                room: "hall".to_owned(),
+            },
+        )
+        .answer
+        .unwrap();
+    assert_eq!(
+        [hall.member_count as usize, memberships(&world)],
+        [MEMBERSHIPS_ENDED_MAX + 1; 2]
+    );
+}
+
+#[test]
+fn a_user_of_many_rooms_goes_and_returns_in_steps() {
+    let mut world = world_after((0..600).map(|number| envelope(&format!("@ada create-room r{number} group"))));
+    for _ in 0..2 {
+        run(&mut world, 0, "delete-user ada").response.unwrap();
+        finish(&mut world, 0);
+        assert_eq!(memberships(&world), 0);
+        try_undelete(&mut world, "ada").unwrap();
+    }
+    assert_eq!((finish(&mut world, 0), memberships(&world)), (1, 601));
+}
+
+#[test]
+fn a_hook_that_returns_in_a_restored_cluster_is_paused() {
+    let lines = [
+        "bus-hook h u room=hall kinds=message",
+        "delete-room hall",
+        "bus-take hook:h taker=1 term=1",
+    ];
+    let mut world = world_after(std::iter::empty());
+    for line in lines {
+        run(&mut world, 0, line).response.unwrap();
+    }
+    assert_eq!(count(&world, |key| matches!(key, Key::Queue(_))), 0);
+    let mut world = begin_new_epoch(&world, 1_000_000);
+    try_undelete(&mut world, "hall").unwrap();
+    let hook = scripts::run("# Reads.\nbus-queue hook:h\n---\n", world);
+    assert!(hook.contains("Restored"), "{hook}");
+}
