@@ -31,6 +31,12 @@ const CLUSTER = join(import.meta.dirname, "../../../cluster-scripts/cluster");
 const urlOf = (node) => `http://127.0.0.1:${Number(process.env.TEST_CLIENT_PORT) + node}`;
 const cluster = async (...words) => (await promisify(execFile)(CLUSTER, words)).stdout;
 
+/** Runs a command of `quorate` as root. */
+export function quorate(...words) {
+  const env = { ...process.env, QUORATE_ENDPOINTS: urlOf(1), QUORATE_TOKEN: process.env.QUORATE_ROOT_TOKEN };
+  return promisify(execFile)(process.env.QUORATE_BIN, words, { env });
+}
+
 /** Returns the leader's number, those of the followers, and functions that kill and restart the leader. */
 export async function findLeader(t) {
   const leader = Number(await cluster("leader"));

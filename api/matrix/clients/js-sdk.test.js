@@ -5,7 +5,17 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { VerificationPhase } from "matrix-js-sdk/lib/crypto-api/index.js";
 import { eventually } from "../../sdk/typescript/test/until.js";
-import { beforeSync, conversation, findLeader, passwordOf, readable, receive, signIn, signUp } from "./js-sdk-users.js";
+import {
+  beforeSync,
+  conversation,
+  findLeader,
+  passwordOf,
+  quorate,
+  readable,
+  receive,
+  signIn,
+  signUp,
+} from "./js-sdk-users.js";
 
 const text = (body) => ({ msgtype: "m.text", body });
 const related = (rel_type, event_id, more) => ({ "m.relates_to": { rel_type, event_id, ...more } });
@@ -186,6 +196,23 @@ test("an encrypted conversation outlasts the leader, and a new device reads it f
 
   await learnOfSignature(bob, phone);
   await Promise.all([send(phone, bob), send(bob, phone)]);
+});
+
+test("an encrypted room is deleted, undeleted, shown again and decrypted", async (t) => {
+  const { ada, bob, room, first } = await conversation(t, true);
+  const name = `matrix:${room.match(/\d+/)[0]}`;
+  const bothShow = (membership) => [ada, bob].every((user) => user.getRoom(room)?.getMyMembership() === membership);
+  await quorate("room", "delete", name);
+  await eventually(() => bothShow("leave"), "the room's deletion");
+  // Bob's client drops its copy of the history, and has to get it from the server again.
+  await bob.forget(room);
+
+  await quorate("room", "undelete", name);
+  await eventually(() => bothShow("join"), "the room's return");
+  assert.equal((await receive(bob, room, first)).getContent().body, "Is the Longjing in?");
+  const { event_id: id } = await bob.sendTextMessage(room, "It is back.");
+  const answer = await receive(ada, room, id);
+  assert.deepEqual([answer.isEncrypted(), answer.getContent().body], [true, "It is back."]);
 });
 
 test("users and devices verify each other, and a verified device gets the key of the backup", async (t) => {

@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 import { startBrowser, until } from "../../web/test/browser.js";
 import { Element, press, serveElement } from "./element.js";
 
-const { TEST_HOMESERVER, TEST_REPORTS, QUORATE_ENDPOINTS } = process.env;
+const { TEST_HOMESERVER, TEST_REPORTS, QUORATE_BIN, QUORATE_ENDPOINTS } = process.env;
 const CLUSTER = fileURLToPath(new URL("../../../cluster-scripts/cluster", import.meta.url));
 const NODES = QUORATE_ENDPOINTS.split(",");
 const PASSWORD = "correct horse";
@@ -19,6 +19,7 @@ const KILL_INTERVAL_MS = 5000;
 const KILLS_WHILE_SENDING = 12;
 
 const cluster = async (...words) => (await promisify(execFile)(CLUSTER, words)).stdout.trim();
+const quorate = (...words) => promisify(execFile)(QUORATE_BIN, words);
 
 async function allAreReady() {
   const answers = await Promise.all(NODES.map((url) => fetch(`${url}/readyz`).catch(() => ({ ok: false }))));
@@ -121,6 +122,21 @@ function* steps(ann, ben, killer) {
       await send(ann, ben, "Still there?");
     },
   ];
+  yield [
+    "the room is deleted, undeleted, shown again and decrypted",
+    async () => {
+      const name = `matrix:${ann.page.url().match(/!(\d+):/)[1]}`;
+      const composers = [ann, ben].map(({ room }) => room.locator(".mx_SendMessageComposer"));
+      await quorate("room", "delete", name);
+      await Promise.all(composers.map((composer) => composer.waitFor({ state: "detached" })));
+      await quorate("room", "undelete", name);
+      for (const user of [ann, ben]) {
+        await user.openRoom("Secret");
+        await user.message("Still there?").waitFor();
+      }
+      await send(ben, ann, "It is back");
+    },
+  ];
 
   const numbered = [];
   yield [
@@ -144,7 +160,7 @@ function* steps(ann, ben, killer) {
         ["m.reaction", ""],
         ...["In a thread", ""].map(encrypted),
         ["m.room.redaction", ""],
-        ...["Still there?", ...numbered].map(encrypted),
+        ...["Still there?", "It is back", ...numbered].map(encrypted),
       ];
       for (const user of [ann, ben]) {
         assert.deepEqual(await user.storedMessages("Plain"), plain);
