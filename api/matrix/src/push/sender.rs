@@ -164,11 +164,13 @@ pub(crate) fn actions_for(
     let concerns_user = match state.membership(room)? {
         Some(own) if own.membership == Membership::Invite => own.event == point,
         _ if is_member_event(event) => false,
-        Some(own) if own.membership == Membership::Join && own.joined < Some(point) => match state.find_room(room)? {
-            // The room may hide an edit of an earlier message.
-            Some(room) => room.may_notify(event)? && room.event(point)?.is_some(),
-            None => false,
-        },
+        Some(own) if own.membership == Membership::Join && own.member_since < Some(point) => {
+            match state.find_room(room)? {
+                // The room may hide an edit of an earlier message.
+                Some(room) => room.may_notify(event)? && room.event(point)?.is_some(),
+                None => false,
+            }
+        }
         _ => false,
     };
     if !concerns_user || Ignored::read(state)?.has(&event.sender) {

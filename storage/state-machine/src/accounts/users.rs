@@ -689,7 +689,10 @@ pub(crate) fn reinstate<V: View>(
     if row.display_name == row.name {
         row.display_name.clone_from(&name);
     }
-    (row.name, row.rev, row.undeleted_rev) = (name, context.rev, Since(context.rev));
+    if name != row.name {
+        (row.name, row.rev) = (name, context.rev);
+    }
+    row.undeleted_rev = Since(context.rev);
     context.put(at::User { user }, &row);
     put_name(context, user, &row);
     look_alikes::add(context, user, &row.name);

@@ -5,6 +5,7 @@ use std::ops::Range;
 use bincode::{Decode, Encode};
 
 use super::ids::Point;
+use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, RowKey};
 use crate::engine::read::Reader;
 use crate::engine::rejection::Fatal;
@@ -188,12 +189,14 @@ pub(crate) struct MatrixMemberRow {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(super) struct Stay {
+pub(crate) struct Stay {
     pub(super) joined: Point,
     pub(super) left: Option<Point>,
     /// The first event that the user may read, and the first message.
     pub(super) first: Point,
     pub(super) first_seq: Seq,
+    /// The original join, if `joined` is a return after a deletion.
+    pub(super) began: Since<6, Option<Point>>,
 }
 
 /// A member's receipts, oldest first.

@@ -11,6 +11,7 @@ use super::rows::{
 };
 use super::{messages, visibility};
 use crate::engine::apply::Context;
+use crate::engine::codec::Since;
 use crate::engine::keys::at;
 use crate::engine::read::Reader;
 use crate::engine::rejection::Fatal;
@@ -259,6 +260,7 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
             stay = Some(Stay {
                 joined: event,
                 left: None,
+                began: Since(None),
                 first,
                 first_seq: messages::first_seq_from(&read, room, &read.tail(room)?, first)?,
             });

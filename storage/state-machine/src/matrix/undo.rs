@@ -7,16 +7,16 @@ use serde_json::json;
 use super::kinds::MEMBER;
 use super::rows::{AliasRow, MatrixMemberRow, Membership, PublishedRow, Stay};
 use super::timeline::{Timeline, state_event};
-use super::{Point, content, directory, enable, mirror, users};
+use super::{content, directory, enable, mirror, users};
 use crate::engine::apply::Context;
+use crate::engine::codec::Since;
 use crate::engine::keys::at;
-use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::rows::RoomRow;
 use crate::engine::view::View;
 use crate::entity::Role;
 use crate::feeds::journal::Touched;
-use crate::ids::{RoomId, Seq, UserId};
+use crate::ids::{RoomId, UserId};
 
 /// How Matrix clients found a room before it was deleted.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -74,44 +74,48 @@ pub(crate) fn restore_room<V: View>(
     Ok(mirror::room_changed(context, room, before, &after)?)
 }
 
-/// Returns the first event and the first message that a member may read.
-pub(crate) fn floor<V: View>(read: &Reader<'_, V>, room: RoomId, user: UserId) -> Result<Option<(Point, Seq)>, Fatal> {
-    let stay = read.row(at::MatrixMember { user, room })?.and_then(|row| row.stay);
-    Ok(stay.map(|stay| (stay.first, stay.first_seq)))
-}
-
-/// Call it when a membership is back. The member may read as much of the history as before.
+/// Call it when a membership is back. `retained` is the member's row at the time of the deletion.
 pub(crate) fn rejoin<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
     user: UserId,
-    floor: Option<(Point, Seq)>,
+    retained: Option<MatrixMemberRow>,
 ) -> Result<(), Fatal> {
-    let Some(mut timeline) = Timeline::open(context, room)? else {
-        return Ok(());
-    };
     let key = at::MatrixMember { user, room };
-    let before = timeline.context.read().row(key)?;
-    match before.filter(|row| row.membership == Membership::Join) {
-        Some(row) => {
-            // The new event then begins a new stay, for which `/sync` sends the room's whole state.
-            let membership = Membership::Leave;
-            timeline
-                .context
-                .put_invisible(key, &MatrixMemberRow { membership, ..row });
-            timeline.repeat_member(user, &row)?;
-        }
-        None => timeline.mirror_member(user)?,
+    let (
+        Some(
+            retained @ MatrixMemberRow {
+                membership: Membership::Join,
+                stay: Some(before),
+                ..
+            },
+        ),
+        Some(now),
+    ) = (retained, context.read().row(key)?)
+    else {
+        return mirror::member_changed(context, room, user);
+    };
+    if now.membership == Membership::Join {
+        // The new event then begins a new stay, for which `/sync` sends the room's whole state.
+        let membership = Membership::Leave;
+        context.put_invisible(key, &MatrixMemberRow { membership, ..now });
     }
-    if let Some((first, first_seq)) = floor {
-        let row = context.read().require(key)?;
-        let stay = row.stay.map(|stay| Stay {
-            first,
-            first_seq,
-            ..stay
-        });
-        context.put_invisible(key, &MatrixMemberRow { stay, ..row });
+    let mut timeline = Timeline::require(context, room)?;
+    timeline.repeat_member(user, &retained)?;
+    if timeline.row.is_native || now.membership != Membership::Join {
+        mirror::member_changed(context, room, user)?;
     }
+    // The member may read as much of the history as before.
+    let (row, began) = (
+        context.read().require(key)?,
+        Since(before.began.0.or(Some(before.joined))),
+    );
+    let stay = Some(Stay {
+        joined: row.event,
+        began,
+        ..before
+    });
+    context.put_invisible(key, &MatrixMemberRow { stay, ..row });
     Ok(())
 }
 

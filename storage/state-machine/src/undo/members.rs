@@ -16,7 +16,8 @@ use crate::entity::{Role, RoomKind};
 use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, UserId};
-use crate::matrix::{Point, undo as matrix};
+use crate::matrix::rows::MatrixMemberRow;
+use crate::matrix::undo as matrix;
 
 /// The number of memberships in one step. It is small, so that other writes do not wait long.
 const STEP_MEMBERSHIPS_MAX: usize = 500;
@@ -24,8 +25,8 @@ const STEP_MEMBERSHIPS_MAX: usize = 500;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct RetainedMemberRow {
     member: MemberRow,
-    /// The first event and the first message that the member may read.
-    floor: Option<(Point, Seq)>,
+    /// A copy, because the user may forget a deleted room.
+    in_matrix: Option<MatrixMemberRow>,
     since: Revision,
 }
 
@@ -52,10 +53,14 @@ fn retain<V: View>(
     let state = ReadState::of(tail, &member);
     (member.read.0, member.read_count.0) = (state.read, tail.count.0 - state.unread);
     let (user, since) = (member.user, context.rev);
-    let floor = matrix::floor(&context.read(), room, user)?;
+    let in_matrix = context.read().row(at::MatrixMember { user, room })?;
     context.put_invisible(
         at::RetainedMember { room, user },
-        &RetainedMemberRow { member, floor, since },
+        &RetainedMemberRow {
+            member,
+            in_matrix,
+            since,
+        },
     );
     Ok(())
 }
@@ -227,7 +232,7 @@ fn restore<V: View>(
     account: &UserRow,
     RetainedMemberRow {
         mut member,
-        floor,
+        in_matrix,
         since,
     }: RetainedMemberRow,
 ) -> Result<Option<Role>, Fatal> {
@@ -247,7 +252,7 @@ fn restore<V: View>(
             context.next_revision();
             members::set_role(context, room, &account.name, member.role)?;
         }
-        return matrix::rejoin(context, room, user, floor).map(|()| None);
+        return matrix::rejoin(context, room, user, in_matrix).map(|()| None);
     }
     if account.undeleted_rev.0 > since {
         members::delete_mentions(context, room, user)?;
@@ -270,7 +275,7 @@ fn restore<V: View>(
         true => Touched::Retained { room, seq: Seq(0) },
         false => Touched::Joined { room, user },
     });
-    matrix::rejoin(context, room, user, floor)?;
+    matrix::rejoin(context, room, user, in_matrix)?;
     Ok(Some(member.role))
 }
 

@@ -84,7 +84,7 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, user: UserId, name:
         context.put(at::Suspension { user }, &row);
     }
     if !files::retained_avatar(context, account.avatar.0.as_deref(), RetainedAvatar::Restore)? {
-        account.avatar.0 = None;
+        (account.avatar.0, account.rev) = (None, context.rev);
     }
     hooks::restore_for_user(context, user, account.is_suspended.0)?;
     former_accounts::end_succession(context, user)?;

@@ -48,6 +48,9 @@ pub struct OwnMembership {
     pub event: Point,
     /// The caller's last join.
     pub joined: Option<Point>,
+    /// The last join that was not a return after a deletion.
+    #[doc(hidden)]
+    pub member_since: Option<Point>,
     /// The event that last ended the caller's membership or invitation. A ban of an outsider is no such event.
     pub departed: Option<Point>,
     pub is_forgotten: bool,
@@ -78,6 +81,7 @@ impl Snapshot<'_> {
                 Some(event)
             },
             joined: row.stay.map(|stay| stay.joined),
+            member_since: row.stay.map(|stay| stay.began.0.unwrap_or(stay.joined)),
             is_forgotten: row.is_forgotten,
             is_direct: row.is_direct,
         }))
