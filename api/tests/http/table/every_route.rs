@@ -93,7 +93,7 @@ fn query(route: &Route) -> Vec<Case> {
             "issuer" | "subject" | "reason" => &[""],
             "prefix" => &["%ff"],
             "wait_ms" => &["x", "-1", "60001", ""],
-            "user_id" => &["x", "-1", ""],
+            "user_id" | "since" => &["x", "-1", ""],
             // `presence`, `name` and `id` may be repeated.
             "presence" => {
                 cases.push(bad(sound.clone().query("presence=ann&presence=a%20b")));
