@@ -38,6 +38,7 @@ pub enum AdminRequest {
         replaces: Option<u64>,
     },
     /// Used from cluster version 6 on.
+    #[doc(hidden)]
     VerifySince {
         index: u64,
     },

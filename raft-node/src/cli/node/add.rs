@@ -16,7 +16,7 @@ Start the new node with --join and the URL of an existing node, then add it:
   quorate node add 4 --client-url http://127.0.0.1:7104 --peer-addr 127.0.0.1:7204
 
 The new node copies the cluster's data, and becomes a voter once it has caught up. The command waits
-as long as the node answers (--timeout), even across leader changes. If it is interrupted or times
+as long as there is progress (--timeout), even across leader changes. If it is interrupted or times
 out, it exits with 3 and the cluster continues the change. Repeat the command to resume waiting.
 
 For a read replica, which serves requests but never votes, give --replica to both commands.

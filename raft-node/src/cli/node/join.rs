@@ -14,7 +14,7 @@ use quorate_service::address;
 
 use quorate_cli::terminal::status_line::StatusLine;
 
-/// The default time to wait. It begins again while a new node answers, because a snapshot can have any size.
+/// The default time to wait. It begins again while a new node makes progress, because a snapshot can have any size.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(600);
 /// The time-out of one request to the cluster, including failover and retries. Waiting continues after it expires.
 const POLL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -113,6 +113,7 @@ pub(super) async fn carry_out(
     } else {
         let mut progress = StatusLine::new(output.format());
         let done = async {
+            let mut last_progress = String::new();
             loop {
                 match wait(
                     client,
@@ -122,8 +123,11 @@ pub(super) async fn carry_out(
                 )
                 .await
                 {
-                    Err(Failure::OutcomeUnknown(_))
-                        if timeout.is_none() && is_reachable(client, wanted.ids().0).await => {}
+                    Err(Failure::OutcomeUnknown(now))
+                        if timeout.is_none() && now != last_progress && is_reachable(client, wanted.ids().0).await =>
+                    {
+                        last_progress = now
+                    }
                     ended => return ended,
                 }
             }
