@@ -3,6 +3,7 @@
 use bincode::{Decode, Encode};
 
 use crate::accounts::blocks;
+use crate::chat::members;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
@@ -62,10 +63,8 @@ impl Rules for Invite {
             user,
             invited,
         } = self;
-        let read = context.read();
-        let found = read.require_room(&context.caller, &room_name)?;
-        let room = found.room;
-        let named = read.require_user(&context.caller, &user)?;
+        let (found, named) = members::find_target(context, &room_name, &user)?;
+        let (read, room) = (context.read(), found.room);
         let now = read
             .row(at::Invitation { room, user: named.id })?
             .map(|invitation| invitation.rev);

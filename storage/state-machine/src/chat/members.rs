@@ -12,9 +12,10 @@ use crate::engine::apply::{
 use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
+use crate::engine::read::ResolvedUser;
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MemberRow, RoomTailRow, Row, StoredResult, UserRoomRow};
+use crate::engine::rows::{MemberRow, RoomNameRow, RoomTailRow, Row, StoredResult, UserRoomRow};
 use crate::engine::version::{DIRECT_ROOM_RIGHTS, MODERATION, UNDO, VERSION_FIRST};
 use crate::engine::view::View;
 use crate::entity::{Member, Role, RoomKind};
@@ -254,6 +255,19 @@ impl TypedQuery for ListMembers {
 
 // ---- Helpers ----
 
+/// Returns the room and the user of a command that may change their membership. If that membership is on its way back
+/// after a deletion, it returns first.
+pub(crate) fn find_target<V: View>(
+    context: &mut Context<'_, V>,
+    room: &str,
+    user: &str,
+) -> Result<(RoomNameRow, ResolvedUser), Stop> {
+    let found = context.read().require_room(&context.caller, room)?;
+    let named = context.read().require_user(&context.caller, user)?;
+    undo::members::restore_now(context, (found.room, room), named.id)?;
+    Ok((found, named))
+}
+
 fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Applied<Joined>, Stop> {
     let PutMember {
         room: room_name,
@@ -261,10 +275,8 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
         role,
     } = command;
     let room_name = room_name.as_str();
-    let read = context.read();
-    let found = read.require_room(&context.caller, room_name)?;
-    let room = found.room;
-    let named = read.require_user(&context.caller, &user)?;
+    let (found, named) = find_target(context, room_name, &user)?;
+    let (read, room) = (context.read(), found.room);
     let (id, user) = (named.id, named.name.clone());
     let now = read.member(room, id, &user)?;
     let now_role = now.map(|member| member.role);
@@ -396,13 +408,9 @@ pub(crate) fn new_member_row<V: View>(
 }
 
 fn remove<V: View>(context: &mut Context<'_, V>, room_name: &str, user: &str) -> Result<Applied<Deleted>, Stop> {
-    let read = context.read();
-    let found = read.require_room(&context.caller, room_name)?;
-    let room = found.room;
-    let named = read.require_user(&context.caller, user)?;
+    let (found, named) = find_target(context, room_name, user)?;
+    let (read, room) = (context.read(), found.room);
     let (id, user) = (named.id, named.name.as_str());
-    undo::members::restore_now(context, (room, room_name), id)?;
-    let read = context.read();
     let is_self = context.caller.id == id;
     let Some(member) = read.member(room, id, user)? else {
         let (user, room) = (user.to_owned(), room_name.to_owned());

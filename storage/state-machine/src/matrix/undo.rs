@@ -4,19 +4,20 @@
 use bincode::{Decode, Encode};
 use serde_json::json;
 
-use super::kinds::MEMBER;
+use super::kinds::{MEMBER, POWER_LEVELS};
 use super::rows::{AliasRow, MatrixMemberRow, Membership, PublishedRow, Stay};
 use super::timeline::{Timeline, state_event};
-use super::{content, directory, enable, mirror, users};
+use super::{content, directory, enable, levels, mirror, users};
 use crate::engine::apply::Context;
 use crate::engine::codec::Since;
 use crate::engine::keys::at;
+use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::rows::RoomRow;
 use crate::engine::view::View;
 use crate::entity::Role;
 use crate::feeds::journal::Touched;
-use crate::ids::{RoomId, UserId};
+use crate::ids::{Revision, RoomId, UserId};
 
 /// How Matrix clients found a room before it was deleted.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -74,6 +75,18 @@ pub(crate) fn restore_room<V: View>(
     Ok(mirror::room_changed(context, room, before, &after)?)
 }
 
+/// Returns the role that the room's power levels give a user, if they have changed after the revision.
+pub(crate) fn role_set_since<V: View>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    user: UserId,
+    rev: Revision,
+) -> Result<Option<Role>, Fatal> {
+    let (id, event) = (users::id_of(read, user)?, state_event(read, room, POWER_LEVELS, "")?);
+    let changed = event.filter(|(point, _)| point.rev > rev);
+    Ok(changed.map(|(_, event)| levels::role_of(&content::parse(event.inline_content())["users"][&id])))
+}
+
 /// Call it when a membership is back. `retained` is the member's row at the time of the deletion.
 pub(crate) fn rejoin<V: View>(
     context: &mut Context<'_, V>,
@@ -102,7 +115,7 @@ pub(crate) fn rejoin<V: View>(
     }
     let mut timeline = Timeline::require(context, room)?;
     timeline.repeat_member(user, &retained)?;
-    if timeline.row.is_native || now.membership != Membership::Join {
+    if timeline.row.is_native {
         mirror::member_changed(context, room, user)?;
     }
     // The member may read as much of the history as before.

@@ -75,10 +75,8 @@ impl Rules for BanUser {
             user,
             ban,
         } = self;
-        let read = context.read();
-        let found = read.require_room(&context.caller, &room_name)?;
-        let room = found.room;
-        let named = read.require_user(&context.caller, &user)?;
+        let (found, named) = members::find_target(context, &room_name, &user)?;
+        let (read, room) = (context.read(), found.room);
         let access = RoomAccess::of(&read, &context.caller, &room_name, &found)?.about(&read, &named)?;
         let ResolvedUser { id: user, name, .. } = named;
         let member = read.member(room, user, &name)?;

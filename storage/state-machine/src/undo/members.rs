@@ -27,7 +27,7 @@ pub(crate) struct RetainedMemberRow {
     member: MemberRow,
     /// A copy, because the user may forget a deleted room.
     in_matrix: Option<MatrixMemberRow>,
-    since: Revision,
+    pub(crate) since: Revision,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -171,9 +171,8 @@ pub(super) fn continue_user<V: View>(context: &mut Context<'_, V>, user: UserId)
             discard(context, room, user)?;
             continue;
         };
-        if let Some(row) = context.read().row(at::Room { room })?
-            && let Some(role) = restore(context, (room, &row.name), account, retained)?
-        {
+        if let Some(row) = context.read().row(at::Room { room })? {
+            let role = restore(context, (room, &row.name), account, retained)?;
             mark_changed(context, room)?;
             let (user, role) = (account.name.clone(), Some(role));
             context.emit_and_record(room, EventBody::Member { user, role })?;
@@ -190,7 +189,7 @@ pub(super) fn continue_user<V: View>(context: &mut Context<'_, V>, user: UserId)
     Ok(())
 }
 
-/// Brings a membership back before its step, so that a command can end it.
+/// Brings a membership back before its step.
 pub(crate) fn restore_now<V: View>(
     context: &mut Context<'_, V>,
     (room, name): (RoomId, &str),
@@ -225,7 +224,7 @@ fn mark_changed<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(
     Ok(())
 }
 
-/// Brings a membership back, and returns its role. `None` if the user has joined or was banned before this step.
+/// Brings a membership back, and returns its role.
 fn restore<V: View>(
     context: &mut Context<'_, V>,
     (room, name): (RoomId, &str),
@@ -235,24 +234,16 @@ fn restore<V: View>(
         in_matrix,
         since,
     }: RetainedMemberRow,
-) -> Result<Option<Role>, Fatal> {
+) -> Result<Role, Fatal> {
     let user = member.user;
     context.delete_invisible(at::RetainedMember { room, user });
     let read = context.read();
-    let ban = read.row(at::Ban { room, user })?;
-    if ban.is_some_and(|ban| ban.expires_ms.is_none_or(|end| end > context.now_ms())) {
-        return Ok(None);
-    }
     let (found, mut tail) = (read.require(at::RoomName { name })?, read.tail(room)?);
+    if found.is_matrix.0 {
+        member.role = matrix::role_set_since(&read, room, user, since)?.unwrap_or(member.role);
+    }
     if account.is_guest.0 && found.kind != RoomKind::Direct {
         member.role = Role::Member;
-    }
-    if let Some(joined) = read.member(room, user, &account.name)? {
-        if joined.role == Role::Member {
-            context.next_revision();
-            members::set_role(context, room, &account.name, member.role)?;
-        }
-        return matrix::rejoin(context, room, user, in_matrix).map(|()| None);
     }
     if account.undeleted_rev.0 > since {
         members::delete_mentions(context, room, user)?;
@@ -276,7 +267,7 @@ fn restore<V: View>(
         false => Touched::Joined { room, user },
     });
     matrix::rejoin(context, room, user, in_matrix)?;
-    Ok(Some(member.role))
+    Ok(member.role)
 }
 
 /// Handles a deleted member of a room that has come back.

@@ -27,7 +27,7 @@ use crate::moderation::refusal::ModerationRefusal;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct RetainedRoomRow {
-    deletion: Revision,
+    pub(crate) deletion: Revision,
     epoch: Epoch,
     pub(crate) room: RoomRow,
     named: RoomNameRow,

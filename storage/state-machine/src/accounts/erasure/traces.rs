@@ -274,14 +274,16 @@ fn erase_in_room<V: View>(
 /// Like [`erase_in_room`], for a deleted room that could come back.
 fn erase_in_retained_room<V: View>(
     context: &mut Context<'_, V>,
-    targets: &Targets,
+    targets: &mut Targets,
     room: RoomId,
     mut row: RetainedRoomRow,
 ) -> Result<(), Fatal> {
     let user = row.room.created_by;
-    let own = u64::from(context.read().row(at::RetainedMember { room, user })?.is_some());
+    let member = context.read().row(at::RetainedMember { room, user })?;
+    let own = u64::from(member.is_some_and(|member| member.since >= row.deletion));
     let is_private = row.room.kind == RoomKind::Direct || row.tail.members <= own;
     if targets.has(user) && is_private && has_no_other_sender(context, targets, room, &row.tail)? {
+        targets.count(user, |counts| &mut counts.rooms);
         return undo::rooms::purge(context, room);
     }
     forget_erased(&context.read(), &mut row)?;

@@ -169,6 +169,7 @@ fn a_very_large_room_goes_and_returns_in_steps() {
     run(&mut world, 0, "delete-room hall").response.unwrap();
     try_undelete(&mut world, "hall").unwrap();
     run(&mut world, 0, "put-member hall u9000").response.unwrap();
+    run(&mut world, 0, "ban hall u9002").response.unwrap();
     run(&mut world, 0, "remove-member hall u9001").response.unwrap();
     assert!(finish(&mut world, 0) > 1);
     try_undelete(&mut world, "u9999").unwrap();
@@ -183,7 +184,7 @@ fn a_very_large_room_goes_and_returns_in_steps() {
         .unwrap();
     assert_eq!(
         [hall.member_count as usize, memberships(&world)],
-        [MEMBERSHIPS_ENDED_MAX + 1; 2]
+        [MEMBERSHIPS_ENDED_MAX; 2]
     );
 }
 
