@@ -25,6 +25,8 @@ const WRITTEN_ENTRIES: usize = 70;
 const CUT_AFTER_BYTES: u64 = 2 << 20;
 /// Longer than the leader waits between two purges.
 const CUT_TIME: Duration = Duration::from_secs(7);
+const WRITE_GAP_MAX: Duration = Duration::from_secs(1);
+const WRITE_PAUSE: Duration = Duration::from_millis(20);
 
 pub(super) enum Rebuild {
     Interrupted,
@@ -95,9 +97,28 @@ impl Fault for Rebuild {
             }
             Ok(())
         };
-        let healed = healed.await;
+        let healed = tokio::select! {
+            healed = healed => healed,
+            stopped = keep_writing(cluster, leader, &room) => stopped,
+        };
         cluster.network().heal();
         round.finish(self.kind(), healed)
+    }
+}
+
+/// Fails when writes stop. The workloads cannot show that, because all their clients may wait at the node that is cut off.
+async fn keep_writing(cluster: &Cluster, via: u64, room: &str) -> Result<()> {
+    loop {
+        let began = std::time::Instant::now();
+        tokio::time::sleep(WRITE_PAUSE).await;
+        cluster
+            .expect(via, Call::post(messages(room), &json!({ "text": "probe" })), 201)
+            .await?;
+        ensure!(
+            began.elapsed() <= WRITE_GAP_MAX,
+            "writes stopped for {:?}",
+            began.elapsed()
+        );
     }
 }
 
