@@ -236,9 +236,9 @@ pub(super) fn release_from_room<V: View>(
 ) -> Result<(), Fatal> {
     context.delete(at::FileRoom { file, room });
     context.delete(at::RoomFile { room, file });
-    // The file may have been deleted.
+    // The file may have been deleted, and a repeated upload may have added its id again.
     if let Some(mut row) = context.read().row(at::File { file })? {
-        row.rooms -= 1;
+        row.rooms = row.rooms.saturating_sub(1);
         put_released(context, row);
     }
     Ok(())
@@ -280,7 +280,7 @@ pub(crate) fn change_avatar<V: View>(
     if let Some(Ok(file)) = from.map(str::parse)
         && let Some(mut row) = context.read().row(at::File { file })?
     {
-        row.avatars -= 1;
+        row.avatars = row.avatars.saturating_sub(1);
         put_released(context, row);
     }
     Ok(())
