@@ -49,7 +49,6 @@ WITHOUT_LOCK = (
     "POST /v1/cluster/skip",
     "POST /v1/cluster/snapshot",
     "POST /v1/cluster/transfer",
-    "POST /v1/deletions/{deletion}/undelete",
     "POST /v1/files",
     "POST /v1/files/{file}/link",
     "POST /v1/me/confirmation/begin",
@@ -60,7 +59,6 @@ WITHOUT_LOCK = (
     "POST /v1/rooms/{room}/signals",
     "PUT /v1/rooms/{room}/typing",
     "POST /v1/sessions/passkey/begin",
-    "PUT /v1/undo",
 )
 
 # The required fields of successful answers. `204` stands for that status.
