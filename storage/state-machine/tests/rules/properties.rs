@@ -644,7 +644,11 @@ proptest! {
                 prop_assert_eq!(found.is_empty(), message.redacted_at_ms.is_some());
             }
         }
-        // No earlier text of a redacted message or a deleted room may remain.
+        // No earlier text of a redacted message may remain, nor of a room whose deletion is final.
+        world.apply(EntryMeta::default(), &crate::scripts::envelope("erase-disks"));
+        while let Some(step) = crate::moderation::leader_step(&world, 0) {
+            world.apply(EntryMeta::default(), &step);
+        }
         let view = world.memory.snapshot();
         for (key, _) in view.iter() {
             if let Some((_, Key::MessageRevision(keys::at::MessageRevision { room, seq, .. }))) = Key::decode(key) {

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use quorate_api::Replica;
 use quorate_search::{Order, Request, SearchQuery};
+use quorate_state_machine::accounts::cleanup::ContinueCleanup;
 use quorate_state_machine::chat::search::Scope;
 use quorate_state_machine::{NewEpoch, Revision, RoomId, TrimJournal, TrimRoom, UserId};
 use rand::rngs::StdRng;
@@ -51,6 +52,11 @@ async fn removed_text_is_not_found_even_before_the_index_catches_up() {
 
     index.allow_steps(ANY);
     assert_eq!(found(&node, "root", "coffee").await, ["[coffee]"]);
+    // The index keeps a deleted room until the deletion is final.
+    assert_eq!(index.search().status().messages, 3);
+    change(&node, "PUT", "undo", json!({"within_ms": 0})).await;
+    node.replica.apply_as_root([ContinueCleanup::default().into()]);
+    assert_eq!(found(&node, "root", "tea").await, ["[tea] kept"]);
     let status = index.search().status();
     assert_eq!((status.messages, status.failures), (2, 0));
 }
