@@ -1,7 +1,7 @@
 //! Lets a node fall so far behind that it needs a snapshot, and disturbs the transfer.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use async_trait::async_trait;
@@ -25,6 +25,7 @@ const WRITTEN_ENTRIES: usize = 70;
 const CUT_AFTER_BYTES: u64 = 2 << 20;
 /// Longer than the leader waits between two purges.
 const CUT_TIME: Duration = Duration::from_secs(7);
+const TABLE_WITHIN: Duration = Duration::from_secs(3);
 const WRITE_GAP_MAX: Duration = Duration::from_secs(1);
 const WRITE_PAUSE: Duration = Duration::from_millis(20);
 
@@ -66,9 +67,16 @@ impl Fault for Rebuild {
         cluster.restart(id)?;
         let healed = async {
             let deadline = round.deadline("a table arrives");
+            let mut allowed_at = Instant::now();
             let (table, bytes) = loop {
                 match largest_table(&cluster.node(id).data().join("tmp/snapshot.received")) {
                     Some(table @ (_, 1..)) => break table,
+                    // Entries that the leader had already read can use up the bytes before the snapshot begins.
+                    _ if allowed_at.elapsed() > TABLE_WITHIN => {
+                        cluster.network().heal();
+                        cluster.network().cut_after(id, CUT_AFTER_BYTES);
+                        allowed_at = Instant::now();
+                    }
                     _ => deadline.wait_or_fail("none has arrived").await?,
                 }
             };
@@ -109,7 +117,7 @@ impl Fault for Rebuild {
 /// Fails when writes stop. The workloads cannot show that, because all their clients may wait at the node that is cut off.
 async fn keep_writing(cluster: &Cluster, via: u64, room: &str) -> Result<()> {
     loop {
-        let began = std::time::Instant::now();
+        let began = Instant::now();
         tokio::time::sleep(WRITE_PAUSE).await;
         cluster
             .expect(via, Call::post(messages(room), &json!({ "text": "probe" })), 201)
