@@ -3,6 +3,7 @@
 
 mod accounts;
 mod backup;
+mod backup_schedule;
 mod bus;
 mod chat;
 mod cluster;
@@ -20,6 +21,7 @@ use serde::de::DeserializeOwned;
 
 pub use self::accounts::*;
 pub use self::backup::*;
+pub use self::backup_schedule::*;
 pub use self::bus::*;
 pub use self::chat::*;
 pub use self::cluster::*;

@@ -7,9 +7,10 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use quorate_search::Search;
+use quorate_state_machine::backups::{Plan, ScheduleBackups};
 use quorate_state_machine::{
-    AnyQuery, Caller, Envelope, Outcome, PendingQuery, Position, Query, QueryResult, SpaceId, Topic, TypedQuery,
-    WaiterNode,
+    AnyQuery, Caller, Envelope, Outcome, PendingQuery, Position, Query, QueryResult, Revision, SpaceId, Topic,
+    TypedQuery, WaiterNode,
 };
 use tokio::sync::{broadcast, watch};
 
@@ -192,6 +193,18 @@ pub trait Replica: Send + Sync + 'static {
     #[doc(hidden)]
     fn backup_check(&self, _id: &str) -> Result<quorate_client::wire::BackupCheck, AdminError> {
         Err(AdminError::NotFound("this node checks no backups".to_owned()))
+    }
+
+    /// Checks that the nodes can keep backups at the plan's place, and returns the command that sets the schedule.
+    #[doc(hidden)]
+    fn prepare_backups(&self, _plan: Plan) -> BoxFuture<'_, Result<ScheduleBackups, String>> {
+        Box::pin(async { Err("this store cannot back itself up".to_owned()) })
+    }
+
+    /// Asks the nodes how far they are with the schedule that was set in the revision `since`.
+    #[doc(hidden)]
+    fn backup_progress(&self, _since: Revision) -> BoxFuture<'_, BackupProgress> {
+        Box::pin(async { BackupProgress::default() })
     }
 
     /// Returns the store for file contents. By default there is none, and files cannot be uploaded.
@@ -483,4 +496,14 @@ pub fn deadline_with_slack(deadline: Instant) -> tokio::time::Instant {
 /// Returns the position of the state that a result was read from.
 pub fn position_of<A>(answered: &QueryResult<A>) -> Position {
     Position::after(answered.epoch, SpaceId::MAIN, answered.revision)
+}
+
+/// How far the work on the schedule of backups is. Times are in milliseconds since 1970.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default)]
+pub struct BackupProgress {
+    pub restorable_ms: Option<u64>,
+    pub base_ms: Option<u64>,
+    pub proven_ms: Option<u64>,
+    pub problems: Vec<quorate_client::wire::BackupProblem>,
 }

@@ -15,6 +15,7 @@ use quorate_service::replica::{
     AdminError, Backup, BackupFile, ChangeKind, ChangeStep, ClusterNode, ClusterStatus, Level, MembershipChange,
     NewNode, NodeStatus, RaftState, ReadOptions, Replica, ReplicaError, Verification, WriteOptions, WriteResult,
 };
+use quorate_state_machine::backups::{Plan, ScheduleBackups};
 use quorate_state_machine::bus::hooks;
 use quorate_state_machine::chat::push;
 use quorate_state_machine::engine::query::progress;
@@ -474,6 +475,17 @@ impl Replica for MemoryReplica {
 
     fn refill(&self, id: u64, _from: Option<u64>, deadline: Instant) -> BoxFuture<'_, Result<(), AdminError>> {
         self.remove_node(id, deadline)
+    }
+
+    fn prepare_backups(&self, plan: Plan) -> BoxFuture<'_, Result<ScheduleBackups, String>> {
+        let (key_id, cluster_id) = ("k".to_owned(), "c".to_owned());
+        let command = Some(ScheduleBackups {
+            plan,
+            key_id,
+            cluster_id,
+        })
+        .filter(|it| it.plan.place != "/unshared");
+        Box::pin(async { command.ok_or_else(|| "the nodes do not share the place".to_owned()) })
     }
 
     fn backup_check(&self, id: &str) -> Result<quorate_client::wire::BackupCheck, AdminError> {

@@ -9,6 +9,8 @@
 
 pub mod accounts;
 mod attributes;
+#[doc(hidden)]
+pub mod backups;
 pub mod bucket_files;
 pub mod bus;
 pub mod chat;

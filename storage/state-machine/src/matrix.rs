@@ -61,6 +61,8 @@ pub use self::receipts::PutReadMarkers;
 pub use self::rows::{Membership, Receipt};
 pub use self::send::SendEvent;
 pub use self::uploads::KeepUpload;
+#[doc(hidden)]
+pub use self::visibility::{Protection, protection_of};
 
 use self::refusal::MatrixRefusal;
 use crate::engine::apply::{CommandProperties, Context, Response};

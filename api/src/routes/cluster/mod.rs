@@ -2,6 +2,7 @@
 
 mod app_services;
 mod backup;
+mod backup_schedule;
 mod disk_erasure;
 mod file_store;
 mod health;
@@ -19,6 +20,7 @@ pub(super) fn routes(mut table: Table) -> Table {
     table = nodes::routes(table);
     table = disk_erasure::routes(table);
     table = file_store::routes(table);
+    table = backup_schedule::routes(table);
     table = backup::routes(table);
     table = health::routes(table);
     metrics::routes(table)

@@ -17,6 +17,7 @@ use crate::accounts::proofs::{CountGuess, SignInWithFactor};
 use crate::accounts::sessions::{CreateSession, EndOneSession, EndSession, OpenSession};
 use crate::accounts::user_data::PutData;
 use crate::accounts::users::{CreateUser, DeleteUser, UpdateUser, UpdateUserFlags};
+use crate::backups::{ClaimBackups, ScheduleBackups, UnscheduleBackups};
 use crate::bucket_files::{FinishFileMove, RecordObject, SetFileLocation};
 use crate::bus::consumers::{
     AckDeliveries, DeleteQueue, ExtendDeliveries, Late, PutGroup, QueueInfo, Requeue, Requeued, SettleDeliveries,
@@ -484,4 +485,10 @@ commands! {
     SetUndo -> Changed, keyed;
     #[doc(hidden)]
     ExpireDeletions -> Changed, once;
+    #[doc(hidden)]
+    ScheduleBackups -> Changed, once;
+    #[doc(hidden)]
+    UnscheduleBackups -> Changed, once;
+    #[doc(hidden)]
+    ClaimBackups -> Changed, once;
 }

@@ -17,6 +17,7 @@ use crate::accounts::issuers::IssuedRow;
 use crate::accounts::one_time::{SignInKey as SignInKeyRow, UsedExpiryRow, UsedRow};
 use crate::accounts::password_reset::PasswordTokenRow;
 use crate::accounts::user_data::{DataKeysRow, DataRow};
+use crate::backups::BackupsRow;
 use crate::bucket_files::{FileLocation as FileLocationRow, Object as ObjectRow, UnusedObject as UnusedObjectRow};
 use crate::bus::consumers::{DeadRow, QueueRow, WindowRow};
 use crate::bus::elections::{CandidateRow, ElectionRow, ElectionsRow};
@@ -414,6 +415,10 @@ keys! {
     /// A user with retained memberships that have yet to come back, or to be purged.
     #[doc(hidden)]
     UserTask { user: UserId } = 0x4f, UserTaskRow = 253, Nothing;
+
+    /// The schedule of backups, and the node that works on it.
+    #[doc(hidden)]
+    Backups {} = 0x5f, BackupsRow = 254, Nothing;
 
     /// A file content, keyed by its digest.
     Content { digest: Digest } = 0x70, ContentRow = 140, Nothing;

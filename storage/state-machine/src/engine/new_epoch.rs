@@ -11,8 +11,10 @@
 //! - Locks are deleted, and requests that were waiting for one are recorded as refused.
 //! - Elections and services start empty; live programs return with their next heartbeat. Records keep the rest of their
 //!   ttl.
+//! - The schedule of backups is paused.
 //! - Idempotency keys are kept, so a write from before the backup is not applied twice.
 
+use crate::backups;
 use crate::bus::consumers;
 use crate::bus::records::RecordTimerRow;
 use crate::chat::calls::CallRow;
@@ -199,6 +201,7 @@ impl NewEpoch {
         // Nodes that write an audit log will register again.
         state.delete(at::Auditors {}.encode(space));
         consumers::begin_new_epoch(state, space)?;
+        backups::begin_new_epoch(state, space)?;
 
         // Never decrease the epoch, the revision or the ids, even if the clock is wrong.
         let seconds = u32::try_from(self.begins_us / 1_000_000).unwrap_or(u32::MAX);

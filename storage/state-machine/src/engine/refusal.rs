@@ -436,6 +436,7 @@ pub enum PrivilegedAction {
     EraseDisks,
     FileLocation,
     Undo,
+    Backups,
 }
 
 impl Refusal {
@@ -856,6 +857,7 @@ impl PrivilegedAction {
             PrivilegedAction::FileLocation => {
                 "only root may choose where files are kept, and only admins and root see it"
             }
+            PrivilegedAction::Backups => "only root may schedule backups, and only admins and root see the schedule",
             PrivilegedAction::Undo => "only admins and root may see and undo deletions",
             PrivilegedAction::EraseDisks => "only admins and root may erase deleted data from the disks",
             PrivilegedAction::Notify => "only a node may send notifications",

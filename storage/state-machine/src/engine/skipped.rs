@@ -11,7 +11,7 @@ use crate::engine::view::{Overlay, View};
 use crate::ids::SpaceId;
 
 /// Older records are dropped. A node that would have needed one gets a refill.
-const KEPT_MAX: usize = 256;
+pub const KEPT_MAX: usize = 256;
 
 /// A command's place in the Raft log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]

@@ -4,9 +4,9 @@
 use serde_json::Value;
 
 use super::ids::{Point, parse_room_id};
-use super::kinds::JOIN_RULES;
+use super::kinds::{ENCRYPTION, JOIN_RULES};
 use super::rows::MatrixRoomRow;
-use super::timeline::state_content;
+use super::timeline::{state_content, state_event};
 use super::{content, messages};
 use crate::engine::keys::at;
 use crate::engine::read::{AuthenticatedCaller, Reader};
@@ -14,7 +14,7 @@ use crate::engine::rejection::Fatal;
 use crate::engine::rows::{RoomNameRow, RoomTailRow, UserRow};
 use crate::engine::view::View;
 use crate::entity::UserRole;
-use crate::ids::{Revision, RoomId, Seq, UserId};
+use crate::ids::{Revision, RoomId, Seq, SpaceId, UserId};
 
 /// The maximum number of rooms in a restricted join rule that are searched for the user.
 const ALLOWING_ROOMS_MAX: usize = 100;
@@ -83,6 +83,22 @@ pub(crate) fn may_hide<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, seq
         Some(None) => true,
         Some(Some(point)) => seq < messages::first_seq_from(read, room, &read.tail(room)?, point)?,
     })
+}
+
+/// What keeps a room's messages from some of those who can enter it. A native room has neither.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Protection {
+    Encryption,
+    HiddenHistory,
+}
+
+pub fn protection_of(view: &dyn View, room: RoomId) -> Result<Option<Protection>, Fatal> {
+    let space = SpaceId::MAIN;
+    let read = &Reader { view, space };
+    if state_event(read, room, ENCRYPTION, "")?.is_some() {
+        return Ok(Some(Protection::Encryption));
+    }
+    Ok(may_hide(read, room, read.tail(room)?.first_seq)?.then_some(Protection::HiddenHistory))
 }
 
 /// Returns whether the room's join rule is restricted to the members of other rooms, and the caller is one of them.

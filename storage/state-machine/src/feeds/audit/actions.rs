@@ -112,6 +112,10 @@ actions! {
     Undelete = "deletion.undo";
     #[doc(hidden)]
     SetUndo = "undo.update";
+    #[doc(hidden)]
+    ScheduleBackups = "backup.schedule";
+    #[doc(hidden)]
+    UnscheduleBackups = "backup.unschedule";
 }
 
 impl AuditAction {
@@ -148,7 +152,7 @@ pub enum AuditDetail {
     /// The node that the added node replaces.
     Replaces(u64),
     Lock(String),
-    /// The name of a consumer group, a hook, a check or a key, the id of a file, the location of files, the kind
+    /// The name of a consumer group, a hook, a check or a key, the id of a file, the place of files or backups, the kind
     /// of a second factor, the index of a log entry, the number of a deletion, or the time for undoing one.
     Name(String),
 }
@@ -419,6 +423,11 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
             AuditAction::SetUndo,
             vec![AuditDetail::Name(format!("{}ms", it.within_ms))],
         ),
+        Command::ScheduleBackups(it) => (
+            AuditAction::ScheduleBackups,
+            vec![AuditDetail::Name(it.plan.place.clone())],
+        ),
+        Command::UnscheduleBackups(_) => (AuditAction::UnscheduleBackups, vec![]),
         Command::EraseDisks(_) => (AuditAction::EraseDisks, vec![]),
         Command::SetFileLocation(it) => {
             let store = it.bucket.as_ref().map_or("nodes", |bucket| &bucket.url);
@@ -492,6 +501,7 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
         | Command::SweepFiles(_)
         | Command::FreeFileSpace(_)
         | Command::ExpireDeletions(_)
+        | Command::ClaimBackups(_)
         | Command::PrepareDiskErasure(_)
         | Command::FinishFileMove(_)
         | Command::RecordObject(_)

@@ -1,0 +1,97 @@
+//! The schedule by which the cluster backs itself up.
+
+use reqwest::Method;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::json;
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::path;
+use crate::wire::schema;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct NewBackupSchedule {
+    /// `s3://BUCKET/PREFIX`, or the absolute path of a directory that all nodes share.
+    #[schemars(regex(pattern = "^(/|s3://)"), length(max = 1024))]
+    pub place: String,
+    /// The time between two bases, which are copies of the whole state.
+    #[schemars(range(min = 1000))]
+    pub every_ms: u64,
+    /// How long a base and the log after it are kept. It is at least twice `every_ms`, and at most 3660 days.
+    #[schemars(range(min = 2000))]
+    pub keep_ms: u64,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Backups {
+    /// Absent if the cluster does not back itself up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub schedule: Option<BackupSchedule>,
+}
+
+/// The schedule, and how far the work is.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct BackupSchedule {
+    pub place: String,
+    pub every_ms: u64,
+    pub keep_ms: u64,
+    /// When the schedule was set.
+    #[schemars(with = "schema::Time")]
+    pub since: String,
+    /// True after a restore or a recovery, until the schedule is set again.
+    pub paused: bool,
+    /// The node that does the work.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node: Option<u64>,
+    /// The newest time that can be restored. Absent if none is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Time")]
+    pub restorable_until: Option<String>,
+    /// The age of `restorable_until`, by the cluster's clock.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restorable_age_ms: Option<u64>,
+    /// When the newest base was taken.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Time")]
+    pub base_at: Option<String>,
+    /// When the cluster last proved its backups by restoring them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Time")]
+    pub proven_at: Option<String>,
+    /// What the nodes are failing at.
+    pub problems: Vec<BackupProblem>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct BackupProblem {
+    pub node: u64,
+    /// `place`, `log`, `files`, `base`, `proof` or `removal`.
+    pub step: String,
+    /// The cause, in English.
+    pub detail: String,
+}
+
+impl Client {
+    /// Makes the cluster back itself up, or changes its schedule. Root only.
+    pub async fn schedule_backups(&self, schedule: &NewBackupSchedule) -> Result<(), Error> {
+        self.write_body_no_content(Method::PUT, path(&["cluster", "backups"])?, json(schedule))
+            .await
+    }
+
+    /// Ends the schedule. The backups stay at their place. Root only.
+    pub async fn unschedule_backups(&self) -> Result<(), Error> {
+        self.write_no_content(Method::DELETE, path(&["cluster", "backups"])?)
+            .await
+    }
+
+    /// Returns the schedule, and what can be restored. Admins only.
+    pub async fn backups(&self) -> Result<Backups, Error> {
+        self.read(path(&["cluster", "backups"])?).await
+    }
+}
