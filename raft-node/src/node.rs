@@ -17,16 +17,19 @@ use quorate_client::wire::{BackupCheck, Finding};
 use quorate_search::Search;
 use quorate_service::files::store::SharedFileStore;
 use quorate_service::replica::{
-    AdminError, Backup, ClusterStatus, DiskProgress, Level, MembershipChange, NewNode, NodeStatus, ReadOptions,
-    Replica, ReplicaError, Verification, WriteOptions, WriteResult,
+    AdminError, Backup, BackupProgress, ClusterStatus, DiskProgress, Level, MembershipChange, NewNode, NodeStatus,
+    ReadOptions, Replica, ReplicaError, Verification, WriteOptions, WriteResult,
 };
+use quorate_state_machine::backups::{Plan, ScheduleBackups};
 use quorate_state_machine::bus::hooks;
 use quorate_state_machine::chat::push;
 use quorate_state_machine::engine::version;
 use quorate_state_machine::feeds::audit;
 use quorate_state_machine::moderation::checks;
 use quorate_state_machine::planted::{Bug, is_planted};
-use quorate_state_machine::{AnyQuery, Command, Envelope, Outcome, Position, RunId, SpaceId, Topic, WaiterNode};
+use quorate_state_machine::{
+    AnyQuery, Command, Envelope, Outcome, Position, Revision, RunId, SpaceId, Topic, WaiterNode,
+};
 use quorate_storage::block_in_place_if;
 use quorate_storage::log::LogId;
 use quorate_storage::state::StateStore;
@@ -35,6 +38,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::backup::checkpoints::Backups;
+use crate::backup::scheduled::progress::Scheduled;
 use crate::clock::{Clock, WallClock};
 use crate::cluster::admin::unexpected;
 use crate::cluster::builds::Builds;
@@ -123,6 +127,7 @@ pub struct NodeCore<S: StateStore> {
     pub(crate) registry: OnceLock<prometheus::Registry>,
     pub whispers: Gossip,
     pub backups: Backups,
+    pub(crate) scheduled: Scheduled,
     pub(crate) files: OnceLock<Weak<Files<S>>>,
     /// The wall-clock time on which most nodes agree. It is used for timestamps, not for expiry.
     pub wall: WallClock,
@@ -735,6 +740,14 @@ impl<S: StateStore> Replica for NodeCore<S> {
 
     fn backup_check(&self, id: &str) -> Result<BackupCheck, AdminError> {
         self.backups.check_of(id)
+    }
+
+    fn prepare_backups(&self, plan: Plan) -> BoxFuture<'_, Result<ScheduleBackups, String>> {
+        Box::pin(self.prepare_schedule(plan))
+    }
+
+    fn backup_progress(&self, since: Revision) -> BoxFuture<'_, BackupProgress> {
+        Box::pin(self.gather_backup_progress(since))
     }
 
     fn backup_files_lost(&self, id: &str) -> u64 {

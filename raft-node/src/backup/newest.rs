@@ -77,7 +77,7 @@ impl BackupGauges {
             Ok::<_, prometheus::Error>(Self {
                 taken: gauge(
                     "quorate_backup_taken_timestamp_seconds",
-                    "When the newest complete backup at a destination was taken, in seconds since 1970.",
+                    "When the newest complete backup at a destination was taken, in seconds since 1970. 0 if all have failed.",
                 )?,
                 every: gauge(
                     "quorate_backup_every_seconds",

@@ -158,7 +158,7 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
         }
         Command::Client(command) => command.execute(global, output),
         Command::Backup(backup) => block_on(backup.run(global.client(UNATTENDED_TIMEOUT)?, output)),
-        Command::Recover(recover) => block_on(recover.run(output)),
+        Command::Recover(recover) => block_on(Box::pin(recover.run(output))),
         Command::Cert(cert) => cert.run(output),
         Command::Bench(bench) => {
             // Every connection needs a file descriptor. If the limit cannot be raised, failed connections are counted

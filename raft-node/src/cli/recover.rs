@@ -1,5 +1,7 @@
 //! `quorate recover`: creates a new cluster from one node's data, after a majority of the nodes is permanently lost.
 
+mod with_backup;
+
 use std::path::{Component, Path, PathBuf};
 
 use anyhow::{Context, bail};
@@ -11,7 +13,8 @@ use quorate_storage::node_dir::NodeDir;
 use raft_node::lifecycle::recovery::{Survivor, recover};
 use serde::Serialize;
 
-use super::backup::{chown_to_dir_owner, cluster_start_us, next_steps};
+use self::with_backup::{backup_warnings, cluster_id_in, recover_with};
+use super::backup::{self, Choice, Erased, Source, chown_to_dir_owner, cluster_start_us, next_steps};
 
 const EXAMPLES: &str = "\
 Use this only when a majority of the nodes is permanently lost. If a majority can still start with
@@ -27,6 +30,9 @@ their data directories, start those nodes instead, and no data is lost.
      directories. Add more nodes once the cluster is running.
 
 The old directories are not modified. Nodes that use them can never join the new cluster.
+
+If the data of all nodes is damaged, add --backup PLACE --key-file FILE. The scheduled backups then
+give the state, and the nodes' logs add the last writes. Give the directories of a majority.
 
 --until is the last resort if every node ends at the same log entry, at each start. Stop all nodes,
 and follow the same steps with --until ENTRY. If the nodes run, see `quorate node skip --help`.";
@@ -47,6 +53,12 @@ pub(crate) struct Recover {
     /// Leave out the log entry with this index, and all later ones
     #[arg(long, value_name = "ENTRY")]
     until: Option<u64>,
+    /// Take the state from the scheduled backups at this place, and only the logs from the nodes
+    #[arg(long, value_name = "PLACE")]
+    backup: Option<String>,
+    /// The file with the key of those backups
+    #[arg(long, env = "QUORATE_BACKUP_KEY_FILE", value_name = "FILE")]
+    key_file: Option<PathBuf>,
 }
 
 #[derive(Debug, Serialize)]
@@ -89,29 +101,50 @@ struct RecoveryResult {
     files_lost: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     left_out: Option<String>,
+    #[serde(flatten)]
+    erased: Option<Erased>,
 }
 
 impl Recover {
     pub(crate) async fn run(self, output: &Output) -> Result<(), Failure> {
         check_distinct(&self.dirs).map_err(Failure::Local)?;
+        let place = self
+            .backup
+            .as_ref()
+            .map(|place| backup::open(place, self.key_file.as_deref(), output));
+        let place = place.transpose()?;
+        let source = match &place {
+            Some((destination, key)) => {
+                let choice = Choice::latest_of(cluster_id_in(&self.dirs[0]).map_err(Failure::Local)?);
+                Some(Box::pin(Source::choose(destination, key.as_ref(), &choice)).await?)
+            }
+            None => None,
+        };
+        let backed_up = source.as_ref().and_then(Source::last_index);
         let mut survivors = Vec::new();
         for dir in &self.dirs {
-            survivors.push(Survivor::hold(dir).map_err(Failure::Local)?);
+            survivors.push(Survivor::hold_after(dir, backed_up).map_err(Failure::Local)?);
         }
         check_same_cluster(&survivors)?;
         if let Some(until) = self.until {
+            if let Some(last) = backed_up.filter(|last| until <= *last) {
+                let why = format!("the backups have the entries up to {last}: use `quorate backup restore --until`");
+                return Err(Failure::conflict(why));
+            }
             stop_before(until, &mut survivors)?;
         }
+        let is_usable = |survivor: &Survivor| backed_up.is_none_or(|last| survivor.continues(last));
         let best = survivors
             .iter()
-            .max_by_key(|survivor| (survivor.last, quarantine(survivor).is_none(), survivor.led()))
+            .max_by_key(|it| (is_usable(it), it.last, quarantine(it).is_none(), it.led()))
             .expect("clap requires at least one directory");
         // A read replica makes no majority.
         let can_vote = |survivor: &&Survivor| best.voters.contains(&survivor.node) && !is_refused(survivor);
         // Nodes in quarantine vote, but serve only beside a healthy voter.
         let can_serve = survivors.iter().filter(can_vote).any(|it| quarantine(it).is_none());
         let startable = survivors.iter().filter(|it| can_serve && can_vote(it)).count();
-        for (node, reason) in survivors.iter().filter_map(|it| Some((it.node, quarantine(it)?))) {
+        let with_states = survivors.iter().filter(|_| source.is_none());
+        for (node, reason) in with_states.filter_map(|it| Some((it.node, quarantine(it)?))) {
             let text = format!("node {node} is in quarantine, because {reason}. Its data may be wrong");
             output.warn("quarantined", &text);
         }
@@ -131,6 +164,7 @@ impl Recover {
                 Some(until) => vec![format!(
                     "entry {until} and all later ones are left out, even if they were acknowledged"
                 )],
+                None if source.is_some() => backup_warnings(best, &survivors, is_usable),
                 None => data_loss_warnings(best, startable),
             },
             recovered: None,
@@ -147,24 +181,28 @@ impl Recover {
             if best.is_seed() {
                 return Err(Failure::conflict(already_recovered(&report.best)));
             }
-            if startable >= best.quorum() && best.voters.len() > 1 && self.until.is_none() {
+            if startable >= best.quorum() && best.voters.len() > 1 && self.until.is_none() && source.is_none() {
                 return Err(Failure::conflict(format!(
                     "recovery is not needed: {startable} of {} nodes are left, which is a majority: start them, and \
                      nothing is lost",
                     best.voters.len()
                 )));
             }
-            if quarantine(best).is_some() && survivors.len() > 1 {
+            if quarantine(best).is_some() && survivors.len() > 1 && source.is_none() {
                 return Err(Failure::conflict(format!(
                     "{} has the newest writes, but is in quarantine. Give only that directory to use its data, or \
-                     leave it out to lose those writes",
+                     leave it out to lose those writes. With scheduled backups, add --backup",
                     report.best
                 )));
             }
-            let begins_us = cluster_start_us(best.written_ms.unwrap_or_default(), output);
-            let done = recover(best, &survivors, into, begins_us)
-                .await
-                .map_err(Failure::Local)?;
+            let (done, erased) = match &source {
+                Some(source) => Box::pin(recover_with(source, best, &survivors, into, output)).await?,
+                None => {
+                    let begins_us = cluster_start_us(best.written_ms.unwrap_or_default(), output);
+                    let done = recover(best, &survivors, into, begins_us).await;
+                    (done.map_err(Failure::Local)?, None)
+                }
+            };
             chown_to_dir_owner(into).map_err(Failure::local)?;
             report.recovered = Some(RecoveryResult {
                 into: into.display().to_string(),
@@ -172,6 +210,7 @@ impl Recover {
                 ends_at: format_log_id(done.last),
                 files_lost: done.files_lost,
                 left_out: done.left_out,
+                erased,
             });
         }
         let printed = output.value(&report, || text(&report));
@@ -382,6 +421,7 @@ fn text(report: &Report) -> String {
                     done.files_lost
                 ));
             }
+            lines.extend(done.erased.as_ref().map(Erased::describe));
             lines.push(next_steps(&done.into));
         }
     }

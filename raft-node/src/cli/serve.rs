@@ -21,6 +21,7 @@ use quorate_cli::terminal::output::Output;
 use quorate_client::secret;
 use quorate_service::auth::passkeys::relying_party;
 use quorate_service::push::web_push::contact_warning;
+use raft_node::backup::cipher::Key;
 use raft_node::config::InvalidConfig;
 use raft_node::lifecycle::self_replacement;
 use raft_node::repair::MustRestart;
@@ -90,6 +91,12 @@ impl Serve {
         }
         advice.extend(token_file.as_ref().and_then(|_| root_token::ignored_variable_warning()));
         advice.extend(config.accounts.push_contact.as_deref().and_then(contact_warning));
+        // A node must start although its backups cannot work.
+        let key = options
+            .backup_key_file
+            .as_deref()
+            .map(|path| Key::read("backup-key-file", path));
+        advice.extend(key.and_then(Result::err).map(|failure| failure.text()));
         let filter_warning = filter.as_deref().and_then(logging::filter_warning);
         if self.check {
             advice.extend(filter_warning);

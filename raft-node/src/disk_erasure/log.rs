@@ -1,17 +1,23 @@
 //! Removes all present files of the log from the disk, while the node goes on.
 
 use std::io;
+use std::time::Duration;
 
 use quorate_storage::log::{DiskLog, LogStore};
 use quorate_storage::state::RocksState;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::CHECK_INTERVAL;
 use crate::node::NodeCore;
-use crate::raft::compaction::{purge, take_snapshot};
+use crate::raft::compaction::{purge, purge_limit_for_backups, take_snapshot};
+
+/// Backups that work have copied an entry within this time.
+const BACKUPS_WAIT_MIN: Duration = Duration::from_secs(5);
 
 /// Begins a new file of the log, purges all entries before it once they are applied, and deletes their files.
-pub(crate) async fn discard_log(core: &NodeCore<RocksState>, log: &DiskLog) -> io::Result<()> {
+///
+/// It waits up to `backups_wait` for the scheduled backups to copy these entries.
+pub(crate) async fn discard_log(core: &NodeCore<RocksState>, log: &DiskLog, backups_wait: Duration) -> io::Result<()> {
     let _turn = core.compaction.discarding.lock().await;
     let handle = log.clone();
     let erasure = tokio::task::spawn_blocking(move || handle.start_erasure()).await??;
@@ -21,6 +27,10 @@ pub(crate) async fn discard_log(core: &NodeCore<RocksState>, log: &DiskLog) -> i
     while core.applied.borrow().index() < last {
         sleep(CHECK_INTERVAL).await;
         last = last.min(last_index());
+    }
+    let until = Instant::now() + backups_wait.max(BACKUPS_WAIT_MIN);
+    while Instant::now() < until && purge_limit_for_backups(core, log, u64::MAX).is_some_and(|limit| limit < last) {
+        sleep(CHECK_INTERVAL).await;
     }
     let mut snapshot = take_snapshot(core, &core.snapshots).await?;
     while snapshot < last {

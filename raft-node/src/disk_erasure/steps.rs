@@ -32,7 +32,11 @@ impl Eraser {
         // These come last, because they can be blocked for long: by a log in the old format, and by the bucket.
         self.step("waiting for nodes that catch up", || self.await_rebuilds())
             .await?;
-        self.step("purging the log", || discard_log(&self.core, &self.log))
+        let purging = match self.core.first_entry_to_back_up() {
+            Some(_) => "purging the log, once the backups have copied it",
+            None => "purging the log",
+        };
+        self.step(purging, || discard_log(&self.core, &self.log, self.within / 16))
             .await?;
         let (Some(files), Some(request)) = (self.core.file_storage(), self.core.disk_erasure()) else {
             return Ok(());

@@ -12,7 +12,8 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use futures::StreamExt;
+use bytes::Bytes;
+use futures::{Stream, StreamExt, TryStreamExt};
 use quorate_state_machine::View;
 use quorate_state_machine::chat::contents::{Content, Digest};
 use quorate_storage::state::StateStore;
@@ -115,7 +116,21 @@ impl Archive {
     }
 }
 
+/// Why a content could not be read.
+pub(crate) struct Unreadable {
+    /// Whether it is certain that no node and no bucket has it.
+    pub(crate) is_lost: bool,
+    pub(crate) reason: String,
+}
+
 impl<S: StateStore> Files<S> {
+    pub(crate) fn read_whole(self: &Arc<Self>, content: Content) -> impl Stream<Item = Result<Bytes, Unreadable>> {
+        self.read(content, 0..content.bytes).map_err(|missing| Unreadable {
+            is_lost: self.is_lost(&missing),
+            reason: missing.to_string(),
+        })
+    }
+
     /// Appends a part of the archive to `piece`.
     pub(crate) async fn read_archive(
         self: &Arc<Self>,

@@ -223,6 +223,17 @@ pub(crate) fn for_each_referenced(view: &dyn View, mut visit: impl FnMut(Content
     }
 }
 
+/// Returns every uploaded file content that the state in `view` references.
+#[doc(hidden)]
+pub fn all_referenced(view: &dyn View) -> io::Result<Vec<Content>> {
+    let mut all = Vec::new();
+    let add = |content| {
+        all.push(content);
+        Ok(())
+    };
+    for_each_referenced(view, add).map(|()| all)
+}
+
 /// The interface through which the HTTP API stores and reads uploaded files.
 pub(crate) struct Store<S: StateStore>(pub(crate) Arc<Files<S>>);
 

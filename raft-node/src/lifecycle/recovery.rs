@@ -66,18 +66,30 @@ pub struct Survivor {
 impl Survivor {
     /// Locks the directory and reads its identity, state and log, without changing anything.
     pub fn hold(dir: &Path) -> anyhow::Result<Survivor> {
+        Self::hold_after(dir, None)
+    }
+
+    /// Like [`Self::hold`]. With the last entry of a backup, only the log after it counts, and the state may be damaged.
+    #[doc(hidden)]
+    pub fn hold_after(dir: &Path, backed_up: Option<u64>) -> anyhow::Result<Survivor> {
         let held = OfflineDir::hold(dir)?;
         let held = held.with_context(|| format!("{} is not the data directory of a node", dir.display()))?;
         let look = |view: &dyn quorate_state_machine::View, applied: &Applied| {
             let progress = query::progress(view, SpaceId::MAIN)?;
             anyhow::Ok((progress.revision, applied.clone()))
         };
-        let (revision, applied) = inspect_state(&held.state_dir(), look)?.transpose()?.unwrap_or_default();
+        let inspected = || anyhow::Ok(inspect_state(&held.state_dir(), look)?.transpose()?.unwrap_or_default());
+        let (revision, applied) = match backed_up {
+            None => inspected()?,
+            Some(_) => inspected().map_or_else(|_| Default::default(), |(at, it)| (at, Applied { last: None, ..it })),
+        };
         let record = match applied.membership.is_empty() {
             true => MembershipRecord::default(),
             false => MembershipRecord::decode(&applied.membership)?,
         };
-        let needed = applied.last.map_or(0, |last| last.index + 1);
+        let needed = backed_up
+            .or(applied.last.map(|last| last.index))
+            .map_or(0, |last| last + 1);
         // The stored state may be old, so look for newer memberships in the log.
         let mut memberships = vec![record.stored];
         let mut show = |entry: &Record| {
@@ -138,6 +150,12 @@ impl Survivor {
         self.cluster_id.is_none() && self.applied.is_none() && self.revision.0 > 0 && !is_half_filled
     }
 
+    /// Returns whether the log has no gap after the entry at `index`.
+    #[doc(hidden)]
+    pub fn continues(&self, index: u64) -> bool {
+        self.log.as_ref().is_some_and(|log| log.entries.start <= index + 1)
+    }
+
     /// Makes a recovery stop before the entry at `index`.
     #[doc(hidden)]
     pub fn stop_before(&mut self, index: u64) {
@@ -185,24 +203,40 @@ pub async fn recover(survivor: &Survivor, all: &[Survivor], into: &Path, begins_
     if copy_state(&survivor.locked_dir.state_dir(), &checkpoint)? {
         create_from_checkpoint(&seed.state_dir(), &checkpoint)?;
     }
-    let on_fatal: FatalHook = Arc::new(|reason| tracing::error!(%reason, "the recovery has failed"));
-    let state = RocksState::open(&seed.state_dir(), StateOptions::default(), on_fatal.clone())?;
-    let before = state.applied()?.last;
-    let failed = apply_log(survivor, &state, &incoming, on_fatal).await.err();
-    let last = state.applied()?.last;
-    let index = |id: Option<LogId>| id.map_or(0, |id| id.index + 1);
-    let files_lost = adopt_files(all, &state, &seed.files_dir()).context("failed to copy the files")?;
+    let state = RocksState::open(&seed.state_dir(), StateOptions::default(), log_fatal())?;
+    let recovered = continue_state(&state, survivor, all, &seed).await?;
     begin_new_epoch(&state, begins_us)?;
     drop(state);
     seed.finish()?;
+    Ok(recovered)
+}
+
+/// Applies the log of `survivor` to the state of `seed`, and takes the uploaded files from any directory in `all`.
+#[doc(hidden)]
+pub async fn continue_state(
+    state: &RocksState,
+    survivor: &Survivor,
+    all: &[Survivor],
+    seed: &SeedDir,
+) -> anyhow::Result<Recovered> {
+    let before = state.applied()?.last;
+    let failed = apply_log(survivor, state, &seed.incoming_dir(), log_fatal())
+        .await
+        .err();
+    let last = state.applied()?.last;
+    let index = |id: Option<LogId>| id.map_or(0, |id| id.index + 1);
     Ok(Recovered {
         entries: index(last) - index(before),
-        files_lost,
+        files_lost: adopt_files(all, state, &seed.files_dir()).context("failed to copy the files")?,
         last,
         left_out: failed
             .map(|error| format!("{error:#}"))
             .or_else(|| survivor.log_lost.clone()),
     })
+}
+
+fn log_fatal() -> FatalHook {
+    Arc::new(|reason| tracing::error!(%reason, "the recovery has failed"))
 }
 
 /// Copies the files that the state references from the survivors to `into`. Returns how many are missing.

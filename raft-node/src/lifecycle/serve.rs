@@ -1,6 +1,6 @@
 //! Startup and shutdown of a node's process.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -26,6 +26,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::audit::{Audit, Output, Stalled};
 use crate::backup::newest::{BackupGauges, newest_backups};
+use crate::backup::scheduled;
 use crate::clock::wall_ms;
 use crate::cluster::join::JoinMode;
 use crate::config::Config;
@@ -81,6 +82,9 @@ pub struct RunOptions {
     pub service: ServiceOptions,
     #[doc(hidden)]
     pub repair: RepairOptions,
+    /// The file with the key of the scheduled backups.
+    #[doc(hidden)]
+    pub backup_key_file: Option<PathBuf>,
 }
 
 impl Default for RunOptions {
@@ -93,6 +97,7 @@ impl Default for RunOptions {
             files_cache_bytes: 1 << 30,
             service: ServiceOptions::default(),
             repair: RepairOptions::default(),
+            backup_key_file: None,
         }
     }
 }
@@ -297,11 +302,14 @@ async fn run_as(
         .store(options.repair.snapshot_bytes_per_s, Ordering::Relaxed);
     // In quarantine the state is empty. These parts would conclude that nothing on the disk is needed.
     let has_state = !core.integrity.lacks_state;
-    let (_search, _eraser);
+    let (_search, _eraser, _backups);
     if has_state {
         Files::start(&core, file_dir, options.files_cache_bytes, &registry, &metrics)
             .context("failed to set up the metrics of files")?;
         _search = crate::search::start(&config, &core, &node_dir, &registry, &metrics)?;
+        let key_file = options.backup_key_file;
+        _backups = scheduled::duty::start(&core, log.clone(), key_file, options.erase_within, &registry)
+            .context("failed to set up the metrics of backups")?;
         _eraser = Eraser::start(&core, log.clone(), node_dir.clone(), options.erase_within, &registry)
             .context("failed to set up the metrics of erasures")?;
         tokio::spawn(super::policy_warning::warn_unless_chosen(

@@ -226,6 +226,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             stall,
             whispers: Gossip::default(),
             backups: Backups::default(),
+            scheduled: Default::default(),
             files: OnceLock::new(),
             registry: OnceLock::new(),
             wall,

@@ -20,6 +20,7 @@ use super::admin::{AdminRefusal, AdminReply, AdminRequest, Change};
 use super::confirmed::Progress;
 use super::files::{FileReply, FileRequest};
 use super::integrity::{IntegrityReply, IntegrityRequest};
+use crate::backup::scheduled::progress::{BackupReply, BackupRequest};
 use crate::cluster::versions::Supported;
 use crate::raft::membership::{to_entry, to_record};
 use crate::raft::types::{AppendRequest, TypeConfig, to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote};
@@ -33,7 +34,7 @@ pub use crate::released::frame_names::*;
 /// - Version 4 makes each end of a handshake send the progress that the other end has confirmed, and adds `Report`,
 ///   `Refused` and `LeaderChanges`.
 /// - Version 5 adds `Build`.
-/// - Version 6 adds `Integrity`, `SnapshotOffer` and `SnapshotOrigin`.
+/// - Version 6 adds `Integrity`, `SnapshotOffer`, `SnapshotOrigin` and `Backups`.
 pub const PROTOCOL_MIN: u32 = 2;
 pub const PROTOCOL_MAX: u32 = 6;
 /// The first protocol version in which a peer takes part in a failover.
@@ -176,6 +177,8 @@ pub enum Request {
     /// Says, before `SnapshotEnd`, which node's state the snapshot is a copy of. `None` if a majority has confirmed it.
     #[doc(hidden)]
     SnapshotOrigin(Option<u64>),
+    #[doc(hidden)]
+    Backups(BackupRequest),
 }
 
 #[derive(Debug, Encode, Decode)]
@@ -230,6 +233,8 @@ pub enum Reply {
     /// How many bytes of the snapshot the receiver already has.
     #[doc(hidden)]
     SnapshotResumed(u64),
+    #[doc(hidden)]
+    Backups(BackupReply),
 }
 
 /// What a node regularly tells the other members about itself.

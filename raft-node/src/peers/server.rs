@@ -302,6 +302,7 @@ async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> 
         Request::Build => crate::cluster::builds::reply(),
         Request::Integrity(request) => Reply::Integrity(core.answer_integrity(request).await),
         Request::Examine => Box::pin(core.examination_reply()).await,
+        Request::Backups(request) => Reply::Backups(Box::pin(core.answer_backups(request)).await),
         Request::DiskErasure => core.erasure_reply(),
         Request::Refused { node, reason } => {
             core.peer_is_refused(node, reason);

@@ -33,6 +33,9 @@ const KEEP_BYTES_MIN: u64 = 16 << 20;
 /// The number of newest entries that are always kept. This margin keeps a purge away from the entries that the Raft
 /// core is about to apply, because the core panics if one of them is missing.
 const KEEP_ENTRIES_MIN: u64 = 64;
+/// While the place of the scheduled backups is unreachable, the log may grow to this many times its limit. Then it is
+/// cut, and the backups have a gap.
+const BACKLOG_FACTOR: u64 = 4;
 /// How long to wait for the Raft core to adopt a snapshot. After a time-out, a later pass tries again.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -73,7 +76,9 @@ pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
         let asked = core.compaction.requested.swap(false, Ordering::Relaxed);
         let room_needed = core.compaction.space_needed.swap(false, Ordering::Relaxed);
         let paused = last.is_some_and(|last| last.elapsed() < PAUSE_MIN);
-        let sending = keeps_log_for_rebuilds(&core, &log, bounds.bytes_max, &mut warned);
+        let backed_up = purge_limit_for_backups(&core, &log, bounds.bytes_max);
+        let is_held = backed_up.is_some() && backed_up < log.index_to_keep_bytes(bounds.bytes_max / 2);
+        let sending = keeps_log_for_rebuilds(&core, &log, bounds.bytes_max, &mut warned) || is_held;
         let too_long = !paused && !sending && log.index_to_keep_bytes(threshold_min(bounds.bytes_max)).is_some() && {
             let too_much = *too_much.get_or_insert_with(|| random_threshold(bounds.bytes_max, &mut SeededRng));
             log.index_to_keep_bytes(too_much).is_some()
@@ -110,7 +115,8 @@ pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
                 tracing::warn!(%error, "failed to reclaim disk space");
             }
         }
-        if let Err(error) = compact(&core, &snapshots, by_bytes.max(by_age)).await {
+        let purge_upto = by_bytes.max(by_age).min(backed_up.or(Some(u64::MAX)));
+        if let Err(error) = compact(&core, &snapshots, purge_upto).await {
             tracing::warn!(%error, "failed to take a snapshot, so the log was not compacted");
         }
     }
@@ -149,6 +155,23 @@ fn keeps_log_for_rebuilds<S: StateStore>(
         );
     }
     !lacks_room
+}
+
+/// Returns the last entry that may be purged, because the scheduled backups have it. Returns `None` if they set no
+/// limit: there are none, they already lack a purged entry, or the log has grown to its bound for them.
+pub(crate) fn purge_limit_for_backups<S: StateStore>(
+    core: &NodeCore<S>,
+    log: &impl LogStore,
+    bytes_max: u64,
+) -> Option<u64> {
+    let next = core.first_entry_to_back_up()?;
+    let has_gap = next > 0 && log.state().purged.is_some_and(|purged| purged.index >= next);
+    let is_too_long = log
+        .index_to_keep_bytes(bytes_max.saturating_mul(BACKLOG_FACTOR))
+        .is_some();
+    // The log must not take the last space of the disk.
+    let lacks_room = !core.disk.has_room_for(bytes_max / 8) && log.index_to_keep_bytes(bytes_max).is_some();
+    (!has_gap && !is_too_long && !lacks_room && !core.disk.is_low()).then_some(next.saturating_sub(1))
 }
 
 fn threshold_min(bytes_max: u64) -> u64 {

@@ -239,7 +239,7 @@ fn read_applied_state<V: View + ?Sized>(view: &V, last: Option<log::LogId>) -> R
 }
 
 /// Returns the encoded `PackedEntry`, if the entry has one.
-fn packed(entry: &Entry) -> Option<&[u8]> {
+pub(crate) fn packed(entry: &Entry) -> Option<&[u8]> {
     match &entry.payload {
         EntryPayload::Normal(payload) if decided_by(entry).is_none() => Some(&payload.0),
         _ => None,

@@ -1,6 +1,7 @@
 //! The commands that show a cluster's state and find its problems.
 
 pub mod app_services;
+pub mod backups;
 pub mod doctor;
 pub mod file_store;
 pub mod matrix;

@@ -6,6 +6,7 @@ use futures::future::select_ok;
 use quorate_client::Client;
 use quorate_client::wire::{ChangeStep, Cluster, ClusterNode};
 
+use super::backups;
 use super::nodes;
 use super::verify;
 use crate::terminal::exit::Failure;
@@ -41,9 +42,21 @@ impl Status {
             if cluster.leader.is_none() {
                 cluster = view_with_leader(&client).await.unwrap_or(cluster);
             }
-            show(&cluster, output)
+            show(&cluster, output)?;
+            show_backups(&client, output).await
         }
     }
+}
+
+/// Says what the scheduled backups can restore, if there are any and the caller may know.
+async fn show_backups(client: &Client, output: &Output) -> Result<(), Failure> {
+    if output.format() == Format::Table
+        && let Ok(Ok(backups)) = tokio::time::timeout(LEADER_WAIT_MAX, client.backups()).await
+        && let Some(schedule) = backups.schedule
+    {
+        return output.value(&(), || backups::summary(&schedule));
+    }
+    Ok(())
 }
 
 /// Fetches the cluster status. A node that has just started may list another node as leader before it has received a

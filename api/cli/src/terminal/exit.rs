@@ -112,7 +112,8 @@ impl Failure {
         }
     }
 
-    fn text(&self) -> String {
+    /// Returns the message, without the program's name.
+    pub fn text(&self) -> String {
         match self {
             // This program sends only paths and parameters that its own release knows.
             Failure::Client(error @ Error::Refused(problem))

@@ -1,22 +1,27 @@
 //! Stores backups in a bucket of S3 or an S3-compatible store.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::{Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
+use crate::s3::{Settings, is_transient, reason};
 use bytes::Bytes;
+use futures::TryStreamExt;
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 use object_store::path::Path;
 use object_store::signer::Signer;
 use object_store::{Error, ListResult, ObjectStore, ObjectStoreExt};
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
-use raft_node::s3::{Settings, is_transient, reason};
 use reqwest::Method;
 
 use super::retry::with_retries;
 
-pub(super) struct Bucket {
+/// The attempts of a node at one request. It repeats the whole step later.
+const NODE_ATTEMPTS: u32 = 3;
+
+pub struct Bucket {
     store: AmazonS3,
     /// The settings from which `store` was built, kept to build further clients. They contain the credentials.
     settings: AmazonS3Builder,
@@ -24,7 +29,8 @@ pub(super) struct Bucket {
     /// Lock requires them, but some stores reject them.
     with_checksums: OnceLock<AmazonS3>,
     attempts: u32,
-    output: Output,
+    /// Where pauses are announced. A node has none.
+    output: Option<Output>,
     name: String,
     prefix: Path,
     /// `prefix` with characters such as `ü` and `~` percent-encoded. The release at commit c424683 wrote its backups
@@ -37,7 +43,7 @@ pub(super) struct Bucket {
 
 impl Bucket {
     /// Parses `BUCKET/PREFIX`. All other settings come from the standard `AWS_*` environment variables.
-    pub(super) fn parse(text: &str, output: &Output) -> Result<Self, Failure> {
+    pub(super) fn parse(text: &str, output: Option<&Output>) -> Result<Self, Failure> {
         let (name, prefix) = text.split_once('/').unwrap_or((text, ""));
         let settings = Settings::read(name, std::env::vars_os()).map_err(|invalid| Failure::Usage(invalid.0))?;
         let prefix = Path::parse(prefix.trim_end_matches('/'))
@@ -45,8 +51,8 @@ impl Bucket {
         Ok(Self {
             store: settings.store,
             settings: settings.builder,
-            attempts: settings.attempts,
-            output: Output::new(output.format()),
+            attempts: output.map_or(NODE_ATTEMPTS, |_| settings.attempts),
+            output: output.map(|output| Output::new(output.format())),
             with_checksums: OnceLock::new(),
             name: name.to_owned(),
             escaped_prefix: Path::from(prefix.as_ref()),
@@ -86,7 +92,7 @@ impl Bucket {
     }
 
     async fn with_retries<T, F: Future<Output = Result<T, Error>>>(&self, request: impl Fn() -> F) -> Result<T, Error> {
-        with_retries(self.attempts, &self.output, request).await
+        with_retries(self.attempts, self.output.as_ref(), request).await
     }
 
     pub(super) async fn put(&self, path: &str, bytes: Bytes) -> Result<(), Failure> {
@@ -160,6 +166,26 @@ impl Bucket {
         let files = listed.objects.iter().map(|object| &object.location);
         // `object_store` lists the folder marker `FOLDER/` as `FOLDER`.
         Ok(files.filter(|file| **file != key).filter_map(last_part).collect())
+    }
+
+    /// Lists a folder without subfolders, from the start of `names` until a name is beyond them.
+    pub(super) async fn files_after(&self, folder: &str, names: &Range<String>) -> Result<Vec<String>, Failure> {
+        let (key, offset) = (
+            self.key(folder).await?,
+            self.key(&format!("{folder}/{}", names.start)).await?,
+        );
+        let list = || async {
+            let (mut objects, mut files) = (self.store.list_with_offset(Some(&key), &offset), Vec::new());
+            while let Some(object) = objects.try_next().await? {
+                match last_part(&object.location).filter(|_| object.location != key) {
+                    Some(name) if name >= names.end => break,
+                    name => files.extend(name),
+                }
+            }
+            Ok(files)
+        };
+        let listed = self.with_retries(list).await;
+        listed.map_err(|error| self.failed("list", folder, &error))
     }
 
     /// Removes the folder marker: the empty object `FOLDER/`, which web consoles and copy tools create.

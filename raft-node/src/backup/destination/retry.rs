@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use crate::s3::{is_transient, kind, reason};
 use object_store::Error;
 use object_store::client::HttpErrorKind;
 use quorate_cli::terminal::output::Output;
 use quorate_client::secret::redact;
-use raft_node::s3::{is_transient, kind, reason};
 
 /// The maximum number of attempts that may time out. It is low because each of them takes minutes.
 const TIME_OUTS_MAX: u32 = 3;
@@ -17,7 +17,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(20);
 /// Makes the request up to `attempts` times. Each pause is announced on standard error.
 pub(super) async fn with_retries<T, F: Future<Output = Result<T, Error>>>(
     attempts: u32,
-    output: &Output,
+    output: Option<&Output>,
     request: impl Fn() -> F,
 ) -> Result<T, Error> {
     let (mut attempt, mut time_outs, mut longest) = (1, 0, PAUSE_FIRST);
@@ -34,7 +34,7 @@ pub(super) async fn with_retries<T, F: Future<Output = Result<T, Error>>>(
         let pause = longest.mul_f64(rand::random_range(0.5..=1.0));
         let (why, seconds) = (reason(&error), pause.as_secs_f64());
         let line = format!("a request to the bucket failed: {why}; attempt {attempt} of {attempts} in {seconds:.1} s");
-        output.warn("retrying", &redact(&line));
+        output.inspect(|output| output.warn("retrying", &redact(&line)));
         tokio::time::sleep(pause).await;
         longest = (longest * 2).min(PAUSE_MAX);
     }
@@ -46,10 +46,8 @@ mod tests {
 
     use tokio::time::Instant;
 
-    use quorate_cli::terminal::output::Format;
-
+    use crate::s3::ATTEMPTS;
     use object_store::client::HttpError;
-    use raft_node::s3::ATTEMPTS;
 
     use super::*;
 
@@ -68,11 +66,7 @@ mod tests {
                 let source = HttpError::new_boxed(kind, "no".into()).into();
                 Err::<(), _>(Error::Generic { store: "S3", source })
             };
-            assert!(
-                with_retries(ATTEMPTS, &Output::new(Format::Json), request)
-                    .await
-                    .is_err()
-            );
+            assert!(with_retries(ATTEMPTS, None, request).await.is_err());
             assert_eq!(made.get(), attempts, "{kind:?}");
             assert!(waited_s.contains(&began.elapsed().as_secs()), "{kind:?}");
         }

@@ -12,32 +12,32 @@ use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::progress::Progress;
 use quorate_state_machine::chat::contents::Content;
 use quorate_storage::files::{ContentWriter, FileDir};
+use raft_node::backup::repository::timeline::Base;
+use raft_node::backup::repository::{Repository, is_damage};
 use raft_node::files::archive::{HEADER_BYTES, parse_header};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
-use super::copy::PIECES_AT_ONCE;
-use super::folder::Folder;
+use super::folder::{Folder, PIECES_AT_ONCE};
 use super::manifest::Shared;
-use super::shared::SharedFiles;
 
 /// The number of shared files that are read at once.
 const SHARED_AT_ONCE: usize = 8;
 
 #[derive(Debug, Default, Serialize)]
-pub(super) struct FileCounts {
+pub(in crate::cli) struct FileCounts {
     files: u64,
     /// The number of files that no node had when the backup was taken.
-    files_lost: u64,
+    pub(in crate::cli) files_lost: u64,
     /// The number of shared files that were left out, because they are missing or damaged.
-    files_skipped: u64,
+    pub(in crate::cli) files_skipped: u64,
 }
 
 impl FileCounts {
     /// Returns a note about lost files to append to a summary line. It is empty if none were lost.
     pub(super) fn warning(&self) -> String {
         let notes = [
-            (self.files_lost, "were lost before it was taken"),
+            (self.files_lost, "were lost before they were backed up"),
             (self.files_skipped, "are missing or damaged, and were left out"),
         ];
         let notes = notes.into_iter().filter(|(count, _)| *count > 0);
@@ -47,7 +47,7 @@ impl FileCounts {
 }
 
 #[derive(Clone, Copy)]
-pub(super) enum ExtractTo<'a> {
+pub(in crate::cli) enum ExtractTo<'a> {
     Nowhere,
     /// The directory in which a node stores uploaded files. Files from an earlier attempt are kept.
     Node {
@@ -56,6 +56,12 @@ pub(super) enum ExtractTo<'a> {
     },
     /// A folder of plain files, named by their digests.
     Plain(&'a Path),
+}
+
+impl ExtractTo<'_> {
+    fn has(self, content: Content) -> bool {
+        matches!(self, ExtractTo::Node { dir, .. } if dir.hold(content).unwrap_or_default())
+    }
 }
 
 /// Checks each wanted file against its digest, and stores the intact ones in `into`.
@@ -82,8 +88,7 @@ pub(super) async fn read(
         reader.take(HEADER_BYTES as u64, |bytes| head.write_all(bytes)).await?;
         let content = parse_header(&head).expect("the whole header was read");
         counted.files += u64::from(is_wanted(content));
-        let is_needed =
-            is_wanted(content) && !matches!(into, ExtractTo::Node { dir, .. } if dir.hold(content).unwrap_or_default());
+        let is_needed = is_wanted(content) && !into.has(content);
         if folder.manifest.shared.is_some() {
             shared.extend(is_needed.then_some(content));
         } else if is_needed {
@@ -99,42 +104,81 @@ pub(super) async fn read(
         let (lost, all): (HashSet<_>, _) = (lost.iter().collect(), shared.len());
         shared.retain(|content| !lost.contains(&folder.shared_files().name_of(*content)));
         counted.files_lost = (all - shared.len()) as u64;
-        counted.files_skipped = read_shared(folder.shared_files(), shared, into).await?;
+        let files = folder.shared_files();
+        let read = async |content, mut writer: Writer| {
+            files.read(content, |bytes| writer.write(bytes)).await?;
+            let is_whole = writer.finish(content).map_err(Failure::local)?;
+            is_whole.then_some(true).ok_or_else(|| files.damaged(content))
+        };
+        let hint = "a copy of this backup needs the folder quorate-files beside it. To restore without such files, add \
+                    --skip-damaged-files";
+        read_each(shared, into, read, hint, &mut counted).await?;
     }
     Ok(counted)
 }
 
-/// Returns the number of files that were skipped.
-async fn read_shared(files: SharedFiles<'_>, contents: Vec<Content>, into: ExtractTo<'_>) -> Result<u64, Failure> {
+/// Like [`read`], from the scheduled backups. A file that `base` does not list may never have reached them.
+pub(super) async fn read_scheduled(
+    repository: &Repository,
+    base: Option<Base>,
+    mut wanted: Vec<Content>,
+    into: ExtractTo<'_>,
+) -> Result<FileCounts, Failure> {
+    let mut counted = FileCounts {
+        files: wanted.len() as u64,
+        ..FileCounts::default()
+    };
+    let listed = match base {
+        Some(base) => repository.uploads_in(&base).await?,
+        None => HashSet::new(),
+    };
+    wanted.retain(|content| !into.has(*content));
+    let read = async |content: Content, mut writer: Writer| {
+        let is_stored = listed.contains(&content.digest) || repository.has_content(content).await?;
+        if is_stored {
+            repository.read_content(content, |bytes| writer.write(bytes)).await?;
+        }
+        writer.finish(content).map_err(Failure::local)
+    };
+    let hint = "to restore without such files, add --skip-damaged-files";
+    read_each(wanted, into, read, hint, &mut counted).await?;
+    Ok(counted)
+}
+
+/// Passes each content to `read`, which returns whether the backup has it. Counts the lost and the skipped ones.
+async fn read_each(
+    contents: Vec<Content>,
+    into: ExtractTo<'_>,
+    read: impl AsyncFn(Content, Writer) -> Result<bool, Failure>,
+    hint: &str,
+    counted: &mut FileCounts,
+) -> Result<(), Failure> {
     let total: u64 = contents.iter().map(|content| content.bytes).sum();
     let (mut progress, mut done) = (Progress::counting("MiB", "files", total >> 20, 0), 0);
-    let read = |content| async move {
-        let mut writer = Writer::begin(into, content).map_err(Failure::local)?;
-        files.read(content, |bytes| writer.write(bytes)).await?;
+    let read = async |content: Content| {
+        let is_there = read(content, Writer::begin(into, content).map_err(Failure::local)?).await?;
         // Yield, so that a signal can interrupt the command here.
         tokio::task::yield_now().await;
-        match writer.finish(content).map_err(Failure::local)? {
-            true => Ok(content.bytes),
-            false => Err(files.damaged(content)),
-        }
+        Ok((content.bytes, is_there))
     };
     let mut reads = stream::iter(contents).map(read).buffer_unordered(SHARED_AT_ONCE);
-    let mut skipped = 0;
     while let Some(read) = reads.next().await {
         match (read, into) {
-            (Err(failure @ Failure::Detected(_, "damaged", _)), ExtractTo::Node { skips_damaged, .. }) => {
+            (Err(failure), ExtractTo::Node { skips_damaged, .. }) if is_damage(&failure) => {
                 if !skips_damaged {
-                    let hint = "a copy of this backup needs the folder quorate-files beside it. To restore without \
-                                such files, add --skip-damaged-files";
                     return Err(failure.with_hint(hint.to_owned()));
                 }
-                skipped += 1;
+                counted.files_skipped += 1;
             }
-            (read, _) => done += read?,
+            (read, _) => {
+                let (bytes, is_there) = read?;
+                done += bytes;
+                counted.files_lost += u64::from(!is_there);
+            }
         }
         progress.set_position(done >> 20);
     }
-    Ok(skipped)
+    Ok(())
 }
 
 /// Takes the bytes of one content, and keeps them if they match its digest.

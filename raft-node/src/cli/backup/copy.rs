@@ -16,15 +16,13 @@ use quorate_client::{Client, Error};
 use raft_node::files::archive;
 use tokio::sync::RwLock;
 
-use super::cipher::{Cipher, Encryption};
-use super::destination::Destination;
-use super::folder::{parse_piece, piece_name};
+use super::folder::{PIECES_AT_ONCE, parse_piece, piece_name};
 use super::manifest::sha256;
 use super::shared::SharedFiles;
 use super::shared::store::StoredFiles;
+use raft_node::backup::cipher::{Cipher, Encryption};
+use raft_node::backup::destination::Destination;
 
-/// The number of pieces copied concurrently. Each one is in memory once, or twice if it is encrypted.
-pub(super) const PIECES_AT_ONCE: usize = 4;
 /// How long to keep retrying a busy node after the first failure.
 const BUSY_RETRY_MAX: Duration = Duration::from_secs(60);
 /// How long to keep retrying a node that does not respond. This is short, because a node that restarts loses the backup

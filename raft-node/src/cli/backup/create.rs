@@ -2,8 +2,10 @@
 
 use std::collections::HashSet;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use jiff::Timestamp;
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
 use quorate_cli::terminal::output::format_size;
@@ -11,18 +13,17 @@ use quorate_client::{Client, Level, wire};
 use raft_node::backup::newest::{NewestBackup, key_of};
 use serde::{Deserialize, Serialize};
 
-use super::cipher::{Cipher, Encryption, Key};
 use super::copy::{Copied, CopyError, PendingBackup, Piece, Source, copy};
-use super::destination::Destination;
-use super::folder::{
-    Folder, MANIFEST, UNFINISHED, UNFINISHED_SHARED, backup_names, is_last_encrypted, name_after, piece_name,
-};
+use super::folder::{MANIFEST, UNFINISHED, UNFINISHED_SHARED, backup_names, last_key_id, name_after, piece_name};
 use super::interrupt::or_interrupted;
 use super::manifest::{Manifest, Shared};
 use super::retention::remove_old;
 use super::shared::SharedFiles;
 use super::shared::removal::remove_unnamed;
-use super::{DestinationArgs, clocks, parse_interval, schedule, verify};
+use super::source::{self, Choice};
+use super::{DestinationArgs, clocks, every, parse_interval, verify};
+use raft_node::backup::cipher::{Cipher, Encryption, Key};
+use raft_node::backup::destination::Destination;
 
 /// The time-out for starting a backup. The node first has to flush its state from memory to disk.
 const BEGIN_TIMEOUT: Duration = Duration::from_secs(60);
@@ -96,6 +97,7 @@ impl BackupSummary {
 impl Create {
     pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         let (destination, key) = self.stored.open(output)?;
+        destination.check_outside_data_dirs().await?;
         let schedule = self.every.or(self.scheduled);
         let maker = BackupCreator {
             schedule: schedule.map(|every| (self.stored.place.clone(), every)),
@@ -111,7 +113,7 @@ impl Create {
         };
         let run = Box::pin(async {
             match self.every {
-                Some(every) => schedule::run(&maker, every, output).await,
+                Some(every) => every::run(&maker, every, output).await,
                 None => maker.create(output).await?.report(output),
             }
         });
@@ -125,7 +127,7 @@ impl Create {
 /// Creates backups in one destination.
 pub(super) struct BackupCreator {
     client: Client,
-    pub(super) destination: Destination,
+    pub(super) destination: Arc<Destination>,
     key: Option<Key>,
     level: Level,
     keep: Option<u32>,
@@ -145,6 +147,19 @@ pub(super) struct Unfinished {
 impl BackupCreator {
     /// Makes a new backup or completes an interrupted one, then removes old backups as `--keep` requires.
     pub(super) async fn create(&self, output: &Output) -> Result<BackupSummary, Failure> {
+        let made = Box::pin(self.make(output)).await;
+        // Without a record, no alert could report a schedule that has never worked.
+        if made.is_err()
+            && let Some((place, _)) = &self.schedule
+            && let Err(error) = self.recording_client().data(&key_of(place)).await
+            && error.code() == Some("not_found")
+        {
+            drop(self.record_in_cluster(&format!("{:.3}", Timestamp::UNIX_EPOCH)).await);
+        }
+        made
+    }
+
+    async fn make(&self, output: &Output) -> Result<BackupSummary, Failure> {
         let began = Instant::now();
         // This call also gives the client the address of each node.
         let cluster = self.client.cluster().await?;
@@ -170,7 +185,9 @@ impl BackupCreator {
                         let why = format!("{} lacks uploaded files that the cluster has lost: {lost}", work.name);
                         output.warn("files_lost", &why);
                     }
-                    let recorded = self.record_in_cluster(&work).await;
+                    let whole = format!("{} is complete, but the nodes' metrics do not show it", work.name);
+                    let recorded = self.record_in_cluster(&work.held.taken_at).await;
+                    let recorded = recorded.map_err(|failure| failure.with_hint(whole));
                     let tidied = Box::pin(self.clean_up(&work, &copied, output)).await;
                     return Ok(BackupSummary {
                         backup: work.name,
@@ -215,11 +232,19 @@ impl BackupCreator {
         let time = clocks::taken_at(&self.client, cluster, &held, &self.destination, output).await;
         held.taken_at = format!("{time:.3}");
         let names = backup_names(&self.destination).await?;
-        if self.key.is_none() && is_last_encrypted(&self.destination, &names).await? {
-            output.warn(
+        match (
+            last_key_id(&self.destination, &names).await?,
+            self.key.as_ref().map(Key::id),
+        ) {
+            (Some(_), None) => output.warn(
                 "not_encrypted",
                 "the previous backup in this place is encrypted, but the new one is not: --key-file is missing",
-            );
+            ),
+            (Some(old), Some(new)) if old != new => {
+                let why = format!("the previous backup in this place has key {old}, and --key-file has key {new}");
+                output.warn("key_changed", &format!("the key has changed: {why}. Keep both keys"));
+            }
+            _ => {}
         }
         let work = PendingBackup {
             name: name_after(names.last().map(String::as_str), time),
@@ -355,9 +380,10 @@ impl BackupCreator {
         }
         let Some(keep) = self.keep else { return Ok(()) };
         let verified = async {
-            let folder = Folder::open(&self.destination, self.key.as_ref(), Some(&work.name)).await?;
+            let choice = Choice::named(&work.name);
+            let backup = source::Source::choose(&self.destination, self.key.as_ref(), &choice).await?;
             // Shared files are not read again, because the older backups have no other copy of them.
-            verify::prove(&folder, &self.work_dir, !self.deduplicates).await
+            verify::prove(&backup, &self.work_dir, !self.deduplicates, output).await
         };
         let hint = format!(
             "the new backup {} is not verified, so no older one was removed",
@@ -376,22 +402,22 @@ impl BackupCreator {
     }
 
     /// Records a scheduled backup in the cluster, so that the nodes can report it in their metrics.
-    async fn record_in_cluster(&self, work: &PendingBackup) -> Result<(), Failure> {
+    async fn record_in_cluster(&self, taken_at: &str) -> Result<(), Failure> {
         let Some((destination, every)) = &self.schedule else {
             return Ok(());
         };
         let newest = NewestBackup {
             place: destination.clone(),
-            taken_at: work.held.taken_at.clone(),
+            taken_at: taken_at.to_owned(),
             every_s: every.as_secs(),
         };
-        let client = self.client.with_times(RECORD_TIMEOUT, RECORD_TIMEOUT / 4);
         let value = serde_json::to_value(&newest).expect("it is plain JSON");
-        let recorded = client.put_data(&key_of(destination), value).await;
-        let whole = format!("{} is complete, but the nodes' metrics do not show it", work.name);
-        recorded
-            .map(drop)
-            .map_err(|error| Failure::from(error).with_hint(whole))
+        self.recording_client().put_data(&key_of(destination), value).await?;
+        Ok(())
+    }
+
+    fn recording_client(&self) -> Client {
+        self.client.with_times(RECORD_TIMEOUT, RECORD_TIMEOUT / 4)
     }
 }
 
@@ -452,7 +478,9 @@ mod tests {
     fn maker(url: &str, dir: &Path) -> BackupCreator {
         BackupCreator {
             client: client(url),
-            destination: Destination::parse(dir.to_str().expect("UTF-8"), &Output::new(Format::Json)).expect("a place"),
+            destination: Destination::parse(dir.to_str().expect("UTF-8"), &Output::new(Format::Json))
+                .expect("a place")
+                .into(),
             key: None,
             level: Level::Linearizable,
             keep: None,

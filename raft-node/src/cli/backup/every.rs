@@ -8,8 +8,8 @@ use quorate_cli::terminal::output::Output;
 use tokio::time::Instant;
 
 use super::create::BackupCreator;
-use super::destination::is_outage;
 use super::folder::newest_taken_at;
+use raft_node::backup::destination::is_outage;
 
 /// The bounds of the delay before a failed backup is retried. The retry does not wait for the next scheduled time.
 const RETRY_DELAY_MIN: Duration = Duration::from_secs(5);

@@ -2,16 +2,20 @@
 //! written last.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
+use futures::{StreamExt, stream};
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::progress::Progress;
+use quorate_storage::transfer::{FileEntry, PieceWriter, Pieces};
 
-use super::cipher::{Cipher, Key};
-use super::destination::Destination;
 use super::manifest::{Manifest, sha256};
 use super::shared::SharedFiles;
+use raft_node::backup::cipher::{Cipher, Key};
+use raft_node::backup::destination::Destination;
 
 pub(super) const MANIFEST: &str = "manifest.json";
 /// The file with the information needed to resume a backup. It exists while the backup is in progress.
@@ -19,6 +23,8 @@ pub(super) const UNFINISHED: &str = "unfinished.json";
 /// The same for a backup with shared files.
 pub(super) const UNFINISHED_SHARED: &str = "deduplicated-unfinished.json";
 const SHA256_BYTES: usize = 32;
+/// The number of pieces copied concurrently. Each one is in memory once, or twice if it is encrypted.
+pub(super) const PIECES_AT_ONCE: usize = 4;
 const NAME: &str = "quorate-%Y%m%dT%H%M%SZ";
 
 /// Returns the name for a new backup taken at `time`. The name sorts after `last` even if a clock was or is wrong, so
@@ -89,10 +95,10 @@ pub(super) async fn newest_taken_at(destination: &Destination) -> Result<Option<
     Ok(newest.and_then(|manifest| manifest.taken_at.parse().ok()))
 }
 
-/// Returns whether the last complete backup among `names` is encrypted.
-pub(super) async fn is_last_encrypted(destination: &Destination, names: &[String]) -> Result<bool, Failure> {
+/// Returns the fingerprint of the key of the last complete backup among `names`, if that is encrypted.
+pub(super) async fn last_key_id(destination: &Destination, names: &[String]) -> Result<Option<String>, Failure> {
     let last = last_complete(destination, names).await?;
-    Ok(last.is_some_and(|manifest| manifest.encryption.is_some()))
+    Ok(last.and_then(|manifest| Some(manifest.encryption?.key_id)))
 }
 
 /// Returns the manifest of the last complete backup among `names`.
@@ -225,8 +231,40 @@ impl<'a> Folder<'a> {
         }
     }
 
+    /// Unpacks the backup's state files into `dir`. Pieces from an earlier attempt are kept if their digests match.
+    pub(super) async fn unpack(&self, dir: &Path) -> Result<(), Failure> {
+        let manifest = &self.manifest;
+        let files = manifest.state_files().map(|file| FileEntry {
+            name: file.name.clone(),
+            bytes: file.bytes,
+        });
+        let pieces = Pieces::new(files.collect(), manifest.piece_bytes).map_err(Failure::local)?;
+        let count = self.state_pieces()?;
+        let writer = PieceWriter::begin(dir, pieces.clone()).map_err(Failure::local)?;
+        let mut progress = Progress::counting("MiB", &self.name, manifest.bytes >> 20, 0);
+        let fetch = |piece| {
+            let is_there = writer
+                .stored(piece - 1)
+                .is_some_and(|bytes| self.is_piece(piece, &bytes));
+            async move { (piece, if is_there { None } else { Some(self.piece(piece).await) }) }
+        };
+        let mut fetched = stream::iter(1..=count).map(fetch).buffered(PIECES_AT_ONCE);
+        while let Some((piece, bytes)) = fetched.next().await {
+            if let Some(mut bytes) = bytes.transpose()? {
+                // The last piece of the state also contains the start of the uploaded files. Cut that off.
+                bytes.truncate(pieces.bytes_of(piece - 1) as usize);
+                writer.write(piece - 1, &bytes).map_err(Failure::local)?;
+            }
+            progress.set_position((piece * manifest.piece_bytes).min(manifest.bytes) >> 20);
+            // Yield, so that a signal can interrupt the command here.
+            tokio::task::yield_now().await;
+        }
+        drop(fetched);
+        writer.finish().map_err(Failure::local)
+    }
+
     /// Returns whether `bytes` are the unencrypted contents of this piece.
-    pub(super) fn is_piece(&self, piece: u64, bytes: &[u8]) -> bool {
+    fn is_piece(&self, piece: u64, bytes: &[u8]) -> bool {
         let stored = match &self.cipher {
             // Encrypting the same piece always gives the same bytes.
             Some(cipher) => sha256(&cipher.encrypt(piece, piece == self.pieces(), bytes)),

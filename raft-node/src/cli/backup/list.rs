@@ -1,22 +1,118 @@
 //! `quorate backup list`: prints the backups in a destination, and the state of each.
 
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use quorate_cli::cluster::backups::age;
 use quorate_cli::terminal::exit::Failure;
-use quorate_cli::terminal::output::Output;
-use quorate_cli::terminal::output::format_size;
+use quorate_cli::terminal::output::{Format, Output, escape_text, format_size};
+use raft_node::backup::repository::timeline::Base;
+use raft_node::backup::repository::{Repository, format_ms};
 use serde::Serialize;
 
-use super::destination::Destination;
 use super::folder::{State, in_order, state_of};
+use super::parse_interval;
+use raft_node::backup::destination::Destination;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct List {
     /// Where the backups are stored: a directory, or s3://BUCKET/PREFIX
     place: String,
+    /// Exit with 1 unless there is a recent backup, also if the directory does not exist
+    #[arg(long)]
+    check: bool,
+    /// What --check accepts as recent [default: 10m for scheduled backups, and 26h for those of `backup create`]
+    #[arg(long, value_name = "TIME", requires = "check", value_parser = parse_interval)]
+    within: Option<Duration>,
 }
+
+const SCHEDULED_AGE_MAX: Duration = Duration::from_mins(10);
+/// A day, and some time for a daily backup to finish.
+const CREATED_AGE_MAX: Duration = Duration::from_hours(26);
+/// A backup that is dated further in the future was made with a wrong clock, and says nothing about its age.
+const AHEAD_MAX: Duration = Duration::from_mins(5);
 
 #[derive(Debug, Serialize)]
 struct Listed {
     backups: Vec<Entry>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    scheduled: Vec<Scheduled>,
+}
+
+/// The scheduled backups of one cluster under one key.
+#[derive(Debug, Serialize)]
+struct Scheduled {
+    cluster_id: String,
+    key_id: String,
+    /// Oldest first. The log has a gap between two spans.
+    restorable: Vec<Span>,
+    bases: Vec<ListedBase>,
+    /// Whether the log goes on after a gap, without a base yet.
+    ends_with_gap: bool,
+}
+
+#[derive(Debug, Serialize)]
+struct Span {
+    from: String,
+    until: String,
+}
+
+#[derive(Debug, Serialize)]
+struct ListedBase {
+    taken_at: String,
+    revision: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    proven_at: Option<String>,
+}
+
+impl Scheduled {
+    async fn read(repository: Repository) -> Result<Self, Failure> {
+        let timeline = repository.timeline().await?;
+        let span = |span: RangeInclusive<u64>| Span {
+            from: format_ms(*span.start()),
+            until: format_ms(*span.end()),
+        };
+        let base = |base: &Base| ListedBase {
+            taken_at: format_ms(base.taken_ms),
+            revision: base.revision,
+            proven_at: base.proven_ms.map(format_ms),
+        };
+        Ok(Self {
+            cluster_id: repository.identity.cluster_id,
+            key_id: repository.identity.key_id,
+            restorable: timeline.spans().into_iter().map(span).collect(),
+            bases: timeline.bases.iter().map(base).collect(),
+            ends_with_gap: timeline.ends_with_gap(),
+        })
+    }
+
+    fn describe(&self) -> String {
+        let whose = format!(
+            "scheduled backups of cluster {}, with key {}",
+            self.cluster_id, self.key_id
+        );
+        let spans = self.restorable.iter();
+        let spans: Vec<_> = spans
+            .map(|it| format!("  any time from {} to {}", it.from, it.until))
+            .collect();
+        let mut lines = vec![escape_text(&whose), spans.join("\n  then the log has a gap\n")];
+        if spans.is_empty() {
+            lines[1] = "  nothing can be restored, because there is no base".to_owned();
+        }
+        lines.extend(
+            self.ends_with_gap
+                .then(|| "  then the log has a gap, and no new base yet".to_owned()),
+        );
+        let proven = self.bases.iter().filter_map(|base| base.proven_at.as_deref()).max();
+        lines.push(format!(
+            "  bases: {}; last proof: {}",
+            self.bases.len(),
+            proven.unwrap_or("none")
+        ));
+        lines.join("\n")
+    }
 }
 
 #[derive(Debug, Serialize)]
@@ -37,7 +133,7 @@ struct Entry {
 
 impl List {
     pub(crate) async fn run(self, output: &Output) -> Result<(), Failure> {
-        let destination = Destination::parse(&self.place, output)?;
+        let destination = Arc::new(Destination::parse(&self.place, output)?);
         // This is no error, because the directory does not exist before the first backup.
         if let Some(why) = destination.absence() {
             output.warn("no_directory", &why);
@@ -65,15 +161,50 @@ impl List {
                 cluster_id: manifest.map(|manifest| manifest.cluster_id),
             });
         }
-        let listed = Listed { backups };
-        output.table(&listed, &["backup", "state", "taken at", "size", "cluster", ""], || {
-            listed.backups.iter().map(row).collect()
-        })?;
+        let mut scheduled = Vec::new();
+        for repository in Repository::all(&destination).await? {
+            scheduled.push(Scheduled::read(repository).await?);
+        }
+        let listed = Listed { backups, scheduled };
+        let is_table = output.format() == Format::Table;
+        if !is_table || listed.scheduled.is_empty() || !listed.backups.is_empty() {
+            output.table(&listed, &["backup", "state", "taken at", "size", "cluster", ""], || {
+                listed.backups.iter().map(row).collect()
+            })?;
+        }
+        for scheduled in listed.scheduled.iter().filter(|_| is_table) {
+            output.value(&(), || scheduled.describe())?;
+        }
+        if self.check {
+            check_recent(&listed, self.within, Timestamp::now())?;
+        }
         let hint = format!("{} of {} backups cannot be read", failures.len(), listed.backups.len());
         failures
             .into_iter()
             .next()
             .map_or(Ok(()), |first| Err(first.with_hint(hint)))
+    }
+}
+
+fn check_recent(listed: &Listed, within: Option<Duration>, now: Timestamp) -> Result<(), Failure> {
+    let created = listed.backups.iter().filter_map(|it| it.taken_at.as_ref());
+    let scheduled = listed
+        .scheduled
+        .iter()
+        .filter_map(|it| Some(&it.restorable.last()?.until));
+    let times = (created.map(|at| (at, CREATED_AGE_MAX))).chain(scheduled.map(|at| (at, SCHEDULED_AGE_MAX)));
+    let times = times.filter_map(|(at, age_max)| Some((at.parse::<Timestamp>().ok()?, within.unwrap_or(age_max))));
+    let ages = times.filter(|(at, _)| *at <= now + AHEAD_MAX);
+    let ages: Vec<_> = ages
+        .map(|(at, age_max)| (Duration::try_from(now.duration_since(at)).unwrap_or_default(), age_max))
+        .collect();
+    match ages.iter().min() {
+        _ if ages.iter().any(|(age, age_max)| age <= age_max) => Ok(()),
+        Some((newest, _)) => Err(Failure::unhealthy(format!(
+            "there is no recent backup: the newest time that can be restored is {} old",
+            age(newest.as_secs())
+        ))),
+        None => Err(Failure::not_found("there is no backup that can be restored".to_owned())),
     }
 }
 

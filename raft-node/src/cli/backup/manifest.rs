@@ -9,7 +9,7 @@ use raft_node::files::archive;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use super::cipher::{Cipher, Encryption};
+use raft_node::backup::cipher::{Cipher, Encryption};
 
 /// The format version of the manifest and the pieces.
 const VERSION: u32 = 2;

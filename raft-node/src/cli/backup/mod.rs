@@ -1,30 +1,27 @@
-//! `quorate backup …`: creates, verifies and restores copies of the whole store, in a directory or a bucket.
+//! `quorate backup …`: schedules, creates, verifies and restores backups, in a directory or a bucket.
 //!
-//! A backup is a folder of pieces, each with its digest in its name, and a `manifest.json` that is written last. A
+//! The cluster's own backups are in `raft_node::backup::repository`. One of `backup create` is a folder of pieces, each with its digest in its name, and a `manifest.json` that is written last. A
 //! backup without a manifest is unfinished, and is never treated as complete.
 
-mod bucket;
-mod cipher;
 mod clocks;
 mod contents;
 mod copy;
 mod create;
-mod destination;
-mod directory;
+mod every;
 mod folder;
 mod interrupt;
 mod list;
 mod manifest;
 mod restore;
 mod retention;
-mod retry;
 mod room;
 mod schedule;
 mod shared;
-mod unschedule;
+mod source;
 mod verify;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use clap::Subcommand;
@@ -33,9 +30,10 @@ use quorate_cli::terminal::output::Output;
 use quorate_client::Client;
 use quorate_names::duration::{self, DAY, SECOND};
 
-use self::cipher::Key;
-use self::destination::Destination;
-pub(super) use self::restore::{chown_to_dir_owner, next_steps};
+pub(super) use self::restore::{begin_seed, chown_to_dir_owner, finish_seed, next_steps};
+pub(super) use self::source::{Choice, Erased, Source};
+use raft_node::backup::cipher::Key;
+use raft_node::backup::destination::Destination;
 
 const EXAMPLES: &str = "\
 PLACE is where the backups are stored: a directory, or s3://BUCKET/PREFIX. For a bucket, set
@@ -43,13 +41,13 @@ AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION. For an S3-compatible st
 Amazon's, also set AWS_ENDPOINT_URL.
 
 Examples:
+  quorate backup schedule s3://backups/chat            the cluster backs itself up from now on
+  quorate backup list s3://backups/chat                which times can be restored
+  quorate backup restore s3://backups/chat --key-file KEY --until latest --data-dir /var/lib/quorate
+  quorate backup restore s3://backups/chat --key-file KEY --until 2026-01-31T13:04Z --room lobby
   quorate backup create /backup                        back up once, while the cluster runs
-  quorate backup create s3://backups/chat --key-file /etc/quorate/backup-key --every 1h --keep 48
   quorate backup create /backup --keep 7 --scheduled 1d      from cron, once a day
   quorate backup verify /backup                        check the newest backup for damage
-  quorate backup list /backup
-  quorate backup restore /backup --data-dir /var/lib/quorate
-  quorate backup restore /backup --room lobby --to lobby-restored
 
 To create a key for --key-file: (umask 077; openssl rand -hex 32 > /etc/quorate/backup-key)
 Keep a copy of the key elsewhere. Without it, the backups cannot be read.";
@@ -66,28 +64,35 @@ A restored backup starts a new cluster, which may have any number of nodes:
   3. Start all nodes with the same --initial-cluster. Give the other nodes empty data directories;
      they copy the data from the restored node. Its log names any node that was started wrongly.
 All sessions and locks end, so users must sign in again. Clients must discard their saved positions
-and reload their rooms.
+and reload their rooms. Users whom the place lists as erased are erased again. The schedule of
+backups is paused until you run `quorate backup schedule` again.
 
-With --room, one room is restored into a running cluster. This restores its title, its join rule,
-the members who still exist, and its messages with their authors and times. It does not restore
-reactions, receipts, pins, bans, earlier texts of edited messages, or the room's retention setting.
+With --room, one room is restored into a running cluster. Try `quorate room undelete` first, which
+loses nothing. --room restores the title, the join rule, the members who still exist, the bans, and
+the messages with their authors and times. It does not restore reactions, receipts, pins, earlier
+texts, checks or the retention setting. It refuses a room that is encrypted or hides its history.
 If the restore is interrupted, run the same command again to resume it.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub(crate) enum Backup {
-    /// Back up a running cluster. If the backup is interrupted, run the command again to resume it
+    /// Make the cluster back itself up, so that any second can be restored
+    #[command(after_help = schedule::HELP)]
+    Schedule(schedule::Schedule),
+    /// Show the schedule, and how old the newest restorable second is
+    Status,
+    /// Make one backup of a running cluster. If the backup is interrupted, run the command again to resume it
     #[command(after_help = CREATE_HELP)]
     Create(create::Create),
     /// Check a backup for damage by reading all of it and verifying its checksums
     Verify(verify::Verify),
-    /// List the backups in a directory or bucket, oldest first
+    /// List the backups in a directory or bucket, and the times that can be restored
     List(list::List),
     /// Restore a backup into a data directory for a new cluster, or restore one room into a running cluster
     #[command(after_help = RESTORE_HELP)]
     Restore(restore::Restore),
-    /// Tell the cluster that scheduled backups to PLACE have ended, so that no alert reports them as missing
-    Unschedule(unschedule::Unschedule),
+    /// End a schedule of backups, so that no alert reports them as missing
+    Unschedule(schedule::Unschedule),
 }
 
 /// The location of the backups, and their encryption key.
@@ -101,9 +106,8 @@ struct DestinationArgs {
 }
 
 impl DestinationArgs {
-    fn open(&self, output: &Output) -> Result<(Destination, Option<Key>), Failure> {
-        let key = self.key_file.as_deref().map(Key::read).transpose()?;
-        Ok((Destination::parse(&self.place, output)?, key))
+    fn open(&self, output: &Output) -> Result<(Arc<Destination>, Option<Key>), Failure> {
+        open(&self.place, self.key_file.as_deref(), output)
     }
 
     /// Adds a hint to a failure to find a backup if PLACE is the folder of one backup.
@@ -122,13 +126,24 @@ impl DestinationArgs {
 impl Backup {
     pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         match self {
-            Backup::Create(create) => create.run(client, output).await,
-            Backup::Verify(verify) => verify.run(output).await,
+            Backup::Schedule(schedule) => schedule.run(client, output).await,
+            Backup::Status => schedule::show_status(client, output).await,
+            Backup::Create(create) => Box::pin(create.run(client, output)).await,
+            Backup::Verify(verify) => Box::pin(verify.run(output)).await,
             Backup::List(list) => list.run(output).await,
-            Backup::Restore(restore) => restore.run(client, output).await,
+            Backup::Restore(restore) => Box::pin(restore.run(client, output)).await,
             Backup::Unschedule(unschedule) => unschedule.run(client).await,
         }
     }
+}
+
+pub(super) fn open(
+    place: &str,
+    key_file: Option<&Path>,
+    output: &Output,
+) -> Result<(Arc<Destination>, Option<Key>), Failure> {
+    let key = key_file.map(|path| Key::read("--key-file", path)).transpose()?;
+    Ok((Arc::new(Destination::parse(place, output)?), key))
 }
 
 fn now_us() -> u64 {

@@ -7,8 +7,8 @@ use quorate_cli::terminal::output::Output;
 use quorate_client::wire;
 
 use super::create::Unfinished;
-use super::destination::Destination;
 use super::folder::{MANIFEST, State, UNFINISHED, UNFINISHED_SHARED, in_order, state_of, time_of};
+use raft_node::backup::destination::Destination;
 
 /// The longest time for which a node holds a backup. An older unfinished backup cannot be resumed.
 const UNFINISHED_MAX: SignedDuration = SignedDuration::from_hours(24);

@@ -4,6 +4,7 @@ mod attachments;
 mod authors;
 mod old_room;
 
+use std::cmp::Reverse;
 use std::fs::{File, Permissions};
 use std::io::{BufWriter, Write};
 use std::os::unix::fs::PermissionsExt;
@@ -18,16 +19,17 @@ use quorate_client::Client;
 use quorate_client::wire::{self, Attributes, NewRoom};
 use quorate_state_machine::entity::Posting;
 use quorate_state_machine::{Join, Role, Room, RoomKind, Seq};
-use quorate_storage::state::inspect_checkpoint;
+use quorate_storage::state::{StateStore, inspect_checkpoint};
+use raft_node::backup::repository::timeline::Base;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use self::attachments::Attachments;
 use self::authors::Authors;
-use self::old_room::{OldMember, OldRoom, write_pages};
-use super::folder::Folder;
+use self::old_room::{OldRoom, OldUser, write_pages};
 use super::interrupt::or_interrupted;
-use super::restore::unpack;
+use super::now_us;
+use super::source::{Kind, Source};
 
 /// The attribute that marks a room until its restore is complete. A repeated restore uses it to recognise the room that
 /// it created.
@@ -41,28 +43,30 @@ const NAMES_SHOWN_MAX: usize = 20;
 /// merged by mistake.
 pub(super) async fn restore(
     client: &Client,
-    folder: &Folder<'_>,
+    source: &Source<'_>,
     work_dir: &Path,
     name: &str,
     to: Option<&str>,
     output: &Output,
 ) -> Result<(), Failure> {
-    let target = Target {
-        client,
-        name: to.unwrap_or(name),
-        mark: format!("{}/{name}", folder.name),
-    };
-    let begun = target.check().await?;
+    let room = to.unwrap_or(name);
+    // Refuse a taken name before the long work.
+    Target::new(client, room, None).check().await?;
     // The unpacked data is not encrypted, so it must be deleted even if a signal interrupts the command.
     let restored = or_interrupted(Box::pin(async {
         let work = private_dir(work_dir)?;
         let state = work.path().join("state");
-        unpack(folder, &state).await?;
+        let (backup, base) = unpack(source, &state, output).await?;
+        let target = Target::new(client, room, Some(format!("{backup}/{name}")));
+        let begun = target.check().await?;
         let old = inspect_checkpoint(&state, |view, _| OldRoom::read(view, name)).map_err(Failure::local)?;
-        let old = old.map_err(Failure::Local)?;
-        let old = old.ok_or_else(|| Failure::not_found(format!("there is no room {name} in {}", folder.name)))?;
+        let old = old.map_err(Failure::Local)?.ok_or_else(|| {
+            let earlier = base.map_or("", |_| ": give --until a time at which it existed");
+            Failure::not_found(format!("there is no room {name} in {backup}{earlier}"))
+        })?;
+        old.check_restorable()?;
         // The file name is part of the import's idempotency keys, so it must identify the backup and the room.
-        let file = format!("{}-{}.jsonl", folder.name, name.replace('/', "%2F"));
+        let file = format!("{backup}-{}.jsonl", name.replace('/', "%2F"));
         let lines = work.path().join(file);
         let (mut authors, mut attachments) = (Authors::default(), Attachments::default());
         write_lines(&state, name, &lines, &mut authors, &mut attachments).await?;
@@ -72,44 +76,63 @@ pub(super) async fn restore(
             attachments = Attachments::default();
             write_lines(&state, name, &lines, &mut authors, &mut attachments).await?;
         }
-        let lost = attachments.upload(client, folder, work.path()).await?;
+        let lost = attachments.upload(client, (source, base), work.path()).await?;
         if authors.renamed().next().is_some() || !attachments.is_empty() {
             write_lines(&state, name, &lines, &mut authors, &mut attachments).await?;
         }
         target.create_room(&old.room).await?;
-        let left_out = target.add_members(&old.members).await?;
+        let (left_out, owner) = target.add_members(&old).await?;
         // Printing the summary is the import's last step, so all messages are imported if only that fails. Finish
         // restoring the room in that case too.
         let printed = match import::jsonl(client, &lines, target.name, output).await {
             printed @ (Ok(()) | Err(Failure::StdoutClosed | Failure::OutputFailed(_))) => printed,
             Err(failure) => return Err(failure),
         };
+        // A banned user's messages could not have been imported.
+        let unbanned = target.ban(&old.bans).await?;
         target.finish(&old.room).await?;
         let renamed = authors.renamed().map(|(old, new)| format!("{old} ({new})"));
-        Ok::<_, Failure>((left_out, renamed.collect::<Vec<_>>(), lost, printed))
-    }));
-    let (left_out, renamed, lost, printed) = restored.await?;
-    let room = target.name;
-    for (what, names) in [
-        (
-            format!("these users were deleted, so they were not added to {room}"),
-            left_out,
-        ),
-        (
-            "these authors have a new name, because the old one belongs to another user".to_owned(),
-            renamed,
-        ),
-        ("these files were lost before the backup was taken".to_owned(), lost),
-    ] {
-        if !names.is_empty() {
-            let _ = writeln!(
-                std::io::stderr(),
-                "quorate: {what}: {}",
-                escape_text(&abbreviated_list(&names))
-            );
+        let list = |what: &str, names: Vec<String>| {
+            (!names.is_empty()).then(|| format!("{what}: {}", abbreviated_list(&names)))
+        };
+        let notes = [
+            list(
+                &format!("these users were deleted, so they were not added to {room}"),
+                left_out,
+            ),
+            list(
+                "these banned users were deleted, so their bans are not restored",
+                unbanned,
+            ),
+            list(
+                "these authors have a new name, because the old one belongs to another user",
+                renamed.collect(),
+            ),
+            list("these files were lost before the backup was taken", lost),
+            owner,
+            old.room
+                .retention
+                .0
+                .map(|_| format!("the retention of {room} is not restored: set it again")),
+        ];
+        for note in notes.into_iter().flatten() {
+            let _ = writeln!(std::io::stderr(), "quorate: {}", escape_text(&note));
         }
+        printed
+    }));
+    restored.await
+}
+
+/// Unpacks the state into the checkpoint `dir`. Returns a name that identifies it, and its base if it has one.
+async fn unpack(source: &Source<'_>, dir: &Path, output: &Output) -> Result<(String, Option<Base>), Failure> {
+    if let Kind::Single(folder) = &source.kind {
+        return folder.unpack(dir).await.map(|()| (folder.name.clone(), None));
     }
-    printed
+    let (work_dir, state_dir) = (dir.with_extension("base"), dir.with_extension("built"));
+    let built = source.build(&work_dir, &state_dir, output).await?;
+    source.begin_cluster(&built, now_us()).await?;
+    built.state.checkpoint(dir).map_err(Failure::local)?;
+    Ok((format!("revision-{}", built.revision), built.base()))
 }
 
 fn abbreviated_list(names: &[String]) -> String {
@@ -161,11 +184,15 @@ async fn write_lines(
 struct Target<'a> {
     client: &'a Client,
     name: &'a str,
-    /// The value of the `RESTORING_ATTRIBUTE` attribute: the backup's name and the room's original name.
-    mark: String,
+    /// The value of the `RESTORING_ATTRIBUTE` attribute: the backup's name and the room's original name. `None` matches any.
+    mark: Option<String>,
 }
 
-impl Target<'_> {
+impl<'a> Target<'a> {
+    fn new(client: &'a Client, name: &'a str, mark: Option<String>) -> Self {
+        Self { client, name, mark }
+    }
+
     /// Fails if the room exists, unless an interrupted attempt at this same restore created it. In that case, returns
     /// the room's creation time.
     async fn check(&self) -> Result<Option<Timestamp>, Failure> {
@@ -178,11 +205,13 @@ impl Target<'_> {
             .attributes
             .as_ref()
             .and_then(|attributes| attributes.get(RESTORING_ATTRIBUTE));
-        if mark.and_then(Value::as_str) == Some(self.mark.as_str()) {
-            return Ok(room.created_at.parse().ok());
-        }
+        let advice = match mark.and_then(Value::as_str) {
+            Some(mark) if self.mark.as_ref().is_none_or(|own| own == mark) => return Ok(room.created_at.parse().ok()),
+            Some(mark) => format!(", and its restore from {mark} is unfinished: repeat that one, or"),
+            None => ":".to_owned(),
+        };
         Err(Failure::conflict(format!(
-            "the room {} already exists: restore under another name with --to NEW-NAME",
+            "the room {} already exists{advice} restore under another name with --to NEW-NAME",
             self.name
         )))
     }
@@ -226,28 +255,62 @@ impl Target<'_> {
         Ok(())
     }
 
-    /// Adds the members whose accounts still exist. Returns the names of the others.
-    async fn add_members(&self, members: &[OldMember]) -> Result<Vec<String>, Failure> {
-        let mut left_out = Vec::new();
-        for members in members.chunks(USERS_AT_ONCE) {
-            let ids: Vec<u64> = members.iter().map(|member| member.id).collect();
+    /// Returns the present name of each of these users, or `None` for one who was deleted.
+    async fn names_of<'u>(&self, old: impl Iterator<Item = &'u OldUser>) -> Result<Vec<Option<String>>, Failure> {
+        let (old, mut names): (Vec<_>, _) = (old.collect(), Vec::new());
+        for some in old.chunks(USERS_AT_ONCE) {
+            let ids: Vec<u64> = some.iter().map(|user| user.id).collect();
             let users = self.client.find_users(&[], &ids).await?;
-            for member in members {
-                let role = match member.role {
-                    Role::Member => wire::Role::Member,
-                    Role::Moderator => wire::Role::Moderator,
-                    Role::Owner => wire::Role::Owner,
-                };
-                let Some(user) = users.iter().find(|user| member.is(user)) else {
-                    left_out.push(member.name.clone());
-                    continue;
-                };
-                match self.client.put_member(self.name, &user.user, Some(role)).await {
-                    Ok(_) => {}
-                    // The user was deleted after the lookup.
-                    Err(error) if error.code() == Some("not_found") => left_out.push(member.name.clone()),
-                    Err(error) => return Err(error.into()),
-                }
+            let name_of = |old: &&OldUser| Some(users.iter().find(|user| old.is(user))?.user.clone());
+            names.extend(some.iter().map(name_of));
+        }
+        Ok(names)
+    }
+
+    /// Adds the members whose accounts still exist. Returns the names of the others, and a note if the owner is gone.
+    async fn add_members(&self, old: &OldRoom) -> Result<(Vec<String>, Option<String>), Failure> {
+        let names = self.names_of(old.members.iter().map(|(user, _)| user)).await?;
+        let (mut left_out, mut added) = (Vec::new(), Vec::new());
+        for ((user, role), name) in old.members.iter().zip(names) {
+            let shown = match role {
+                Role::Member => wire::Role::Member,
+                Role::Moderator => wire::Role::Moderator,
+                Role::Owner => wire::Role::Owner,
+            };
+            let Some(name) = name else {
+                left_out.push(user.name.clone());
+                continue;
+            };
+            match self.client.put_member(self.name, &name, Some(shown)).await {
+                Ok(_) => added.push((*role, user.id, name)),
+                // The user was deleted after the lookup.
+                Err(error) if error.code() == Some("not_found") => left_out.push(user.name.clone()),
+                Err(error) => return Err(error.into()),
+            }
+        }
+        let room = self.name;
+        let had_owner = old.members.iter().any(|(_, role)| *role == Role::Owner);
+        let note = match added.iter().max_by_key(|(role, id, _)| (role.rank(), Reverse(*id))) {
+            Some((Role::Owner, ..)) => None,
+            _ if !had_owner => None,
+            Some((.., name)) => {
+                self.client.put_member(room, name, Some(wire::Role::Owner)).await?;
+                Some(format!("the owners of {room} were deleted, so {name} is its owner now"))
+            }
+            None => Some(format!("{room} has no owner, because all its members were deleted")),
+        };
+        Ok((left_out, note))
+    }
+
+    /// Bans the users again whose accounts still exist. Returns the names of the others.
+    async fn ban(&self, bans: &[(OldUser, wire::NewBan)]) -> Result<Vec<String>, Failure> {
+        let (names, mut left_out) = (self.names_of(bans.iter().map(|(user, _)| user)).await?, Vec::new());
+        for ((user, ban), name) in bans.iter().zip(names) {
+            let until = ban.until.as_ref().and_then(|until| until.parse::<Timestamp>().ok());
+            match name {
+                _ if until.is_some_and(|until| until <= Timestamp::now()) => {}
+                Some(name) => self.client.ban(self.name, &name, ban).await?,
+                None => left_out.push(user.name.clone()),
             }
         }
         Ok(left_out)

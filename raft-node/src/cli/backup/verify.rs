@@ -5,21 +5,21 @@ use std::path::{Path, PathBuf};
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
 use quorate_cli::terminal::output::format_size;
+use raft_node::backup::repository::format_ms;
 use serde::Serialize;
 
-use super::DestinationArgs;
-use super::contents::{self, ExtractTo, FileCounts};
-use super::folder::Folder;
+use super::contents::{ExtractTo, FileCounts};
 use super::interrupt::or_interrupted;
-use super::restore::{check_version, make_state, unpack};
 use super::room::private_dir;
+use super::source::{Choice, Kind, Source};
+use super::{DestinationArgs, now_us};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Verify {
     #[command(flatten)]
     stored: DestinationArgs,
-    /// The name of the backup, as shown by `backup list` [default: the newest complete backup]
-    backup: Option<String>,
+    #[command(flatten)]
+    choice: Choice,
     /// The directory in which the backup is temporarily unpacked. It needs space for the backup without its uploaded
     /// files [default: the system's temporary directory]
     #[arg(long, value_name = "DIR")]
@@ -27,10 +27,11 @@ pub(crate) struct Verify {
 }
 
 #[derive(Debug, Serialize)]
-struct Verified {
+pub(super) struct Verified {
     backup: String,
     taken_at: String,
-    pieces: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pieces: Option<u64>,
     bytes: u64,
     encrypted: bool,
     #[serde(flatten)]
@@ -40,25 +41,16 @@ struct Verified {
 impl Verify {
     pub(crate) async fn run(self, output: &Output) -> Result<(), Failure> {
         let (destination, key) = self.stored.open(output)?;
-        let folder = Folder::open(&destination, key.as_ref(), self.backup.as_deref()).await;
-        let folder = folder.map_err(|failure| self.stored.explain_not_found(failure))?;
-        let manifest = &folder.manifest;
+        let source = Source::choose(&destination, key.as_ref(), &self.choice).await;
+        let source = source.map_err(|failure| self.stored.explain_not_found(failure))?;
         let work_dir = self.work_dir.unwrap_or_else(std::env::temp_dir);
-        let verified = Verified {
-            backup: folder.name.clone(),
-            taken_at: manifest.taken_at.clone(),
-            pieces: folder.pieces(),
-            bytes: manifest.bytes,
-            contents: or_interrupted(Box::pin(prove(&folder, &work_dir, true))).await?,
-            encrypted: manifest.encryption.is_some(),
-        };
+        let verified = or_interrupted(Box::pin(prove(&source, &work_dir, true, output))).await?;
         output.value(&verified, || {
-            format!(
-                "{}: whole, {}{}",
-                verified.backup,
-                format_size(verified.bytes),
-                verified.contents.warning()
-            )
+            let until = verified
+                .pieces
+                .map_or(format!(" until {}", verified.taken_at), |_| String::new());
+            let (size, warning) = (format_size(verified.bytes), verified.contents.warning());
+            format!("{}: whole{until}, {size}{warning}", verified.backup)
         })
     }
 }
@@ -66,17 +58,33 @@ impl Verify {
 /// Takes the steps of a restore below `work_dir`. Uploaded files are only read, and only `with_files`.
 ///
 /// The unpacked data is not encrypted. Call this inside [`or_interrupted`], so that a signal does not leave it behind.
-pub(super) async fn prove(folder: &Folder<'_>, work_dir: &Path, with_files: bool) -> Result<FileCounts, Failure> {
-    check_version(folder)?;
+pub(super) async fn prove(
+    source: &Source<'_>,
+    work_dir: &Path,
+    with_files: bool,
+    output: &Output,
+) -> Result<Verified, Failure> {
     let work = private_dir(work_dir)?;
-    let checkpoint = work.path().join("checkpoint");
-    unpack(folder, &checkpoint).await.map_err(|failure| match failure {
+    let (checkpoint, state) = (work.path().join("checkpoint"), work.path().join("state"));
+    let built = source.build(&checkpoint, &state, output).await;
+    let built = built.map_err(|failure| match failure {
         Failure::Local(_) => failure.with_hint("--work-dir names another directory to unpack it in".to_owned()),
         failure => failure,
     })?;
-    let (name, state) = (folder.name.clone(), work.path().join("state"));
-    let made = tokio::task::spawn_blocking(move || make_state(&name, &checkpoint, &state, 0));
-    made.await.map_err(Failure::local)??;
-    drop(work);
-    contents::read(folder, ExtractTo::Nowhere, |_| with_files).await
+    let wanted = if with_files { built.contents()? } else { Vec::new() };
+    let (base, at_ms, bytes) = (built.base(), built.at_ms, built.bytes(source, &wanted));
+    source.begin_cluster(&built, now_us()).await?;
+    drop((built, work));
+    let folder = match &source.kind {
+        Kind::Single(folder) => Some(folder),
+        Kind::Scheduled(..) => None,
+    };
+    Ok(Verified {
+        backup: source.name().to_owned(),
+        taken_at: format_ms(at_ms),
+        pieces: folder.map(|folder| folder.pieces()),
+        bytes,
+        encrypted: folder.is_none_or(|folder| folder.manifest.encryption.is_some()),
+        contents: source.read_files(base, wanted, ExtractTo::Nowhere).await?,
+    })
 }

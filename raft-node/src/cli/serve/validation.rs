@@ -61,6 +61,7 @@ impl Settings {
             )));
         }
         options.files_cache_bytes = self.storage.files_cache_bytes.unwrap_or(options.files_cache_bytes);
+        options.backup_key_file.clone_from(&self.storage.backup_key_file);
         options.service.outgoing_proxy = self.web.proxy()?;
         options.service.turn = self.calls.servers()?;
         self.accounts.fill(&mut options.service)?;

@@ -1,5 +1,6 @@
 //! `quorate doctor`: examines all nodes, and reports each problem with advice on how to fix it.
 
+mod backups;
 mod bundle;
 mod endpoints;
 mod integrity;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use quorate_client::wire::ClusterNode;
 
+use super::backups::{check_backup_steps, check_backups};
 use super::integrity::{check_integrity, check_skipped, is_quarantined, is_stalled, quarantine_advice};
 use super::views::check_views;
 use super::{Examination, Finding, Node};
@@ -32,6 +33,7 @@ pub(super) fn findings(examination: &Examination) -> Vec<Finding> {
             check_certificates(node, examination.now.as_second() as f64, &mut found);
             check_integrity(examination, node, &mut found);
             check_data(node, &mut found);
+            check_backup_steps(node, &mut found);
         }
     }
     found.all
@@ -138,27 +140,6 @@ fn check_settings(Examination { nodes, .. }: &Examination, found: &mut Findings)
             format!("the nodes run different versions: {}", differences(&versions)),
             "Finish the upgrade, one node at a time.",
         );
-    }
-}
-
-fn check_backups(Examination { nodes, now, .. }: &Examination, found: &mut Findings) {
-    // All nodes report the same backups once they have caught up, so one ready node is enough.
-    let Some(node) = nodes.iter().min_by_key(|node| node.unready.is_some()) else {
-        return;
-    };
-    for taken in node.metrics.all("quorate_backup_taken_timestamp_seconds") {
-        let mut schedules = node.metrics.all("quorate_backup_every_seconds");
-        let every = schedules.find(|every| every.labels == taken.labels);
-        let age_s = now.as_second() as f64 - taken.value;
-        if every.is_some_and(|every| age_s > 2.0 * every.value + 3600.0) {
-            let (location, hours) = (taken.label("place"), age_s / 3600.0);
-            found.add(
-                BACKUP_OVERDUE,
-                format!("the newest backup in {location} is {hours:.0} hours old, so its schedule has stopped"),
-                "Start `quorate backup create --every` again. If that destination is no longer used, run \
-                 `quorate backup unschedule`.",
-            );
-        }
     }
 }
 

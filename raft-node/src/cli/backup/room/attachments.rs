@@ -1,6 +1,6 @@
 //! Uploads the attachments of a restored room again, because the running cluster may have removed them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use quorate_cli::terminal::exit::Failure;
@@ -8,9 +8,10 @@ use quorate_cli::terminal::progress::Progress;
 use quorate_client::{Client, Upload};
 use quorate_state_machine::chat::files::{File, FileId, unpack};
 use quorate_state_machine::{Fatal, Message};
+use raft_node::backup::repository::timeline::Base;
 
-use crate::cli::backup::contents::{self, ExtractTo};
-use crate::cli::backup::folder::Folder;
+use crate::cli::backup::contents::ExtractTo;
+use crate::cli::backup::source::Source;
 
 #[derive(Debug, Default)]
 pub(super) struct Attachments {
@@ -39,19 +40,22 @@ impl Attachments {
     pub(super) async fn upload(
         &mut self,
         client: &Client,
-        folder: &Folder<'_>,
+        (source, base): (&Source<'_>, Option<Base>),
         dir: &Path,
     ) -> Result<Vec<String>, Failure> {
         let mut lost = Vec::new();
         if self.is_empty() {
             return Ok(lost);
         }
-        let wanted: BTreeSet<_> = self.seen.values().map(|file| file.content.digest).collect();
-        contents::read(folder, ExtractTo::Plain(dir), |content| {
-            wanted.contains(&content.digest)
-        })
-        .await?;
-        let mut progress = Progress::counting("files", &folder.name, self.seen.len() as u64, 0);
+        let wanted: BTreeMap<_, _> = self
+            .seen
+            .values()
+            .map(|file| (file.content.digest, file.content))
+            .collect();
+        source
+            .read_files(base, wanted.into_values().collect(), ExtractTo::Plain(dir))
+            .await?;
+        let mut progress = Progress::counting("files", source.name(), self.seen.len() as u64, 0);
         for (done, (id, file)) in (1..).zip(&self.seen) {
             let path = dir.join(file.content.digest.to_string());
             if !path.exists() {

@@ -4,11 +4,15 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use jiff::Timestamp;
+use quorate_cli::terminal::exit::Failure;
 use quorate_client::wire;
+use quorate_state_machine::matrix::{Protection, protection_of};
+use quorate_state_machine::moderation::bans::ListBans;
 use quorate_state_machine::{
     Caller, Code, Fatal, FindUsers, GetChanges, GetRoom, GetUser, ListMembers, Mentions, Message, Query, Role, Room,
     RoomChangeBody, RoomCursor, Seq, SpaceId, TypedQuery, UserId, View, query,
 };
+use raft_node::backup::repository::format_ms;
 use serde_json::{Value, json};
 
 use super::attachments::Attachments;
@@ -21,17 +25,27 @@ const PAGES_AT_ONCE: usize = 100;
 
 pub(super) struct OldRoom {
     pub(super) room: Room,
-    pub(super) members: Vec<OldMember>,
+    pub(super) members: Vec<(OldUser, Role)>,
+    pub(super) bans: Vec<(OldUser, wire::NewBan)>,
+    protection: Option<Protection>,
 }
 
-pub(super) struct OldMember {
+pub(super) struct OldUser {
     pub(super) name: String,
-    pub(super) role: Role,
     pub(super) id: u64,
     created_at_ms: u64,
 }
 
-impl OldMember {
+impl OldUser {
+    fn read(view: &dyn View, name: String) -> Result<Option<Self>, Fatal> {
+        let user = query_as_root(view, GetUser { user: name.clone() })?.ok();
+        Ok(user.map(|user| Self {
+            name,
+            id: user.id.0,
+            created_at_ms: user.created_at_ms,
+        }))
+    }
+
     pub(super) fn is(&self, user: &wire::User) -> bool {
         is_same_user(user, self.id, self.created_at_ms)
     }
@@ -56,7 +70,7 @@ pub(super) fn created_at_ms(view: &dyn View, ids: &[u64]) -> anyhow::Result<BTre
 }
 
 impl OldRoom {
-    /// Reads a room and its members. Returns `None` if there is no such room.
+    /// Reads a room, its members and its bans. Returns `None` if there is no such room.
     pub(super) fn read(view: &dyn View, name: &str) -> anyhow::Result<Option<Self>> {
         let Ok(room) = query_as_root(view, GetRoom { room: name.to_owned() })? else {
             return Ok(None);
@@ -71,21 +85,48 @@ impl OldRoom {
             };
             let page = query_as_root(view, page)?.map_err(refused)?;
             for member in page.items {
-                let user = member.user.clone();
-                let Ok(user) = query_as_root(view, GetUser { user })? else {
-                    continue;
-                };
-                members.push(OldMember {
-                    name: member.user,
-                    role: member.role,
-                    id: user.id.0,
-                    created_at_ms: user.created_at_ms,
-                });
+                members.extend(OldUser::read(view, member.user)?.map(|user| (user, member.role)));
             }
             after = page.next;
             if after.is_none() {
-                return Ok(Some(Self { room, members }));
+                return Ok(Some(Self {
+                    bans: read_bans(view, name)?,
+                    protection: protection_of(view, room.id)?,
+                    room,
+                    members,
+                }));
             }
+        }
+    }
+
+    /// Refuses a room whose copy would show more than the room did. The copy is a native room.
+    pub(super) fn check_restorable(&self) -> Result<(), Failure> {
+        let why = match self.protection {
+            None => return Ok(()),
+            Some(Protection::Encryption) => "is encrypted, and its messages can be decrypted only in the same room",
+            Some(Protection::HiddenHistory) => "hides its history from later members, and a copy would show it to them",
+        };
+        Err(Failure::conflict(format!(
+            "the room {} {why}. Nothing was restored. Try `quorate room undelete`, or restore the whole cluster with \
+             --data-dir",
+            self.room.room
+        )))
+    }
+}
+
+fn read_bans(view: &dyn View, name: &str) -> anyhow::Result<Vec<(OldUser, wire::NewBan)>> {
+    let (mut bans, mut after) = (Vec::new(), None);
+    loop {
+        let (room, limit) = (name.to_owned(), PAGE);
+        let page = query_as_root(view, ListBans { room, after, limit })?.map_err(refused)?;
+        for ban in page.items {
+            let mut new = wire::NewBan::default();
+            (new.until, new.reason) = (ban.until_ms.map(format_ms), ban.reason);
+            bans.extend(OldUser::read(view, ban.user)?.map(|user| (user, new)));
+        }
+        after = page.next;
+        if after.is_none() {
+            return Ok(bans);
         }
     }
 }

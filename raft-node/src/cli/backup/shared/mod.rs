@@ -15,8 +15,8 @@ use bytes::Bytes;
 use quorate_cli::terminal::exit::Failure;
 use quorate_state_machine::chat::contents::Content;
 
-use super::cipher::Key;
-use super::destination::Destination;
+use raft_node::backup::cipher::Key;
+use raft_node::backup::destination::Destination;
 
 const FOLDER: &str = "quorate-files";
 /// A backup first writes the names of its shared files into its folder, one on each line. That file's name is this

@@ -16,8 +16,8 @@ use quorate_cli::terminal::exit::Failure;
 use tokio::time::{Instant, sleep};
 
 use super::{FOLDER, NAMES, name_in};
-use crate::cli::backup::destination::Destination;
 use crate::cli::backup::folder::{State, backup_names, state_of};
+use raft_node::backup::destination::Destination;
 
 const MARKERS: &str = "quorate-removals";
 /// A removal starts to remove files only within this time after it wrote its marker. Then it writes a new marker.

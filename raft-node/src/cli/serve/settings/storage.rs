@@ -1,5 +1,7 @@
 //! Settings for what a node keeps on disk and in memory.
 
+use std::path::PathBuf;
+
 use serde::Deserialize;
 
 #[derive(Debug, Default, clap::Args, Deserialize)]
@@ -38,6 +40,10 @@ pub(crate) struct StorageSettings {
     /// [default: 1073741824, which is 1 GiB]
     #[arg(long, env = "QUORATE_FILES_CACHE_BYTES", value_name = "BYTES")]
     pub(crate) files_cache_bytes: Option<u64>,
+    /// File with the key that encrypts the backups of `quorate backup schedule`: 64 hexadecimal digits, the same on all
+    /// nodes [example: /etc/quorate/backup-key]
+    #[arg(long, env = "QUORATE_BACKUP_KEY_FILE", value_name = "FILE")]
+    pub(crate) backup_key_file: Option<PathBuf>,
     /// How often the leader verifies that all nodes have the same data; 0 means never
     /// [default: 600, which is 10 minutes]
     #[arg(long, env = "QUORATE_VERIFY_INTERVAL_S", value_name = "SECONDS")]

@@ -1,0 +1,47 @@
+//! Describes the scheduled backups for people.
+
+use std::time::Duration;
+
+use quorate_client::wire::BackupSchedule;
+use quorate_names::duration;
+
+use crate::terminal::output::escape_text;
+
+/// Returns the line that says what can be restored, and one for each problem.
+pub(super) fn summary(schedule: &BackupSchedule) -> String {
+    let state = match schedule.restorable_until.as_ref().zip(schedule.restorable_age_ms) {
+        _ if schedule.paused => "paused since this cluster was restored; `quorate backup schedule` goes on".to_owned(),
+        Some((until, age_ms)) => format!("restorable until {until}, {} ago", age(age_ms / 1000)),
+        None => format!("nothing is known to be restorable; scheduled since {}", schedule.since),
+    };
+    let problems = schedule.problems.iter();
+    let problems = problems.map(|it| format!("node {} fails at the {}: {}", it.node, it.step, it.detail));
+    let lines = [format!("backups in {}: {state}", schedule.place)]
+        .into_iter()
+        .chain(problems);
+    lines.map(|line| escape_text(&line)).collect::<Vec<_>>().join("\n")
+}
+
+pub fn describe(schedule: &BackupSchedule) -> String {
+    let time = |ms| duration::format(Duration::from_millis(ms));
+    let known = |time: &Option<String>| time.as_deref().map_or("none".to_owned(), escape_text);
+    format!(
+        "{}\nschedule:    a base every {}, kept for {}\nworking:     {}\nnewest base: {}\nlast proof:  {}",
+        summary(schedule),
+        time(schedule.every_ms),
+        time(schedule.keep_ms),
+        schedule.node.map_or("no node".to_owned(), |id| format!("node {id}")),
+        known(&schedule.base_at),
+        known(&schedule.proven_at)
+    )
+}
+
+/// Formats a number of seconds in a unit that suits it.
+pub fn age(seconds: u64) -> String {
+    match seconds {
+        0..120 => format!("{seconds} s"),
+        120..7200 => format!("{} minutes", seconds / 60),
+        7200..172_800 => format!("{} hours", seconds / 3600),
+        _ => format!("{} days", seconds / 86_400),
+    }
+}

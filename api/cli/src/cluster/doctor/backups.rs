@@ -1,0 +1,58 @@
+//! The checks of `quorate doctor` for backups that are late or failing.
+
+use super::rules::{BACKUP_OVERDUE, Findings};
+use super::{Examination, Node};
+use crate::cluster::backups::age;
+
+const RESTORABLE_AGE_MAX_S: f64 = 300.0;
+const SEE_STATUS: &str = "Run `quorate backup status`, which gives the cause.";
+
+pub(super) fn check_backups(Examination { nodes, now, .. }: &Examination, found: &mut Findings) {
+    // All nodes report the same backups once they have caught up, so one ready node is enough.
+    let Some(node) = nodes.iter().min_by_key(|node| node.unready.is_some()) else {
+        return;
+    };
+    let now_s = now.as_second() as f64;
+    for taken in node.metrics.all("quorate_backup_taken_timestamp_seconds") {
+        let mut schedules = node.metrics.all("quorate_backup_every_seconds");
+        let every = schedules.find(|every| every.labels == taken.labels);
+        let age_s = now_s - taken.value;
+        if every.is_some_and(|every| age_s > 2.0 * every.value + 3600.0) {
+            let (location, hours) = (taken.label("place"), age_s / 3600.0);
+            found.add(
+                BACKUP_OVERDUE,
+                match taken.value > 0.0 {
+                    true => {
+                        format!("the newest backup in {location} is {hours:.0} hours old, so its schedule has stopped")
+                    }
+                    false => format!("no scheduled backup in {location} has ever succeeded"),
+                },
+                "Read the output of `quorate backup create`, and start it again. If that destination is no longer \
+                 used, run `quorate backup unschedule PLACE`.",
+            );
+        }
+    }
+    let restorable = |node: &'_ Node| {
+        let sample = node.metrics.all("quorate_backup_restorable_timestamp_seconds").next()?;
+        Some((sample.value as u64, sample.label("place").to_owned()))
+    };
+    match nodes.iter().filter_map(restorable).max() {
+        Some((0, place)) => {
+            let problem = format!("nothing is known to be restorable from {place}");
+            found.add(BACKUP_OVERDUE, problem, SEE_STATUS);
+        }
+        Some((at_s, place)) if now_s - at_s as f64 > RESTORABLE_AGE_MAX_S => {
+            let age = age(now_s as u64 - at_s);
+            let problem = format!("the newest second that can be restored from {place} is {age} old");
+            found.add(BACKUP_OVERDUE, problem, SEE_STATUS);
+        }
+        _ => {}
+    }
+}
+
+pub(super) fn check_backup_steps(node: &Node, found: &mut Findings) {
+    for failing in node.metrics.all("quorate_backup_failing").filter(|it| it.value > 0.0) {
+        let problem = format!("it fails at the {} of the scheduled backups", failing.label("step"));
+        found.add(BACKUP_OVERDUE, problem, SEE_STATUS);
+    }
+}

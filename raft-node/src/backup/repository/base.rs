@@ -1,0 +1,89 @@
+//! A base: a checkpoint of the state. Its file lists the contents that make up the checkpoint, and the uploaded files.
+
+use std::collections::HashSet;
+
+use bincode::{Decode, Encode};
+use quorate_cli::terminal::exit::Failure;
+use quorate_state_machine::chat::contents::{Content, Digest};
+
+use super::{Repository, numbers};
+
+pub(crate) const FOLDER: &str = "bases";
+const PROVEN: &str = ".proven-";
+
+/// What the names of a base's files say.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Base {
+    /// The last log entry in the base.
+    pub index: u64,
+    pub revision: u64,
+    pub taken_ms: u64,
+    /// When a trial restore of it last succeeded.
+    pub proven_ms: Option<u64>,
+}
+
+impl Base {
+    fn name(&self) -> String {
+        format!("{:020}-{}-{}", self.index, self.revision, self.taken_ms)
+    }
+
+    fn path(&self) -> String {
+        format!("{FOLDER}/{}", self.name())
+    }
+}
+
+#[derive(Debug, Encode, Decode)]
+pub(crate) struct Manifest {
+    pub(crate) cluster_version: u32,
+    /// The checkpoint's files, by name.
+    pub(crate) files: Vec<(String, Content)>,
+    pub(crate) uploads: Vec<Content>,
+}
+
+impl Repository {
+    /// Returns the complete bases, oldest first.
+    pub(crate) async fn bases(&self) -> Result<Vec<Base>, Failure> {
+        let names = self.files(FOLDER).await?;
+        let base = |name: &String| {
+            let [index, revision, taken_ms] = numbers(name)?;
+            let proof = |other: &String| other.strip_prefix(name.as_str())?.strip_prefix(PROVEN)?.parse().ok();
+            Some(Base {
+                index,
+                revision,
+                taken_ms,
+                proven_ms: names.iter().filter_map(proof).max(),
+            })
+        };
+        let mut bases: Vec<Base> = names.iter().filter_map(base).collect();
+        bases.sort();
+        Ok(bases)
+    }
+
+    /// Completes a base, whose contents must be stored.
+    pub(crate) async fn put_base(&self, base: &Base, manifest: &Manifest) -> Result<(), Failure> {
+        self.put_value(&base.path(), manifest).await
+    }
+
+    pub(crate) async fn manifest(&self, base: &Base) -> Result<Manifest, Failure> {
+        self.get_value(&base.path()).await
+    }
+
+    /// Returns the digests of the uploaded files that were stored with the base.
+    pub async fn uploads_in(&self, base: &Base) -> Result<HashSet<Digest>, Failure> {
+        Ok(self.manifest(base).await?.uploads.iter().map(|it| it.digest).collect())
+    }
+
+    pub(crate) async fn put_proof(&self, base: &Base, now_ms: u64) -> Result<(), Failure> {
+        self.put_mark(&format!("{}{PROVEN}{now_ms}", base.path())).await
+    }
+
+    pub(crate) async fn remove_base(&self, base: &Base) -> Result<(), Failure> {
+        let proofs = base.name() + PROVEN;
+        for name in self.files(FOLDER).await? {
+            if name.starts_with(&proofs) {
+                self.remove(&format!("{FOLDER}/{name}")).await?;
+            }
+        }
+        self.remove(&base.path()).await
+    }
+}

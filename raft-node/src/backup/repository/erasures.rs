@@ -1,0 +1,104 @@
+//! The list of erased users at a place. It is kept apart from the log, so that a restore to any time erases them again.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use quorate_cli::terminal::exit::Failure;
+use quorate_state_machine::accounts::cleanup::{self, ContinueCleanup};
+use quorate_state_machine::accounts::erasure::{self, commands_to_erase, erased_users};
+use quorate_state_machine::engine::apply::elapsed_ms;
+use quorate_state_machine::engine::command::EntryMeta;
+use quorate_state_machine::feeds::journal;
+use quorate_state_machine::{Command, Fatal, Outcome, Overlay, SpaceId, UserId, apply};
+use quorate_storage::state::{RocksState, StateStore};
+
+use super::Repository;
+use crate::backup::destination::Destination;
+use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
+
+pub(crate) const FOLDER: &str = "erased";
+/// How long a node's tables keep the rows of an erased user, with the default of `--erase-within`.
+const REMAINS_MS: u64 = 48 * 3_600_000;
+
+#[derive(Debug, Clone)]
+pub struct ErasedUsers {
+    ids: BTreeSet<UserId>,
+    /// When the list was last brought up to date.
+    pub listed_ms: u64,
+}
+
+impl Repository {
+    pub(crate) async fn erased(&self) -> Result<BTreeSet<UserId>, Failure> {
+        let names = self.files(FOLDER).await?;
+        Ok(names.iter().filter_map(|name| name.parse().ok().map(UserId)).collect())
+    }
+
+    pub(crate) async fn put_erased(&self, user: UserId) -> Result<(), Failure> {
+        self.put_mark(&format!("{FOLDER}/{}", user.0)).await
+    }
+}
+
+impl ErasedUsers {
+    /// Reads the lists of this cluster, and of those that share its users by a restore. `None` if there is none.
+    pub async fn read(destination: &Arc<Destination>, cluster_id: &str) -> Result<Option<Self>, Failure> {
+        let all = Repository::all(destination).await?;
+        let Some(own) = all.iter().find(|it| it.identity.cluster_id == cluster_id) else {
+            return Ok(None);
+        };
+        let (mut ids, mut listed_ms) = (BTreeSet::new(), 0);
+        for related in all.iter().filter(|it| it.identity.origin == own.identity.origin) {
+            listed_ms = listed_ms.max(related.head().await?.map_or(0, |head| head.complete_ms));
+            ids.extend(related.erased().await?);
+        }
+        Ok(Some(Self { ids, listed_ms }))
+    }
+
+    /// Erases the users from a restored state, whose new epoch has begun. Returns how many it had not erased.
+    ///
+    /// The state's files keep deleted rows, so they are rewritten unless all erasures ended long before `base_ms`.
+    pub fn erase_from(&self, state: &RocksState, base_ms: u64, now_ms: u64) -> Result<u64, Failure> {
+        let commands = state.read_once(|view| commands_to_erase(view, &self.ids));
+        let commands = commands.map_err(Failure::local)?;
+        let count = commands.len() as u64;
+        for command in commands {
+            let id = command.id.unwrap_or_default().0;
+            let outcome = run(state, command.into(), now_ms).map_err(Failure::local)?;
+            let refused = |why| Failure::conflict(format!("failed to erase the user {id} again: {why}"));
+            outcome.response.map_err(refused)?;
+        }
+        let erased = state.read_once(erased_users).map_err(Failure::local)?;
+        let is_in_files = |done_ms: Option<u64>| done_ms.is_none_or(|ms| ms + REMAINS_MS >= base_ms);
+        if count == 0 && !erased.into_values().any(is_in_files) {
+            return Ok(0);
+        }
+        while let Some(step) = next_step(state).map_err(Failure::local)? {
+            let outcome = run(state, step, now_ms).map_err(Failure::local)?;
+            let refused = |why| Failure::conflict(format!("failed to erase users again: {why}"));
+            outcome.response.map_err(refused)?;
+        }
+        state.sync().map_err(Failure::local)?;
+        state.erase_deleted(&|| false).map_err(Failure::local)?;
+        Ok(count)
+    }
+}
+
+/// Returns the command that a leader would propose next.
+fn next_step(state: &RocksState) -> Result<Option<Command>, Fatal> {
+    state.read_once(|view| match cleanup::is_due(view, SpaceId::MAIN)? {
+        true => Ok(Some(ContinueCleanup::default().into())),
+        // No audit file is waited for.
+        false => Ok(erasure::next_step(view, SpaceId::MAIN, u64::MAX)?.map(Command::from)),
+    })
+}
+
+fn run(state: &RocksState, command: Command, wall_ms: u64) -> Result<Outcome, Fatal> {
+    let (outcome, changes) = state.read_once(|view| {
+        let elapsed_ms = elapsed_ms(view, SpaceId::MAIN)?;
+        let (mut overlay, envelope) = (Overlay::new(view), internal_command(command, INTERNAL_REQUEST_ID));
+        let outcome = apply(&mut overlay, EntryMeta { elapsed_ms, wall_ms }, envelope)?;
+        journal::record(&mut overlay, SpaceId::MAIN, std::slice::from_ref(&outcome))?;
+        Ok::<_, Fatal>((outcome, overlay.into_changes()))
+    })?;
+    state.write(changes, &state.applied()?)?;
+    Ok(outcome)
+}

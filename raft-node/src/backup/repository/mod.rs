@@ -1,0 +1,276 @@
+//! A repository: the folder in which one cluster keeps its scheduled backups under one key
+//! (docs/adr/0036-scheduled-backups.md).
+//!
+//! | path | holds | module |
+//! |---|---|---|
+//! | `cluster.json` | whose folder this is | here |
+//! | `head.json` | the time up to which the log and `erased/` are complete, also if nobody writes | here |
+//! | `bases/` | for each base, the list of its contents; a mark for each proof | `base` |
+//! | `log/` | the committed entries, in segments | `segment` |
+//! | `contents/` | the tables of the bases and the uploaded files, each stored once | `contents` |
+//! | `uploads/` | a mark for each file that was uploaded after a base | `contents` |
+//! | `erased/` | a mark for each erased user | `erasures` |
+//!
+//! Bases, segments and contents are encrypted. The names of the files alone tell what can be restored (`timeline`).
+//! Only `head.json` ever changes, so two nodes may write at the same time.
+
+pub(crate) mod base;
+pub(crate) mod contents;
+pub mod erasures;
+pub mod replay;
+pub mod restore;
+pub(crate) mod segment;
+pub mod timeline;
+
+use std::sync::Arc;
+
+use bincode::{Decode, Encode};
+use bytes::Bytes;
+use quorate_cli::terminal::exit::Failure;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::cipher::Key;
+use super::destination::Destination;
+
+const PREFIX: &str = "quorate-cluster-";
+const IDENTITY: &str = "cluster.json";
+const HEAD: &str = "head.json";
+/// The version of the stored format.
+const VERSION: u32 = 1;
+/// The number of requests to the destination that run at once. Each holds a part or a segment in memory.
+pub(crate) const REQUESTS_AT_ONCE: usize = 4;
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Identity {
+    version: u32,
+    pub cluster_id: String,
+    /// The first cluster in the line of restores that has led to this one.
+    pub origin: String,
+    pub key_id: String,
+}
+
+impl Identity {
+    pub(crate) fn new(cluster_id: String, origin: String, key_id: String) -> Self {
+        Self {
+            version: VERSION,
+            cluster_id,
+            origin,
+            key_id,
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Head {
+    /// Every write that was acknowledged before `complete_ms` is in an entry up to `index`. The users who were
+    /// erased until then are listed.
+    pub(crate) index: u64,
+    pub(crate) complete_ms: u64,
+    /// The files that were uploaded up to this revision are stored.
+    pub(crate) uploads_revision: u64,
+}
+
+#[derive(Clone)]
+pub struct Repository {
+    pub identity: Identity,
+    pub folder: String,
+    pub(crate) destination: Arc<Destination>,
+    key: Option<Key>,
+}
+
+impl Repository {
+    pub(crate) fn new(destination: Arc<Destination>, identity: Identity, key: Key) -> Self {
+        Self {
+            folder: format!("{PREFIX}{}-{}", identity.cluster_id, identity.key_id),
+            identity,
+            destination,
+            key: Some(key),
+        }
+    }
+
+    /// Returns the repositories at a place. They have no key yet.
+    pub async fn all(destination: &Arc<Destination>) -> Result<Vec<Self>, Failure> {
+        let mut all = Vec::new();
+        for folder in destination.folders().await? {
+            if !folder.starts_with(PREFIX) {
+                continue;
+            }
+            let path = format!("{folder}/{IDENTITY}");
+            let Some(text) = destination.get(&path).await? else {
+                continue;
+            };
+            let identity: Identity = parse(&path, &text)?;
+            if identity.version > VERSION {
+                return Err(Failure::Usage(format!(
+                    "{folder} has format version {}, but this program reads only up to {VERSION}: use a newer one",
+                    identity.version
+                )));
+            }
+            all.push(Self {
+                identity,
+                folder,
+                destination: destination.clone(),
+                key: None,
+            });
+        }
+        Ok(all)
+    }
+
+    pub fn with_key(self, key: Option<&Key>) -> Result<Self, Failure> {
+        let (folder, wanted) = (&self.folder, &self.identity.key_id);
+        match key.map(Key::id) {
+            None => Err(Failure::Usage(format!(
+                "{folder} is encrypted: pass the nodes' key with --key-file"
+            ))),
+            Some(given) if given != *wanted => Err(Failure::Usage(format!(
+                "this is not the key of {folder}: it was encrypted with key {wanted}, and --key-file has key {given}"
+            ))),
+            Some(_) => Ok(Self {
+                key: key.cloned(),
+                ..self
+            }),
+        }
+    }
+
+    pub(crate) async fn create(&self) -> Result<(), Failure> {
+        self.put_json(IDENTITY, &self.identity).await
+    }
+
+    pub(crate) async fn exists(&self) -> Result<bool, Failure> {
+        self.destination.has(&self.path(IDENTITY)).await
+    }
+
+    /// Removes the repository. Its `cluster.json` goes last, so that an interrupted removal is repeated.
+    pub(crate) async fn remove_all(&self) -> Result<(), Failure> {
+        let contents = contents::folders();
+        let folders = [base::FOLDER, segment::FOLDER, contents::UPLOADS].map(str::to_owned);
+        let last = [contents::FOLDER, erasures::FOLDER].map(str::to_owned);
+        for folder in folders.into_iter().chain(contents).chain(last) {
+            self.destination.remove_folder(&self.path(&folder), HEAD).await?;
+        }
+        self.destination.remove_folder(&self.folder, HEAD).await
+    }
+
+    /// Removes the temporary files that killed nodes have left in a directory.
+    pub(crate) async fn remove_unfinished_files(&self) -> Result<(), Failure> {
+        for folder in [base::FOLDER, segment::FOLDER]
+            .map(str::to_owned)
+            .into_iter()
+            .chain(contents::folders())
+        {
+            self.destination.remove_unfinished_files(&self.path(&folder)).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns `None` also if the file is damaged, because no restore needs it.
+    pub(crate) async fn head(&self) -> Result<Option<Head>, Failure> {
+        let text = self.destination.get(&self.path(HEAD)).await?;
+        Ok(text.and_then(|text| parse(HEAD, &text).ok()))
+    }
+
+    pub(crate) async fn put_head(&self, head: Head) -> Result<(), Failure> {
+        self.put_json(HEAD, &head).await
+    }
+
+    pub(crate) fn path(&self, path: &str) -> String {
+        format!("{}/{path}", self.folder)
+    }
+
+    pub(crate) async fn files(&self, folder: &str) -> Result<Vec<String>, Failure> {
+        self.destination.files(&self.path(folder)).await
+    }
+
+    pub(crate) async fn remove(&self, path: &str) -> Result<(), Failure> {
+        self.destination.remove(&self.path(path)).await
+    }
+
+    /// Writes a file whose name says all.
+    async fn put_mark(&self, path: &str) -> Result<(), Failure> {
+        self.put(path, Bytes::from_static(b"\n")).await
+    }
+
+    async fn put_json(&self, path: &str, value: &impl Serialize) -> Result<(), Failure> {
+        let text = serde_json::to_string_pretty(value).expect("it is plain JSON") + "\n";
+        self.put(path, text.into()).await
+    }
+
+    async fn put(&self, path: &str, bytes: Bytes) -> Result<(), Failure> {
+        // A directory that is no longer mounted would be created again, on the node's own disk.
+        if matches!(*self.destination, Destination::Directory(_)) && path != IDENTITY && !self.exists().await? {
+            return Err(self.missing());
+        }
+        self.destination.put(&self.path(path), bytes).await
+    }
+
+    pub(crate) fn missing(&self) -> Failure {
+        Failure::not_found(format!(
+            "the place lacks {}: mount the shared directory. If the backups were deleted, run `quorate backup \
+             schedule` again",
+            self.path(IDENTITY)
+        ))
+    }
+
+    fn key(&self) -> &Key {
+        self.key.as_ref().expect("a repository has its key before it is read")
+    }
+
+    /// Returns the name under which a file is encrypted. So it cannot be moved to another path or cluster unnoticed.
+    fn sealed_name(&self, path: &str) -> String {
+        format!("{}/{path}", self.identity.cluster_id)
+    }
+
+    async fn put_sealed(&self, path: &str, bytes: Vec<u8>) -> Result<(), Failure> {
+        let (key, name) = (self.key().clone(), self.sealed_name(path));
+        let sealed = blocking(move || Ok(key.seal(&name, &bytes))).await?;
+        self.put(path, sealed.into()).await
+    }
+
+    async fn get_sealed(&self, path: &str) -> Result<Vec<u8>, Failure> {
+        let (key, name, path) = (self.key().clone(), self.sealed_name(path), self.path(path));
+        let sealed = self.destination.get(&path).await?;
+        let sealed = sealed.ok_or_else(|| Failure::damaged(format!("{path} is missing")))?;
+        let damaged = Failure::damaged(format!("{path} is damaged"));
+        blocking(move || key.unseal(&name, &sealed).ok_or(damaged)).await
+    }
+
+    async fn put_value(&self, path: &str, value: &impl Encode) -> Result<(), Failure> {
+        let bytes = bincode::encode_to_vec(value, bincode::config::standard());
+        self.put_sealed(path, bytes.map_err(Failure::local)?).await
+    }
+
+    async fn get_value<T: Decode<()>>(&self, path: &str) -> Result<T, Failure> {
+        let decoded = bincode::decode_from_slice(&self.get_sealed(path).await?, bincode::config::standard());
+        let damaged = |error| Failure::damaged(format!("{} cannot be read: {error}", self.path(path)));
+        decoded.map(|(value, _)| value).map_err(damaged)
+    }
+}
+
+fn parse<T: DeserializeOwned>(path: &str, text: &[u8]) -> Result<T, Failure> {
+    serde_json::from_slice(text).map_err(|error| Failure::damaged(format!("{path} is damaged: {error}")))
+}
+
+/// Parses a file name that consists of `N` numbers with hyphens between them.
+fn numbers<const N: usize>(name: &str) -> Option<[u64; N]> {
+    let numbers: Option<Vec<u64>> = name.split('-').map(|number| number.parse().ok()).collect();
+    numbers?.try_into().ok()
+}
+
+pub fn is_damage(failure: &Failure) -> bool {
+    match failure {
+        Failure::WithHint { failure, .. } => is_damage(failure),
+        failure => matches!(failure, Failure::Detected(_, "damaged", _)),
+    }
+}
+
+pub async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
+) -> Result<T, Failure> {
+    tokio::task::spawn_blocking(work).await.map_err(Failure::local)?
+}
+
+pub fn format_ms(ms: u64) -> String {
+    let time = jiff::Timestamp::from_millisecond(ms.cast_signed());
+    format!("{:.3}", time.unwrap_or_default())
+}

@@ -1,0 +1,110 @@
+//! Applies stored entries to a state that no node is using.
+
+use quorate_cli::terminal::exit::Failure;
+use quorate_state_machine::engine::query;
+use quorate_state_machine::{Overlay, PackedEntry, SpaceId, VERSION_MAX, View};
+use quorate_storage::state::{Applied, RocksState, StateStore};
+
+use super::segment::Entry;
+use super::timeline::Until;
+use crate::cluster::versions::Supported;
+use crate::skipping::attempt::{ApplyError, apply_entry};
+
+/// The point that a restored state has reached.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Reached {
+    pub revision: u64,
+    /// The time of the last entry, or that of the base if no entry was applied.
+    pub written_ms: u64,
+    /// Whether the next entry is beyond the goal.
+    pub(super) is_at_goal: bool,
+}
+
+/// The first command that is left out: the position of its entry in the list, and its offset there.
+type Cut = (usize, usize);
+
+/// Applies those of the entries that the state lacks and that are not beyond `until`.
+pub(super) fn apply(state: &RocksState, entries: &[Entry], until: Until, reached: &mut Reached) -> Result<(), Failure> {
+    let applied = state.applied().map_err(Failure::local)?;
+    let next = applied.last.map_or(0, |id| id.index + 1);
+    let entries = &entries[entries.partition_point(|entry| entry.id.index < next)..];
+    if entries.first().is_some_and(|entry| entry.id.index != next) {
+        return Err(Failure::damaged(format!("the log of the backup lacks entry {next}")));
+    }
+    let is_beyond = |entry: &Entry| match until {
+        Until::Time(ms) => entry.wall_ms() > Some(ms),
+        Until::Entry(index) => entry.id.index > index,
+        Until::Latest | Until::Revision(_) => false,
+    };
+    let mut cut = entries.iter().position(is_beyond).map(|position| (position, 0));
+    let revision_max = match until {
+        Until::Revision(revision) => revision,
+        _ => u64::MAX,
+    };
+    // The revision of a command is known only once it is applied. The second attempt leaves it out.
+    let changes = loop {
+        let attempt = state.read_once(|view| {
+            let mut overlay = Overlay::new(view);
+            let beyond = apply_before(&mut overlay, entries, cut, revision_max)?;
+            Ok::<_, Failure>(beyond.map_or_else(|| Ok(overlay.into_changes()), Err))
+        });
+        match attempt? {
+            Ok(changes) => break changes,
+            Err(beyond) if cut.is_none_or(|cut| beyond < cut) => cut = Some(beyond),
+            Err(_) => {
+                return Err(Failure::conflict(format!(
+                    "revision {revision_max} is in the middle of a write"
+                )));
+            }
+        }
+    };
+    let done = &entries[..cut.map_or(entries.len(), |(position, offset)| position + usize::from(offset > 0))];
+    let last = done.last().map(|entry| entry.id).or(applied.last);
+    let written = state.write(changes, &Applied { last, ..applied });
+    let progress = written.and_then(|()| state.read_once(|view| query::progress(view, SpaceId::MAIN)));
+    *reached = Reached {
+        revision: progress.map_err(Failure::local)?.revision.0,
+        written_ms: done.iter().rev().find_map(Entry::wall_ms).unwrap_or(reached.written_ms),
+        is_at_goal: cut.is_some(),
+    };
+    Ok(())
+}
+
+/// Applies the commands before `cut`. Stops at one that goes beyond `revision_max`, and returns it.
+fn apply_before(
+    overlay: &mut Overlay<&dyn View>,
+    entries: &[Entry],
+    cut: Option<Cut>,
+    revision_max: u64,
+) -> Result<Option<Cut>, Failure> {
+    let check_version = |version| {
+        Supported::up_to(VERSION_MAX)
+            .check(version)
+            .map_err(std::io::Error::other)
+    };
+    let (end, offset) = cut.unwrap_or((entries.len(), 0));
+    for (position, entry) in entries.iter().enumerate().take(end + usize::from(offset > 0)) {
+        let Some(mut bytes) = entry.commands.as_deref() else {
+            continue;
+        };
+        let shortened;
+        if position == end {
+            let mut packed = PackedEntry::decode(bytes).map_err(Failure::local)?;
+            packed.commands.truncate(offset);
+            shortened = packed.encode();
+            bytes = &shortened;
+        }
+        let (index, to_skip) = (entry.id.index, entry.skipped.iter().copied().collect());
+        let outcomes =
+            apply_entry(overlay, 0, index, bytes, &to_skip, &check_version).map_err(|error| match error {
+                ApplyError::Other(error) => Failure::local(error),
+                ApplyError::Command { kind, reason, .. } => {
+                    Failure::damaged(format!("failed to apply the command {kind} of entry {index}: {reason}"))
+                }
+            })?;
+        if let Some(offset) = outcomes.iter().position(|outcome| outcome.revision.0 > revision_max) {
+            return Ok(Some((position, offset)));
+        }
+    }
+    Ok(None)
+}

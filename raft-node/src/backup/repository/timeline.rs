@@ -1,0 +1,187 @@
+//! Which times a repository can restore, judged by the names of its files.
+
+use std::ops::RangeInclusive;
+
+use quorate_cli::terminal::exit::Failure;
+
+pub use super::base::Base;
+use super::segment::Segment;
+use super::{Head, Repository};
+
+/// The point that a restore goes to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Until {
+    Latest,
+    /// A time in milliseconds since 1970.
+    Time(u64),
+    Revision(u64),
+    /// The index of a log entry.
+    Entry(u64),
+}
+
+#[derive(Debug, Default)]
+pub struct Timeline {
+    /// Oldest first.
+    pub bases: Vec<Base>,
+    segments: Vec<Segment>,
+    pub(crate) head: Option<Head>,
+}
+
+/// A base, and the log that follows it without a gap.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Chain {
+    pub base: Base,
+    pub(crate) segments: Vec<Segment>,
+    pub last_index: u64,
+    /// The newest time that the chain can restore.
+    pub complete_ms: u64,
+}
+
+impl Repository {
+    pub async fn timeline(&self) -> Result<Timeline, Failure> {
+        self.timeline_from(<[Base]>::first).await
+    }
+
+    /// Like [`Self::timeline`], but lists only the newest base and the log after it.
+    pub async fn recent_timeline(&self) -> Result<Timeline, Failure> {
+        self.timeline_from(<[Base]>::last).await
+    }
+
+    async fn timeline_from(&self, first: fn(&[Base]) -> Option<&Base>) -> Result<Timeline, Failure> {
+        // The head comes first, because it speaks of the segments that were stored before it.
+        let (head, mut bases) = (self.head().await?, self.bases().await?);
+        let Some(first) = first(&bases).copied() else {
+            return Ok(Timeline::default());
+        };
+        bases.retain(|base| *base >= first);
+        let segments = self.segments(first.index..u64::MAX).await?;
+        Ok(Timeline { bases, segments, head })
+    }
+}
+
+impl Timeline {
+    pub fn chain(&self, base: Base) -> Chain {
+        let (mut segments, mut last_index, mut complete_ms) = (Vec::new(), base.index, base.taken_ms);
+        for segment in &self.segments {
+            if segment.first > last_index + 1 {
+                break;
+            }
+            complete_ms = complete_ms.max(segment.complete_ms);
+            if segment.last > last_index {
+                last_index = segment.last;
+                segments.push(*segment);
+            }
+        }
+        let head = self.head.filter(|head| head.index <= last_index);
+        Chain {
+            base,
+            segments,
+            last_index,
+            complete_ms: complete_ms.max(head.map_or(0, |head| head.complete_ms)),
+        }
+    }
+
+    pub fn newest(&self) -> Option<Chain> {
+        self.bases.last().map(|base| self.chain(*base))
+    }
+
+    /// Returns whether the place has later entries than the newest chain, beyond a gap.
+    pub fn ends_with_gap(&self) -> bool {
+        let last_index = self.newest().map_or(u64::MAX, |chain| chain.last_index);
+        let ends = self.segments.iter().map(|segment| segment.last);
+        ends.chain(self.head.map(|head| head.index)).max() > Some(last_index)
+    }
+
+    /// Returns the spans of time that can be restored, oldest first. Between two of them the log has a gap.
+    pub fn spans(&self) -> Vec<RangeInclusive<u64>> {
+        let (mut spans, mut last_index) = (Vec::<RangeInclusive<u64>>::new(), None);
+        for base in &self.bases {
+            let chain = self.chain(*base);
+            let joined = spans.pop_if(|_| last_index >= Some(base.index));
+            let from = joined.map_or(base.taken_ms, |span| base.taken_ms.min(*span.start()));
+            spans.push(from..=chain.complete_ms);
+            last_index = Some(chain.last_index);
+        }
+        spans
+    }
+
+    /// Returns the chains that lead to `until`, the shortest first. Only its replay shows if one has a revision.
+    pub fn chains_to(&self, until: Until) -> impl Iterator<Item = Chain> {
+        let begins_before = move |base: &&Base| match until {
+            Until::Latest => true,
+            Until::Time(ms) => base.taken_ms <= ms,
+            Until::Revision(revision) => base.revision <= revision,
+            Until::Entry(index) => base.index <= index,
+        };
+        let bases = self.bases.iter().rev().filter(begins_before);
+        let newest_index = bases.clone().next().map_or(0, |base| base.index);
+        let reaches = move |chain: &Chain| match until {
+            Until::Latest | Until::Revision(_) => chain.last_index >= newest_index,
+            Until::Time(ms) => chain.complete_ms >= ms,
+            Until::Entry(index) => chain.last_index >= index,
+        };
+        bases.map(|base| self.chain(*base)).take_while(reaches)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// In these timelines, the entry with index N is written at the time 10 N.
+    fn timeline(bases: &[u64], segments: &[(u64, u64)], head: Option<(u64, u64)>) -> Timeline {
+        let base = |index: &u64| Base {
+            index: *index,
+            revision: *index,
+            taken_ms: index * 10,
+            proven_ms: None,
+        };
+        let segment = |&(first, last): &(u64, u64)| Segment {
+            first,
+            last,
+            complete_ms: last * 10,
+        };
+        Timeline {
+            bases: bases.iter().map(base).collect(),
+            segments: segments.iter().map(segment).collect(),
+            head: head.map(|(index, complete_ms)| Head {
+                index,
+                complete_ms,
+                uploads_revision: 0,
+            }),
+        }
+    }
+
+    fn bases_for(timeline: &Timeline, until: Until) -> Vec<u64> {
+        timeline.chains_to(until).map(|chain| chain.base.index).collect()
+    }
+
+    #[test]
+    fn overlapping_segments_make_one_span_which_the_head_extends() {
+        let timeline = timeline(&[2, 7], &[(1, 4), (3, 4), (3, 6), (5, 9)], Some((9, 500)));
+        assert_eq!(timeline.spans(), [20..=500]);
+        assert_eq!(timeline.chain(timeline.bases[0]).segments.len(), 3);
+        assert!(!timeline.ends_with_gap());
+        for (ms, bases) in [
+            (19, vec![]),
+            (20, vec![2]),
+            (69, vec![2]),
+            (70, vec![7, 2]),
+            (501, vec![]),
+        ] {
+            assert_eq!(bases_for(&timeline, Until::Time(ms)), bases, "{ms}");
+        }
+    }
+
+    #[test]
+    fn no_restore_crosses_a_gap() {
+        let timeline = timeline(&[2, 8], &[(1, 4), (6, 9), (11, 12)], Some((12, 500)));
+        assert_eq!(timeline.spans(), [20..=40, 80..=90]);
+        assert!(timeline.ends_with_gap());
+        for ms in [41, 79, 91, 500] {
+            assert!(bases_for(&timeline, Until::Time(ms)).is_empty(), "{ms}");
+        }
+        assert_eq!(bases_for(&timeline, Until::Latest), [8]);
+        assert_eq!(bases_for(&timeline, Until::Revision(7)), [2]);
+    }
+}

@@ -1,0 +1,220 @@
+//! Decides which voter works on the schedule.
+//!
+//! The state names the worker. It stays the same for as long as it can, because another node has other tables and would
+//! copy the whole state. A voter claims the work if the worker is silent, or fails at something that this voter can do.
+
+use std::convert::Infallible;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::time::Duration;
+
+use futures::FutureExt;
+use prometheus::Registry;
+use quorate_cli::terminal::exit::Failure;
+use quorate_service::replica::WriteOptions;
+use quorate_state_machine::backups::{BackupsRow, ClaimBackups, Schedule};
+use quorate_storage::log::DiskLog;
+use quorate_storage::state::RocksState;
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::{CancellationToken, DropGuard};
+
+use super::metrics::ScheduleGauges;
+use super::progress::{Status, Step};
+use super::worker::{Node, Worker};
+use crate::backup::repository::Repository;
+use crate::node::NodeCore;
+use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
+use crate::tasks::spawn_critical;
+
+/// How often the state is read, and the worker is asked.
+const TICK: Duration = Duration::from_millis(500);
+/// How long a worker may be silent, or fail to copy the log, before a follower takes over. The leader waits longer.
+const TAKE_OVER_AFTER: Duration = Duration::from_secs(2);
+/// How long a worker that lacks entries waits for a node that has them, before it leaves a gap.
+const GAP_AFTER: Duration = Duration::from_secs(8);
+/// How often a voter checks the place while another works.
+const CHECK_EVERY: Duration = Duration::from_secs(15);
+/// A node takes the work from the same node again only after this time, unless that one has worked in between.
+const CLAIM_AGAIN_AFTER: Duration = Duration::from_secs(60);
+const CLAIM_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Starts the tasks. Dropping the result aborts a rewrite of the state, which would otherwise delay the exit.
+pub(crate) fn start(
+    core: &Arc<NodeCore<RocksState>>,
+    log: DiskLog,
+    key_file: Option<PathBuf>,
+    erase_within: Duration,
+    registry: &Registry,
+) -> prometheus::Result<DropGuard> {
+    let (gauges, exiting) = (ScheduleGauges::new(registry)?, CancellationToken::new());
+    core.scheduled.key_file.get_or_init(|| key_file);
+    let duty = Duty {
+        node: Node {
+            core: core.clone(),
+            log,
+            erase_within,
+            rewritten_ms: AtomicU64::new(0),
+            exiting: exiting.clone(),
+        },
+        claimed: None,
+    };
+    let stopping = core.stopping.clone();
+    let run = async move {
+        stopping.run_until_cancelled(Box::pin(duty.run(gauges))).await;
+    };
+    spawn_critical("backing up", core.on_fatal.clone(), run);
+    Ok(exiting.drop_guard())
+}
+
+struct Duty {
+    node: Node,
+    /// The node from which this one last took the work, and when.
+    claimed: Option<(u64, Instant)>,
+}
+
+impl Duty {
+    async fn run(mut self, mut gauges: ScheduleGauges) {
+        let core = self.node.core.clone();
+        // Another task stops the node if the state cannot be read.
+        let read = || core.backups_row().unwrap_or_default();
+        loop {
+            let row = read();
+            let (since, is_working) = (row.active().map(|it| it.since), row.worker == Some(core.book.id));
+            let known = core.scheduled.status().clone();
+            *core.scheduled.status() = Status {
+                since: since.unwrap_or_default(),
+                is_working,
+                progress: Some(known.progress)
+                    .filter(|_| Some(known.since) == since)
+                    .unwrap_or_default(),
+                problems: Default::default(),
+            };
+            let changed = async {
+                while read() == row {
+                    gauges.set(row.schedule.as_ref(), &core.scheduled.status());
+                    sleep(TICK).await;
+                }
+            };
+            let serve = async {
+                match row.active() {
+                    Some(schedule) if is_working => self.work(&row, schedule).await,
+                    Some(schedule) => self.watch(&row, schedule).await,
+                    None => std::future::pending().await,
+                }
+            };
+            tokio::select! {
+                () = changed => {}
+                never = serve.boxed() => match never {},
+            }
+        }
+    }
+
+    async fn work(&self, row: &BackupsRow, schedule: &Schedule) -> Infallible {
+        let (core, mut lacks_since) = (&self.node.core, None);
+        tracing::info!(place = schedule.plan.place, "this node makes the scheduled backups");
+        loop {
+            let work = async {
+                self.node.check_healthy()?;
+                let repository = core.open_repository(row, schedule).await?;
+                let may_skip = || lacks_since.get_or_insert_with(Instant::now).elapsed() >= GAP_AFTER;
+                let worker = Worker::begin(&self.node, schedule, repository, may_skip).await?;
+                lacks_since = None;
+                Box::pin(worker.run()).await
+            };
+            let Err(failure): Result<Infallible, Failure> = work.await;
+            core.scheduled.report(Step::Log, Err(failure));
+            sleep(2 * TICK).await;
+        }
+    }
+
+    async fn watch(&mut self, row: &BackupsRow, schedule: &Schedule) -> Infallible {
+        let (node, claimed) = (&self.node, &mut self.claimed);
+        let core = &node.core;
+        let is_voter = || core.voters().contains(&core.book.id);
+        let check_place = async {
+            let mut repository: Option<Repository> = None;
+            loop {
+                if is_voter() {
+                    let checked = async {
+                        let opened = match repository.take() {
+                            Some(opened) => core.check_repository(&opened, schedule).await.map(|()| opened)?,
+                            None => core.open_repository(row, schedule).await?,
+                        };
+                        core.check_shared(repository.insert(opened)).await
+                    };
+                    let is_usable = core.scheduled.report(Step::Place, checked.await);
+                    sleep(if is_usable { CHECK_EVERY } else { TAKE_OVER_AFTER }).await;
+                }
+                sleep(TICK).await;
+            }
+        };
+        let follow = async {
+            let mut well_at = Instant::now();
+            loop {
+                let status = match row.worker {
+                    Some(id) => core
+                        .backup_status_of(id, schedule.since)
+                        .await
+                        .filter(|it| it.is_working),
+                    None => None,
+                };
+                if let Some(status) = &status {
+                    if status.progress.next_index.is_some() {
+                        core.scheduled.status().progress = status.progress;
+                    }
+                    if !status.problems.contains_key(&Step::Log) && core.voters().contains(&row.worker.unwrap_or(0)) {
+                        well_at = Instant::now();
+                        claimed.take_if(|(id, _)| Some(*id) == row.worker && status.progress.next_index.is_some());
+                    }
+                }
+                let patience = row.worker.map_or(Duration::ZERO, |_| TAKE_OVER_AFTER) + TICK * u32::from(core.leads());
+                let is_repeated =
+                    claimed.is_some_and(|(id, at)| Some(id) == row.worker && at.elapsed() < CLAIM_AGAIN_AFTER);
+                let has_entries = || {
+                    core.first_entry_to_back_up()
+                        .is_none_or(|next| node.has_entries_from(next))
+                };
+                if well_at.elapsed() >= patience
+                    && !is_repeated
+                    && is_voter()
+                    && (status.is_none() || has_entries() || core.first_entry_to_back_up() == Some(0))
+                    && claim(node, row, schedule).await.is_ok()
+                {
+                    *claimed = row.worker.map(|id| (id, Instant::now()));
+                }
+                sleep(TICK).await;
+            }
+        };
+        tokio::select! {
+            never = Box::pin(check_place) => never,
+            never = Box::pin(follow) => never,
+        }
+    }
+}
+
+/// Proposes this node as the worker, if it could do the work.
+async fn claim(node: &Node, row: &BackupsRow, schedule: &Schedule) -> Result<(), Failure> {
+    let core = &node.core;
+    if let Some(why) = core.scheduled.status().problems.get(&Step::Place) {
+        return Err(Failure::conflict(why.clone()));
+    }
+    node.check_healthy()?;
+    core.readiness().map_err(Failure::unavailable)?;
+    if let Err(failure) = core.open_repository(row, schedule).await {
+        let why = Failure::conflict(failure.text());
+        core.scheduled.report(Step::Place, Err(failure));
+        return Err(why);
+    }
+    let command = ClaimBackups {
+        node: core.book.id,
+        from: row.worker,
+    };
+    let options = WriteOptions {
+        deadline: std::time::Instant::now() + CLAIM_TIMEOUT,
+        redirect: false,
+    };
+    let command = internal_command(command.into(), INTERNAL_REQUEST_ID).encode();
+    let written = core.write_command(command.into(), options).await;
+    written.map(drop).map_err(Failure::local)
+}

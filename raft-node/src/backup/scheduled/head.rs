@@ -1,0 +1,73 @@
+//! Lists the erased users at the place, and writes the head, which says how recent everything there is.
+
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use quorate_cli::terminal::exit::Failure;
+use quorate_state_machine::UserId;
+use quorate_state_machine::accounts::erasure::erased_users;
+use quorate_storage::state::StateStore;
+use tokio::time::{Instant, sleep};
+
+use super::progress::Step;
+use super::worker::Worker;
+use crate::backup::repository::{Head, blocking};
+
+const INTERVAL: Duration = Duration::from_secs(1);
+const HEAD_EVERY: Duration = Duration::from_secs(10);
+/// The pause is at least this many times as long as reading the erased users took.
+const PAUSE_RATIO: u32 = 100;
+
+impl Worker<'_> {
+    pub(super) async fn keep_writing_head(&self) -> Infallible {
+        let (mut listed, mut written_at) = (None, None::<Instant>);
+        self.await_copied(|copied| copied.complete_ms > 0).await;
+        loop {
+            let mut pause = INTERVAL;
+            let round = async {
+                // The state that is read next has every erasure up to this time.
+                let copied = *self.copied.borrow();
+                let (began, state) = (Instant::now(), self.core.state.clone());
+                let erased = blocking(move || state.read_once(erased_users).map_err(Failure::local)).await?;
+                pause = (began.elapsed() * PAUSE_RATIO).clamp(INTERVAL, HEAD_EVERY);
+                let has_added = self.list_erased(erased.into_keys(), &mut listed).await?;
+                if has_added || written_at.is_none_or(|at| at.elapsed() >= HEAD_EVERY) {
+                    self.core.check_repository(&self.repository, self.schedule).await?;
+                    let head = Head {
+                        index: copied.next - 1,
+                        complete_ms: copied.complete_ms,
+                        uploads_revision: self.uploads_revision.load(Ordering::Relaxed),
+                    };
+                    self.repository.put_head(head).await?;
+                    self.core.scheduled.status().progress.head_ms = Some(head.complete_ms);
+                    written_at = Some(Instant::now());
+                }
+                Ok(())
+            };
+            self.report(Step::Place, round.await);
+            sleep(pause).await;
+        }
+    }
+
+    /// Adds the users that the place lacks. `listed` caches those that it has. Returns whether any was added.
+    async fn list_erased(
+        &self,
+        erased: impl Iterator<Item = UserId>,
+        listed: &mut Option<BTreeSet<UserId>>,
+    ) -> Result<bool, Failure> {
+        let listed = match listed {
+            Some(listed) => listed,
+            None => listed.insert(self.repository.erased().await?),
+        };
+        let before = listed.len();
+        for user in erased {
+            if !listed.contains(&user) {
+                self.repository.put_erased(user).await?;
+                listed.insert(user);
+            }
+        }
+        Ok(listed.len() > before)
+    }
+}

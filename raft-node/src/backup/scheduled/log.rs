@@ -1,0 +1,75 @@
+//! Copies the applied entries of the log to the place.
+
+use std::convert::Infallible;
+use std::time::Duration;
+
+use quorate_cli::terminal::exit::Failure;
+use tokio::time::{Instant, sleep_until};
+
+use super::progress::Step;
+use super::worker::Worker;
+use crate::backup::repository::segment::{Entry, Segment};
+
+/// The time between two segments, while somebody writes. It bounds what is lost with all disks.
+const INTERVAL: Duration = Duration::from_secs(2);
+/// How long a majority has to confirm that this node is up to date. Without that, it copies what it has.
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(1);
+/// The size of a segment. One entry may be larger.
+const SEGMENT_BYTES_MAX: usize = 2 << 20;
+
+impl Worker<'_> {
+    /// Ends if this node is no longer healthy, or no longer has the next entry.
+    pub(super) async fn keep_copying_log(&self) -> Result<Infallible, Failure> {
+        loop {
+            let (began, now_ms) = (Instant::now(), self.now_ms());
+            let confirmed = self.core.catch_up_by(began + CONFIRM_TIMEOUT).await;
+            self.node.check_healthy()?;
+            if !self.node.has_entries_from(self.copied.borrow().next) {
+                return Err(Failure::unavailable(
+                    "the node's log lacks the entries that come next".to_owned(),
+                ));
+            }
+            let copied = self.copy_log(confirmed.is_ok().then_some(now_ms)).await;
+            let unconfirmed = |error| Failure::unavailable(format!("the node may lack recent writes: {error}"));
+            let is_well = self.report(Step::Log, copied.and(confirmed.map_err(unconfirmed)));
+            sleep_until(began + if is_well { INTERVAL } else { INTERVAL / 4 }).await;
+        }
+    }
+
+    /// Copies all applied entries. They include every write that was acknowledged before `confirmed_ms`.
+    async fn copy_log(&self, confirmed_ms: Option<u64>) -> Result<(), Failure> {
+        let applied = self.core.applied.borrow().index();
+        let mut copied = *self.copied.borrow();
+        while copied.next <= applied {
+            let entries = self.node.read_entries(copied.next, applied, SEGMENT_BYTES_MAX).await?;
+            let last = copied.next + entries.len() as u64 - 1;
+            // The next entry may have the same time as the last one.
+            let written_ms = entries
+                .iter()
+                .rev()
+                .find_map(Entry::wall_ms)
+                .map(|ms| ms.saturating_sub(1));
+            let complete_ms = confirmed_ms.filter(|_| last == applied).or(written_ms);
+            let segment = Segment {
+                first: copied.next,
+                last,
+                complete_ms: complete_ms.unwrap_or(copied.complete_ms),
+            };
+            self.repository.put_segment(segment, &entries).await?;
+            (copied.next, copied.complete_ms) = (last + 1, segment.complete_ms);
+            self.advance(copied.next, copied.complete_ms);
+        }
+        self.advance(copied.next, confirmed_ms.unwrap_or(copied.complete_ms));
+        Ok(())
+    }
+
+    fn advance(&self, next: u64, complete_ms: u64) {
+        self.copied
+            .send_modify(|copied| (copied.next, copied.complete_ms) = (next, complete_ms));
+        let progress = &mut self.core.scheduled.status().progress;
+        progress.next_index = Some(next);
+        if self.copied.borrow().has_base {
+            progress.restorable_ms = Some(complete_ms);
+        }
+    }
+}

@@ -1,0 +1,73 @@
+//! The metrics of the schedule. Every node exports the worker's progress, so an alert fires also if the worker is gone.
+
+use prometheus::{IntGaugeVec, Opts, Registry};
+use quorate_state_machine::backups::Schedule;
+
+use super::progress::{Status, Step};
+
+pub(super) struct ScheduleGauges {
+    restorable: IntGaugeVec,
+    base: IntGaugeVec,
+    proven: IntGaugeVec,
+    failing: IntGaugeVec,
+    /// The place that the gauges have as their label.
+    place: Option<String>,
+}
+
+impl ScheduleGauges {
+    pub(super) fn new(registry: &Registry) -> prometheus::Result<Self> {
+        let gauge = |name: &str, help: &str, label: &str| {
+            let gauge = IntGaugeVec::new(Opts::new(name, help), &[label])?;
+            registry.register(Box::new(gauge.clone())).map(|()| gauge)
+        };
+        Ok(Self {
+            restorable: gauge(
+                "quorate_backup_restorable_timestamp_seconds",
+                "The newest time that the scheduled backups can restore, in seconds since 1970. 0 if none is known.",
+                "place",
+            )?,
+            base: gauge(
+                "quorate_backup_base_timestamp_seconds",
+                "When the newest base of the scheduled backups was taken, in seconds since 1970. 0 if none is known.",
+                "place",
+            )?,
+            proven: gauge(
+                "quorate_backup_proven_timestamp_seconds",
+                "When a trial restore of the scheduled backups last succeeded, in seconds since 1970. 0 if none is known.",
+                "place",
+            )?,
+            failing: gauge(
+                "quorate_backup_failing",
+                "1 if this node's last attempt at a step of the scheduled backups has failed.",
+                "step",
+            )?,
+            place: None,
+        })
+    }
+
+    pub(super) fn set(&mut self, schedule: Option<&Schedule>, Status { progress, problems, .. }: &Status) {
+        let times = [
+            (&self.restorable, progress.restorable_ms),
+            (&self.base, progress.base_ms),
+            (&self.proven, progress.proven_ms),
+        ];
+        let place = schedule.map(|schedule| &schedule.plan.place);
+        if place != self.place.as_ref() {
+            times.iter().for_each(|(gauge, _)| gauge.reset());
+            self.failing.reset();
+            self.place = place.cloned();
+        }
+        let Some(place) = place else { return };
+        for (gauge, ms) in times {
+            gauge
+                .with_label_values(&[place])
+                .set((ms.unwrap_or(0) / 1000).cast_signed());
+        }
+        for step in Step::ALL {
+            let is_failing = problems.contains_key(&step);
+            self.failing
+                .with_label_values(&[step.name()])
+                .set(i64::from(is_failing));
+        }
+    }
+}

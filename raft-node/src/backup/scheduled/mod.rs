@@ -1,0 +1,26 @@
+//! The cluster backs itself up, by the schedule in its state (docs/adr/0036-scheduled-backups.md).
+//!
+//! One voter is the *worker*. It copies the log into a [repository](super::repository) every few seconds, and a base
+//! from time to time. The other voters watch it.
+//!
+//! | file | purpose |
+//! |---|---|
+//! | `duty` | which node works, and when another takes over |
+//! | `place` | checks that the nodes share the place and the key |
+//! | `progress`, `peers`, `metrics` | how far the work is, and who asks for that |
+//! | `worker` | what the following tasks share |
+//! | `log`, `uploads`, `head` | copy the log, the uploaded files and the list of erased users |
+//! | `bases`, `proof`, `removal` | make a base, restore it as a trial, and remove what is too old |
+
+mod bases;
+pub(crate) mod duty;
+mod head;
+mod log;
+mod metrics;
+mod peers;
+mod place;
+pub(crate) mod progress;
+mod proof;
+mod removal;
+mod uploads;
+mod worker;

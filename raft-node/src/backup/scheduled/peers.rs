@@ -1,0 +1,89 @@
+//! What other nodes, and the other parts of this node, ask about the schedule.
+
+use std::time::Duration;
+
+use futures::future::join_all;
+use quorate_cli::terminal::exit::Failure;
+use quorate_client::wire::BackupProblem;
+use quorate_service::replica::BackupProgress;
+use quorate_state_machine::Revision;
+use quorate_state_machine::backups::{self, BackupsRow};
+use quorate_storage::state::StateStore;
+
+use super::progress::{BackupReply, BackupRequest, Status};
+use crate::node::NodeCore;
+use crate::peers::frame::{Purpose, Reply, Request};
+
+impl<S: StateStore> NodeCore<S> {
+    pub(super) fn backups_row(&self) -> Result<BackupsRow, Failure> {
+        self.state.read(backups::current).map_err(Failure::local)
+    }
+
+    /// Returns the first entry of the log that is not backed up: 0 if that is unknown, and `None` without a schedule.
+    pub(crate) fn first_entry_to_back_up(&self) -> Option<u64> {
+        self.scheduled.key_file.get()?;
+        let since = self.backups_row().ok()?.active()?.since;
+        let status = self.scheduled.status();
+        Some(
+            status
+                .progress
+                .next_index
+                .filter(|_| status.since == since)
+                .unwrap_or(0),
+        )
+    }
+
+    pub(crate) async fn answer_backups(&self, request: BackupRequest) -> BackupReply {
+        match request {
+            _ if self.scheduled.key_file.get().is_none() => BackupReply::Absent,
+            BackupRequest::Status => BackupReply::Status(self.scheduled.status().clone()),
+            BackupRequest::CheckPlace { place, key_id, probe } => {
+                let checked = Box::pin(self.check_probe(&place, &key_id, &probe)).await;
+                BackupReply::Checked(checked.map_err(|failure| failure.text()))
+            }
+        }
+    }
+
+    /// Asks any node, also this one. Returns `None` if it does not answer.
+    pub(super) async fn ask_backups(&self, id: u64, request: BackupRequest, within: Duration) -> Option<BackupReply> {
+        if id == self.book.id {
+            return tokio::time::timeout(within, self.answer_backups(request)).await.ok();
+        }
+        match self
+            .pool
+            .call(id, Purpose::Forward, Request::Backups(request), within)
+            .await
+        {
+            Ok(Reply::Backups(reply)) => Some(reply),
+            _ => None,
+        }
+    }
+
+    /// Returns a node's status, if it answers and knows the schedule that was set in the revision `since`.
+    pub(super) async fn backup_status_of(&self, id: u64, since: Revision) -> Option<Status> {
+        match self
+            .ask_backups(id, BackupRequest::Status, 2 * self.poll_timeout())
+            .await?
+        {
+            BackupReply::Status(status) if status.since == since => Some(status),
+            _ => None,
+        }
+    }
+
+    pub(crate) async fn gather_backup_progress(&self, since: Revision) -> BackupProgress {
+        let asked = |id| async move { Some((id, self.backup_status_of(id, since).await?)) };
+        let answers = join_all(self.voters().into_iter().map(asked)).await;
+        let mut all = BackupProgress::default();
+        for (node, status) in answers.into_iter().flatten() {
+            all.restorable_ms = all.restorable_ms.max(status.progress.restorable_ms);
+            all.base_ms = all.base_ms.max(status.progress.base_ms);
+            all.proven_ms = all.proven_ms.max(status.progress.proven_ms);
+            for (step, detail) in status.problems {
+                let mut problem = BackupProblem::default();
+                (problem.node, problem.step, problem.detail) = (node, step.name(), detail);
+                all.problems.push(problem);
+            }
+        }
+        all
+    }
+}

@@ -1,0 +1,142 @@
+//! Checks that the nodes have the same key and see the same place: when the schedule is set, and from then on.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use quorate_cli::terminal::exit::Failure;
+use quorate_client::secret::redact;
+use quorate_state_machine::backups::{BackupsRow, Plan, Schedule, ScheduleBackups};
+use quorate_state_machine::engine::version::SCHEDULED_BACKUPS;
+use quorate_storage::block_in_place;
+use quorate_storage::state::StateStore;
+use tokio::time::timeout;
+
+use super::progress::{BackupReply, BackupRequest};
+use crate::backup::cipher::Key;
+use crate::backup::destination::Destination;
+use crate::backup::repository::{Identity, Repository};
+use crate::node::NodeCore;
+
+/// How long a node has to check a new place. Two checks follow each other within the time-out of one request.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(4);
+/// How old a head may look to another node, because a network file system caches files.
+const HEAD_LAG_MS_MAX: u64 = 120_000;
+
+impl<S: StateStore> NodeCore<S> {
+    fn backup_key(&self) -> Result<Key, Failure> {
+        let missing = "the node was started without --backup-key-file. Give all nodes a file with the same key, \
+                       from `openssl rand -hex 32`";
+        let path = self.scheduled.key_file.get().and_then(Option::as_ref);
+        let path = path.ok_or_else(|| Failure::conflict(missing.to_owned()))?;
+        block_in_place(|| Key::read("--backup-key-file", path))
+    }
+
+    fn repository_at(&self, place: &str, origin: Option<String>, key: Key) -> Result<Repository, Failure> {
+        let unknown = || Failure::unavailable("the node has not stored the cluster's id yet".to_owned());
+        let cluster_id = self.book.cluster_id().ok_or_else(unknown)?;
+        let identity = Identity::new(cluster_id.clone(), origin.unwrap_or(cluster_id), key.id());
+        let destination = block_in_place(|| Destination::of_node(place))?;
+        Ok(Repository::new(Arc::new(destination), identity, key))
+    }
+
+    /// Opens the repository of the schedule, and checks that this node can use it.
+    pub(super) async fn open_repository(&self, row: &BackupsRow, schedule: &Schedule) -> Result<Repository, Failure> {
+        let repository = self.repository_at(&schedule.plan.place, row.origin.clone(), self.backup_key()?)?;
+        self.check_repository(&repository, schedule).await?;
+        Ok(repository)
+    }
+
+    pub(super) async fn check_repository(&self, repository: &Repository, schedule: &Schedule) -> Result<(), Failure> {
+        let (found, wanted) = (self.backup_key()?.id(), &schedule.key_id);
+        if found != *wanted || repository.identity.key_id != *wanted {
+            return Err(Failure::conflict(format!(
+                "the key has changed: --backup-key-file has key {found}, and the backups have key {wanted}. Put the \
+                 old key back, or give all nodes the new one and run `quorate backup schedule` again"
+            )));
+        }
+        if !repository.exists().await? {
+            return Err(repository.missing());
+        }
+        Ok(())
+    }
+
+    /// Checks that this node sees what the worker has written, and not an old copy of the place.
+    pub(super) async fn check_shared(&self, repository: &Repository) -> Result<(), Failure> {
+        let written_ms = self.scheduled.status().progress.head_ms.unwrap_or(0);
+        let seen_ms = repository.head().await?.map(|head| head.complete_ms);
+        match seen_ms.is_some_and(|seen_ms| seen_ms + HEAD_LAG_MS_MAX < written_ms) {
+            true => Err(Failure::conflict(
+                "the node sees an old copy of the place: mount the directory that the other nodes use".to_owned(),
+            )),
+            false => Ok(()),
+        }
+    }
+
+    pub(crate) async fn prepare_schedule(&self, plan: Plan) -> Result<ScheduleBackups, String> {
+        self.require_version(SCHEDULED_BACKUPS, "a schedule of backups").await?;
+        let named = |id: u64, why: &str| redact(&format!("node {id} cannot use {}: {why}", plan.place)).into_owned();
+        let own = |failure: Failure| named(self.book.id, &failure.text());
+        let origin = self.backups_row().map_err(own)?.origin;
+        let key = self.backup_key().map_err(own)?;
+        let repository = self.repository_at(&plan.place, origin, key).map_err(own)?;
+        let (place, Identity { key_id, cluster_id, .. }) = (&repository.destination, repository.identity.clone());
+        let probe = format!("quorate-probe-{}", uuid::Uuid::new_v4().simple());
+        let write = async {
+            place.check_outside_data_dirs().await?;
+            place.put(&probe, "\n".into()).await
+        };
+        in_time(write).await.map_err(own)?;
+        let check = |id| {
+            let (place, key_id, probe) = (plan.place.clone(), key_id.clone(), probe.clone());
+            let request = BackupRequest::CheckPlace { place, key_id, probe };
+            async move {
+                (
+                    id,
+                    self.ask_backups(id, request, CHECK_TIMEOUT + self.poll_timeout()).await,
+                )
+            }
+        };
+        let answers = join_all(self.voters().into_iter().map(check)).await;
+        // A bucket with Object Lock may refuse this. The step that removes old backups reports that.
+        drop(in_time(place.remove(&probe)).await);
+        for (id, answer) in answers {
+            if let Some(BackupReply::Checked(Err(why))) = answer {
+                return Err(named(id, &why));
+            }
+        }
+        in_time(repository.create()).await.map_err(own)?;
+        Ok(ScheduleBackups {
+            plan,
+            key_id,
+            cluster_id,
+        })
+    }
+
+    pub(super) async fn check_probe(&self, place: &str, key_id: &str, probe: &str) -> Result<(), Failure> {
+        let own = self.backup_key()?.id();
+        if own != key_id {
+            return Err(Failure::conflict(format!(
+                "its --backup-key-file has key {own}, and another node has key {key_id}. Give all nodes the same file"
+            )));
+        }
+        let place = block_in_place(|| Destination::of_node(place))?;
+        in_time(async {
+            place.check_outside_data_dirs().await?;
+            if place.get(probe).await?.is_none() {
+                return Err(Failure::conflict(
+                    "it does not see a file that another node has just written there, so the nodes do not share the \
+                     place. Use a bucket, or mount one directory on all nodes"
+                        .to_owned(),
+                ));
+            }
+            place.put(probe, "\n".into()).await
+        })
+        .await
+    }
+}
+
+async fn in_time(check: impl Future<Output = Result<(), Failure>>) -> Result<(), Failure> {
+    let silent = |_| Failure::unavailable(format!("it did not respond within {} s", CHECK_TIMEOUT.as_secs()));
+    timeout(CHECK_TIMEOUT, Box::pin(check)).await.map_err(silent)?
+}

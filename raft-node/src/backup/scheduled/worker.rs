@@ -1,0 +1,203 @@
+//! The state that the worker's tasks share, and where they begin.
+
+use std::collections::HashSet;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::time::Duration;
+
+use futures::FutureExt;
+use quorate_cli::terminal::exit::Failure;
+use quorate_state_machine::backups::Schedule;
+use quorate_state_machine::engine::skipped;
+use quorate_storage::log::{DiskLog, LogStore};
+use quorate_storage::state::{RocksState, StateStore};
+use tokio::sync::{Mutex, watch};
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+use super::progress::Step;
+use crate::backup::repository::contents::Name;
+use crate::backup::repository::segment::Entry;
+use crate::backup::repository::timeline::Chain;
+use crate::backup::repository::{Repository, blocking, is_damage};
+use crate::node::NodeCore;
+
+/// How often long work looks at the free space of the disk.
+const DISK_CHECK_EVERY: Duration = Duration::from_secs(1);
+
+/// The parts of a node that backups use.
+pub(super) struct Node {
+    pub(super) core: Arc<NodeCore<RocksState>>,
+    pub(super) log: DiskLog,
+    pub(super) erase_within: Duration,
+    /// When the last rewrite of the state for a base began.
+    pub(super) rewritten_ms: AtomicU64,
+    /// Cancelled when the process is about to exit.
+    pub(super) exiting: CancellationToken,
+}
+
+impl Node {
+    pub(super) fn check_healthy(&self) -> Result<(), Failure> {
+        self.core.integrity.check_copyable(false).map_err(Failure::unavailable)
+    }
+
+    /// Returns whether the node still has the entries from `index` on, and knows which of their commands were skipped.
+    pub(super) fn has_entries_from(&self, index: u64) -> bool {
+        let skipped = self.core.state.read(skipped::list).unwrap_or_default();
+        let has_forgotten = skipped.len() >= skipped::KEPT_MAX && skipped[0].command.entry >= index;
+        !has_forgotten && self.log.state().purged.is_none_or(|purged| purged.index < index)
+    }
+
+    /// Reads applied entries from `from` on, up to `last` or about `bytes_max`.
+    pub(super) async fn read_entries(&self, from: u64, last: u64, bytes_max: usize) -> Result<Vec<Entry>, Failure> {
+        let (log, state) = (self.log.clone(), self.core.state.clone());
+        blocking(move || {
+            let skipped = state.read(skipped::list).map_err(Failure::local)?;
+            let records = log.read(from, last + 1, bytes_max).map_err(Failure::local)?;
+            if records.first().is_none_or(|record| record.id.index != from) {
+                return Err(Failure::unavailable(format!("the node's log lacks entry {from}")));
+            }
+            let entries = records.into_iter().map(|record| Entry::of(record, &skipped));
+            entries.collect::<Result<_, _>>().map_err(Failure::local)
+        })
+        .await
+    }
+
+    /// Runs work that holds disk space, and gives it up if the disk becomes nearly full.
+    pub(super) async fn unless_disk_is_low<T>(
+        &self,
+        work: impl Future<Output = Result<T, Failure>>,
+    ) -> Result<T, Failure> {
+        let is_low = async {
+            while !self.core.disk.is_low() {
+                sleep(DISK_CHECK_EVERY).await;
+            }
+        };
+        tokio::select! {
+            biased;
+            () = is_low => Err(Failure::unavailable("the node's disk is nearly full".to_owned())),
+            done = work => done,
+        }
+    }
+}
+
+/// How far the log is copied.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Copied {
+    /// The first entry that the place lacks.
+    pub(super) next: u64,
+    /// Every write that was acknowledged before this time is in an earlier entry.
+    pub(super) complete_ms: u64,
+    /// Whether the log follows a base without a gap.
+    pub(super) has_base: bool,
+}
+
+pub(super) struct Worker<'a> {
+    pub(super) node: &'a Node,
+    pub(super) core: &'a Arc<NodeCore<RocksState>>,
+    pub(super) schedule: &'a Schedule,
+    pub(super) repository: Repository,
+    pub(super) copied: watch::Sender<Copied>,
+    /// The files that were uploaded up to this revision are stored.
+    pub(super) uploads_revision: AtomicU64,
+    /// While a removal runs: the contents that were uploaded since it began, which it must spare.
+    pub(super) spared: Mutex<Option<HashSet<Name>>>,
+}
+
+impl<'a> Worker<'a> {
+    /// Finds the end of the log at the place. If this node lacks the next entry, `may_skip` says whether to leave a gap.
+    pub(super) async fn begin(
+        node: &'a Node,
+        schedule: &'a Schedule,
+        repository: Repository,
+        may_skip: impl FnOnce() -> bool,
+    ) -> Result<Self, Failure> {
+        let (core, timeline) = (&node.core, repository.recent_timeline().await?);
+        core.catch_up().await.map_err(Failure::local)?;
+        let (applied, mut chain) = (*core.applied.borrow(), timeline.newest());
+        if let Some(found) = &chain {
+            let next = found.last_index + 1;
+            let mut status = core.scheduled.status();
+            (status.progress.next_index, status.progress.restorable_ms) = (Some(next), Some(found.complete_ms));
+        }
+        if let Some(found) = &chain {
+            let is_whole = is_continued(node, &repository, found, applied.index()).await?;
+            if !node.has_entries_from(found.last_index + 1) && !may_skip() {
+                return Err(Failure::unavailable(
+                    "the node's log lacks the entries that come next".to_owned(),
+                ));
+            }
+            if !is_whole || !node.has_entries_from(found.last_index + 1) {
+                let after = found.last_index;
+                tracing::warn!(after, "the log of the backups has a gap, so a new base is made");
+                chain = None;
+            }
+        }
+        let stored = chain.as_ref().map(|chain| {
+            let in_head = timeline.head.map_or(0, |head| head.uploads_revision);
+            chain.base.revision.max(in_head)
+        });
+        let copied = Copied {
+            next: chain.as_ref().map_or(applied.index(), |chain| chain.last_index) + 1,
+            complete_ms: chain.as_ref().map_or(0, |chain| chain.complete_ms),
+            has_base: chain.is_some(),
+        };
+        Ok(Self {
+            node,
+            core,
+            schedule,
+            repository,
+            copied: watch::Sender::new(copied),
+            uploads_revision: AtomicU64::new(stored.unwrap_or(applied.revision.0)),
+            spared: Mutex::default(),
+        })
+    }
+
+    /// Works until this node cannot go on.
+    pub(super) async fn run(&self) -> Result<Infallible, Failure> {
+        tokio::select! {
+            ended = self.keep_copying_log().boxed() => ended,
+            never = self.keep_copying_uploads().boxed() => Ok(never),
+            never = self.keep_writing_head().boxed() => Ok(never),
+            never = self.keep_making_bases().boxed() => Ok(never),
+        }
+    }
+
+    pub(super) fn report(&self, step: Step, result: Result<(), Failure>) -> bool {
+        self.core.scheduled.report(step, result)
+    }
+
+    pub(super) fn now_ms(&self) -> u64 {
+        (self.core.wall)()
+    }
+
+    /// Waits until the log at the place satisfies a condition.
+    pub(super) async fn await_copied(&self, is_enough: impl FnMut(&Copied) -> bool) {
+        drop(self.copied.subscribe().wait_for(is_enough).await);
+    }
+}
+
+/// Checks that this node's log goes on from the chain. Returns `false` if the chain's last segment is damaged.
+async fn is_continued(node: &Node, repository: &Repository, chain: &Chain, applied: u64) -> Result<bool, Failure> {
+    let index = chain.last_index;
+    let mut is_same = index <= applied;
+    if let Some(segment) = chain
+        .segments
+        .last()
+        .filter(|_| is_same && node.has_entries_from(index))
+    {
+        let stored = match repository.entries(*segment).await {
+            Err(failure) if is_damage(&failure) => return Ok(false),
+            entries => entries?.pop(),
+        };
+        let own = node.read_entries(index, index, 0).await?.pop();
+        is_same = stored.map(|it| (it.id, it.commands)) == own.map(|it| (it.id, it.commands));
+    }
+    is_same.then_some(true).ok_or_else(|| {
+        Failure::conflict(format!(
+            "the backups have an entry {index} that this cluster does not have. Its disks may have been set back to an \
+             earlier time. Restore from these backups, or schedule another place"
+        ))
+    })
+}

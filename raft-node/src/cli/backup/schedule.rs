@@ -1,0 +1,133 @@
+//! `quorate backup schedule`, `status` and `unschedule`: the backups that the cluster makes itself.
+
+use std::time::{Duration, Instant};
+
+use quorate_cli::cluster::backups::describe;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
+use quorate_cli::terminal::status_line::StatusLine;
+use quorate_client::{Client, Error, wire};
+use quorate_names::duration::{self, DAY, SECOND};
+use raft_node::backup::newest::key_of;
+
+use super::parse_interval;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// How long the nodes may fail at the first base before the command stops waiting.
+const FAILING_MAX: Duration = Duration::from_secs(30);
+/// The time-out of the request that makes all nodes check the place.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
+
+pub(super) const HELP: &str = "\
+One node copies the log every two seconds, and from time to time a base: the whole state, without
+what the place already has. Together they restore any second. If that node dies, another goes on.
+
+The nodes contact PLACE, not this command. Start every node with --backup-key-file, and for a bucket
+with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and, unless it is Amazon's, AWS_ENDPOINT_URL.
+
+Examples:
+  quorate backup schedule s3://backups/chat --every 6h --keep 14d
+  quorate backup schedule /mnt/backup        a directory that all nodes have mounted
+  quorate backup status";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Schedule {
+    /// s3://BUCKET/PREFIX, or the absolute path of a directory that all nodes share
+    place: String,
+    /// The time between two bases. A restore applies the log of up to this time
+    #[arg(long, value_name = "TIME", value_parser = parse_interval, default_value = "6h")]
+    every: Duration,
+    /// How long a base and its log are kept; at least twice --every. The last proven base always stays
+    #[arg(long, value_name = "TIME", value_parser = parse_keep, default_value = "14d")]
+    keep: Duration,
+    /// Exit as soon as the schedule is stored, without waiting for the first base
+    #[arg(long)]
+    no_wait: bool,
+}
+
+fn parse_keep(text: &str) -> Result<Duration, String> {
+    duration::parse_with_unit(text, SECOND * 2..=DAY * 3660)
+}
+
+/// Returns the one spelling of a place under which the cluster stores it.
+fn normalized(place: &str) -> &str {
+    let place = place.trim();
+    let place = place.strip_prefix("file://").unwrap_or(place);
+    Some(place.trim_end_matches('/'))
+        .filter(|it| !it.is_empty())
+        .unwrap_or(place)
+}
+
+impl Schedule {
+    pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        let mut new = wire::NewBackupSchedule::default();
+        new.place = normalized(&self.place).to_owned();
+        (new.every_ms, new.keep_ms) = (self.every.as_millis() as u64, self.keep.as_millis() as u64);
+        let patient = client.with_times(CHECK_TIMEOUT.max(client.options().deadline), CHECK_TIMEOUT);
+        patient.schedule_backups(&new).await?;
+        let (mut status, mut well_at) = (StatusLine::new(output.format()), Instant::now());
+        loop {
+            let backups = match client.backups().await {
+                Err(Error::Unavailable { .. }) if well_at.elapsed() < FAILING_MAX => continue,
+                backups => backups?,
+            };
+            let schedule = backups.schedule.as_ref().filter(|it| it.place == new.place);
+            let schedule = schedule.ok_or_else(|| Failure::conflict("somebody has changed the schedule".to_owned()))?;
+            if self.no_wait || schedule.restorable_until.is_some() && schedule.base_at.is_some() {
+                drop(status);
+                return output.value(&backups, || describe(schedule));
+            }
+            match schedule.problems.first() {
+                None => well_at = Instant::now(),
+                Some(wire::BackupProblem { node, detail, .. }) if well_at.elapsed() >= FAILING_MAX => {
+                    return Err(Failure::unhealthy(format!(
+                        "the schedule is stored, but nothing can be restored yet. Node {node} keeps trying: {detail}"
+                    )));
+                }
+                Some(_) => {}
+            }
+            status.report("making the first base; that goes on if you interrupt this command");
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+}
+
+pub(super) async fn show_status(client: Client, output: &Output) -> Result<(), Failure> {
+    let backups = client.backups().await?;
+    let none = "the cluster does not back itself up: see `quorate backup schedule --help`";
+    output.value(&backups, || backups.schedule.as_ref().map_or(none.to_owned(), describe))
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Unschedule {
+    /// The place, exactly as it was given to `backup schedule` or `backup create`. Its backups are not deleted
+    /// [default: the place of `backup schedule`]
+    place: Option<String>,
+}
+
+impl Unschedule {
+    pub(crate) async fn run(self, client: Client) -> Result<(), Failure> {
+        let scheduled = match client.backups().await {
+            // An older node has no such route.
+            Err(error) if error.code() == Some("not_found") => None,
+            backups => backups?.schedule.map(|schedule| schedule.place),
+        };
+        let is_named = |place: &String| self.place.as_deref().is_none_or(|given| normalized(given) == place);
+        let has_ended = scheduled.as_ref().is_some_and(is_named);
+        if has_ended {
+            client.unschedule_backups().await?;
+        }
+        let Some(place) = &self.place else {
+            let none = || Failure::not_found("the cluster does not back itself up: name a PLACE".to_owned());
+            return has_ended.then_some(()).ok_or_else(none);
+        };
+        match client.delete_data(&key_of(place)).await {
+            Err(error) if error.code() != Some("not_found") => Err(error.into()),
+            Err(_) if !has_ended => Err(Failure::not_found(format!(
+                "no backups are scheduled for {place}: write PLACE exactly as it was given to `backup create` or \
+                 `backup schedule`"
+            ))),
+            _ => Ok(()),
+        }
+    }
+}

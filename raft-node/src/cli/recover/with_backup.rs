@@ -1,0 +1,52 @@
+//! `quorate recover --backup`: joins the scheduled backups with the logs of nodes whose states are damaged.
+
+use std::path::Path;
+
+use anyhow::Context;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
+use quorate_storage::node_dir::OfflineDir;
+use raft_node::lifecycle::recovery::{Recovered, Survivor, continue_state};
+
+use crate::cli::backup::{Erased, Source, begin_seed, finish_seed};
+
+pub(super) fn cluster_id_in(dir: &Path) -> anyhow::Result<String> {
+    let id = OfflineDir::hold(dir)?.and_then(|held| held.identity.cluster_id);
+    id.with_context(|| format!("{} is not the data directory of a node in a cluster", dir.display()))
+}
+
+/// Returns the warnings about data that may be lost. A log `is_usable` if it goes on where the backups end.
+pub(super) fn backup_warnings(best: &Survivor, all: &[Survivor], is_usable: impl Fn(&Survivor) -> bool) -> Vec<String> {
+    let is_whole = |it: &&Survivor| is_usable(it) && it.log_lost.is_none();
+    let mut warnings = Vec::new();
+    for survivor in all.iter().filter(|it| !is_whole(it)) {
+        let why = survivor
+            .log_lost
+            .as_deref()
+            .unwrap_or("it begins after the end of the backups");
+        warnings.push(format!("the log of node {} lacks entries: {why}", survivor.node));
+    }
+    let whole = all.iter().filter(is_whole).count();
+    warnings.push(match !best.voters.is_empty() && whole >= best.quorum() {
+        true => "the logs of a majority are whole, so no acknowledged write is lost".to_owned(),
+        false => format!("whole logs: {whole}. Unless that is a majority of the voters, the last writes may be lost"),
+    });
+    warnings
+}
+
+pub(super) async fn recover_with(
+    source: &Source<'_>,
+    best: &Survivor,
+    all: &[Survivor],
+    into: &Path,
+    output: &Output,
+) -> Result<(Recovered, Option<Erased>), Failure> {
+    let seed = begin_seed(into, &format!("the backup {} and node {}", source.name(), best.node))?;
+    let (work_dir, state_dir) = (seed.incoming_dir().join("state"), seed.state_dir());
+    let built = source.build(&work_dir, &state_dir, output).await?;
+    let continued = continue_state(&built.state, best, all, &seed).await;
+    let mut recovered = continued.map_err(Failure::Local)?;
+    let (files, erased) = finish_seed(seed, (source, built), true, output).await?;
+    recovered.files_lost = files.files_lost + files.files_skipped;
+    Ok((recovered, Some(erased)))
+}
