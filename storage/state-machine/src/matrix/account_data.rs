@@ -136,7 +136,9 @@ impl Rules for ForgetRoom {
         {
             let has_left = matches!(row.membership, Membership::Leave | Membership::Ban);
             MatrixRefusal::StillInRoom.unless(has_left || read.row(at::Room { room })?.is_none())?;
-            let (stay, is_forgotten) = (None, true);
+            // The member of a retained room may come back. Without the stay, nothing would limit their history then.
+            let may_return = row.membership == Membership::Join && read.row(at::RetainedRoom { room })?.is_some();
+            let (stay, is_forgotten) = (row.stay.filter(|_| may_return), true);
             context.put(
                 at::MatrixMember { user, room },
                 &MatrixMemberRow {

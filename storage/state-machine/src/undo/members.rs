@@ -25,7 +25,7 @@ const STEP_MEMBERSHIPS_MAX: usize = 500;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct RetainedMemberRow {
     member: MemberRow,
-    /// A copy, because the user may forget a deleted room.
+    /// A copy, because the deletion of a user ends their stay in the room.
     in_matrix: Option<MatrixMemberRow>,
     pub(crate) since: Revision,
 }

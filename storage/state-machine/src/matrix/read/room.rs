@@ -72,6 +72,7 @@ impl Snapshot<'_> {
             Some(deletion) if is_present => (Membership::Leave, Point::first_event(deletion.rev)),
             _ => (row.membership, row.event),
         };
+        let stay = row.stay.filter(|_| !row.is_forgotten);
         Ok(Some(OwnMembership {
             membership,
             event,
@@ -80,8 +81,8 @@ impl Snapshot<'_> {
             } else {
                 Some(event)
             },
-            joined: row.stay.map(|stay| stay.joined),
-            member_since: row.stay.map(|stay| stay.began.0.unwrap_or(stay.joined)),
+            joined: stay.map(|stay| stay.joined),
+            member_since: stay.map(|stay| stay.began.0.unwrap_or(stay.joined)),
             is_forgotten: row.is_forgotten,
             is_direct: row.is_direct,
         }))

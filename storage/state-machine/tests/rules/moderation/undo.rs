@@ -5,6 +5,7 @@ use proptest::prelude::*;
 use proptest::strategy::Union;
 use proptest::string::string_regex;
 use quorate_state_machine::engine::keys::Key;
+use quorate_state_machine::engine::view::Change;
 use quorate_state_machine::limits::MEMBERSHIPS_ENDED_MAX;
 use quorate_state_machine::undo::{ListDeletions, Undelete};
 use quorate_state_machine::{Caller, Code, Command, Envelope, GetRoom, PutMember, Revision};
@@ -186,6 +187,42 @@ fn a_very_large_room_goes_and_returns_in_steps() {
         [hall.member_count as usize, memberships(&world)],
         [MEMBERSHIPS_ENDED_MAX; 2]
     );
+}
+
+#[test]
+fn a_member_who_forgets_a_very_large_room_reads_no_more_after_its_return() {
+    let lines = [
+        "matrix-enable x",
+        "create-user ben",
+        r#"@ada matrix-create {"users":{"@ada:x":100}}"#,
+        r#"@ada matrix-state 2 m.room.history_visibility {"history_visibility":"joined"}"#,
+        "@ada send matrix:2 hidden",
+        "@ada matrix-member 2 @ben:x invite",
+        "@ben matrix-member 2 @ben:x join",
+        "@ada send matrix:2 shown",
+    ];
+    let mut world = world_after(lines.into_iter().map(envelope));
+    let history = |world: &World| scripts::run("# Reads.\n@ben history matrix:2\n---\n", world.clone());
+    let before = history(&world);
+    assert!(before.contains("shown") && !before.contains("hidden"), "{before}");
+
+    // Copies of ada's membership fill the first step of the deletion. Real members would take much longer.
+    let is_ada =
+        |key: &[u8]| matches!(Key::decode(key), Some((_, Key::Member(it))) if it.room.0 == 2 && it.user == "ada");
+    let view = world.memory.snapshot();
+    let (key, value) = view.iter().find(|(key, _)| is_ada(key)).unwrap();
+    let copy = |number: usize| Change::Put {
+        key: [key, number.to_string().as_bytes()].concat(),
+        value: value.to_vec(),
+    };
+    world.memory.write((0..MEMBERSHIPS_ENDED_MAX).map(copy).collect());
+
+    for line in ["delete-room matrix:2", "@ben matrix-forget 2"] {
+        run(&mut world, 0, line).response.unwrap();
+    }
+    assert_eq!(finish(&mut world, 0), 1);
+    try_undelete(&mut world, "matrix:2").unwrap();
+    assert_eq!(history(&world), before);
 }
 
 #[test]
