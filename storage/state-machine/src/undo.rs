@@ -218,7 +218,7 @@ impl ExpireDeletions {
         let mut undo = current(read.view, read.space)?;
         undo.within_ms_max = self.within_ms_max;
         let [from, to] = [undo.expired.0 + 1, u64::MAX].map(|rev| at::Deletion { rev: Revision(rev) });
-        for (key, row) in read.rows(from..to, limit)? {
+        for (key, row) in read.rows(from..to, false, limit)? {
             let age_ms = elapsed_ms
                 .saturating_sub(row.elapsed_ms)
                 .max(wall_ms.saturating_sub(row.wall_ms));
@@ -262,7 +262,7 @@ pub(crate) fn expire_all<V: View>(context: &mut Context<'_, V>) -> Result<(), Fa
 pub(crate) fn next_purge<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<Option<Subject>, Fatal> {
     let expired = current(read.view, read.space)?.expired;
     let [from, to] = [0, expired.0 + 1].map(|rev| at::Deletion { rev: Revision(rev) });
-    Ok(read.rows(from..to, 1)?.pop().map(|(_, row)| row.subject))
+    Ok(read.rows(from..to, false, 1)?.pop().map(|(_, row)| row.subject))
 }
 
 /// Does one step of each kind of work that deletions and [`Undelete`] have left.

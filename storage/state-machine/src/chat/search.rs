@@ -145,7 +145,7 @@ impl TypedQuery for GetReadableScope {
         // The index keeps the messages of the deleted rooms that can come back.
         if scope.rooms.is_none() {
             let [from, to] = [0, u64::MAX].map(|room| at::RetainedRoom { room: RoomId(room) });
-            let retained = read.rows(from..to, RETAINED_ROOMS_MAX)?;
+            let retained = read.rows(from..to, false, RETAINED_ROOMS_MAX)?;
             first_seqs.extend(retained.into_iter().map(|(key, _)| (key.room, Seq(u64::MAX))));
         }
         Ok((scope, first_seqs))

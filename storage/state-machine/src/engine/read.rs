@@ -1,6 +1,7 @@
 //! Typed reads of rows, used by both apply and query.
 
 use std::cell::Cell;
+use std::ops::Range;
 
 use crate::accounts::confirmation;
 use crate::chat::direct;
@@ -128,15 +129,34 @@ impl<V: View + ?Sized> Reader<'_, V> {
         Ok(self.view.scan(&range.start, &range.end, false, 1)?.pop())
     }
 
-    /// Returns the first `limit` rows in a range of keys.
+    /// Returns up to `limit` rows whose keys are in the range, starting from its end if `reverse`.
     pub(crate) fn rows<K: for<'k> RowKey<'k, Row = R>, R: Row>(
         &self,
-        keys: std::ops::Range<K>,
+        keys: Range<K>,
+        reverse: bool,
         limit: usize,
     ) -> Result<Vec<(K, R)>, Fatal> {
-        let (from, to) = (keys.start.encode(self.space), keys.end.encode(self.space));
-        let decode = |(key, value): &Pair| Ok((K::decode(key)?, R::from_bytes(value)?));
-        self.view.scan(&from, &to, false, limit)?.iter().map(decode).collect()
+        let keys = keys.start.encode(self.space)..keys.end.encode(self.space);
+        self.map_rows(keys, reverse, limit, |key, row| Ok((K::decode(key)?, row)))
+    }
+
+    /// Like [`Self::rows`], for a range of encoded keys. `item` gets each encoded key with its row.
+    pub(crate) fn map_rows<R: Row, T>(
+        &self,
+        keys: Range<Vec<u8>>,
+        reverse: bool,
+        limit: usize,
+        item: impl Fn(&[u8], R) -> Result<T, Fatal>,
+    ) -> Result<Vec<T>, Fatal> {
+        let mut items = Vec::new();
+        if !keys.is_empty() && limit > 0 {
+            self.view
+                .visit(&keys.start, &keys.end, reverse, limit, &mut |key, value| {
+                    items.push(item(key, R::from_bytes(value)?)?);
+                    Ok(())
+                })?;
+        }
+        Ok(items)
     }
 
     pub(crate) fn system(&self) -> Result<SystemRow, Fatal> {

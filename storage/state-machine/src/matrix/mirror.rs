@@ -6,7 +6,7 @@ use super::ids::{EventId, Point};
 use super::kinds::{
     CREATE, HISTORY_VISIBILITY, JOIN_RULES, MESSAGE, NAME, PINNED_EVENTS, POWER_LEVELS, REACTION, ROOM_VERSION,
 };
-use super::rows::{Deletion, Membership, OriginalRow, PublishedRow, Relation, scan, scan_group};
+use super::rows::{Deletion, Membership, OriginalRow, PublishedRow, Relation, scan_group};
 use super::timeline::{Timeline, state_content};
 use super::{content, directory, levels, messages, users};
 use crate::chat::{pins, reactions};
@@ -227,7 +227,7 @@ pub(crate) fn trim<V: View>(context: &mut Context<'_, V>, room: RoomId, before: 
     let (to, mut bytes_left) = (Point::before(before), TRIMMED_BYTES_MAX);
     while bytes_left > 0 {
         let [from, to] = [timeline.row.trimmed_to, to].map(|point| at::Timeline { room, point });
-        let events = scan(&timeline.context.read(), from..to, false, TRIMMED_AT_ONCE)?;
+        let events = timeline.context.read().rows(from..to, false, TRIMMED_AT_ONCE)?;
         if events.is_empty() {
             break;
         }

@@ -1,12 +1,10 @@
 //! The rows of the Matrix API. `engine/keys.rs` has their keys.
 
-use std::ops::Range;
-
 use bincode::{Decode, Encode};
 
 use super::ids::Point;
 use crate::engine::codec::Since;
-use crate::engine::keys::{KeyGroup, RowKey};
+use crate::engine::keys::KeyGroup;
 use crate::engine::read::Reader;
 use crate::engine::rejection::Fatal;
 use crate::engine::rows::Row;
@@ -237,17 +235,6 @@ pub(crate) struct RoomAliasRow {}
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct PublishedRow {}
 
-/// Returns up to `limit` rows whose keys are in the range, starting from its end if `reverse`.
-pub(super) fn scan<K: for<'k> RowKey<'k, Row = R>, R: Row, V: View + ?Sized>(
-    read: &Reader<'_, V>,
-    keys: Range<K>,
-    reverse: bool,
-    limit: usize,
-) -> Result<Vec<(K, R)>, Fatal> {
-    let keys = keys.start.encode(read.space)..keys.end.encode(read.space);
-    scan_bytes(read, keys, reverse, limit, |key, row| Ok((K::decode(key)?, row)))
-}
-
 /// Returns the first `limit` rows of a group. `item` gets each encoded key with its row.
 pub(super) fn scan_group<R: Row, T, V: View + ?Sized>(
     read: &Reader<'_, V>,
@@ -255,23 +242,5 @@ pub(super) fn scan_group<R: Row, T, V: View + ?Sized>(
     limit: usize,
     item: impl Fn(&[u8], R) -> Result<T, Fatal>,
 ) -> Result<Vec<T>, Fatal> {
-    scan_bytes(read, group.range(read.space), false, limit, item)
-}
-
-pub(super) fn scan_bytes<R: Row, T, V: View + ?Sized>(
-    read: &Reader<'_, V>,
-    keys: Range<Vec<u8>>,
-    reverse: bool,
-    limit: usize,
-    item: impl Fn(&[u8], R) -> Result<T, Fatal>,
-) -> Result<Vec<T>, Fatal> {
-    let mut items = Vec::new();
-    if !keys.is_empty() && limit > 0 {
-        read.view
-            .visit(&keys.start, &keys.end, reverse, limit, &mut |key, value| {
-                items.push(item(key, R::from_bytes(value)?)?);
-                Ok(())
-            })?;
-    }
-    Ok(items)
+    read.map_rows(group.range(read.space), false, limit, item)
 }

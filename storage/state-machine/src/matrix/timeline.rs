@@ -7,7 +7,7 @@ use super::ids::Point;
 use super::kinds::{HISTORY_VISIBILITY, MEMBER, POWER_LEVELS, REACTION, REDACTION};
 use super::rows::{
     MatrixMemberRow, MatrixRoomRow, Membership, RelatedRow, Relation, RoomStateRow, StateLogRow, Stay, StoredContent,
-    TimelineRow, Transaction, scan,
+    TimelineRow, Transaction,
 };
 use super::{messages, visibility};
 use crate::engine::apply::Context;
@@ -99,7 +99,7 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
         let (room, mut point) = (self.room, Point::first_event(self.rev));
         if self.row.event_rev >= self.rev {
             let [from, to] = [point, Point::after(self.rev)].map(|point| at::Timeline { room, point });
-            let last = scan(&self.context.read(), from..to, true, 1)?.pop();
+            let last = self.context.read().rows(from..to, true, 1)?.pop();
             point = last.map_or(point, |(last, _)| last.point.next());
         }
         let mut event = TimelineRow {

@@ -118,7 +118,7 @@ pub(super) fn continue_room<V: View>(context: &mut Context<'_, V>, room: RoomId)
         room,
         user: UserId(user),
     });
-    let rows = context.read().rows(from..to, STEP_MEMBERSHIPS_MAX)?;
+    let rows = context.read().rows(from..to, false, STEP_MEMBERSHIPS_MAX)?;
     for &(at::RetainedMember { user, .. }, retained) in &rows {
         task.next = user.0 + 1;
         task.had_owner |= retained.member.role == Role::Owner;

@@ -111,7 +111,7 @@ fn direct_members<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Resul
         user: UserId(user),
     });
     let mut names = Vec::new();
-    for (key, _) in read.rows(from..to, 2)? {
+    for (key, _) in read.rows(from..to, false, 2)? {
         names.extend(read.name_of(key.user)?);
     }
     Ok(names.join(", "))

@@ -78,7 +78,7 @@ fn has_lost_references<V: View + ?Sized>(read: &Reader<'_, V>, row: &FileRow) ->
         file,
         room: RoomId(room),
     });
-    for (key, _) in read.rows(from..to, row.rooms as usize)? {
+    for (key, _) in read.rows(from..to, false, row.rooms as usize)? {
         if read.row(at::RetainedRoom { room: key.room })?.is_none() {
             return Ok(false);
         }

@@ -11,7 +11,6 @@ use crate::engine::view::{View, successor};
 use crate::ids::{SpaceId, UserId};
 use crate::matrix::content;
 use crate::matrix::refusal::MatrixRefusal;
-use crate::matrix::rows::scan_bytes;
 use crate::policy::quota;
 
 /// The maximum size of all keys of a user, in all versions. A key takes about 830 bytes. Further keys are refused.
@@ -272,7 +271,7 @@ fn delete_some<V: View>(
     let with_size =
         |key: &[u8], BackupKeyRow(json)| Ok((key.to_vec(), bytes_of(at::BackupKey::decode(key)?.name, &json)));
     let range = scope.range(context.space, context.caller.id);
-    let keys = scan_bytes(&context.read(), range, false, KEYS_MAX, with_size)?;
+    let keys = context.read().map_rows(range, false, KEYS_MAX, with_size)?;
     let more = keys.len() == KEYS_MAX;
     for (key, bytes) in keys {
         context.state.delete(key);

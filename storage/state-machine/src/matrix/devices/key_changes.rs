@@ -13,7 +13,7 @@ use crate::ids::UserId;
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
 use crate::matrix::PutAccountData;
 use crate::matrix::create::NAME_PREFIX;
-use crate::matrix::rows::{MatrixMemberRow, Membership, scan_bytes, scan_group};
+use crate::matrix::rows::{MatrixMemberRow, Membership, scan_group};
 use crate::matrix::timeline::Timeline;
 
 /// The maximum number of rooms that are told. Members of the user's further rooms miss the change.
@@ -30,7 +30,7 @@ pub(crate) fn announce<V: View>(context: &mut Context<'_, V>, user: UserId) -> R
     };
     let names = [NAME_PREFIX.to_owned(), format!("{NAME_PREFIX}{}", char::MAX)];
     let [from, to] = names.map(|name| at::UserRoom { user, room: &name }.encode(read.space));
-    let mut rooms = scan_bytes(&read, from..to, false, ROOMS_MAX, |_, row: UserRoomRow| Ok(row.room))?;
+    let mut rooms = read.map_rows(from..to, false, ROOMS_MAX, |_, row: UserRoomRow| Ok(row.room))?;
     // Members also encrypt for those who are invited.
     let invited = |key: &[u8], row: MatrixMemberRow| {
         Ok((row.membership == Membership::Invite).then_some(at::MatrixMember::decode(key)?.room))

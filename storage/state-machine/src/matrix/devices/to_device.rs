@@ -13,7 +13,6 @@ use crate::ids::{Revision, UserId};
 use crate::matrix::content::{self, EVENT_BYTES_MAX};
 use crate::matrix::ids::Point;
 use crate::matrix::refusal::MatrixRefusal;
-use crate::matrix::rows::scan;
 use crate::matrix::{devices, send, users};
 use crate::policy::quota;
 
@@ -162,7 +161,7 @@ pub(crate) fn delete_received<V: View>(
     through: Revision,
 ) -> Result<(), Fatal> {
     let [from, to] = [Revision(0), Point::after(through).rev].map(|rev| at::ToDevice { user, device, rev });
-    for (key, message) in scan(&context.read(), from..to, false, DELETED_MAX)? {
+    for (key, message) in context.read().rows(from..to, false, DELETED_MAX)? {
         delete(context, key, &message)?;
     }
     Ok(())

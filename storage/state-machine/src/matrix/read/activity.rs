@@ -17,7 +17,7 @@ use crate::matrix::ids::Point;
 use crate::matrix::kinds::MEMBER;
 use crate::matrix::pushers::PushersRow;
 use crate::matrix::refusal::MatrixRefusal;
-use crate::matrix::rows::{RoomStateRow, scan_bytes, scan_group};
+use crate::matrix::rows::{RoomStateRow, scan_group};
 use crate::matrix::timeline::state_name;
 use crate::matrix::{content, users};
 
@@ -160,13 +160,9 @@ impl RoomView<'_> {
             at::RoomState { room, name }.encode(read.space)
         });
         loop {
-            let keys = scan_bytes(
-                read,
-                from..to.clone(),
-                false,
-                MEMBERS_AT_ONCE,
-                |key, _: RoomStateRow| Ok(key.to_vec()),
-            )?;
+            let keys = read.map_rows(from..to.clone(), false, MEMBERS_AT_ONCE, |key, _: RoomStateRow| {
+                Ok(key.to_vec())
+            })?;
             for key in &keys {
                 let number = at::RoomState::decode(key)?.name[MEMBER.len() + 1..].parse();
                 let user = number

@@ -11,7 +11,7 @@ use crate::matrix::content;
 use crate::matrix::devices::cross_signing::UserSignatureRow;
 use crate::matrix::ids::Point;
 use crate::matrix::kinds::{ENCRYPTION, MEMBER};
-use crate::matrix::rows::{Membership, scan, scan_group};
+use crate::matrix::rows::{Membership, scan_group};
 use crate::matrix::users;
 
 /// A user who joins an unencrypted room is told of its members only if it has at most this many.
@@ -98,7 +98,7 @@ impl Snapshot<'_> {
                 rev,
                 user: UserId::ROOT,
             });
-            let changes = scan(read, from..to, false, usize::MAX)?;
+            let changes = read.rows(from..to, false, usize::MAX)?;
             found.changed.extend(changes.into_iter().map(|(key, _)| key.user));
         }
         let concerns_all = (!is_joined || own.joined >= Some(start))

@@ -13,7 +13,6 @@ use crate::matrix::devices::{self, DeviceRow};
 use crate::matrix::ids::Point;
 use crate::matrix::pushers::Pusher;
 use crate::matrix::refusal::MatrixRefusal;
-use crate::matrix::rows::{scan, scan_bytes};
 use crate::matrix::{app_services, users};
 use crate::policy::enforce;
 
@@ -149,8 +148,8 @@ impl Snapshot<'_> {
         }
         let [first, next, end] = [Point::START, Point::after(received), Point::END]
             .map(|Point { rev, .. }| at::ToDevice { user, device, rev });
-        inbox.has_received = !scan(read, first..next, false, 1)?.is_empty();
-        for (key, row) in scan(read, next..end, false, limit)? {
+        inbox.has_received = !read.rows(first..next, false, 1)?.is_empty();
+        for (key, row) in read.rows(next..end, false, limit)? {
             inbox.messages.push(ToDeviceMessage {
                 rev: key.rev,
                 sender: self.user_id(row.sender)?,
@@ -223,6 +222,6 @@ impl Snapshot<'_> {
             let (room, session) = at::BackupKey::decode(key)?.name.split_once('\0').unwrap_or_default();
             Ok(BackupKey::new(room.to_owned(), session.to_owned(), json))
         };
-        Ok(scan_bytes(&self.read, range, false, limit, key_of)?)
+        Ok(self.read.map_rows(range, false, limit, key_of)?)
     }
 }

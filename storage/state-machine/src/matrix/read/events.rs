@@ -10,7 +10,7 @@ use crate::ids::{RoomId, Seq, UserId};
 use crate::matrix::ids::{EventId, Point};
 use crate::matrix::kinds::{MESSAGE, MESSAGES, REDACTION};
 use crate::matrix::messages;
-use crate::matrix::rows::{OriginalRow, StoredContent, TimelineRow, Transaction, scan};
+use crate::matrix::rows::{OriginalRow, StoredContent, TimelineRow, Transaction};
 use crate::matrix::timeline::related_key;
 
 /// The maximum number of rows that a page skips because of a filter. The page then ends early.
@@ -172,8 +172,7 @@ impl RoomView<'_> {
         if first <= self.tail.last_seq {
             // The range may end among the parts of a message.
             let end = Seq(messages::first_seq_from(read, room, &self.tail, range.end)?.0 + 1);
-            for (key, row) in scan(
-                read,
+            for (key, row) in read.rows(
                 at::Message { room, seq: first }..at::Message { room, seq: end },
                 backwards,
                 limit,
@@ -184,7 +183,7 @@ impl RoomView<'_> {
         }
         if self.row.event_rev >= range.start.rev {
             let [from, to] = [range.start, range.end].map(|point| at::Timeline { room, point });
-            let others = scan(read, from..to, backwards, limit)?.into_iter();
+            let others = read.rows(from..to, backwards, limit)?.into_iter();
             rows.extend(others.map(|(key, row)| (key.point, Stored::Other(Box::new(row)))));
         }
         rows.sort_by_key(|(point, _)| *point);

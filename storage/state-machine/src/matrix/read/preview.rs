@@ -6,7 +6,7 @@ use crate::engine::keys::{RowKey, at};
 use crate::engine::rejection::{Fatal, split_fatal};
 use crate::ids::{RoomId, UserId};
 use crate::matrix::kinds::SPACE_CHILD;
-use crate::matrix::rows::{Membership, RoomStateRow, scan_bytes};
+use crate::matrix::rows::{Membership, RoomStateRow};
 use crate::matrix::visibility::may_join_restricted;
 use crate::moderation::bans;
 
@@ -33,7 +33,7 @@ impl Snapshot<'_> {
             let name = &format!("{SPACE_CHILD}{end}");
             at::RoomState { room, name }.encode(read.space)
         });
-        let points = scan_bytes(read, from..to, false, usize::MAX, |_, row: RoomStateRow| Ok(row.event))?;
+        let points = read.map_rows(from..to, false, usize::MAX, |_, row: RoomStateRow| Ok(row.event))?;
         let event = |point| self.inline_event(room, point, read.require(at::Timeline { room, point })?);
         points.into_iter().map(event).collect()
     }

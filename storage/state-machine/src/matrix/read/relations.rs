@@ -9,7 +9,7 @@ use crate::engine::rejection::Fatal;
 use crate::ids::Seq;
 use crate::matrix::ids::Point;
 use crate::matrix::messages;
-use crate::matrix::rows::{Relation, scan};
+use crate::matrix::rows::Relation;
 use crate::matrix::timeline::related_key;
 
 /// A thread whose newest replies are all redacted, more than this many, has no summary.
@@ -40,7 +40,7 @@ impl RoomView<'_> {
             if rel_type.is_none_or(|wanted| wanted == name || relation == Relation::Other) {
                 let [from, to] = [range.start, range.end].map(|point| related_key(room, seq, relation, point));
                 points.extend(
-                    scan(read, from..to, backwards, limit + 1)?
+                    read.rows(from..to, backwards, limit + 1)?
                         .into_iter()
                         .map(|(key, _)| key.point),
                 );
@@ -77,7 +77,7 @@ impl RoomView<'_> {
         };
         let mut points = Vec::new();
         // The first message may begin before the range.
-        for (key, _) in scan(read, key_of(range.start)?..key_of(range.end)?, backwards, limit + 1)? {
+        for (key, _) in read.rows(key_of(range.start)?..key_of(range.end)?, backwards, limit + 1)? {
             points.extend(messages::point_of(read, room, key.seq)?.filter(|point| range.contains(point)));
         }
         Ok(points)
@@ -90,7 +90,7 @@ impl RoomView<'_> {
         };
         let [from, to] =
             [self.visible.start, self.visible.end].map(|point| related_key(self.id, seq, Relation::Edit, point));
-        let last = scan(&self.snapshot.read, from..to, true, 1)?.pop();
+        let last = self.snapshot.read.rows(from..to, true, 1)?.pop();
         last.map_or(Ok(None), |(key, _)| self.event(key.point))
     }
 
@@ -134,8 +134,7 @@ impl RoomView<'_> {
                 seq: messages::first_seq_from(read, room, &self.tail, point)?,
             })
         };
-        let rows = scan(
-            read,
+        let rows = read.rows(
             key_of(self.visible.start)?..key_of(before.min(self.visible.end))?,
             true,
             limit + 1,

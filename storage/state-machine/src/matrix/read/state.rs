@@ -8,7 +8,7 @@ use crate::engine::rejection::Fatal;
 use crate::ids::UserId;
 use crate::matrix::ids::Point;
 use crate::matrix::kinds::MEMBER;
-use crate::matrix::rows::{RoomStateRow, scan, scan_bytes};
+use crate::matrix::rows::RoomStateRow;
 use crate::matrix::timeline::state_name;
 use crate::matrix::users;
 
@@ -33,7 +33,7 @@ impl RoomView<'_> {
             let name = &format!("{MEMBER}{end}");
             at::RoomState { room, name }.encode(read.space)
         });
-        let current = |keys, limit| scan_bytes(read, keys, false, limit, |_, row: RoomStateRow| Ok(row.event));
+        let current = |keys, limit| read.map_rows(keys, false, limit, |_, row: RoomStateRow| Ok(row.event));
         let (points, from) = match scope {
             StateScope::All => (current(all, usize::MAX)?, Point::START),
             StateScope::Members(limit) => (current(members..after_members, limit)?, Point::START),
@@ -60,7 +60,8 @@ impl RoomView<'_> {
             return Ok(Vec::new());
         }
         let [from, to] = [from, self.visible.end].map(|point| at::StateLog { room, point });
-        let names: BTreeSet<String> = scan(read, from..to, false, usize::MAX)?
+        let names: BTreeSet<String> = read
+            .rows(from..to, false, usize::MAX)?
             .into_iter()
             .map(|(_, row)| row.name)
             .collect();

@@ -13,7 +13,7 @@ use crate::ids::{Revision, RoomId, Seq};
 use crate::matrix::ids::Point;
 use crate::matrix::kinds::{CREATE, ENCRYPTION, HISTORY_VISIBILITY, JOIN_RULES, NAME, POWER_LEVELS};
 use crate::matrix::refusal::MatrixRefusal;
-use crate::matrix::rows::{Relation, StoredContent, Transaction, scan};
+use crate::matrix::rows::{Relation, StoredContent, Transaction};
 use crate::matrix::timeline::{Timeline, related_key, state_event};
 use crate::matrix::visibility::Floor;
 use crate::matrix::{NativeRoom, messages, run_native};
@@ -91,20 +91,19 @@ pub(super) fn send<V: View>(
 fn undo_edit<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq, edit: Point) -> Result<(), Fatal> {
     let read = context.read();
     let [from, to] = [edit, Point::END].map(|point| related_key(room, seq, Relation::Edit, point));
-    let edits = scan(&read, from..to, false, 2)?;
+    let edits = read.rows(from..to, false, 2)?;
     // The message may have been redacted or removed.
     if edits.first().is_none_or(|(key, _)| key.point != edit) {
         return Ok(());
     }
     let next = edits.get(1).map(|(key, _)| key.point.rev);
     let text_key = |rev| at::MessageRevision { room, seq, rev };
-    let texts = scan(
-        &read,
+    let texts = read.rows(
         text_key(edit.rev)..text_key(next.unwrap_or(Revision(u64::MAX))),
         false,
         usize::MAX,
     )?;
-    let earlier = scan(&read, text_key(Revision(0))..text_key(edit.rev), true, 1)?.pop();
+    let earlier = read.rows(text_key(Revision(0))..text_key(edit.rev), true, 1)?.pop();
     let mut message = read.require(at::Message { room, seq })?;
     // A streaming message and a call have no earlier texts.
     let Some((_, earlier)) = earlier else { return Ok(()) };
