@@ -69,13 +69,18 @@ impl TypedQuery for ListDeletions {
         let deletion = |key: &[u8], value: &[u8]| {
             let row = DeletionRow::from_bytes(value)?;
             let (name, title) = name_and_title(read, row.subject)?;
-            let deleted_actor = read.row(at::RetainedUser { user: row.by })?;
+            let by = match read.name_of(row.by)? {
+                None => read
+                    .row(at::RetainedUser { user: row.by })?
+                    .map(|actor| actor.account.name),
+                name => name,
+            };
             Ok::<_, Fatal>(Some(Deletion {
                 deletion: at::Deletion::decode(key)?.rev,
                 subject: row.subject,
                 name,
                 title,
-                by: read.name_of(row.by)?.or(deleted_actor.map(|actor| actor.account.name)),
+                by,
                 at_ms: row.wall_ms,
                 until_ms: row.wall_ms.saturating_add(undo.within_ms()),
             }))

@@ -13,6 +13,7 @@ use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::engine::keys::Key;
 use quorate_state_machine::engine::rejection::Fatal;
 use quorate_state_machine::engine::view::{Change, Visitor};
+use quorate_state_machine::undo::ListDeletions;
 use quorate_state_machine::{
     Caller, Command, Conditions, CreateRoom, CreateUser, EditMessage, EntryMeta, Envelope, Epoch, GetChanges, GetPage,
     MemoryView, NewMessage, Overlay, Page, Position, Query, RaiseVersion, RedactMessage, Rejection, Revision,
@@ -148,6 +149,26 @@ fn a_send_costs_the_same_in_a_long_room() {
         // The two sends write the store's counters and the room's counters once, and a message and a client id each.
         assert_eq!(state.into_changes().len(), 6);
     }
+}
+
+#[test]
+fn a_listed_deletion_costs_one_read_if_root_made_it() {
+    let reads = |rooms: usize| {
+        let mut world = World::default();
+        let deletions = ["create-room r group", "delete-room r"].repeat(rooms);
+        for line in ["raise-version 6"].into_iter().chain(deletions) {
+            world.apply(EntryMeta::default(), &scripts::envelope(line));
+        }
+        let counting = Counting::new(&world);
+        let mut asked = Query {
+            space: SpaceId::MAIN,
+            caller: Caller::Root,
+            question: ListDeletions { after: None, limit: 9 },
+        };
+        assert_eq!(query(&counting, &mut asked).unwrap().answer.unwrap().items.len(), rooms);
+        counting.gets.get()
+    };
+    assert_eq!(reads(2) - reads(1), 1);
 }
 
 /// Covers the first edit of a message, an edit after many others, and a redaction that removes all earlier texts.
