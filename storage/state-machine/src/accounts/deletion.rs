@@ -113,7 +113,7 @@ pub(super) fn leave_rooms<V: View>(
     if members_read > 0 {
         context.next_revision();
     }
-    let is_retained = context.read().row(at::RetainedUser { user })?.is_some();
+    let is_retained = undo::users::is_retained(&context.read(), user)?;
     for (room_name, room) in rooms {
         if is_retained {
             undo::members::retain_of_user(context, room, name)?;
@@ -166,7 +166,7 @@ pub(super) fn remove_account<V: View>(context: &mut Context<'_, V>, user: UserId
     sessions::end_all(context, user, KeepSession::None)?;
     devices::user_deleted(context, user)?;
     files::change_avatar(context, row.avatar.0.as_deref(), None)?;
-    invitations::delete_for_user(context, user)?;
+    invitations::end_for_user(context, user)?;
     identities::delete_for_user(context, user)?;
     suspensions::forget_reason(context, user)?;
     if row.is_bot.0 {

@@ -1,4 +1,6 @@
 //! Invitations. An invited user is not a member yet, but may join the room.
+//!
+//! The invitations of a [retained](crate::undo) user keep their rows, but nobody sees them.
 
 use bincode::{Decode, Encode};
 
@@ -21,6 +23,7 @@ use crate::matrix::{self, mirror};
 use crate::moderation::bans;
 use crate::names;
 use crate::policy::quota::{self, Quota};
+use crate::undo::users::is_retained;
 
 /// The maximum number of invitations per room, and also per user. Each of these lists is read or deleted in one step.
 pub const INVITATIONS_MAX: usize = 1000;
@@ -146,6 +149,14 @@ pub(crate) fn delete<V: View>(
     Ok(true)
 }
 
+fn rooms_of<V: View>(context: &Context<'_, V>, user: UserId) -> Result<Vec<RoomId>, Fatal> {
+    let range = KeyGroup::of::<at::UserInvitation>(user).range(context.space);
+    let rows = context.state.scan(&range.start, &range.end, false, INVITATIONS_MAX)?;
+    rows.iter()
+        .map(|(key, _)| Ok(at::UserInvitation::decode(key)?.room))
+        .collect()
+}
+
 fn invited_to<V: View>(context: &Context<'_, V>, room: RoomId) -> Result<Vec<UserId>, Fatal> {
     let range = KeyGroup::of::<at::Invitation>(room).range(context.space);
     let rows = context.state.scan(&range.start, &range.end, false, INVITATIONS_MAX)?;
@@ -158,27 +169,33 @@ fn invited_to<V: View>(context: &Context<'_, V>, room: RoomId) -> Result<Vec<Use
 pub(crate) fn end_for_room<V: View>(context: &mut Context<'_, V>, room: RoomId, room_name: &str) -> Result<(), Fatal> {
     for user in invited_to(context, room)? {
         context.delete(at::UserInvitation { user, room });
-        notify(context, user, room_name.to_owned(), false)?;
-        mirror::member_changed(context, room, user)?;
+        // The invitation of a retained user has ended already.
+        if !is_retained(&context.read(), user)? {
+            notify(context, user, room_name.to_owned(), false)?;
+            mirror::member_changed(context, room, user)?;
+        }
     }
     Ok(())
 }
 
-/// Undoes [`end_for_room`], except for users who are gone or have too many invitations by now.
+/// Undoes [`end_for_room`], except for users who are gone for good or have too many invitations by now.
 pub(crate) fn restore_for_room<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
     room_name: &str,
 ) -> Result<(), Fatal> {
     for user in invited_to(context, room)? {
-        if context.read().row(at::User { user })?.is_some()
-            && !is_full(context, &KeyGroup::of::<at::UserInvitation>(user))?
-        {
-            context.put(at::UserInvitation { user, room }, &UserInvitationRow {});
+        let exists = context.read().row(at::User { user })?.is_some();
+        let is_kept = (exists || is_retained(&context.read(), user)?)
+            && !is_full(context, &KeyGroup::of::<at::UserInvitation>(user))?;
+        match is_kept {
+            true => context.put(at::UserInvitation { user, room }, &UserInvitationRow {}),
+            false => context.delete(at::Invitation { room, user }),
+        }
+        if is_kept && exists {
             notify(context, user, room_name.to_owned(), true)?;
             matrix::undo::reinvite(context, room, user)?;
         } else {
-            context.delete(at::Invitation { room, user });
             matrix::undo::leave(context, room, user)?;
         }
     }
@@ -196,9 +213,7 @@ fn is_full<V: View>(context: &Context<'_, V>, invitations: &KeyGroup) -> Result<
 
 /// Deletes the invitations that `user` got from the user named `by`.
 pub(crate) fn delete_from<V: View>(context: &mut Context<'_, V>, user: UserId, by: &str) -> Result<(), Fatal> {
-    let range = KeyGroup::of::<at::UserInvitation>(user).range(context.space);
-    for (key, _) in context.state.scan(&range.start, &range.end, false, INVITATIONS_MAX)? {
-        let room = at::UserInvitation::decode(&key)?.room;
+    for room in rooms_of(context, user)? {
         let sender = context
             .read()
             .user_named(&context.read().require(at::Invitation { room, user })?.by)?;
@@ -210,19 +225,38 @@ pub(crate) fn delete_from<V: View>(context: &mut Context<'_, V>, user: UserId, b
     Ok(())
 }
 
-/// Deletes the rooms' invitations for a user who is being deleted.
-pub(crate) fn delete_for_user<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
-    let range = KeyGroup::of::<at::UserInvitation>(user).range(context.space);
-    for (key, _) in context.state.scan(&range.start, &range.end, false, INVITATIONS_MAX)? {
-        let at::UserInvitation { room, .. } = RowKey::decode(&key)?;
-        context.delete(at::Invitation { room, user });
+/// Ends the invitations of a user who is being deleted. Their rows stay if the user is retained.
+pub(crate) fn end_for_user<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    let is_final = !is_retained(&context.read(), user)?;
+    for room in rooms_of(context, user)? {
+        if is_final {
+            context.delete(at::Invitation { room, user });
+        }
         mirror::member_changed(context, room, user)?;
     }
     Ok(())
 }
 
+/// Undoes [`end_for_user`].
+pub(crate) fn restore_for_user<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    for room in rooms_of(context, user)? {
+        matrix::undo::reinvite(context, room, user)?;
+    }
+    Ok(())
+}
+
+/// Deletes the rooms' invitations for a retained user whose deletion has become final.
+pub(crate) fn purge_for_user<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    for room in rooms_of(context, user)? {
+        context.delete(at::Invitation { room, user });
+    }
+    Ok(())
+}
+
 fn notify<V: View>(context: &mut Context<'_, V>, user: UserId, room: String, invited: bool) -> Result<(), Fatal> {
-    private_events::record(context, user, PrivateEvent::Invitation { room, invited })?;
+    if !is_retained(&context.read(), user)? {
+        private_events::record(context, user, PrivateEvent::Invitation { room, invited })?;
+    }
     context.touch(Touched::Invitation { user });
     Ok(())
 }

@@ -18,6 +18,7 @@ use crate::engine::view::View;
 use crate::entity::{Role, RoomKind};
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, UserId};
+use crate::undo::users::is_retained;
 
 /// The maximum number of rooms that are told of a new profile. The user's other rooms keep the earlier one.
 const PROFILE_ROOMS_MAX: usize = 1000;
@@ -306,14 +307,15 @@ impl<V: View> Timeline<'_, '_, V> {
         let role = read.member(room, user, &account.name)?.map(|member| member.role);
         let ban = read.row(at::Ban { room, user })?;
         let ban = ban.filter(|ban| ban.expires_ms.is_none_or(|end| end > self.context.now_ms()));
-        let (membership, content) = match (role, &ban, read.row(at::Invitation { room, user })?) {
+        let is_invited = read.row(at::Invitation { room, user })?.is_some() && !is_retained(&read, user)?;
+        let (membership, content) = match (role, &ban, is_invited) {
             (Some(_), _, _) => (Membership::Join, users::profile(&read, user)?),
             // In a native room, only moderators and the banned user may read the reason.
             (_, Some(ban), _) => match ban.reason.as_ref().filter(|_| is_matrix) {
                 Some(reason) => (Membership::Ban, json!({ "reason": reason })),
                 None => (Membership::Ban, json!({})),
             },
-            (_, _, Some(_)) => (Membership::Invite, users::profile(&read, user)?),
+            (_, _, true) => (Membership::Invite, users::profile(&read, user)?),
             _ => (Membership::Leave, json!({})),
         };
         let before = read.row(at::MatrixMember { user, room })?;

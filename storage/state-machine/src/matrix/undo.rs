@@ -4,6 +4,7 @@
 use bincode::{Decode, Encode};
 use serde_json::json;
 
+use super::ids::Point;
 use super::kinds::{MEMBER, POWER_LEVELS};
 use super::rows::{AliasRow, MatrixMemberRow, Membership, PublishedRow, Stay};
 use super::timeline::{Timeline, state_event};
@@ -114,7 +115,7 @@ pub(crate) fn rejoin<V: View>(
         context.put_invisible(key, &MatrixMemberRow { membership, ..now });
     }
     let mut timeline = Timeline::require(context, room)?;
-    timeline.repeat_member(user, &retained)?;
+    timeline.repeat_member(user, Membership::Join, retained.event)?;
     if timeline.row.is_native {
         mirror::member_changed(context, room, user)?;
     }
@@ -132,13 +133,26 @@ pub(crate) fn rejoin<V: View>(
     Ok(())
 }
 
-/// Call it when an invitation is back.
+/// Call it when an invitation is back. Its event is repeated, because clients show who has sent it.
 pub(crate) fn reinvite<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
-    let before = context.read().row(at::MatrixMember { user, room })?;
-    match before.filter(|row| row.membership == Membership::Invite) {
-        Some(row) => Timeline::require(context, room)?.repeat_member(user, &row),
+    match last_invitation(&context.read(), room, user)? {
+        Some(point) => Timeline::require(context, room)?.repeat_member(user, Membership::Invite, point),
         None => mirror::member_changed(context, room, user),
     }
+}
+
+/// Returns the user's invitation if it is their current member event, or the one before the leave of a deleted user.
+fn last_invitation<V: View>(read: &Reader<'_, V>, room: RoomId, user: UserId) -> Result<Option<Point>, Fatal> {
+    let Some((current, event)) = state_event(read, room, MEMBER, &user.to_string())? else {
+        return Ok(None);
+    };
+    for point in std::iter::once(current).chain(event.previous) {
+        let event = read.require(at::Timeline { room, point })?;
+        if content::parse(event.inline_content())["membership"] == Membership::Invite.word() {
+            return Ok(Some(point));
+        }
+    }
+    Ok(None)
 }
 
 /// Ends a membership or an invitation that does not come back with its room.
@@ -164,14 +178,14 @@ pub(crate) fn leave<V: View>(context: &mut Context<'_, V>, room: RoomId, user: U
 
 impl<V: View> Timeline<'_, '_, V> {
     /// Appends the user's member event again. It gets the user's profile, if the account has changed since.
-    fn repeat_member(&mut self, user: UserId, row: &MatrixMemberRow) -> Result<(), Fatal> {
-        let (read, room, point) = (self.context.read(), self.room, row.event);
+    fn repeat_member(&mut self, user: UserId, membership: Membership, point: Point) -> Result<(), Fatal> {
+        let (read, room) = (self.context.read(), self.room);
         let event = read.require(at::Timeline { room, point })?;
-        let content = match row.membership == Membership::Join && read.user(user)?.rev > point.rev {
+        let content = match membership == Membership::Join && read.user(user)?.rev > point.rev {
             true => users::profile(&read, user)?,
             false => content::parse(event.inline_content()),
         };
         (self.sender, self.repeats_state) = (event.sender, true);
-        self.put_member(user, row.membership, content).map(drop)
+        self.put_member(user, membership, content).map(drop)
     }
 }

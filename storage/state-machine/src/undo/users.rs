@@ -1,5 +1,5 @@
 //! Retained users. Private data stays under its keys, because only its user can read it. The rows that others read by
-//! the user's id move into one [`RetainedUserRow`]. Sessions, keys, devices and invitations are not retained.
+//! the user's id move into one [`RetainedUserRow`]. Sessions, keys and devices are not retained.
 
 use bincode::{Decode, Encode};
 
@@ -7,8 +7,10 @@ use super::{Subject, members};
 use crate::accounts::{deletion, identities, users};
 use crate::bus::hooks;
 use crate::chat::files::{self, RetainedAvatar};
+use crate::chat::invitations;
 use crate::engine::apply::Context;
 use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::rows::UserRow;
 use crate::engine::view::{Pair, View};
@@ -24,6 +26,11 @@ pub(crate) struct RetainedUserRow {
     /// A suspension outlives the account, but loses its reason.
     suspension: Option<SuspensionRow>,
     moved: Vec<Pair>,
+}
+
+/// Returns whether the user's deletion has begun and can be undone.
+pub(crate) fn is_retained<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<bool, Fatal> {
+    Ok(read.row(at::RetainedUser { user })?.is_some())
 }
 
 /// Retains a user who is about to be deleted, unless undo is off.
@@ -61,7 +68,6 @@ pub(crate) fn retain_rows<V: View>(context: &mut Context<'_, V>, user: UserId) -
     context.delete(at::Admin { user });
     context.delete(at::PasswordToken { user });
     context.delete_if_any(&KeyGroup::of::<at::Own>(user))?;
-    context.delete_if_any(&KeyGroup::of::<at::UserInvitation>(user))?;
     Ok(true)
 }
 
@@ -90,6 +96,7 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, user: UserId, name:
     former_accounts::end_succession(context, user)?;
     users::reinstate(context, user, account, name)?;
     identities::restore_for_user(context, user)?;
+    invitations::restore_for_user(context, user)?;
     Ok(members::continue_user(context, user)?)
 }
 
@@ -102,6 +109,7 @@ pub(crate) fn purge<V: View>(context: &mut Context<'_, V>, user: UserId) -> Resu
     files::retained_avatar(context, row.account.avatar.0.as_deref(), RetainedAvatar::Release)?;
     // A deletion that is still running does this at its end.
     if context.read().row(at::User { user })?.is_none() {
+        invitations::purge_for_user(context, user)?;
         deletion::delete_private_rows(context, user)?;
     }
     members::continue_user(context, user)?;

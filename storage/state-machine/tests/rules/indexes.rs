@@ -63,8 +63,8 @@ pub(crate) fn check(world: &World) {
             Key::Invitation(at::Invitation { room, user }) => {
                 has(Key::UserInvitation(at::UserInvitation { user, room })) != has(retained_room(room))
             }
-            Key::UserInvitation(at::UserInvitation { user, room }) => {
-                has(Key::Invitation(at::Invitation { room, user }))
+            Key::UserInvitation(at::UserInvitation { user: id, room }) => {
+                has(Key::Invitation(at::Invitation { room, user: id })) && (has(user(id)) || has(retained_user(id)))
             }
             Key::Message(at::Message { room: id, .. }) | Key::LastSent(at::LastSent { room: id, .. }) => has(room(id)),
             Key::MessageRevision(it) => has(message(it.room, it.seq)),
