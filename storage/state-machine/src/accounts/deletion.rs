@@ -169,10 +169,10 @@ pub(super) fn remove_account<V: View>(context: &mut Context<'_, V>, user: UserId
     invitations::end_for_user(context, user)?;
     identities::delete_for_user(context, user)?;
     suspensions::forget_reason(context, user)?;
-    if row.is_bot.0 {
-        bots::delete_group(context, user)?;
-    }
     if !undo::users::retain_rows(context, user)? {
+        if row.is_bot.0 {
+            bots::delete_group(context, user)?;
+        }
         delete_private_rows(context, user)?;
     }
     context.delete(at::User { user });

@@ -9,6 +9,7 @@ mod dead;
 mod deliveries;
 mod queries;
 mod refusal;
+mod retained;
 mod window;
 
 use std::ops::RangeInclusive;
@@ -22,6 +23,7 @@ pub use self::deliveries::{
 };
 pub use self::queries::{DeliveryRecord, DeliveryState, GetQueue, ListDeliveries, ListQueues, QueueInfo};
 pub use self::refusal::QueueRefusal;
+pub(crate) use self::retained::RetainedQueue;
 pub use self::window::{Counters, Delivery, DeliveryId, Lost, Nack, PENDING_MAX, Runner, WindowRow};
 use crate::bus::hooks::{self, Hook};
 use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, Rules};

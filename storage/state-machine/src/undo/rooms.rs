@@ -5,7 +5,7 @@ use bincode::{Decode, Encode};
 
 use super::{Subject, members};
 use crate::accounts::erasure;
-use crate::bus::consumers::{self, Queue, QueueKind, QueueRow};
+use crate::bus::consumers::{self, Queue, QueueKind, QueueRow, RetainedQueue};
 use crate::bus::hooks::Paused;
 use crate::chat::{direct, invitations, rooms};
 use crate::engine::apply::Context;
@@ -13,13 +13,12 @@ use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, at};
 use crate::engine::read::Reader;
 use crate::engine::refusal::Refusal;
-use crate::engine::rejection::{Fatal, Stop, split_fatal};
+use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::rows::{RoomNameRow, RoomRow, RoomTailRow};
 use crate::engine::view::{Pair, View};
 use crate::event::EventBody;
-use crate::feeds::changes::Start;
 use crate::feeds::journal::Touched;
-use crate::ids::{Epoch, Position, Revision, RoomId, Seq};
+use crate::ids::{Epoch, Revision, RoomId, Seq};
 use crate::matrix::undo::{self as matrix, RetainedListing};
 use crate::moderation::bulk_redactions::PURGES_MAX;
 use crate::moderation::checks;
@@ -34,8 +33,8 @@ pub(crate) struct RetainedRoomRow {
     pub(crate) tail: RoomTailRow,
     /// The marks of unfinished bulk redactions, which go on if the room comes back.
     redactions: Vec<Pair>,
-    /// The hooks that have delivered the deletion, by name.
-    pub(crate) hooks: Vec<(String, QueueRow)>,
+    /// The hooks that have delivered the deletion.
+    pub(crate) hooks: Vec<RetainedQueue>,
     matrix: RetainedListing,
 }
 
@@ -61,15 +60,16 @@ pub(crate) fn retain<V: View>(context: &mut Context<'_, V>, named: RoomNameRow) 
     Ok(true)
 }
 
-/// Keeps a hook that ends because its room was deleted.
-pub(crate) fn retain_hook<V: View>(context: &mut Context<'_, V>, name: &str, hook: &QueueRow) -> Result<(), Fatal> {
+/// Ends a hook that has delivered the deletion of its room. It is retained if the room is.
+pub(crate) fn end_hook<V: View>(context: &mut Context<'_, V>, queue: Queue, hook: QueueRow) -> Result<(), Fatal> {
     if let Some(room) = hook.filter.room
         && let Some(mut row) = context.read().row(at::RetainedRoom { room })?
     {
-        row.hooks.push((name.to_owned(), hook.clone()));
+        row.hooks.push(RetainedQueue::take(context, queue, hook));
         context.put_invisible(at::RetainedRoom { room }, &row);
+        return Ok(());
     }
-    Ok(())
+    consumers::delete(context, &queue, &hook)
 }
 
 /// Returns the rows of a room that exists or is retained.
@@ -123,7 +123,7 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, room: RoomId, name:
         (row.room.name, row.tail.rev) = (name.clone(), context.rev);
     }
     // A running erasure may have passed the rooms, and not reached the retained ones.
-    erasure::forget_erased(&read, &mut row)?;
+    erasure::forget_erased(context, &mut row)?;
     (row.tail.members, row.tail.owners) = (0, 0);
     row.named.undeleted_rev = Since(context.rev);
     context.delete(at::RetainedRoom { room });
@@ -146,27 +146,13 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, room: RoomId, name:
     Ok(crate::matrix::continue_backfill(context)?)
 }
 
-/// A hook stays deleted if its name is taken, or the store has too many.
-fn restore_hooks<V: View>(
-    context: &mut Context<'_, V>,
-    hooks: Vec<(String, QueueRow)>,
-    epoch: Epoch,
-) -> Result<(), Fatal> {
-    let start = Start::After(Position::after(
-        context.system.epoch,
-        context.space,
-        context.system.revision,
-    ));
-    context.drop_conditions();
-    for (name, mut row) in hooks {
+fn restore_hooks<V: View>(context: &mut Context<'_, V>, hooks: Vec<RetainedQueue>, epoch: Epoch) -> Result<(), Fatal> {
+    for mut retained in hooks {
         // A restored cluster must call nobody, because it may be a trial.
-        if let Some(hook) = row.hook.as_mut().filter(|_| epoch != context.system.epoch) {
+        if let Some(hook) = retained.row.hook.as_mut().filter(|_| epoch != context.system.epoch) {
             hook.paused = Some(Paused::Restored);
         }
-        let queue = Queue::hook(name);
-        if context.read().row(queue.key())?.is_none() {
-            drop(split_fatal(consumers::put(context, &queue, row, Some(start)))?);
-        }
+        retained.restore(context)?;
     }
     Ok(())
 }
@@ -184,7 +170,8 @@ fn rename_in_queues<V: View>(context: &mut Context<'_, V>, room: RoomId, name: &
 }
 
 pub(crate) fn purge<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
-    let deletion = context.read().require(at::RetainedRoom { room })?.deletion;
+    let RetainedRoomRow { deletion, hooks, .. } = context.read().require(at::RetainedRoom { room })?;
+    hooks.iter().try_for_each(|hook| hook.purge(context))?;
     rooms::delete_contents(context, room)?;
     context.touch(Touched::Retained { room, seq: Seq(0) });
     super::record_purge(context, deletion)

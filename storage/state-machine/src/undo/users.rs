@@ -5,6 +5,7 @@ use bincode::{Decode, Encode};
 
 use super::{Subject, members};
 use crate::accounts::{deletion, identities, users};
+use crate::bus::consumers::{RetainedQueue, bots};
 use crate::bus::hooks;
 use crate::chat::files::{self, RetainedAvatar};
 use crate::chat::invitations;
@@ -26,6 +27,7 @@ pub(crate) struct RetainedUserRow {
     /// A suspension outlives the account, but loses its reason.
     suspension: Option<SuspensionRow>,
     moved: Vec<Pair>,
+    bot_group: Option<RetainedQueue>,
 }
 
 /// Returns whether the user's deletion has begun and can be undone.
@@ -43,6 +45,7 @@ pub(crate) fn retain<V: View>(context: &mut Context<'_, V>, user: UserId, accoun
         account: account.clone(),
         suspension: context.read().row(at::Suspension { user })?,
         moved: Vec::new(),
+        bot_group: None,
     };
     context.put_invisible(at::RetainedUser { user }, &row);
     files::retained_avatar(context, account.avatar.0.as_deref(), RetainedAvatar::Hold).map(drop)
@@ -64,6 +67,9 @@ pub(crate) fn retain_rows<V: View>(context: &mut Context<'_, V>, user: UserId) -
             .extend(context.state.get(&key)?.map(|value| (key.clone(), value)));
         context.state.delete(key);
     }
+    if row.account.is_bot.0 {
+        row.bot_group = bots::retain_group(context, user)?;
+    }
     context.put(at::RetainedUser { user }, &row);
     context.delete(at::Admin { user });
     context.delete(at::PasswordToken { user });
@@ -79,6 +85,7 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, user: UserId, name:
         mut account,
         suspension,
         moved,
+        bot_group,
         ..
     } = context.read().require(at::RetainedUser { user })?;
     context.delete(at::RetainedUser { user });
@@ -97,6 +104,9 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, user: UserId, name:
     users::reinstate(context, user, account, name)?;
     identities::restore_for_user(context, user)?;
     invitations::restore_for_user(context, user)?;
+    if let Some(group) = bot_group {
+        bots::restore_group(context, user, group)?;
+    }
     Ok(members::continue_user(context, user)?)
 }
 
@@ -107,6 +117,7 @@ pub(crate) fn purge<V: View>(context: &mut Context<'_, V>, user: UserId) -> Resu
     };
     context.delete(at::RetainedUser { user });
     files::retained_avatar(context, row.account.avatar.0.as_deref(), RetainedAvatar::Release)?;
+    row.bot_group.iter().try_for_each(|group| group.purge(context))?;
     // A deletion that is still running does this at its end.
     if context.read().row(at::User { user })?.is_none() {
         invitations::purge_for_user(context, user)?;

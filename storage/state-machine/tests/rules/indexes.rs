@@ -95,6 +95,7 @@ pub(crate) fn check(world: &World) {
             }
             Key::RoomFile(at::RoomFile { room, file }) => has(Key::FileRoom(at::FileRoom { file, room })),
             Key::Unnamed(it) => has(Key::File(at::File { file: it.file })),
+            Key::Dead(it) => has(Key::Window(at::Window { queue: it.queue })),
             Key::Content(_) => any!(Key::File(_)),
             Key::Dedup(it) => any!(Key::DedupExpiry(end) if (end.caller, end.key) == (it.caller, it.key)),
             Key::DedupExpiry(at::DedupExpiry { caller, key, .. }) => has(Key::Dedup(at::Dedup { caller, key })),
@@ -103,6 +104,12 @@ pub(crate) fn check(world: &World) {
             _ => true,
         };
         assert!(is_sound, "{key:?} lacks a row that it depends on");
+    }
+    // Only a retained queue has a window without a row of its own.
+    if !any!(Key::RetainedRoom(_) | Key::RetainedUser(_)) {
+        let queues = keys.iter().filter(|key| matches!(key, Key::Queue(_)));
+        let windows = keys.iter().filter(|key| matches!(key, Key::Window(_)));
+        assert_eq!(queues.count(), windows.count());
     }
 }
 

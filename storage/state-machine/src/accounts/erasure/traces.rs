@@ -156,7 +156,7 @@ pub(super) fn is_trace(targets: &Targets, key: Key<'_>, value: &[u8]) -> Result<
         Key::Room(_) => targets.has(RoomRow::from_bytes(value)?.created_by),
         Key::RetainedRoom(_) => {
             let row = RetainedRoomRow::from_bytes(value)?;
-            let mut hooks = row.hooks.iter().flat_map(|(_, row)| &row.hook);
+            let mut hooks = row.hooks.iter().flat_map(|retained| &retained.row.hook);
             targets.has(row.room.created_by) || hooks.any(|hook| targets.has(hook.maker))
         }
         Key::Message(_) => {
@@ -286,23 +286,20 @@ fn erase_in_retained_room<V: View>(
         targets.count(user, |counts| &mut counts.rooms);
         return undo::rooms::purge(context, room);
     }
-    forget_erased(&context.read(), &mut row)?;
+    forget_erased(context, &mut row)?;
     context.put_invisible(at::RetainedRoom { room }, &row);
     Ok(())
 }
 
 /// Removes an erased creator, and the hooks of erased users.
-pub(crate) fn forget_erased<V: View>(read: &Reader<'_, V>, row: &mut RetainedRoomRow) -> Result<(), Fatal> {
-    if super::is_erased(read, row.room.created_by)? && row.room.created_by_name != ERASED_NAME {
+pub(crate) fn forget_erased<V: View>(context: &mut Context<'_, V>, row: &mut RetainedRoomRow) -> Result<(), Fatal> {
+    if super::is_erased(&context.read(), row.room.created_by)? && row.room.created_by_name != ERASED_NAME {
         forget_creator(&mut row.room);
     }
-    for (name, queue) in std::mem::take(&mut row.hooks) {
-        if !queue
-            .hook
-            .as_ref()
-            .map_or(Ok(false), |hook| super::is_erased(read, hook.maker))?
-        {
-            row.hooks.push((name, queue));
+    for retained in std::mem::take(&mut row.hooks) {
+        match &retained.row.hook {
+            Some(hook) if super::is_erased(&context.read(), hook.maker)? => retained.purge(context)?,
+            _ => row.hooks.push(retained),
         }
     }
     Ok(())

@@ -1,6 +1,6 @@
 //! The consumer group of a bot. It has the bot's name, and delivers only what the bot may read as a member.
 
-use super::{Queue, QueueKind, QueueRefusal, QueueRow, all, delete};
+use super::{Queue, QueueKind, QueueRefusal, QueueRow, RetainedQueue, all, delete};
 use crate::engine::apply::Context;
 use crate::engine::keys::at;
 use crate::engine::read::{AuthenticatedCaller, Reader};
@@ -90,6 +90,24 @@ pub(super) fn check_has_no_group<V: View + ?Sized>(read: &Reader<'_, V>, bot: Us
         Some((queue, _)) => Err(QueueRefusal::BotHasGroup { group: queue.name }.into()),
         None => Ok(()),
     }
+}
+
+/// Takes the group of a deleted bot out of use.
+pub(crate) fn retain_group<V: View>(context: &mut Context<'_, V>, bot: UserId) -> Result<Option<RetainedQueue>, Fatal> {
+    Ok(group_of(&context.read(), bot)?.map(|(queue, row)| RetainedQueue::take(context, queue, row)))
+}
+
+/// Brings the group of an undeleted bot back. It takes the bot's name if its own is no longer one of the bot's.
+pub(crate) fn restore_group<V: View>(
+    context: &mut Context<'_, V>,
+    bot: UserId,
+    mut group: RetainedQueue,
+) -> Result<(), Fatal> {
+    let read = context.read();
+    if read.user_named(&group.queue.name)?.is_none_or(|named| named.id != bot) {
+        group.queue.name = read.user(bot)?.name;
+    }
+    group.restore(context)
 }
 
 /// Deletes the group of a user who is no longer a bot.

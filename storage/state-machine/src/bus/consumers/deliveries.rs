@@ -109,8 +109,8 @@ impl Rules for TakeDeliveries {
         let deliveries = window.leased(row.id, self.taker);
         let lost = lost_of(&window, self.taker);
         if is_finished_hook(&context.read(), context.system.revision, &row, &window)? {
-            undo::rooms::retain_hook(context, &self.queue.name, &row)?;
-            super::delete(context, &self.queue, &row)?;
+            context.put_invisible(at::Window { queue: row.id }, &window);
+            undo::rooms::end_hook(context, self.queue, row)?;
         } else if window != before {
             super::save_window(context, &self.queue, &row, &window);
         }
