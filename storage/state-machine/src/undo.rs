@@ -4,6 +4,7 @@
 //! or user back. After that, the leader's cleanup *purges* the retained rows.
 
 pub(crate) mod members;
+pub(crate) mod names;
 mod queries;
 pub(crate) mod rooms;
 pub(crate) mod users;
@@ -22,7 +23,6 @@ use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, SpaceId, UserId};
 use crate::moderation::refusal::ModerationRefusal;
-use crate::names;
 
 const WITHIN_MS_DEFAULT: u64 = 24 * 3_600_000;
 /// The number of deletions whose age one [`ExpireDeletions`] checks. The next one goes on there.
@@ -128,7 +128,7 @@ impl Rules for Undelete {
     };
 
     fn check(&mut self) -> Result<(), Rejection> {
-        self.name.iter().try_for_each(|name| names::check("name", name))
+        self.name.iter().try_for_each(|name| crate::names::check("name", name))
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {

@@ -428,7 +428,7 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateUser) -> Result<
         is_guest: Since(false),
         is_suspended: Since(false),
         is_bot: Since(false),
-        undeleted_rev: Since::default(),
+        lost_name_rev: Since::default(),
     };
     if row.password_hash.is_some() {
         enforce::check_password(&context.read(), &row)?;
@@ -490,7 +490,7 @@ pub(crate) fn create_external<V: View>(
         is_guest: Since(is_guest),
         is_suspended: Since(false),
         is_bot: Since(false),
-        undeleted_rev: Since::default(),
+        lost_name_rev: Since::default(),
     };
     let id = add(context, &row)?;
     Ok(ResolvedUser::of(id, row))
@@ -692,7 +692,6 @@ pub(crate) fn reinstate<V: View>(
     if name != row.name {
         (row.name, row.rev) = (name, context.rev);
     }
-    row.undeleted_rev = Since(context.rev);
     context.put(at::User { user }, &row);
     put_name(context, user, &row);
     look_alikes::add(context, user, &row.name);
@@ -738,7 +737,7 @@ pub(super) fn memberships<V: View>(
 }
 
 /// Returns the user's current name, followed by the former ones.
-pub(super) fn all_names<V: View>(context: &Context<'_, V>, user: UserId, row: &UserRow) -> Result<Vec<String>, Fatal> {
+pub(crate) fn all_names<V: View>(context: &Context<'_, V>, user: UserId, row: &UserRow) -> Result<Vec<String>, Fatal> {
     let range = KeyGroup::of::<at::FormerName>(user).range(context.space);
     let mut names = vec![row.name.clone()];
     for (key, _) in context.state.scan(&range.start, &range.end, false, FORMER_NAMES_MAX)? {

@@ -475,14 +475,13 @@ pub(crate) fn end_membership<V: View>(
     tail.rev = context.rev;
     context.put(at::RoomTail { room }, &tail);
     context.delete(at::Member { room, user });
-    delete_mentions(context, room, member.user)?;
-    if context.read().row(at::RetainedUser { user: member.user })?.is_none() {
+    if !undo::users::is_retained(&context.read(), member.user)? {
+        delete_mentions(context, room, member.user)?;
         delete_thread_positions(context, room, member.user)?;
     }
     Ok(mirror::member_changed(context, room, member.user)?)
 }
 
-/// Mentions are not retained with a deleted user, because a redaction finds them by the user's name.
 pub(crate) fn delete_mentions<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
     context.delete_if_any(&KeyGroup::of::<at::Mention>((room, user)))?;
     context.delete_if_any(&KeyGroup::of::<at::ThreadMention>((room, user)))

@@ -15,7 +15,7 @@ use crate::engine::version::THREAD_MENTIONS;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq, UserId};
-use crate::names;
+use crate::{names, undo};
 
 /// The maximum number of users that one message may mention.
 pub const MENTIONS_MAX: usize = 50;
@@ -270,6 +270,22 @@ pub(crate) fn remove_all<V: View>(
         if context.read().row(at::Mention { room, user, seq })?.is_some() {
             delete(context, site, user);
             touch_unread(context, site, user);
+        }
+    }
+    delete_retained(context, site, kept)
+}
+
+/// Deletes the rows of retained users whom these stored mentions may mean.
+pub(crate) fn delete_retained<V: View>(
+    context: &mut Context<'_, V>,
+    site: MessageLocation,
+    kept: Option<&str>,
+) -> Result<(), Fatal> {
+    if let Mentions::Users(names) = Mentions::of_text(kept) {
+        for name in &names {
+            for holder in undo::names::holders(&context.read(), name)? {
+                delete(context, site, holder.user);
+            }
         }
     }
     Ok(())

@@ -79,6 +79,7 @@ use crate::policy::Policy as PolicyRow;
 use crate::policy::look_alikes::{LookAlikeBackfillRow, LookAlikeRow};
 use crate::policy::quota::QuotaRow;
 use crate::undo::members::{RetainedMemberRow, RetainedUserRoomRow, RoomTaskRow, UserTaskRow};
+use crate::undo::names::RetainedNameRow;
 use crate::undo::rooms::RetainedRoomRow;
 use crate::undo::users::RetainedUserRow;
 use crate::undo::{DeletionRow, UndoRow};
@@ -391,6 +392,9 @@ keys! {
     /// A user who has reported the message.
     Reported { room: RoomId, seq: Seq, user: UserId } = 0x3c, ReportedRow = 131, Message;
 
+    /// The retained users who had a name.
+    #[doc(hidden)]
+    RetainedName<'a> { name: &'a str } = 0x47, RetainedNameRow = 255, Nothing;
     /// How long deletions can be undone, and which of them are final.
     #[doc(hidden)]
     Undo {} = 0x48, UndoRow = 229, Nothing;

@@ -88,8 +88,8 @@ pub(crate) struct UserRow {
     /// Whether the user has a `Suspension` row.
     pub(crate) is_suspended: Since<5, bool>,
     pub(crate) is_bot: Since<5, bool>,
-    /// The revision in which the user last came back.
-    pub(crate) undeleted_rev: Since<6, Revision>,
+    /// The revision in which the user last came back without one of their names. Their earlier mentions are void.
+    pub(crate) lost_name_rev: Since<6, Revision>,
 }
 
 impl UserRow {

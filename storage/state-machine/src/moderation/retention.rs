@@ -280,9 +280,14 @@ fn remove_messages<V: View>(
         if let Some(thread) = thread {
             replies.entry(thread).or_default().push(seq);
         }
-        for user in mentions::mentioned_users(&context.read(), row.mentions.0.as_deref())? {
-            mentions::delete(context, mentions::MessageLocation { room, thread, seq }, user);
+        let (site, mentioned) = (
+            mentions::MessageLocation { room, thread, seq },
+            row.mentions.0.as_deref(),
+        );
+        for user in mentions::mentioned_users(&context.read(), mentioned)? {
+            mentions::delete(context, site, user);
         }
+        mentions::delete_retained(context, site, mentioned)?;
         files::remove_references(context, room, &row.files.0)?;
         first_rev.get_or_insert(row.head.created_rev);
         last = Some(row);

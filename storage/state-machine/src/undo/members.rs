@@ -245,7 +245,7 @@ fn restore<V: View>(
     if account.is_guest.0 && found.kind != RoomKind::Direct {
         member.role = Role::Member;
     }
-    if account.undeleted_rev.0 > since {
+    if account.lost_name_rev.0 > since {
         members::delete_mentions(context, room, user)?;
     }
     let is_hidden = Since(member.is_hidden.0 && found.has_hidden.0);
@@ -277,7 +277,6 @@ fn leave<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> R
         return Ok(());
     }
     mark_changed(context, room)?;
-    members::delete_mentions(context, room, user)?;
     matrix::leave(context, room, user)?;
     if context.read().row(at::RetainedUser { user })?.is_none() {
         return discard(context, room, user);
@@ -289,5 +288,6 @@ fn leave<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> R
 fn discard<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
     context.delete(at::RetainedMember { room, user });
     context.touch(Touched::DiskErasure);
+    members::delete_mentions(context, room, user)?;
     members::delete_thread_positions(context, room, user)
 }

@@ -3,7 +3,7 @@
 
 use bincode::{Decode, Encode};
 
-use super::{Subject, members};
+use super::{Subject, members, names};
 use crate::accounts::{deletion, identities, users};
 use crate::bus::consumers::{RetainedQueue, bots};
 use crate::bus::hooks;
@@ -67,6 +67,9 @@ pub(crate) fn retain_rows<V: View>(context: &mut Context<'_, V>, user: UserId) -
             .extend(context.state.get(&key)?.map(|value| (key.clone(), value)));
         context.state.delete(key);
     }
+    for name in &users::all_names(context, user, &row.account)? {
+        names::add(context, user, name)?;
+    }
     if row.account.is_bot.0 {
         row.bot_group = bots::retain_group(context, user)?;
     }
@@ -101,13 +104,30 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, user: UserId, name:
     }
     hooks::restore_for_user(context, user, account.is_suspended.0)?;
     former_accounts::end_succession(context, user)?;
+    let earlier_names = users::all_names(context, user, &account)?;
     users::reinstate(context, user, account, name)?;
+    note_lost_names(context, user, &earlier_names)?;
     identities::restore_for_user(context, user)?;
     invitations::restore_for_user(context, user)?;
     if let Some(group) = bot_group {
         bots::restore_group(context, user, group)?;
     }
     Ok(members::continue_user(context, user)?)
+}
+
+/// A redaction finds mentions by name. So they can stay only if each earlier name has led to the user all the time.
+fn note_lost_names<V: View>(context: &mut Context<'_, V>, user: UserId, earlier: &[String]) -> Result<(), Fatal> {
+    let mut has_all = true;
+    for name in earlier {
+        has_all &= names::remove(context, user, name)?;
+        has_all &= context.read().user_named(name)?.is_some_and(|named| named.id == user);
+    }
+    if !has_all {
+        let mut account = context.read().user(user)?;
+        account.lost_name_rev.0 = context.rev;
+        context.put(at::User { user }, &account);
+    }
+    Ok(())
 }
 
 /// Makes the user's deletion final, if the user is retained.
@@ -120,6 +140,9 @@ pub(crate) fn purge<V: View>(context: &mut Context<'_, V>, user: UserId) -> Resu
     row.bot_group.iter().try_for_each(|group| group.purge(context))?;
     // A deletion that is still running does this at its end.
     if context.read().row(at::User { user })?.is_none() {
+        for name in &users::all_names(context, user, &row.account)? {
+            names::remove(context, user, name)?;
+        }
         invitations::purge_for_user(context, user)?;
         deletion::delete_private_rows(context, user)?;
     }

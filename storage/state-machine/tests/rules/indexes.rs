@@ -56,6 +56,7 @@ pub(crate) fn check(world: &World) {
                 has(retained_room(room)) || has(Key::RetainedUserRoom(at::RetainedUserRoom { user, room }))
             }
             Key::RetainedUserRoom(it) => has(retained_user(it.user)),
+            Key::RetainedName(_) => any!(Key::RetainedUser(_)),
             Key::SuspensionEnd(it) => has(Key::Suspension(at::Suspension { user: it.user })),
             Key::PendingErasure(it) => has(Key::Erasure(at::Erasure { user: it.user })),
             Key::Member(it) => has(room(it.room)) && has(Key::UserName(at::UserName { name: it.user })),

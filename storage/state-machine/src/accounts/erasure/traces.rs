@@ -355,8 +355,12 @@ fn erase_in_message<V: View>(
         row.mentions.0 = (!kept.is_empty()).then(|| kept.join(" "));
         let thread = row.thread.0;
         edits::store_amended(context, room, seq, row)?;
-        for user in names.split(' ').filter_map(|name| targets.named(name)) {
-            mentions::delete(context, MessageLocation { room, thread, seq }, user);
+        let site = MessageLocation { room, thread, seq };
+        for name in names.split(' ') {
+            if let Some(user) = targets.named(name) {
+                mentions::delete(context, site, user);
+                mentions::delete_retained(context, site, Some(name))?;
+            }
         }
         return Ok(());
     }

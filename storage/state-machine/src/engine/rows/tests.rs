@@ -215,7 +215,7 @@ fn rows() {
             is_deleting: Since::default(),
             is_guest: Since::default(),
             is_bot: Since::default(),
-            undeleted_rev: Since::default(),
+            lost_name_rev: Since::default(),
         },
         "1101016101410101650001027b7dfc7011010002",
     );
@@ -869,7 +869,7 @@ fn outcomes() {
         is_deleting: Since::default(),
         is_guest: Since::default(),
         is_bot: Since::default(),
-        undeleted_rev: Since::default(),
+        lost_name_rev: Since::default(),
     };
     let room = RoomRow {
         posting: Since::default(),

@@ -8,7 +8,7 @@ use quorate_state_machine::engine::keys::Key;
 use quorate_state_machine::engine::view::Change;
 use quorate_state_machine::limits::MEMBERSHIPS_ENDED_MAX;
 use quorate_state_machine::undo::{ListDeletions, Undelete};
-use quorate_state_machine::{Caller, Code, Command, Envelope, GetRoom, PutMember, Revision};
+use quorate_state_machine::{Caller, Code, Command, Envelope, GetRoom, GetUser, PutMember, Revision};
 
 use super::random::{BEGINNING, ERASURE_STEP, LINES, RETENTION};
 use super::{at, erasure_step, finish, rows_with};
@@ -113,6 +113,18 @@ fn after_any_history_a_deletion_looks_final_and_can_be_undone_and_erased() {
                 .response
                 .unwrap();
             assert_eq!(answers(&undone), before);
+        }
+
+        // A user has the same invitations and unread counts. `a` may be a former name, which the list does not show.
+        let own = |world: &World| scripts::run("# Reads.\n@a invitations\n@a unread\n---\n", world.clone());
+        let mut undone = world.clone();
+        if let Ok(user) = world.query(Caller::Root, GetUser { user: "a".to_owned() }).answer
+            && run(&mut undone, now_ms, "delete-user a").response.is_ok()
+        {
+            let command = root(undelete(&undone, &user.user, None));
+            undone.apply(at(now_ms), &command).response.unwrap();
+            indexes::check(&undone);
+            assert_eq!(own(&undone), own(&world));
         }
 
         let is_known = count(&world, |key| match key {

@@ -1,0 +1,49 @@
+//! The names of retained users. Such a name is free, but mentions, events and other rows still mean its earlier holder.
+
+use bincode::{Decode, Encode};
+
+use crate::engine::apply::Context;
+use crate::engine::keys::at;
+use crate::engine::read::Reader;
+use crate::engine::rejection::Fatal;
+use crate::engine::view::View;
+use crate::ids::UserId;
+
+/// The maximum number of retained users that are listed for one name. At the limit, the first one is dropped. That user
+/// can still come back, but without their mentions.
+const HOLDERS_MAX: usize = 16;
+
+/// The retained users who had a name, in the order of their deletion.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+pub(crate) struct RetainedNameRow(Vec<Holder>);
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Holder {
+    pub(crate) user: UserId,
+}
+
+pub(crate) fn holders<V: View + ?Sized>(read: &Reader<'_, V>, name: &str) -> Result<Vec<Holder>, Fatal> {
+    Ok(read.row(at::RetainedName { name })?.unwrap_or_default().0)
+}
+
+/// Call it when a retained user gives up the name.
+pub(super) fn add<V: View>(context: &mut Context<'_, V>, user: UserId, name: &str) -> Result<(), Fatal> {
+    let mut holders = holders(&context.read(), name)?;
+    if holders.len() == HOLDERS_MAX {
+        holders.remove(0);
+    }
+    holders.push(Holder { user });
+    context.put_invisible(at::RetainedName { name }, &RetainedNameRow(holders));
+    Ok(())
+}
+
+/// Call it when the user has come back or is purged. Returns whether the user was listed.
+pub(super) fn remove<V: View>(context: &mut Context<'_, V>, user: UserId, name: &str) -> Result<bool, Fatal> {
+    let mut holders = holders(&context.read(), name)?;
+    let was_listed = holders.extract_if(.., |holder| holder.user == user).count() > 0;
+    match holders.is_empty() {
+        true => context.delete_invisible(at::RetainedName { name }),
+        false => context.put_invisible(at::RetainedName { name }, &RetainedNameRow(holders)),
+    }
+    Ok(was_listed)
+}
