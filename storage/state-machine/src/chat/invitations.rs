@@ -32,7 +32,7 @@ pub const INVITATIONS_MAX: usize = 1000;
 pub struct InvitationRow {
     pub(crate) by: String,
     at_ms: u64,
-    rev: Revision,
+    pub(crate) rev: Revision,
 }
 
 /// Indexes an invitation by user. The details are in the room's `InvitationRow`.

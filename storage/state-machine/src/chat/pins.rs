@@ -24,7 +24,7 @@ pub const PINS_MAX: usize = 100;
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PinRow {
     pub(crate) by: String,
-    at_ms: u64,
+    pub(crate) at_ms: u64,
 }
 
 /// Pins or unpins a message. Does nothing if the message is already in that state. For the room's owners and

@@ -34,7 +34,7 @@ pub struct BanRow {
     until_ms: Option<u64>,
     /// The end of the ban on the replicated clock.
     pub(crate) expires_ms: Option<u64>,
-    rev: Revision,
+    pub(crate) rev: Revision,
 }
 
 /// Bans a user from a room, or lifts the ban. Owners and moderators may ban non-members and plain members. A banned

@@ -1,5 +1,7 @@
 //! The names of retained users. Such a name is free, but mentions, events and other rows still mean its earlier holder.
 
+use std::ops::Range;
+
 use bincode::{Decode, Encode};
 
 use crate::engine::apply::Context;
@@ -7,10 +9,10 @@ use crate::engine::keys::at;
 use crate::engine::read::Reader;
 use crate::engine::rejection::Fatal;
 use crate::engine::view::View;
-use crate::ids::UserId;
+use crate::ids::{Revision, UserId};
 
 /// The maximum number of retained users that are listed for one name. At the limit, the first one is dropped. That user
-/// can still come back, but without their mentions.
+/// can still come back, but without their mentions, and the erasure of a namesake also removes their name.
 const HOLDERS_MAX: usize = 16;
 
 /// The retained users who had a name, in the order of their deletion.
@@ -20,6 +22,9 @@ pub(crate) struct RetainedNameRow(Vec<Holder>);
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Holder {
     pub(crate) user: UserId,
+    /// The time from the deletion of the previous listed holder to that of this one, in revisions and on the wall clock.
+    pub(crate) revs: Range<Revision>,
+    pub(crate) wall_ms: Range<u64>,
 }
 
 pub(crate) fn holders<V: View + ?Sized>(read: &Reader<'_, V>, name: &str) -> Result<Vec<Holder>, Fatal> {
@@ -29,10 +34,14 @@ pub(crate) fn holders<V: View + ?Sized>(read: &Reader<'_, V>, name: &str) -> Res
 /// Call it when a retained user gives up the name.
 pub(super) fn add<V: View>(context: &mut Context<'_, V>, user: UserId, name: &str) -> Result<(), Fatal> {
     let mut holders = holders(&context.read(), name)?;
+    let previous = holders.last();
+    let revs = previous.map_or(Revision(0), |it| it.revs.end)..Revision(context.rev.0 + 1);
+    // The millisecond of a deletion belongs to neither holder, so that an erasure rather removes too much.
+    let wall_ms = previous.map_or(0, |it| it.wall_ms.end.saturating_add(1))..context.wall_ms;
     if holders.len() == HOLDERS_MAX {
         holders.remove(0);
     }
-    holders.push(Holder { user });
+    holders.push(Holder { user, revs, wall_ms });
     context.put_invisible(at::RetainedName { name }, &RetainedNameRow(holders));
     Ok(())
 }

@@ -28,12 +28,12 @@ use crate::entity::RoomKind;
 use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{PrivateEvent, PrivateEventRow};
-use crate::ids::{RoomId, Seq, UserId};
+use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::matrix::erasure::ErasedIds;
 use crate::moderation::bans::BanRow;
 use crate::moderation::bulk_redactions::PurgeRow;
 use crate::moderation::reports::{self, ReportRow};
-use crate::undo::{self, rooms::RetainedRoomRow};
+use crate::undo::{self, names::Holder, rooms::RetainedRoomRow};
 
 /// A room with more messages than this is never deleted, because each of them would have to be read in one step.
 const DELETED_ROOM_MESSAGES_MAX: u64 = 1000;
@@ -43,18 +43,22 @@ pub(super) struct Targets {
     users: Vec<(UserId, ErasureRow)>,
     /// Their names, except those that another user has taken since.
     names: Vec<(String, UserId)>,
+    /// The retained users who had one of these names too.
+    namesakes: Vec<(String, Holder)>,
     matrix_ids: ErasedIds,
 }
 
 impl Targets {
     pub(super) fn read<V: View + ?Sized>(read: &Reader<'_, V>, ids: &[UserId]) -> Result<Self, Fatal> {
-        let (mut users, mut names) = (Vec::new(), Vec::new());
+        let (mut users, mut names, mut namesakes) = (Vec::new(), Vec::new(), Vec::new());
         for &user in ids {
             let row = read.require(at::Erasure { user })?;
             let own = row.names.iter().filter(|_| row.proof != Proof::Missing);
             for name in own.filter(|name| *name != ERASED_NAME && *name != crate::names::ROOT) {
                 if read.row(at::UserName { name })?.is_none_or(|owner| owner.user == user) {
                     names.push((name.clone(), user));
+                    let holders = undo::names::holders(read, name)?.into_iter();
+                    namesakes.extend(holders.map(|holder| (name.clone(), holder)));
                 }
             }
             users.push((user, row));
@@ -64,6 +68,7 @@ impl Targets {
         Ok(Self {
             users,
             names,
+            namesakes,
             matrix_ids,
         })
     }
@@ -94,6 +99,22 @@ impl Targets {
 
     fn has_name(&self, name: &str) -> bool {
         self.named(name).is_some()
+    }
+
+    /// Like [`Self::has_name`], but false if `is_meant` holds for a retained user who had the name.
+    fn has_name_unless(&self, name: &str, is_meant: impl Fn(&Holder) -> bool) -> bool {
+        let mut namesakes = self.namesakes.iter().filter(|(other, _)| other == name);
+        self.has_name(name) && !namesakes.any(|(_, holder)| is_meant(holder))
+    }
+
+    /// Returns whether a name that was stored in this revision means one of the users.
+    fn had_name(&self, name: &str, rev: Revision) -> bool {
+        self.has_name_unless(name, |holder| holder.revs.contains(&rev))
+    }
+
+    /// Like [`Self::had_name`], for a mention. It may date from the send or from the last edit, which `revs` holds.
+    fn is_mentioned(&self, name: &str, revs: [Revision; 2]) -> bool {
+        self.has_name_unless(name, |holder| revs.iter().all(|rev| holder.revs.contains(rev)))
     }
 
     /// Returns whether an encoded value holds one of the names or subjects.
@@ -146,7 +167,10 @@ pub(super) fn groups(version: u32) -> Vec<KeyGroup> {
 /// Returns whether a row needs a change.
 pub(super) fn is_trace(targets: &Targets, key: Key<'_>, value: &[u8]) -> Result<bool, Fatal> {
     Ok(match key {
-        Key::Invitation(_) => targets.has_name(&InvitationRow::from_bytes(value)?.by),
+        Key::Invitation(_) => {
+            let row = InvitationRow::from_bytes(value)?;
+            targets.had_name(&row.by, row.rev)
+        }
         Key::Incoming(_) => targets.has(IncomingRow::from_bytes(value)?.sender),
         // A hook for all rooms belongs to the operator's own services. It is only paused.
         Key::Queue(_) => {
@@ -162,17 +186,18 @@ pub(super) fn is_trace(targets: &Targets, key: Key<'_>, value: &[u8]) -> Result<
         Key::Message(_) => {
             let row = MessageRowRef::from_bytes(value)?;
             let is_erased = row.sender_name == ERASED_NAME && row.redacted_at_ms.is_some();
-            let mentions_target = |names: &str| names.split(' ').any(|name| targets.has_name(name));
+            let revs = [row.head.created_rev, row.rev];
+            let mentions_target = |names: &str| names.split(' ').any(|name| targets.is_mentioned(name, revs));
             (targets.has(row.sender) && !is_erased)
                 || targets.proven_by(row.sender, row.sender_name).is_some()
                 || row.mentions.0.is_some_and(mentions_target)
         }
         Key::Reacted(key) => targets.has(key.user),
         Key::File(_) => targets.has(FileRow::from_bytes(value)?.sender),
-        Key::Feed(_) => match &mut FeedRow::from_bytes(value)?.body {
+        Key::Feed(key) => match &mut FeedRow::from_bytes(value)?.body {
             // The scan itself has removed this reaction, and its key may be the user's own text.
             EventBody::Reaction { user, key, .. } if user == ERASED_NAME => may_be_personal(key),
-            body => names_in(body).any(|name| targets.has_name(name)),
+            body => names_in(body).any(|name| targets.had_name(name, key.rev)),
         },
         Key::Report(_) => {
             let row = ReportRow::from_bytes(value)?;
@@ -180,9 +205,15 @@ pub(super) fn is_trace(targets: &Targets, key: Key<'_>, value: &[u8]) -> Result<
                 .0
                 .map_or_else(|| targets.has_name(&row.by), |id| targets.has(id))
         }
-        Key::Pin(_) => targets.has_name(&PinRow::from_bytes(value)?.by),
-        Key::Ban(_) => targets.has_name(&BanRow::from_bytes(value)?.by),
-        Key::Purge(_) => targets.has_name(&PurgeRow::from_bytes(value)?.by),
+        Key::Pin(_) => {
+            let row = PinRow::from_bytes(value)?;
+            targets.has_name_unless(&row.by, |holder| holder.wall_ms.contains(&row.at_ms))
+        }
+        Key::Ban(_) => {
+            let row = BanRow::from_bytes(value)?;
+            targets.had_name(&row.by, row.rev)
+        }
+        Key::Purge(key) => targets.had_name(&PurgeRow::from_bytes(value)?.by, key.began),
         Key::Lock(_) => LockRow::from_bytes(value)?
             .broken
             .0
@@ -351,16 +382,18 @@ fn erase_in_message<V: View>(
     }
     if !targets.has(sender) {
         let names = row.mentions.0.take().unwrap_or_default();
-        let kept: Vec<&str> = names.split(' ').filter(|name| !targets.has_name(name)).collect();
+        let revs = [row.head.created_rev, row.rev];
+        let (erased, kept): (Vec<&str>, Vec<&str>) =
+            names.split(' ').partition(|name| targets.is_mentioned(name, revs));
         row.mentions.0 = (!kept.is_empty()).then(|| kept.join(" "));
         let thread = row.thread.0;
         edits::store_amended(context, room, seq, row)?;
         let site = MessageLocation { room, thread, seq };
-        for name in names.split(' ') {
+        for name in erased {
             if let Some(user) = targets.named(name) {
                 mentions::delete(context, site, user);
-                mentions::delete_retained(context, site, Some(name))?;
             }
+            mentions::delete_retained(context, site, Some(name))?;
         }
         return Ok(());
     }
@@ -393,7 +426,7 @@ fn erase_in_event<V: View>(
     at: at::Feed,
     mut row: FeedRow,
 ) -> Result<(), Fatal> {
-    for name in names_in(&mut row.body).filter(|name| targets.has_name(name)) {
+    for name in names_in(&mut row.body).filter(|name| targets.had_name(name, at.rev)) {
         ERASED_NAME.clone_into(name);
     }
     erase_key(&context.read(), at.room, &mut row.body)?;
