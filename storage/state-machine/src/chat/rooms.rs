@@ -402,6 +402,7 @@ pub(crate) fn insert<V: View>(
             join: Since(None),
             is_matrix: Since(false),
             undeleted_rev: Since::default(),
+            named_until: Since::default(),
         },
     );
     context.put(at::Room { room }, &row);

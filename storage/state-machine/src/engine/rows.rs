@@ -205,6 +205,8 @@ pub(crate) struct RoomNameRow {
     pub(crate) is_matrix: Since<5, bool>,
     /// The revision in which the room last came back. Another room may have had the name before that.
     pub(crate) undeleted_rev: Since<6, Revision>,
+    /// For a room that has come back, the revision of its first deletion. It is 0 if the room has had another name.
+    pub(crate) named_until: Since<6, Revision>,
 }
 
 impl RoomNameRow {

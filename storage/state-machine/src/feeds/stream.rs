@@ -174,6 +174,10 @@ impl GetChanges {
             }
             RoomCursor::After(position) => {
                 check_position(system, read, &found, name, position)?;
+                // A node shares changes by the room's id, so that position is never one of another room.
+                if !for_all {
+                    check_after_return(read, &found, &tail, name, position)?;
+                }
                 if position.revision > system.revision {
                     (Vec::new(), position)
                 } else {
@@ -255,6 +259,34 @@ fn check_position<V: View + ?Sized>(
         return Err(Refusal::BeforeRoom { room, oldest, position }.into());
     }
     Ok(())
+}
+
+/// Refuses a position that may belong to a room that had the name before this one came back. The positions of this
+/// room's own messages and events are accepted, because a reader of its history continues from them.
+fn check_after_return<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    found: &RoomNameRow,
+    tail: &RoomTailRow,
+    name: &str,
+    position: Position,
+) -> Result<(), Stop> {
+    let (room, rev) = (found.room, position.revision);
+    if rev >= found.undeleted_rev.0
+        || rev <= found.named_until.0
+        || read.row(at::Feed { room, rev, index: 0 })?.is_some()
+    {
+        return Ok(());
+    }
+    let seq = search(read, room, tail, |head| head.created_rev >= rev)?;
+    if read
+        .row(at::Message { room, seq })?
+        .is_some_and(|row| row.head.created_rev == rev)
+    {
+        return Ok(());
+    }
+    let oldest = Position::after(position.epoch, position.space, found.undeleted_rev.0);
+    let room = name.to_owned();
+    Err(Refusal::BeforeRoom { room, oldest, position }.into())
 }
 
 /// Returns the seq of the first message after the position.

@@ -121,6 +121,9 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, room: RoomId, name:
             return Err(Refusal::ReservedName { name }.into());
         }
         (row.room.name, row.tail.rev) = (name.clone(), context.rev);
+        row.named.named_until = Since(Revision(0));
+    } else if row.named.undeleted_rev.0 == Revision(0) {
+        row.named.named_until = Since(row.deletion);
     }
     // A running erasure may have passed the rooms, and not reached the retained ones.
     erasure::forget_erased(context, &mut row)?;

@@ -117,7 +117,7 @@ scripts! {
     suspensions
     threads
     transactions
-    undo_invitations undo_matrix undo_mentions undo_namesakes undo_queues undo_rooms undo_users
+    undo_invitations undo_matrix undo_mentions undo_namesakes undo_positions undo_queues undo_rooms undo_users
     user_data
     users
     versions

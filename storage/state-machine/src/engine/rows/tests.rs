@@ -269,6 +269,7 @@ fn rows() {
             has_hidden: Since::default(),
             is_matrix: Since::default(),
             undeleted_rev: Since::default(),
+            named_until: Since::default(),
         },
         "1401030204",
     );
