@@ -86,6 +86,25 @@ async fn an_overview_has_the_newest_first() {
 }
 
 #[tokio::test]
+async fn an_undeleted_room_has_its_old_place_in_the_overview() {
+    // The node learns the order either from the changes, or from the state afterwards.
+    for follows_changes in [true, false] {
+        let node = node().await;
+        node.send_messages("tea", &["older"]).await;
+        node.send_messages("den", &["newer"]).await;
+        if follows_changes {
+            assert_eq!(rooms(&overview(&node, ANN, "").await), ["den", "tea"]);
+        }
+        node.send_empty("DELETE", "/v1/rooms/tea", &[]).await.expect(204);
+        let deletion = &node.get("/v1/deletions").await.json()["deletions"][0]["deletion"];
+        node.post(&format!("/v1/deletions/{deletion}/undelete"), json!({}))
+            .await
+            .expect(204);
+        assert_eq!(rooms(&overview(&node, ANN, "").await), ["den", "tea"]);
+    }
+}
+
+#[tokio::test]
 async fn a_feed_has_all_rooms_in_one_order_and_no_others() {
     let node = node().await;
     let start = overview(&node, ANN, "").await["position"].clone();

@@ -164,6 +164,39 @@ pub struct Activity {
     pub change: Revision,
 }
 
+fn last_message_rev<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    tail: &RoomTailRow,
+) -> Result<Revision, Fatal> {
+    if tail.is_empty() {
+        let name = &read.room(room)?.name;
+        return Ok(read.require(at::RoomName { name })?.created_rev);
+    }
+    let (mut created, seq) = (tail.rev, tail.last_seq);
+    read.view
+        .look(&at::Message { room, seq }.encode(read.space), &mut |row| {
+            created = MessageHead::decode(row)?.created_rev;
+            Ok(())
+        })?;
+    Ok(created)
+}
+
+/// Returns [`Activity::message`] of a room that has come back in the revision `rev`, and `None` for any other.
+pub(crate) fn of_undeleted<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    rev: Revision,
+) -> Result<Option<Revision>, Fatal> {
+    let Some(row) = read.row(at::Room { room })? else {
+        return Ok(None);
+    };
+    let has_come_back = read.require(at::RoomName { name: &row.name })?.undeleted_rev.0 == rev;
+    has_come_back
+        .then(|| last_message_rev(read, room, &read.tail(room)?))
+        .transpose()
+}
+
 /// Lists the activity of all rooms, ordered by id. Root only.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListActivity {
@@ -194,26 +227,9 @@ impl TypedQuery for ListActivity {
         let tails = read.view.scan(&from, &range.end, false, self.limit)?;
         let active = tails.iter().map(|(key, value)| {
             let (at::RoomTail { room }, tail) = (RowKey::decode(key)?, RoomTailRow::from_bytes(value)?);
-            let found = read.require(at::RoomName {
-                name: &read.room(room)?.name,
-            })?;
-            let message = match tail.is_empty() {
-                true => found.created_rev,
-                false => {
-                    let mut created = tail.rev;
-                    let seq = tail.last_seq;
-                    let message = at::Message { room, seq }.encode(read.space);
-                    read.view.look(&message, &mut |row| {
-                        created = MessageHead::decode(row)?.created_rev;
-                        Ok(())
-                    })?;
-                    created
-                }
-            };
             Ok(Activity {
                 room,
-                // A running node lists a room that comes back like a new one.
-                message: message.max(found.undeleted_rev.0),
+                message: last_message_rev(read, room, &tail)?,
                 change: tail.rev.max(tail.feed_rev.0),
             })
         });

@@ -105,6 +105,9 @@ pub struct JournalStep {
     pub rev: Revision,
     pub touched: Touched,
     pub news: Vec<FeedEvent>,
+    /// If a deleted room comes back here, the revision of its last message.
+    #[doc(hidden)]
+    pub last_message: Option<Revision>,
 }
 
 /// Reads the feed events after a position for all of a node's readers. The answer is `None` if the journal does not
@@ -429,6 +432,10 @@ fn steps<V: View + ?Sized>(
                     rev,
                     touched,
                     news: events,
+                    last_message: match touched {
+                        Touched::Room { room } => super::overview::of_undeleted(read, room, rev)?,
+                        _ => None,
+                    },
                 });
                 if let Some(next) = teller.stopped {
                     return finish(steps, next, true);

@@ -311,9 +311,10 @@ impl Index {
             rev,
             touched,
             news: feed_events,
+            last_message,
         } in steps
         {
-            self.update(rev, touched);
+            self.update(rev, touched, last_message);
             self.recent_changes.push(rev, touched);
             if let Touched::Left { room, user } = touched
                 && let Some(index) = leaving.iter().position(|left| *left == (room, user))
@@ -376,7 +377,7 @@ impl Index {
         }
     }
 
-    fn update(&mut self, rev: Revision, touched: Touched) {
+    fn update(&mut self, rev: Revision, touched: Touched, last_message: Option<Revision>) {
         match touched {
             Touched::Messages { room, .. } => {
                 let (message, change) = (rev, rev);
@@ -389,8 +390,8 @@ impl Index {
             | Touched::Receipt { room, .. }
             | Touched::Unread { room, .. }
             | Touched::Thread { room, .. } => {
-                let (message, change) = (rev, rev);
-                // The first change of a new room creates its entry.
+                let (message, change) = (last_message.unwrap_or(rev), rev);
+                // The first change of a new or undeleted room creates its entry.
                 self.rooms
                     .entry(room)
                     .or_insert(LastActivity { message, change })
@@ -561,6 +562,7 @@ mod tests {
             rev,
             touched,
             news: events,
+            last_message: None,
         }
     }
 
@@ -766,6 +768,7 @@ mod tests {
             rev: Revision(41),
             touched: Touched::User { user: USER },
             news: Vec::new(),
+            last_message: None,
         };
         take(&mut index, vec![gone], at(41));
         assert_eq!(receiver.try_recv().map(|_| ()), Err(TryRecvError::Disconnected));
