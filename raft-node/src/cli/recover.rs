@@ -108,12 +108,12 @@ struct RecoveryResult {
 impl Recover {
     pub(crate) async fn run(self, output: &Output) -> Result<(), Failure> {
         check_distinct(&self.dirs).map_err(Failure::Local)?;
-        let place = self
+        let opened = self
             .backup
             .as_ref()
             .map(|place| backup::open(place, self.key_file.as_deref(), output));
-        let place = place.transpose()?;
-        let source = match &place {
+        let opened = opened.transpose()?;
+        let source = match &opened {
             Some((destination, key)) => {
                 let choice = Choice::latest_of(cluster_id_in(&self.dirs[0]).map_err(Failure::Local)?);
                 Some(Box::pin(Source::choose(destination, key.as_ref(), &choice)).await?)

@@ -93,7 +93,7 @@ impl Survivor {
         // The stored state may be old, so look for newer memberships in the log.
         let mut memberships = vec![record.stored];
         let mut show = |entry: &Record| {
-            if entry.id.index < needed {
+            if entry.id.index < needed && backed_up.is_none() {
                 return;
             }
             memberships.retain(|known| known.log_id().is_none_or(|id| id.index < entry.id.index));
@@ -269,6 +269,10 @@ async fn apply_log(
 ) -> anyhow::Result<()> {
     let Some(log) = &survivor.log else { return Ok(()) };
     let applied = state.applied()?.last;
+    // A log that is older than a backup may end with entries that were overwritten.
+    if log.state.last < applied {
+        return Ok(());
+    }
     let next = applied.map_or(0, |id| id.index + 1);
     if next < log.entries.start {
         bail!(

@@ -77,7 +77,7 @@ pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
         let room_needed = core.compaction.space_needed.swap(false, Ordering::Relaxed);
         let paused = last.is_some_and(|last| last.elapsed() < PAUSE_MIN);
         let backed_up = purge_limit_for_backups(&core, &log, bounds.bytes_max);
-        let is_held = backed_up.is_some() && backed_up < log.index_to_keep_bytes(bounds.bytes_max / 2);
+        let is_held = backed_up.is_some_and(|upto| upto <= log.state().purged.map_or(0, |id| id.index));
         let sending = keeps_log_for_rebuilds(&core, &log, bounds.bytes_max, &mut warned) || is_held;
         let too_long = !paused && !sending && log.index_to_keep_bytes(threshold_min(bounds.bytes_max)).is_some() && {
             let too_much = *too_much.get_or_insert_with(|| random_threshold(bounds.bytes_max, &mut SeededRng));
@@ -166,11 +166,10 @@ pub(crate) fn purge_limit_for_backups<S: StateStore>(
 ) -> Option<u64> {
     let next = core.first_entry_to_back_up()?;
     let has_gap = next > 0 && log.state().purged.is_some_and(|purged| purged.index >= next);
-    let is_too_long = log
-        .index_to_keep_bytes(bytes_max.saturating_mul(BACKLOG_FACTOR))
-        .is_some();
+    let exceeds = |bytes| log.index_to_keep_bytes(bytes) >= Some(next);
+    let is_too_long = exceeds(bytes_max.saturating_mul(BACKLOG_FACTOR));
     // The log must not take the last space of the disk.
-    let lacks_room = !core.disk.has_room_for(bytes_max / 8) && log.index_to_keep_bytes(bytes_max).is_some();
+    let lacks_room = !core.disk.has_room_for(bytes_max / 8) && exceeds(bytes_max);
     (!has_gap && !is_too_long && !lacks_room && !core.disk.is_low()).then_some(next.saturating_sub(1))
 }
 

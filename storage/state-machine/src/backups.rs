@@ -38,10 +38,10 @@ pub struct Plan {
 
 impl Plan {
     pub fn check(&self) -> Result<(), Rejection> {
-        let place = &self.place;
-        let why = if !(place.starts_with('/') || place.starts_with("s3://")) || place.contains(char::is_control) {
+        let path = &self.place;
+        let why = if !(path.starts_with('/') || path.starts_with("s3://")) || path.contains(char::is_control) {
             "the place of backups is s3://BUCKET/PREFIX, or the absolute path of a directory that all nodes share"
-        } else if place.len() > PLACE_BYTES_MAX {
+        } else if path.len() > PLACE_BYTES_MAX {
             "the place of backups has at most 1024 bytes"
         } else if self.every_ms < EVERY_MS_MIN {
             "the time between two bases is at least a second"

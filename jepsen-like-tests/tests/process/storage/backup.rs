@@ -4,6 +4,7 @@
 mod balancer;
 mod clocks;
 mod mistakes;
+pub(crate) mod scheduled;
 mod until;
 
 use std::io::{BufRead, BufReader, Write};

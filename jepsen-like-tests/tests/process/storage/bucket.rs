@@ -3,6 +3,7 @@
 mod deduplicated;
 mod failures;
 mod files;
+mod scheduled;
 mod stores;
 
 use std::path::{Path, PathBuf};

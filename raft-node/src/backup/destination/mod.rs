@@ -168,7 +168,7 @@ impl Destination {
 }
 
 /// Refuses a path in a node's data directory. It need not exist.
-pub fn check_outside_data_dirs(path: &Path) -> Result<(), Failure> {
+fn check_outside_data_dirs(path: &Path) -> Result<(), Failure> {
     let absolute = std::path::absolute(path).map_err(Failure::local)?;
     let existing = absolute.ancestors().find_map(|dir| dir.canonicalize().ok());
     let is_data_dir = |dir: &&Path| dir.join("IDENTITY").is_file() && dir.join("state").is_dir();

@@ -27,7 +27,6 @@ use std::sync::Arc;
 use bincode::{Decode, Encode};
 use bytes::Bytes;
 use quorate_cli::terminal::exit::Failure;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::cipher::Key;
@@ -93,26 +92,28 @@ impl Repository {
     pub async fn all(destination: &Arc<Destination>) -> Result<Vec<Self>, Failure> {
         let mut all = Vec::new();
         for folder in destination.folders().await? {
-            if !folder.starts_with(PREFIX) {
-                continue;
-            }
-            let path = format!("{folder}/{IDENTITY}");
-            let Some(text) = destination.get(&path).await? else {
+            let Some((cluster_id, key_id)) = folder.strip_prefix(PREFIX).and_then(|ids| ids.rsplit_once('-')) else {
                 continue;
             };
-            let identity: Identity = parse(&path, &text)?;
-            if identity.version > VERSION {
+            let text = destination.get(&format!("{folder}/{IDENTITY}")).await?;
+            let stored = text.and_then(|text| serde_json::from_slice::<Identity>(&text).ok());
+            if let Some(version) = stored.as_ref().map(|it| it.version).filter(|it| *it > VERSION) {
                 return Err(Failure::Usage(format!(
-                    "{folder} has format version {}, but this program reads only up to {VERSION}: use a newer one",
-                    identity.version
+                    "{folder} has format version {version}, but this program reads only up to {VERSION}: use a newer one"
                 )));
             }
-            all.push(Self {
-                identity,
+            // One missing or damaged file must not keep the backups from being restored.
+            let (is_known, by_name) = (stored.is_some(), [cluster_id, cluster_id, key_id].map(str::to_owned));
+            let [cluster_id, origin, key_id] = by_name;
+            let repository = Self {
+                identity: stored.unwrap_or_else(|| Identity::new(cluster_id, origin, key_id)),
                 folder,
                 destination: destination.clone(),
                 key: None,
-            });
+            };
+            if is_known || !repository.bases().await?.is_empty() {
+                all.push(repository);
+            }
         }
         Ok(all)
     }
@@ -167,7 +168,7 @@ impl Repository {
     /// Returns `None` also if the file is damaged, because no restore needs it.
     pub(crate) async fn head(&self) -> Result<Option<Head>, Failure> {
         let text = self.destination.get(&self.path(HEAD)).await?;
-        Ok(text.and_then(|text| parse(HEAD, &text).ok()))
+        Ok(text.and_then(|text| serde_json::from_slice(&text).ok()))
     }
 
     pub(crate) async fn put_head(&self, head: Head) -> Result<(), Failure> {
@@ -245,10 +246,6 @@ impl Repository {
         let damaged = |error| Failure::damaged(format!("{} cannot be read: {error}", self.path(path)));
         decoded.map(|(value, _)| value).map_err(damaged)
     }
-}
-
-fn parse<T: DeserializeOwned>(path: &str, text: &[u8]) -> Result<T, Failure> {
-    serde_json::from_slice(text).map_err(|error| Failure::damaged(format!("{path} is damaged: {error}")))
 }
 
 /// Parses a file name that consists of `N` numbers with hyphens between them.

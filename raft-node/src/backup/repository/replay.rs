@@ -50,12 +50,7 @@ pub(super) fn apply(state: &RocksState, entries: &[Entry], until: Until, reached
         });
         match attempt? {
             Ok(changes) => break changes,
-            Err(beyond) if cut.is_none_or(|cut| beyond < cut) => cut = Some(beyond),
-            Err(_) => {
-                return Err(Failure::conflict(format!(
-                    "revision {revision_max} is in the middle of a write"
-                )));
-            }
+            Err(beyond) => cut = Some(beyond),
         }
     };
     let done = &entries[..cut.map_or(entries.len(), |(position, offset)| position + usize::from(offset > 0))];
@@ -107,4 +102,86 @@ fn apply_before(
         }
     }
     Ok(None)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use quorate_state_machine::{CreateRoom, EntryMeta, RoomKind};
+    use quorate_storage::log::LogId;
+    use quorate_storage::state::StateOptions;
+
+    use super::*;
+    use crate::raft::internal_command::internal_command;
+
+    /// Returns an entry at the time 10 × `index`, with three commands that each take a revision.
+    fn entry(index: u64) -> Entry {
+        let create = |number| {
+            let room = CreateRoom {
+                room: format!("room-{index}-{number}"),
+                kind: RoomKind::Public,
+                title: None,
+                members: Vec::new(),
+                attributes: None,
+            };
+            internal_command(room.into(), "test").encode()
+        };
+        let (commands, (elapsed_ms, wall_ms)) = ([0, 1, 2].map(create), (0, index * 10));
+        let packed = PackedEntry {
+            meta: EntryMeta { elapsed_ms, wall_ms },
+            commands: commands.iter().map(Vec::as_slice).collect(),
+        };
+        Entry {
+            id: LogId {
+                index,
+                ..LogId::default()
+            },
+            commands: Some(packed.encode()),
+            skipped: Vec::new(),
+        }
+    }
+
+    /// Returns the revision that these segments lead to.
+    fn replay(segments: &[&[Entry]], until: Until) -> Result<u64, Failure> {
+        let dir = tempfile::tempdir().unwrap();
+        let state = RocksState::open(dir.path(), StateOptions::default(), Arc::new(|why| panic!("{why}"))).unwrap();
+        let mut reached = Reached {
+            revision: 0,
+            written_ms: 0,
+            is_at_goal: false,
+        };
+        for entries in segments {
+            if !reached.is_at_goal {
+                apply(&state, entries, until, &mut reached)?;
+            }
+        }
+        Ok(reached.revision)
+    }
+
+    #[test]
+    fn overlapping_segments_are_applied_once_and_up_to_the_exact_command() {
+        let log = [0, 1, 2].map(entry);
+        for (until, revision) in [
+            (Until::Latest, 9),
+            (Until::Time(19), 6),
+            (Until::Time(20), 9),
+            (Until::Entry(0), 3),
+            (Until::Revision(3), 3),
+            (Until::Revision(5), 5),
+            (Until::Revision(7), 7),
+        ] {
+            assert_eq!(replay(&[&log[..2], &log[1..]], until).unwrap(), revision, "{until:?}");
+        }
+        assert!(replay(&[&log[..1], &log[2..]], Until::Latest).is_err());
+    }
+
+    #[test]
+    fn a_command_that_the_cluster_has_skipped_stays_skipped() {
+        let skipping = Entry {
+            skipped: vec![(1, 7)],
+            ..entry(0)
+        };
+        assert_eq!(replay(&[&[skipping]], Until::Latest).unwrap(), 2);
+    }
 }

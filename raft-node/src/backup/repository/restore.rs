@@ -133,6 +133,8 @@ pub fn open_checkpoint(name: &str, checkpoint: &Path, state_dir: &Path) -> Resul
             error => Failure::local(error),
         })?;
     }
+    // A caller that has given up has removed its directory, which must not be created again.
+    std::fs::metadata(checkpoint).map_err(Failure::local)?;
     create_from_checkpoint(state_dir, checkpoint).map_err(Failure::local)?;
     let on_fatal = Arc::new(|reason: String| tracing::error!(%reason, "fatal error in the restored database"));
     RocksState::open(state_dir, StateOptions::default(), on_fatal).map_err(Failure::local)

@@ -29,6 +29,7 @@ use crate::backup::repository::{REQUESTS_AT_ONCE, blocking, is_damage};
 use crate::files::all_referenced;
 
 const INTERVAL: Duration = Duration::from_millis(500);
+const LIST_EVERY: Duration = Duration::from_secs(60);
 /// The bounds of the pause before a failed step is repeated. It doubles each time.
 const BACKOFF_MIN: Duration = Duration::from_secs(2);
 const BACKOFF_MAX: Duration = Duration::from_mins(10);
@@ -64,20 +65,18 @@ impl Worker<'_> {
     pub(super) async fn keep_making_bases(&self) -> Infallible {
         let plan = &self.schedule.plan;
         let (mut making, mut proving, mut removing) = (Backoff::new(), Backoff::new(), Backoff::new());
-        let (mut known, mut is_damaged, mut is_tidy) = (None, false, false);
+        let (bases, mut listed_at) = (&mut Vec::new(), None::<Instant>);
+        let (mut is_damaged, mut is_tidy) = (false, false);
         loop {
             sleep(INTERVAL).await;
-            let bases: &mut Vec<Base> = match &mut known {
-                Some(bases) => bases,
-                None => match self.repository.bases().await {
-                    Ok(bases) => known.insert(bases),
-                    Err(failure) => {
-                        self.report(Step::Base, Err(failure));
-                        sleep(BACKOFF_MIN).await;
-                        continue;
-                    }
-                },
-            };
+            if listed_at.is_none_or(|at| at.elapsed() >= LIST_EVERY) {
+                if let Err(failure) = self.list_bases(bases).await {
+                    self.report(Step::Base, Err(failure));
+                    sleep(BACKOFF_MIN).await;
+                    continue;
+                }
+                listed_at = Some(Instant::now());
+            }
             self.publish(bases);
             let now_ms = self.now_ms();
             let is_recent =
@@ -109,6 +108,18 @@ impl Worker<'_> {
                 is_tidy = removing.after(self.report(Step::Removal, removed));
             }
         }
+    }
+
+    /// Reads the bases again. Somebody may have deleted the newest, and the log is useless without it.
+    pub(super) async fn list_bases(&self, bases: &mut Vec<Base>) -> Result<(), Failure> {
+        let found = self.repository.bases().await?;
+        if found.last().map(|base| base.index) < bases.last().map(|base| base.index) {
+            tracing::warn!("the newest base of the backups is gone, so a new one is made");
+            self.copied.send_modify(|copied| copied.has_base = false);
+            self.core.scheduled.status().progress.restorable_ms = None;
+        }
+        *bases = found;
+        Ok(())
     }
 
     fn publish(&self, bases: &[Base]) {

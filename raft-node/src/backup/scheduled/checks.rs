@@ -80,16 +80,19 @@ impl<S: StateStore> NodeCore<S> {
         let origin = self.backups_row().map_err(own)?.origin;
         let key = self.backup_key().map_err(own)?;
         let repository = self.repository_at(&plan.place, origin, key).map_err(own)?;
-        let (place, Identity { key_id, cluster_id, .. }) = (&repository.destination, repository.identity.clone());
+        let (destination, Identity { key_id, cluster_id, .. }) = (&repository.destination, repository.identity.clone());
         let probe = format!("quorate-probe-{}", uuid::Uuid::new_v4().simple());
         let write = async {
-            place.check_outside_data_dirs().await?;
-            place.put(&probe, "\n".into()).await
+            destination.check_outside_data_dirs().await?;
+            destination.put(&probe, "\n".into()).await
         };
         in_time(write).await.map_err(own)?;
         let check = |id| {
-            let (place, key_id, probe) = (plan.place.clone(), key_id.clone(), probe.clone());
-            let request = BackupRequest::CheckPlace { place, key_id, probe };
+            let request = BackupRequest::CheckPlace {
+                place: plan.place.clone(),
+                key_id: key_id.clone(),
+                probe: probe.clone(),
+            };
             async move {
                 (
                     id,
@@ -99,7 +102,7 @@ impl<S: StateStore> NodeCore<S> {
         };
         let answers = join_all(self.voters().into_iter().map(check)).await;
         // A bucket with Object Lock may refuse this. The step that removes old backups reports that.
-        drop(in_time(place.remove(&probe)).await);
+        drop(in_time(destination.remove(&probe)).await);
         for (id, answer) in answers {
             if let Some(BackupReply::Checked(Err(why))) = answer {
                 return Err(named(id, &why));
@@ -120,17 +123,17 @@ impl<S: StateStore> NodeCore<S> {
                 "its --backup-key-file has key {own}, and another node has key {key_id}. Give all nodes the same file"
             )));
         }
-        let place = block_in_place(|| Destination::of_node(place))?;
+        let destination = block_in_place(|| Destination::of_node(place))?;
         in_time(async {
-            place.check_outside_data_dirs().await?;
-            if place.get(probe).await?.is_none() {
+            destination.check_outside_data_dirs().await?;
+            if destination.get(probe).await?.is_none() {
                 return Err(Failure::conflict(
                     "it does not see a file that another node has just written there, so the nodes do not share the \
                      place. Use a bucket, or mount one directory on all nodes"
                         .to_owned(),
                 ));
             }
-            place.put(probe, "\n".into()).await
+            destination.put(probe, "\n".into()).await
         })
         .await
     }

@@ -133,9 +133,11 @@ impl Duty {
         let core = &node.core;
         let is_voter = || core.voters().contains(&core.book.id);
         let check_place = async {
-            let mut repository: Option<Repository> = None;
+            let (mut repository, mut checked_at) = (None::<Repository>, None::<Instant>);
             loop {
-                if is_voter() {
+                let is_failing = core.scheduled.status().problems.contains_key(&Step::Place);
+                let pause = if is_failing { TAKE_OVER_AFTER } else { CHECK_EVERY };
+                if is_voter() && checked_at.is_none_or(|at| at.elapsed() >= pause) {
                     let checked = async {
                         let opened = match repository.take() {
                             Some(opened) => core.check_repository(&opened, schedule).await.map(|()| opened)?,
@@ -143,8 +145,8 @@ impl Duty {
                         };
                         core.check_shared(repository.insert(opened)).await
                     };
-                    let is_usable = core.scheduled.report(Step::Place, checked.await);
-                    sleep(if is_usable { CHECK_EVERY } else { TAKE_OVER_AFTER }).await;
+                    core.scheduled.report(Step::Place, checked.await);
+                    checked_at = Some(Instant::now());
                 }
                 sleep(TICK).await;
             }
@@ -168,14 +170,14 @@ impl Duty {
                         claimed.take_if(|(id, _)| Some(*id) == row.worker && status.progress.next_index.is_some());
                     }
                 }
-                let patience = row.worker.map_or(Duration::ZERO, |_| TAKE_OVER_AFTER) + TICK * u32::from(core.leads());
+                let delay = row.worker.map_or(Duration::ZERO, |_| TAKE_OVER_AFTER) + TICK * u32::from(core.leads());
                 let is_repeated =
                     claimed.is_some_and(|(id, at)| Some(id) == row.worker && at.elapsed() < CLAIM_AGAIN_AFTER);
                 let has_entries = || {
                     core.first_entry_to_back_up()
                         .is_none_or(|next| node.has_entries_from(next))
                 };
-                if well_at.elapsed() >= patience
+                if well_at.elapsed() >= delay
                     && !is_repeated
                     && is_voter()
                     && (status.is_none() || has_entries() || core.first_entry_to_back_up() == Some(0))

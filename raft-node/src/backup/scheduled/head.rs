@@ -21,7 +21,8 @@ const HEAD_EVERY: Duration = Duration::from_secs(10);
 const PAUSE_RATIO: u32 = 100;
 
 impl Worker<'_> {
-    pub(super) async fn keep_writing_head(&self) -> Infallible {
+    /// Ends if the repository is gone.
+    pub(super) async fn keep_writing_head(&self) -> Result<Infallible, Failure> {
         let (mut listed, mut written_at) = (None, None::<Instant>);
         self.await_copied(|copied| copied.complete_ms > 0).await;
         loop {
@@ -46,7 +47,10 @@ impl Worker<'_> {
                 }
                 Ok(())
             };
-            self.report(Step::Place, round.await);
+            match round.await {
+                Err(missing @ Failure::Detected(404, ..)) => return Err(missing),
+                ended => self.report(Step::Place, ended),
+            };
             sleep(pause).await;
         }
     }

@@ -51,16 +51,16 @@ impl ScheduleGauges {
             (&self.base, progress.base_ms),
             (&self.proven, progress.proven_ms),
         ];
-        let place = schedule.map(|schedule| &schedule.plan.place);
-        if place != self.place.as_ref() {
+        let label = schedule.map(|schedule| &schedule.plan.place);
+        if label != self.place.as_ref() {
             times.iter().for_each(|(gauge, _)| gauge.reset());
             self.failing.reset();
-            self.place = place.cloned();
+            self.place = label.cloned();
         }
-        let Some(place) = place else { return };
+        let Some(label) = label else { return };
         for (gauge, ms) in times {
             gauge
-                .with_label_values(&[place])
+                .with_label_values(&[label])
                 .set((ms.unwrap_or(0) / 1000).cast_signed());
         }
         for step in Step::ALL {

@@ -6,19 +6,19 @@
 //! | file | purpose |
 //! |---|---|
 //! | `duty` | which node works, and when another takes over |
-//! | `place` | checks that the nodes share the place and the key |
+//! | `checks` | checks that the nodes share the place and the key |
 //! | `progress`, `peers`, `metrics` | how far the work is, and who asks for that |
 //! | `worker` | what the following tasks share |
 //! | `log`, `uploads`, `head` | copy the log, the uploaded files and the list of erased users |
 //! | `bases`, `proof`, `removal` | make a base, restore it as a trial, and remove what is too old |
 
 mod bases;
+mod checks;
 pub(crate) mod duty;
 mod head;
 mod log;
 mod metrics;
 mod peers;
-mod place;
 pub(crate) mod progress;
 mod proof;
 mod removal;

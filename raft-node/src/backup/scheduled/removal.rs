@@ -34,7 +34,7 @@ impl Worker<'_> {
     async fn remove_expired(&self, bases: &mut Vec<Base>) -> Result<(), Failure> {
         let (repository, keep_ms) = (&self.repository, self.schedule.plan.keep_ms);
         self.confirm_duty().await?;
-        *bases = repository.bases().await?;
+        self.list_bases(bases).await?;
         for _ in 0..count_expired(bases, self.now_ms(), keep_ms) {
             repository.remove_base(&bases[0]).await?;
             tracing::info!(entry = bases.remove(0).index, "removed an old base of the backups");

@@ -159,7 +159,7 @@ impl<'a> Worker<'a> {
         tokio::select! {
             ended = self.keep_copying_log().boxed() => ended,
             never = self.keep_copying_uploads().boxed() => Ok(never),
-            never = self.keep_writing_head().boxed() => Ok(never),
+            ended = self.keep_writing_head().boxed() => ended,
             never = self.keep_making_bases().boxed() => Ok(never),
         }
     }

@@ -150,8 +150,8 @@ impl BackupCreator {
         let made = Box::pin(self.make(output)).await;
         // Without a record, no alert could report a schedule that has never worked.
         if made.is_err()
-            && let Some((place, _)) = &self.schedule
-            && let Err(error) = self.recording_client().data(&key_of(place)).await
+            && let Some((destination, _)) = &self.schedule
+            && let Err(error) = self.recording_client().data(&key_of(destination)).await
             && error.code() == Some("not_found")
         {
             drop(self.record_in_cluster(&format!("{:.3}", Timestamp::UNIX_EPOCH)).await);

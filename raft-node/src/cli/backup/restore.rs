@@ -8,7 +8,6 @@ use quorate_cli::terminal::output::format_size;
 use quorate_client::Client;
 use quorate_storage::files::FileDir;
 use quorate_storage::node_dir::SeedDir;
-use raft_node::backup::destination::check_outside_data_dirs;
 use raft_node::backup::repository::format_ms;
 use serde::Serialize;
 
@@ -115,9 +114,6 @@ pub(in crate::cli) fn begin_seed(dir: &Path, from: &str) -> Result<SeedDir, Fail
         let why = anyhow::anyhow!("--data-dir: {} is not a directory", dir.display());
         return Err(Failure::Local(why));
     }
-    dir.parent()
-        .filter(|it| !it.as_os_str().is_empty())
-        .map_or(Ok(()), check_outside_data_dirs)?;
     SeedDir::begin(dir, from).map_err(|error| match error {
         error @ quorate_storage::OpenError::Occupied { .. } => Failure::Usage(error.to_string()),
         error => Failure::local(error),

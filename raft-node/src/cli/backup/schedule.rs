@@ -12,6 +12,8 @@ use raft_node::backup::newest::key_of;
 
 use super::parse_interval;
 
+const EVERY_MS_DEFAULT: u64 = 6 * 3_600_000;
+const KEEP_MS_DEFAULT: u64 = 14 * 24 * 3_600_000;
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How long the nodes may fail at the first base before the command stops waiting.
 const FAILING_MAX: Duration = Duration::from_secs(30);
@@ -34,12 +36,13 @@ Examples:
 pub(crate) struct Schedule {
     /// s3://BUCKET/PREFIX, or the absolute path of a directory that all nodes share
     place: String,
-    /// The time between two bases. A restore applies the log of up to this time
-    #[arg(long, value_name = "TIME", value_parser = parse_interval, default_value = "6h")]
-    every: Duration,
+    /// The time between two bases. A restore applies the log of up to this time [default: as before, at first 6h]
+    #[arg(long, value_name = "TIME", value_parser = parse_interval)]
+    every: Option<Duration>,
     /// How long a base and its log are kept; at least twice --every. The last proven base always stays
-    #[arg(long, value_name = "TIME", value_parser = parse_keep, default_value = "14d")]
-    keep: Duration,
+    /// [default: as before, at first 14d]
+    #[arg(long, value_name = "TIME", value_parser = parse_keep)]
+    keep: Option<Duration>,
     /// Exit as soon as the schedule is stored, without waiting for the first base
     #[arg(long)]
     no_wait: bool,
@@ -50,19 +53,23 @@ fn parse_keep(text: &str) -> Result<Duration, String> {
 }
 
 /// Returns the one spelling of a place under which the cluster stores it.
-fn normalized(place: &str) -> &str {
-    let place = place.trim();
-    let place = place.strip_prefix("file://").unwrap_or(place);
-    Some(place.trim_end_matches('/'))
+fn normalized(text: &str) -> &str {
+    let text = text.trim();
+    let text = text.strip_prefix("file://").unwrap_or(text);
+    Some(text.trim_end_matches('/'))
         .filter(|it| !it.is_empty())
-        .unwrap_or(place)
+        .unwrap_or(text)
 }
 
 impl Schedule {
     pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         let mut new = wire::NewBackupSchedule::default();
         new.place = normalized(&self.place).to_owned();
-        (new.every_ms, new.keep_ms) = (self.every.as_millis() as u64, self.keep.as_millis() as u64);
+        // A shorter time than before would remove backups, so it is never assumed.
+        let before = client.backups().await?.schedule.map(|it| (it.every_ms, it.keep_ms));
+        let (every_ms, keep_ms) = before.unwrap_or((EVERY_MS_DEFAULT, KEEP_MS_DEFAULT));
+        new.every_ms = self.every.map_or(every_ms, |time| time.as_millis() as u64);
+        new.keep_ms = self.keep.map_or(keep_ms, |time| time.as_millis() as u64);
         let patient = client.with_times(CHECK_TIMEOUT.max(client.options().deadline), CHECK_TIMEOUT);
         patient.schedule_backups(&new).await?;
         let (mut status, mut well_at) = (StatusLine::new(output.format()), Instant::now());
@@ -117,14 +124,14 @@ impl Unschedule {
         if has_ended {
             client.unschedule_backups().await?;
         }
-        let Some(place) = &self.place else {
+        let Some(given) = &self.place else {
             let none = || Failure::not_found("the cluster does not back itself up: name a PLACE".to_owned());
             return has_ended.then_some(()).ok_or_else(none);
         };
-        match client.delete_data(&key_of(place)).await {
+        match client.delete_data(&key_of(given)).await {
             Err(error) if error.code() != Some("not_found") => Err(error.into()),
             Err(_) if !has_ended => Err(Failure::not_found(format!(
-                "no backups are scheduled for {place}: write PLACE exactly as it was given to `backup create` or \
+                "no backups are scheduled for {given}: write PLACE exactly as it was given to `backup create` or \
                  `backup schedule`"
             ))),
             _ => Ok(()),

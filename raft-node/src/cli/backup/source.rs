@@ -196,7 +196,7 @@ impl<'a> Source<'a> {
             for dir in [work_dir, state_dir].into_iter().filter(|dir| dir.exists()) {
                 std::fs::remove_dir_all(dir).map_err(Failure::local)?;
             }
-            let shown = Mutex::new(Shown::default());
+            let shown = Mutex::new(Phases::default());
             let observe = |event| shown.lock().expect("nothing panics here").show(event);
             match Box::pin(repository.restore(&chain, until, (work_dir, state_dir), &observe)).await {
                 // An earlier base needs the same log and more, so only damage in this base is worth another attempt.
@@ -326,8 +326,20 @@ fn pick(
     let spans = spans.map(|span| format!("from {} to {}", format_ms(*span.start()), format_ms(*span.end())));
     let spans = spans.collect::<Vec<_>>().join(", and ");
     found.retain(|(timeline, _)| timeline.chains_to(until).next().is_some());
-    let is_other = |(_, it): &(_, Repository)| it.identity.cluster_id != found[0].1.identity.cluster_id;
-    if matches!(until, Until::Time(_)) && found.iter().any(is_other) {
+    // Two clusters have a time in common if a trial restore was given a schedule beside the real cluster.
+    let lifetime = |timeline: &Timeline| {
+        (
+            timeline.bases[0].taken_ms,
+            timeline.newest().map_or(0, |it| it.complete_ms),
+        )
+    };
+    let newest = found.iter().max_by_key(|(timeline, _)| lifetime(timeline).1);
+    let rivals = |(timeline, other): &(Timeline, Repository)| {
+        newest.is_some_and(|(own, it)| {
+            other.identity.cluster_id != it.identity.cluster_id && lifetime(timeline).1 >= lifetime(own).0
+        })
+    };
+    if !matches!(until, Until::Revision(_)) && found.iter().any(rivals) {
         return Err(several(&found));
     }
     let rank = |timeline: &Timeline| {
@@ -348,9 +360,9 @@ fn pick(
 
 /// Shows the two phases of a restore, one after the other.
 #[derive(Default)]
-struct Shown(Option<(&'static str, Progress)>);
+struct Phases(Option<(&'static str, Progress)>);
 
-impl Shown {
+impl Phases {
     fn show(&mut self, event: Event) {
         let (what, unit, done, total) = match event {
             Event::Unpacked(done, total) => ("base", "MiB", done >> 20, total >> 20),

@@ -7,14 +7,14 @@
 //!
 //! The record of an erasure stays. It holds only the user's id and numbers.
 
-mod again;
+mod replay;
 mod scan;
 mod traces;
 
 use bincode::{Decode, Encode};
 
 #[doc(hidden)]
-pub use self::again::{commands_to_erase, erased_users};
+pub use self::replay::{commands_to_erase, erased_users};
 pub use self::scan::{ContinueErasure, ErasureScanRow, is_due, next_step};
 pub use self::traces::erased_client_id;
 pub(crate) use self::traces::forget_erased;

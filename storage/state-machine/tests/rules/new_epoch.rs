@@ -1,5 +1,6 @@
 //! Tests that a store that begins a new epoch keeps its messages and never reuses an id, revision or token.
 
+use quorate_state_machine::backups::{ClaimBackups, GetBackups, Plan, ScheduleBackups};
 use quorate_state_machine::engine::apply::Response;
 use quorate_state_machine::engine::keys::Key;
 use quorate_state_machine::{
@@ -222,4 +223,44 @@ fn an_empty_store_can_begin_a_new_epoch() {
         attributes: None,
     }));
     apply(&mut world, &user).unwrap();
+}
+
+#[test]
+fn one_of_two_nodes_gets_the_backups_and_none_after_a_restore() {
+    let schedule = |cluster_id: &str| {
+        let plan = Plan {
+            place: "/backup".to_owned(),
+            every_ms: 1000,
+            keep_ms: 2000,
+        };
+        let (key_id, cluster_id) = ("k".to_owned(), cluster_id.to_owned());
+        root(
+            ScheduleBackups {
+                plan,
+                key_id,
+                cluster_id,
+            }
+            .into(),
+        )
+    };
+    let row = |world: &World| world.query(Caller::Root, GetBackups).answer.unwrap();
+    let claim = |world: &mut World, node, from| {
+        apply(world, &root(ClaimBackups { node, from }.into())).unwrap();
+        row(world).worker
+    };
+    let mut old = furnished();
+    apply(&mut old, &schedule("old")).unwrap();
+    let claims = [(1, None), (2, None), (3, Some(1)), (2, Some(1))];
+    assert_eq!(
+        claims.map(|(node, from)| claim(&mut old, node, from)),
+        [1, 1, 3, 3].map(Some)
+    );
+
+    let mut new = begin_new_epoch(&old, BEGINS_US);
+    assert_eq!((row(&new).active(), claim(&mut new, 1, None)), (None, None));
+    apply(&mut new, &schedule("new")).unwrap();
+    assert_eq!(
+        (claim(&mut new, 1, None), row(&new).origin),
+        (Some(1), Some("old".to_owned()))
+    );
 }

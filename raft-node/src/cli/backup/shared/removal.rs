@@ -126,7 +126,7 @@ mod tests {
     use futures::FutureExt;
 
     use super::*;
-    use crate::cli::backup::directory::Directory;
+    use quorate_cli::terminal::output::{Format, Output};
 
     #[tokio::test(start_paused = true)]
     async fn an_overdue_round_makes_no_further_request() {
@@ -138,7 +138,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_backup_waits_for_a_removal_but_not_for_ever() {
         let folder = tempfile::tempdir().expect("a directory");
-        let destination = Destination::Directory(Directory::new(folder.path().to_str().expect("UTF-8")));
+        let destination = Destination::parse(folder.path().to_str().expect("UTF-8"), &Output::new(Format::Json))
+            .expect("a directory");
         let marker = format!("{MARKERS}/1");
         destination.put(&marker, Bytes::new()).await.expect("it is written");
         let began = Instant::now();

@@ -1,0 +1,75 @@
+//! `backup restore --room` goes to a moment, and never gives a room that shows more or is ruled less.
+
+use super::*;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_room_comes_back_with_bans_and_an_owner_or_is_refused() {
+    let site = Site::start(Cluster::options().nodes(1).accounts(true)).await;
+    let cluster = &site.cluster;
+    let ask = async |call: Call, status| cluster.expect(1, call, status).await.unwrap();
+    quorate(cluster, &["matrix", "enable", "example.com"], 0).await;
+    for user in ["ada", "bob", "eve"] {
+        cluster.create_user(1, user).await.unwrap();
+    }
+    let session = ask(Call::post("/v1/users/bob/sessions", &json!({})), 201)
+        .await
+        .json()
+        .unwrap();
+    let protections = [
+        (
+            "encrypted",
+            "m.room.encryption",
+            json!({"algorithm": "m.megolm.v1.aes-sha2"}),
+        ),
+        (
+            "hides",
+            "m.room.history_visibility",
+            json!({"history_visibility": "joined"}),
+        ),
+    ];
+    for (name, kind, content) in &protections {
+        let room = json!({"name": name, "initial_state": [{"type": kind, "state_key": "", "content": content}]});
+        let create = Call::post("/_matrix/client/v3/createRoom", &room);
+        ask(create.token(session["token"].as_str().unwrap()), 200).await;
+    }
+    site.schedule(&[]).await;
+    let room = json!({"room": "plans", "kind": "group", "members": ["bob", "eve"]});
+    ask(Call::post("/v1/rooms", &room).as_user("ada"), 201).await;
+    let say = async |user, text| {
+        ask(
+            Call::post(messages("plans"), &json!({ "text": text })).as_user(user),
+            201,
+        )
+        .await
+    };
+    say("eve", "rude").await;
+    quorate(cluster, &["room", "ban", "plans", "eve"], 0).await;
+    let revision = say("bob", "wanted").await.position().unwrap();
+    say("bob", "too late").await;
+    quorate(cluster, &["user", "delete", "ada"], 0).await;
+    site.backed_up(1).await;
+
+    let flags = ["--until", &revision, "--room", "plans", "--to", "again"];
+    let said = site.backup("restore", &flags, 0).await.stderr;
+    assert!(said.contains("bob is its owner now"), "{said}");
+    assert_eq!(said_in(cluster, "again").await, ["rude", "wanted"]);
+    let bans = ask(Call::get("/v1/rooms/again/bans"), 200).await.json().unwrap();
+    assert_eq!(bans["bans"][0]["user"], "eve");
+    let members = ask(Call::get("/v1/rooms/again/members"), 200).await.json().unwrap();
+    let members = members["members"].as_array().unwrap().iter();
+    let members: Vec<_> = members.map(|it| (it["user"].as_str(), it["role"].as_str())).collect();
+    assert_eq!(members, [(Some("bob"), Some("owner"))]);
+
+    let rooms = ask(Call::get("/v1/rooms"), 200).await.json().unwrap();
+    for (title, ..) in protections {
+        let room = rooms["rooms"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|it| it["title"] == title);
+        let flags = ["--room", room.unwrap()["room"].as_str().unwrap(), "--to", "copy"];
+        let said = site.backup("restore", &flags, 1).await.stderr;
+        assert!(said.contains(title) && said.contains("Nothing was restored"), "{said}");
+    }
+    ask(Call::get("/v1/rooms/copy"), 404).await;
+}
