@@ -1,5 +1,7 @@
 export type {
   Admin,
+  BackupSchedule,
+  Backups,
   Deletion,
   EraseOptions,
   Erasure,

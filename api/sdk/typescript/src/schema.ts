@@ -159,6 +159,34 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/cluster/backups": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Show the schedule of backups, and what can be restored
+         * @description For admins and root.
+         */
+        get: operations["getBackups"];
+        /**
+         * Make the cluster back itself up
+         * @description For root. Every voter that answers must reach the place, and have the same `--backup-key-file`.
+         */
+        put: operations["scheduleBackups"];
+        post?: never;
+        /**
+         * End the schedule of backups
+         * @description For root. The backups stay at their place.
+         */
+        delete: operations["unscheduleBackups"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/cluster/doctor": {
         parameters: {
             query?: never;
@@ -3056,6 +3084,39 @@ export interface components {
             bytes: number;
             name: string;
         };
+        BackupProblem: {
+            /** @description The cause, in English. */
+            detail: string;
+            node: number;
+            /** @description `place`, `log`, `files`, `base`, `proof` or `removal`. */
+            step: string;
+        };
+        /** @description The schedule, and how far the work is. */
+        BackupSchedule: {
+            /** @description When the newest base was taken. */
+            base_at?: components["schemas"]["Time"];
+            every_ms: number;
+            keep_ms: number;
+            /** @description The node that does the work. */
+            node?: number;
+            /** @description True after a restore or a recovery, until the schedule is set again. */
+            paused: boolean;
+            place: string;
+            /** @description What the nodes are failing at. */
+            problems: components["schemas"]["BackupProblem"][];
+            /** @description When the cluster last proved its backups by restoring them. */
+            proven_at?: components["schemas"]["Time"];
+            /** @description The age of `restorable_until`, by the cluster's clock. */
+            restorable_age_ms?: number;
+            /** @description The newest time that can be restored. Absent if none is known. */
+            restorable_until?: components["schemas"]["Time"];
+            /** @description When the schedule was set. */
+            since: components["schemas"]["Time"];
+        };
+        Backups: {
+            /** @description Absent if the cluster does not back itself up. */
+            schedule?: components["schemas"]["BackupSchedule"];
+        };
         Ban: {
             at: components["schemas"]["Time"];
             /** @description The user who issued the ban. */
@@ -4198,6 +4259,14 @@ export interface components {
             sender_localpart: string;
             /** @description Where every node reaches the service. Without it, the service gets no events. */
             url?: components["schemas"]["HookUrl"];
+        };
+        NewBackupSchedule: {
+            /** @description The time between two bases, which are copies of the whole state. */
+            every_ms: number;
+            /** @description How long a base and the log after it are kept. It is at least twice `every_ms`, and at most 3660 days. */
+            keep_ms: number;
+            /** @description `s3://BUCKET/PREFIX`, or the absolute path of a directory that all nodes share. */
+            place: string;
         };
         /** @description The duration and reason of a ban. It may gain fields, so start from the default value. */
         NewBan: {
@@ -6091,6 +6160,75 @@ export interface operations {
                 content: {
                     "application/json": components["schemas"]["Cluster"];
                 };
+            };
+        };
+    };
+    getBackups: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Backups"];
+                };
+            };
+        };
+    };
+    scheduleBackups: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewBackupSchedule"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    unscheduleBackups: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
             };
         };
     };

@@ -40,6 +40,8 @@ WITHOUT_KEY = (
 
 WITHOUT_LOCK = (
     "POST /in/{token}",
+    "DELETE /v1/cluster/backups",
+    "PUT /v1/cluster/backups",
     "PUT /v1/cluster/files",
     "POST /v1/cluster/nodes",
     "DELETE /v1/cluster/nodes/{id}",
@@ -75,6 +77,8 @@ ANSWERS = {
     "DELETE /v1/checks/{check}": "204",
     "PUT /v1/checks/{check}": "check on_failure rev timeout_ms url",
     "GET /v1/cluster": "changes cluster_id failures_tolerated nodes term version",
+    "DELETE /v1/cluster/backups": "204",
+    "PUT /v1/cluster/backups": "204",
     "GET /v1/cluster/doctor": "findings",
     "GET /v1/cluster/erase": "nodes requested",
     "GET /v1/cluster/files": "moving store",

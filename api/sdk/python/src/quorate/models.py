@@ -91,6 +91,30 @@ class Backup(TypedDict):
     version: int
 
 
+class BackupProblem(TypedDict):
+    detail: str
+    node: int
+    step: str
+
+
+class BackupSchedule(TypedDict):
+    base_at: NotRequired[str]
+    every_ms: int
+    keep_ms: int
+    node: NotRequired[int]
+    paused: bool
+    place: str
+    problems: list[BackupProblem]
+    proven_at: NotRequired[str]
+    restorable_age_ms: NotRequired[int]
+    restorable_until: NotRequired[str]
+    since: str
+
+
+class Backups(TypedDict):
+    schedule: NotRequired[BackupSchedule]
+
+
 class Ban(TypedDict):
     at: str
     by: str
@@ -2033,6 +2057,12 @@ class NewAppService(TypedDict):
     rate_limited: NotRequired[bool]
     sender_localpart: str
     url: NotRequired[str]
+
+
+class NewBackupSchedule(TypedDict):
+    every_ms: int
+    keep_ms: int
+    place: str
 
 
 class NewBan(TypedDict):

@@ -8,6 +8,8 @@ export type Suspension = ResponseOf<"get", "/v1/suspensions">["suspensions"][num
 export type Erasure = ResponseOf<"get", "/v1/erasures">["erasures"][number];
 export type Deletion = ResponseOf<"get", "/v1/deletions">["deletions"][number];
 export type Undo = ResponseOf<"get", "/v1/undo">;
+export type Backups = ResponseOf<"get", "/v1/cluster/backups">;
+export type BackupSchedule = NonNullable<Backups["schedule"]>;
 
 export interface SuspensionTerms {
   /** The user sees the reason. */
@@ -26,7 +28,7 @@ export interface UndeleteOptions extends CallOptions {
   name?: string;
 }
 
-/** The policy, guests, suspensions, deletions and erasures. Only admins may use these calls. */
+/** The policy, guests, suspensions, deletions, erasures and backups. Only admins may use these calls. */
 export class Admin {
   readonly #quorate: Quorate;
 
@@ -104,5 +106,10 @@ export class Admin {
   /** Sets how long a deletion can be undone; 0 turns it off. A shorter time also applies to earlier deletions. */
   async setUndo({ within_ms }: BodyOf<"put", "/v1/undo">, options: CallOptions = {}): Promise<void> {
     await this.#quorate.put("/v1/undo", { ...options, body: { within_ms } });
+  }
+
+  /** Returns the schedule of backups, and what can be restored. `schedule` is absent if the cluster has none. */
+  backups(options: CallOptions = {}): Promise<Backups> {
+    return this.#quorate.get("/v1/cluster/backups", options);
   }
 }
