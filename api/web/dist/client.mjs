@@ -5286,6 +5286,10 @@ var Admin = class {
   async setUndo({ within_ms }, options = {}) {
     await this.#quorate.put("/v1/undo", { ...options, body: { within_ms } });
   }
+  /** Returns the schedule of backups, and what can be restored. `schedule` is absent if the cluster has none. */
+  backups(options = {}) {
+    return this.#quorate.get("/v1/cluster/backups", options);
+  }
 };
 
 // ../sdk/typescript/src/client/export.ts

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { test } from "node:test";
 import { checkAccessibility, until } from "./browser.js";
 import { PHONE, checkAppearance, useFixture } from "./fixture.js";
 
-const fixture = useFixture();
+const fixture = useFixture({ settings: ["--backup-key-file", "key"], files: { key: "1".repeat(64) } });
 
 async function openAsAdmin(t, user, section, options) {
   const chat = await fixture.newUser(t, user);
@@ -202,6 +203,47 @@ test("an admin brings a room back, also under another name, and a member's open 
   await page.getByText("There is nothing to bring back.").waitFor();
   await member.locator('a[href="#/room/old-plans"]').click();
   await message.waitFor();
+});
+
+test("the cluster view says what the backups can restore, and warns if they do not work", async (t) => {
+  const { root, directory } = fixture.cluster;
+  const page = await openAsAdmin(t, "bea", "cluster");
+  const backups = page.getByRole("region", { name: "Backups" });
+  const says = async (text, heading = "Backups Warning") => {
+    await backups.getByRole("status").getByText(text).waitFor();
+    assert.equal((await backups.getByRole("heading").innerText()).trim(), heading);
+  };
+  const facts = async () => (await backups.locator("dd").allInnerTexts()).join("|");
+  await says("quorate backup schedule PLACE");
+
+  const place = join(directory, "<b>it's");
+  await root.put("/v1/cluster/backups", { body: { place, every_ms: 6 * 3_600_000, keep_ms: 90 * 86_400_000 } });
+  t.after(() => root.delete("/v1/cluster/backups"));
+  await until(async () => /\d$/.test(await facts()), "the proof is shown");
+  await says("The backups are up to date.", "Backups");
+  assert.match(await facts(), /^\d+ seconds? ago \(.+\)\|.+<b>it's\|6 hours\|90 days\|.+:\d\d\|.+:\d\d$/);
+
+  // A node needs minutes, a fault or a restore to give the next answers, so they are made from its own.
+  const { schedule } = await root.admin.backups();
+  const answer = (response) => page.route("**/v1/cluster/backups", (route) => route.fulfill(response));
+  const change = (fields) => answer({ json: { schedule: { ...schedule, ...fields } } });
+  await change({ problems: [{ node: 1, step: "proof", detail: "<b>no space</b>" }] });
+  await says("A part of the backups is failing.");
+  await backups.getByText("Node 1 fails at the trial restore: <b>no space</b>").waitFor();
+  await checkAccessibility(page);
+  await change({ restorable_age_ms: 301_000 });
+  await says("more than 5 minutes behind");
+  assert.match(await facts(), /^5 minutes ago/);
+  await change({ restorable_until: undefined, restorable_age_ms: undefined });
+  await says("Nothing is known to be restorable.");
+  await change({ paused: true });
+  await says(`quorate backup schedule '${directory}/<b>it'\\''s' --every 6h --keep 90d`);
+
+  // Older nodes answer as this one does to an unknown route.
+  await answer({ response: await page.request.get(`${fixture.proxy.url}/v1/cluster/unknown`) });
+  await backups.waitFor({ state: "detached" });
+  assert.equal(await page.locator(".cluster > .qr-problem").textContent(), "");
+  await page.getByText("Disk used").waitFor();
 });
 
 test("others neither see nor load administration", async (t) => {

@@ -9,7 +9,7 @@ export const PHONE = { viewport: { width: 360, height: 640 }, hasTouch: true, is
 const password = "correct horse";
 
 /** Starts nodes and a browser for the tests of one file. */
-export function useFixture({ nodes = 1, settings = [], browserArgs = [] } = {}) {
+export function useFixture({ nodes = 1, settings = [], files = {}, browserArgs = [] } = {}) {
   let browser;
   let proxy;
   const fixture = {
@@ -34,7 +34,7 @@ export function useFixture({ nodes = 1, settings = [], browserArgs = [] } = {}) 
   };
   before(async () => {
     proxy = fixture.proxy = await startPageProxy();
-    fixture.cluster = await startCluster({ nodes, settings: [...settings, "--cors-origin", proxy.url] });
+    fixture.cluster = await startCluster({ nodes, files, settings: [...settings, "--cors-origin", proxy.url] });
     proxy.at(fixture.cluster.urls[0], fixture.cluster.urls);
     browser = await startBrowser(browserArgs);
   });

@@ -91,6 +91,33 @@ const en = {
   findings: (count: number) =>
     count === 0 ? "No problems were found." : count === 1 ? "1 problem was found." : `${count} problems were found.`,
   doctorExplained: "These are the checks of “quorate doctor”: nodes, clocks, disks, certificates and more.",
+
+  backups: "Backups",
+  warning: "Warning",
+  backupsWork: "The backups are up to date.",
+  backupsUnknown: "The state of the backups could not be read.",
+  noBackups: "The cluster does not back itself up. To set a schedule, run:",
+  backupsPaused: "Backups are paused after a restore or a recovery. Unless this cluster is only a trial, run:",
+  nothingRestorable: (since: string) => `Nothing is known to be restorable. The schedule was set: ${since}.`,
+  backupsLate: (limit: string) => `The backups are more than ${limit} behind.`,
+  backupsFail: "A part of the backups is failing.",
+  restorable: "Newest restorable second",
+  ageAndTime: (age: string, time: string) => `${age} (${time})`,
+  backupPlace: "Place",
+  baseEvery: "Time between full copies (bases)",
+  backupsKept: "Kept for",
+  newestBase: "Newest base",
+  lastProof: "Last proof by a trial restore",
+  noneKnown: "None known",
+  backupProblem: (node: number, step: string) => `Node ${node} fails at ${step}:`,
+  backupSteps: {
+    place: "using the place",
+    log: "copying the log",
+    files: "copying uploaded files",
+    base: "making a base",
+    proof: "the trial restore",
+    removal: "removing old backups",
+  } as Readonly<Record<string, string>>,
 };
 
 const zh: typeof en = {
@@ -172,6 +199,33 @@ const zh: typeof en = {
   checkAgain: "重新检查",
   findings: (count) => (count === 0 ? "没有发现问题。" : `发现 ${count} 个问题。`),
   doctorExplained: "这些是“quorate doctor”的检查：节点、时钟、磁盘、证书等。结果以英文显示。",
+
+  backups: "备份",
+  warning: "警告",
+  backupsWork: "备份是最新的。",
+  backupsUnknown: "无法读取备份状态。",
+  noBackups: "集群没有自动备份。要设置备份计划，请运行：",
+  backupsPaused: "集群恢复后，备份已暂停。如果此集群不只是用于试验，请运行：",
+  nothingRestorable: (since) => `没有已知的可恢复时间点。备份计划设置于：${since}。`,
+  backupsLate: (limit) => `备份已落后超过${limit}。`,
+  backupsFail: "备份的部分步骤失败。",
+  restorable: "最新可恢复时间点",
+  ageAndTime: (age, time) => `${age}（${time}）`,
+  backupPlace: "存放位置",
+  baseEvery: "基础备份（完整副本）间隔",
+  backupsKept: "保留时长",
+  newestBase: "最新基础备份",
+  lastProof: "上次试恢复验证",
+  noneKnown: "暂无记录",
+  backupProblem: (node, step) => `节点 ${node} ${step}失败：`,
+  backupSteps: {
+    place: "访问存放位置",
+    log: "复制日志",
+    files: "复制上传的文件",
+    base: "创建基础备份",
+    proof: "试恢复",
+    removal: "删除旧备份",
+  },
 };
 
 const current = () => ({ ...languages[language.value], ...{ en, zh }[language.value] });

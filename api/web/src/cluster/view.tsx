@@ -1,11 +1,12 @@
 import type { VNode } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { canReachNodes, chat, errorText, timeWithSecondsOf } from "../chat.js";
+import { BackupsView } from "./backups.js";
 import { Metrics } from "./metrics.js";
+import { usePolling } from "./polling.js";
 import { language, t } from "../texts.js";
 import { type Cluster, type LeaderChange, MINUTES, type ClusterStats, sendRateOf, addReading } from "./stats.js";
 
-const POLL_INTERVAL_MS = 1000;
 const TIMEOUT_MS = 2000;
 
 async function metricsOf({ id, client_url }: Cluster["nodes"][number]): Promise<[number, Metrics][]> {
@@ -26,29 +27,16 @@ async function metricsOf({ id, client_url }: Cluster["nodes"][number]): Promise<
 function useCluster(): { stats: ClusterStats | undefined; problem: string } {
   const [stats, setStats] = useState<ClusterStats | undefined>(undefined);
   const [problem, setProblem] = useState("");
-  useEffect(() => {
-    const polling = new AbortController();
-    let timer: ReturnType<typeof setTimeout>;
-    const read = async () => {
-      try {
-        const { signal } = polling;
-        const cluster = await chat.quorate.get("/v1/cluster", { signal, deadlineMs: TIMEOUT_MS });
-        const metrics = new Map((await Promise.all(cluster.nodes.map(metricsOf))).flat());
-        setStats((before) => addReading(before, { at: Date.now(), cluster, metrics }));
-        setProblem("");
-      } catch (error) {
-        setProblem(`${t.clusterFailed} ${errorText(error)}`);
-      }
-      if (!polling.signal.aborted) {
-        timer = setTimeout(() => void read(), POLL_INTERVAL_MS);
-      }
-    };
-    void read();
-    return () => {
-      polling.abort();
-      clearTimeout(timer);
-    };
-  }, []);
+  usePolling(async (signal) => {
+    try {
+      const cluster = await chat.quorate.get("/v1/cluster", { signal, deadlineMs: TIMEOUT_MS });
+      const metrics = new Map((await Promise.all(cluster.nodes.map(metricsOf))).flat());
+      setStats((before) => addReading(before, { at: Date.now(), cluster, metrics }));
+      setProblem("");
+    } catch (error) {
+      setProblem(`${t.clusterFailed} ${errorText(error)}`);
+    }
+  });
   return { stats, problem };
 }
 
@@ -72,6 +60,7 @@ function Overview({ stats }: { stats: ClusterStats }): VNode {
           <Node key={node.id} node={node} stats={stats} />
         ))}
       </ul>
+      <BackupsView />
       <section>
         <h2>
           {t.lastMinutes(MINUTES)}: {number(stats.sends.at(-1)?.rate ?? 0)}
