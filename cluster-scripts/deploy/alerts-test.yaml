@@ -249,8 +249,8 @@ tests:
     interval: 1m
     input_series:
       # Node b does not know about the newest backup in the bucket yet.
-      - {series: 'quorate_backup_taken_timestamp_seconds{job="quorate", instance="a", place="/backup"}', values: '0x400'}
-      - {series: 'quorate_backup_taken_timestamp_seconds{job="quorate", instance="a", place="s3://b"}', values: '0x150 9000x250'}
+      - {series: 'quorate_backup_taken_timestamp_seconds{job="quorate", instance="a", place="/backup"}', values: '60x400'}
+      - {series: 'quorate_backup_taken_timestamp_seconds{job="quorate", instance="a", place="s3://b"}', values: '60x150 9000x250'}
       - {series: 'quorate_backup_taken_timestamp_seconds{job="quorate", instance="b", place="s3://b"}', values: '0x400'}
       - {series: 'quorate_backup_every_seconds{job="quorate", instance="a", place="/backup"}', values: '3600x400'}
       - {series: 'quorate_backup_every_seconds{job="quorate", instance="a", place="s3://b"}', values: '3600x400'}
@@ -261,7 +261,57 @@ tests:
         exp_alerts:
           - exp_labels: {job: quorate, place: /backup, severity: warning}
             exp_annotations:
-              summary: 'The newest backup in /backup is 3h 20m 0s old'
+              summary: 'The newest backup in /backup is 3h 19m 0s old'
+              runbook: 'OPERATIONS.md#back-up'
+
+  - name: hourly backups whose first success is late
+    interval: 1m
+    input_series:
+      - {series: 'quorate_backup_taken_timestamp_seconds{job="quorate", instance="a", place="/backup"}', values: '0x20 1200x20'}
+      - {series: 'quorate_backup_every_seconds{job="quorate", instance="a", place="/backup"}', values: '3600x40'}
+    alert_rule_test:
+      - alertname: QuorateBackupsStopped
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {job: quorate, place: /backup, severity: warning}
+            exp_annotations:
+              summary: 'No scheduled backup in /backup has succeeded yet'
+              runbook: 'OPERATIONS.md#back-up'
+      - {alertname: QuorateBackupsStopped, eval_time: 25m, exp_alerts: []}
+
+  - name: the cluster's own backups begin to work after 10 minutes, and stop after 30
+    interval: 1m
+    input_series:
+      - {series: 'quorate_backup_restorable_timestamp_seconds{job="quorate", instance="a", place="s3://b"}', values: '0x9 600+60x20 1800x40'}
+      # Node b never hears of the progress.
+      - {series: 'quorate_backup_restorable_timestamp_seconds{job="quorate", instance="b", place="s3://b"}', values: '0x70'}
+      - {series: 'quorate_backup_failing{job="quorate", instance="a", step="log"}', values: '1x9 0x20 1x40'}
+      - {series: 'quorate_backup_failing{job="quorate", instance="a", step="base"}', values: '0x70'}
+    alert_rule_test:
+      - {alertname: QuorateBackupsBehind, eval_time: 4m, exp_alerts: []}
+      - alertname: QuorateBackupsBehind
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: quorate, place: 's3://b', severity: warning}
+            exp_annotations:
+              summary: 'Nothing is known to be restorable from s3://b'
+              runbook: 'OPERATIONS.md#back-up'
+      - {alertname: QuorateBackupsBehind, eval_time: 20m, exp_alerts: []}
+      - {alertname: QuorateBackupsBehind, eval_time: 39m, exp_alerts: []}
+      - alertname: QuorateBackupsBehind
+        eval_time: 42m
+        exp_alerts:
+          - exp_labels: {job: quorate, place: 's3://b', severity: warning}
+            exp_annotations:
+              summary: 'The newest second that can be restored from s3://b is 12m 0s old'
+              runbook: 'OPERATIONS.md#back-up'
+      - {alertname: QuorateBackupsFail, eval_time: 59m, exp_alerts: []}
+      - alertname: QuorateBackupsFail
+        eval_time: 62m
+        exp_alerts:
+          - exp_labels: {job: quorate, instance: a, step: log, severity: warning}
+            exp_annotations:
+              summary: 'a fails at the log of the scheduled backups'
               runbook: 'OPERATIONS.md#back-up'
 
   - name: certificates

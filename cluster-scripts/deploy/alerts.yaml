@@ -194,15 +194,41 @@ groups:
           runbook: 'OPERATIONS.md#audit'
 
       # Applies to destinations with scheduled backups (`quorate backup create --every` or `--scheduled`). One missed
-      # backup is tolerated.
+      # backup is tolerated. The value is the age, or 0 if no backup has succeeded.
       - alert: QuorateBackupsStopped
         expr: |
-          time() - max by (job, place) (quorate_backup_taken_timestamp_seconds)
+          time() - (max by (job, place) (quorate_backup_taken_timestamp_seconds) > 0)
             > 2 * max by (job, place) (quorate_backup_every_seconds) + 3600
+          or max by (job, place) (quorate_backup_taken_timestamp_seconds) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'The newest backup in {{ $labels.place }} is {{ $value | humanizeDuration }} old'
+          summary: >-
+            {{ if $value }}The newest backup in {{ $labels.place }} is {{ $value | humanizeDuration }} old
+            {{- else }}No scheduled backup in {{ $labels.place }} has succeeded yet{{ end }}
+          runbook: 'OPERATIONS.md#back-up'
+
+      # The next two apply while the cluster backs itself up (`quorate backup schedule`). Every node exports the newest
+      # time that it has heard of, so take the maximum. The value is the age, or 0 if no time is known.
+      - alert: QuorateBackupsBehind
+        expr: |
+          time() - (max by (job, place) (quorate_backup_restorable_timestamp_seconds) > 0) > 300
+          or max by (job, place) (quorate_backup_restorable_timestamp_seconds) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ if $value }}The newest second that can be restored from {{ $labels.place }} is
+            {{ $value | humanizeDuration }} old
+            {{- else }}Nothing is known to be restorable from {{ $labels.place }}{{ end }}
+          runbook: 'OPERATIONS.md#back-up'
+
+      - alert: QuorateBackupsFail
+        expr: quorate_backup_failing == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} fails at the {{ $labels.step }} of the scheduled backups'
           runbook: 'OPERATIONS.md#back-up'
 
       # If certificates expire unnoticed, the nodes refuse each other's connections, possibly all on the same day.

@@ -34,6 +34,7 @@ def main(*ports):
 
     web.wait_for("the nodes have compared their data", lambda: "quorate_state_differs{" in metrics(ports))
     web.wait_for("the nodes know of a backup", lambda: "quorate_backup_every_seconds{" in metrics(ports))
+    web.wait_for("the nodes know of the schedule", lambda: "quorate_backup_failing{" in metrics(ports))
     shown = set(re.findall(r"^(\w+)", metrics(ports), re.MULTILINE))
     named = set(re.findall(r"\b(?:quorate|process)_\w+", rules)) | {"up"}
     alerts = re.findall(r"- alert: (\w+)", rules)
