@@ -8,6 +8,7 @@ use anyhow::{Context, bail};
 use jiff::Timestamp;
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
+use quorate_storage::OpenError;
 use quorate_storage::log::LogId;
 use quorate_storage::node_dir::NodeDir;
 use raft_node::lifecycle::recovery::{Survivor, recover};
@@ -115,7 +116,7 @@ impl Recover {
         let opened = opened.transpose()?;
         let source = match &opened {
             Some((destination, key)) => {
-                let choice = Choice::latest_of(cluster_id_in(&self.dirs[0]).map_err(Failure::Local)?);
+                let choice = Choice::readable_of(cluster_id_in(&self.dirs[0]).map_err(Failure::Local)?);
                 Some(Box::pin(Source::choose(destination, key.as_ref(), &choice)).await?)
             }
             None => None,
@@ -123,7 +124,13 @@ impl Recover {
         let backed_up = source.as_ref().and_then(Source::last_index);
         let mut survivors = Vec::new();
         for dir in &self.dirs {
-            survivors.push(Survivor::hold_after(dir, backed_up).map_err(Failure::Local)?);
+            survivors.push(Survivor::hold_after(dir, backed_up).map_err(|error| {
+                let is_damaged = matches!(error.downcast_ref(), Some(OpenError::Corrupt { .. }));
+                match Failure::Local(error) {
+                    failure if is_damaged => failure.with_hint("--backup takes the state from a backup".to_owned()),
+                    failure => failure,
+                }
+            })?);
         }
         check_same_cluster(&survivors)?;
         if let Some(until) = self.until {

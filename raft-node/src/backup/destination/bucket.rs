@@ -1,7 +1,7 @@
 //! Stores backups in a bucket of S3 or an S3-compatible store.
 
 use std::collections::BTreeSet;
-use std::ops::Range;
+use std::future::ready;
 use std::sync::{Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use futures::TryStreamExt;
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 use object_store::path::Path;
 use object_store::signer::Signer;
-use object_store::{Error, ListResult, ObjectStore, ObjectStoreExt};
+use object_store::{Error, ListResult, ObjectMeta, ObjectStore, ObjectStoreExt};
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
 use reqwest::Method;
@@ -168,21 +168,14 @@ impl Bucket {
         Ok(files.filter(|file| **file != key).filter_map(last_part).collect())
     }
 
-    /// Lists a folder without subfolders, from the start of `names` until a name is beyond them.
-    pub(super) async fn files_after(&self, folder: &str, names: &Range<String>) -> Result<Vec<String>, Failure> {
-        let (key, offset) = (
-            self.key(folder).await?,
-            self.key(&format!("{folder}/{}", names.start)).await?,
-        );
-        let list = || async {
-            let (mut objects, mut files) = (self.store.list_with_offset(Some(&key), &offset), Vec::new());
-            while let Some(object) = objects.try_next().await? {
-                match last_part(&object.location).filter(|_| object.location != key) {
-                    Some(name) if name >= names.end => break,
-                    name => files.extend(name),
-                }
-            }
-            Ok(files)
+    /// Lists the files of a folder without subfolders whose names sort after `start`.
+    pub(super) async fn files_after(&self, folder: &str, start: &str) -> Result<Vec<String>, Failure> {
+        let (key, offset) = (&self.key(folder).await?, self.key(&format!("{folder}/{start}")).await?);
+        let list = || {
+            let objects = self.store.list_with_offset(Some(key), &offset);
+            let name =
+                move |object: ObjectMeta| ready(Ok(last_part(&object.location).filter(|_| object.location != *key)));
+            objects.try_filter_map(name).try_collect()
         };
         let listed = self.with_retries(list).await;
         listed.map_err(|error| self.failed("list", folder, &error))

@@ -112,11 +112,11 @@ impl Destination {
         }
     }
 
-    /// Returns the names of a folder's files that sort within `names`. A bucket lists no others.
+    /// Returns the names of a folder's files that sort within `names`. A bucket lists no earlier ones.
     pub async fn files_within(&self, folder: &str, names: Range<String>) -> Result<Vec<String>, Failure> {
         let mut files = match self {
             Destination::Directory(_) => self.files(folder).await?,
-            Destination::Bucket(bucket) => bucket.files_after(folder, &names).await?,
+            Destination::Bucket(bucket) => bucket.files_after(folder, &names.start).await?,
         };
         files.retain(|name| names.contains(name));
         Ok(files)

@@ -1,10 +1,10 @@
 //! A base: a checkpoint of the state. Its file lists the contents that make up the checkpoint, and the uploaded files.
 
-use std::collections::HashSet;
+use std::collections::HashMap;
 
 use bincode::{Decode, Encode};
 use quorate_cli::terminal::exit::Failure;
-use quorate_state_machine::chat::contents::{Content, Digest};
+use quorate_state_machine::chat::contents::Content;
 
 use super::{Repository, numbers};
 
@@ -44,14 +44,18 @@ impl Repository {
     /// Returns the complete bases, oldest first.
     pub(crate) async fn bases(&self) -> Result<Vec<Base>, Failure> {
         let names = self.files(FOLDER).await?;
+        let mut proofs = HashMap::new();
+        for (name, ms) in names.iter().filter_map(|name| name.split_once(PROVEN)) {
+            let newest = proofs.entry(name).or_insert(None);
+            *newest = ms.parse().ok().max(*newest);
+        }
         let base = |name: &String| {
             let [index, revision, taken_ms] = numbers(name)?;
-            let proof = |other: &String| other.strip_prefix(name.as_str())?.strip_prefix(PROVEN)?.parse().ok();
             Some(Base {
                 index,
                 revision,
                 taken_ms,
-                proven_ms: names.iter().filter_map(proof).max(),
+                proven_ms: proofs.get(name.as_str()).copied().flatten(),
             })
         };
         let mut bases: Vec<Base> = names.iter().filter_map(base).collect();
@@ -66,11 +70,6 @@ impl Repository {
 
     pub(crate) async fn manifest(&self, base: &Base) -> Result<Manifest, Failure> {
         self.get_value(&base.path()).await
-    }
-
-    /// Returns the digests of the uploaded files that were stored with the base.
-    pub async fn uploads_in(&self, base: &Base) -> Result<HashSet<Digest>, Failure> {
-        Ok(self.manifest(base).await?.uploads.iter().map(|it| it.digest).collect())
     }
 
     pub(crate) async fn put_proof(&self, base: &Base, now_ms: u64) -> Result<(), Failure> {

@@ -10,6 +10,7 @@ use quorate_cli::terminal::exit::Failure;
 use quorate_state_machine::chat::contents::Content;
 use sha2::{Digest, Sha256};
 
+use super::base::Base;
 use super::{REQUESTS_AT_ONCE, Repository};
 
 pub(crate) const FOLDER: &str = "contents";
@@ -138,6 +139,25 @@ impl Repository {
                 self.folder
             ))),
         }
+    }
+
+    /// Returns a function that says whether an uploaded file is known to have been stored, with `base` or after it.
+    pub async fn stored_uploads(&self, base: &Base) -> Result<impl Fn(Content) -> bool, Failure> {
+        let stored_upto = self.head().await?.map_or(0, |head| head.uploads_revision);
+        let marks = self
+            .uploads()
+            .await?
+            .into_iter()
+            .filter(|it| it.revision <= stored_upto);
+        let mut names: HashSet<Name> = marks.map(|upload| upload.name).collect();
+        names.extend(
+            self.manifest(base)
+                .await?
+                .uploads
+                .into_iter()
+                .map(|it| self.name_of(it)),
+        );
+        Ok(move |content| names.contains(&self.name_of(content)))
     }
 
     pub(crate) async fn put_upload(&self, upload: Upload) -> Result<(), Failure> {

@@ -25,6 +25,8 @@ pub struct ErasedUsers {
     ids: BTreeSet<UserId>,
     /// When the list was last brought up to date.
     pub listed_ms: u64,
+    /// The number of users who were listed, and whose marks are gone.
+    pub missing: usize,
 }
 
 impl Repository {
@@ -45,31 +47,39 @@ impl ErasedUsers {
         let Some(own) = all.iter().find(|it| it.identity.cluster_id == cluster_id) else {
             return Ok(None);
         };
-        let (mut ids, mut listed_ms) = (BTreeSet::new(), 0);
+        let (mut ids, mut listed_ms, mut count) = (BTreeSet::new(), 0, 0);
         for related in all.iter().filter(|it| it.identity.origin == own.identity.origin) {
-            listed_ms = listed_ms.max(related.head().await?.map_or(0, |head| head.complete_ms));
+            if let Some(head) = related.head().await? {
+                (listed_ms, count) = (head.complete_ms.max(listed_ms), head.erased.max(count));
+            }
             ids.extend(related.erased().await?);
         }
-        Ok(Some(Self { ids, listed_ms }))
+        let missing = count.saturating_sub(ids.len());
+        Ok(Some(Self {
+            ids,
+            listed_ms,
+            missing,
+        }))
     }
 
-    /// Erases the users from a restored state, whose new epoch has begun. Returns how many it had not erased.
+    /// Erases the users from a restored state, whose new epoch has begun. Returns the ids of those it had not erased.
     ///
     /// The state's files keep deleted rows, so they are rewritten unless all erasures ended long before `base_ms`.
-    pub fn erase_from(&self, state: &RocksState, base_ms: u64, now_ms: u64) -> Result<u64, Failure> {
+    pub fn erase_from(&self, state: &RocksState, base_ms: u64, now_ms: u64) -> Result<Vec<u64>, Failure> {
         let commands = state.read_once(|view| commands_to_erase(view, &self.ids));
         let commands = commands.map_err(Failure::local)?;
-        let count = commands.len() as u64;
+        let mut ids = Vec::new();
         for command in commands {
             let id = command.id.unwrap_or_default().0;
+            ids.push(id);
             let outcome = run(state, command.into(), now_ms).map_err(Failure::local)?;
             let refused = |why| Failure::conflict(format!("failed to erase the user {id} again: {why}"));
             outcome.response.map_err(refused)?;
         }
         let erased = state.read_once(erased_users).map_err(Failure::local)?;
         let is_in_files = |done_ms: Option<u64>| done_ms.is_none_or(|ms| ms + REMAINS_MS >= base_ms);
-        if count == 0 && !erased.into_values().any(is_in_files) {
-            return Ok(0);
+        if ids.is_empty() && !erased.into_values().any(is_in_files) {
+            return Ok(ids);
         }
         while let Some(step) = next_step(state).map_err(Failure::local)? {
             let outcome = run(state, step, now_ms).map_err(Failure::local)?;
@@ -78,7 +88,7 @@ impl ErasedUsers {
         }
         state.sync().map_err(Failure::local)?;
         state.erase_deleted(&|| false).map_err(Failure::local)?;
-        Ok(count)
+        Ok(ids)
     }
 }
 

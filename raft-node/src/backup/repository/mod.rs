@@ -4,7 +4,7 @@
 //! | path | holds | module |
 //! |---|---|---|
 //! | `cluster.json` | whose folder this is | here |
-//! | `head.json` | the time up to which the log and `erased/` are complete, also if nobody writes | here |
+//! | `heads/` | the time up to which the log and `erased/` are complete, also if nobody writes | here |
 //! | `bases/` | for each base, the list of its contents; a mark for each proof | `base` |
 //! | `log/` | the committed entries, in segments | `segment` |
 //! | `contents/` | the tables of the bases and the uploaded files, each stored once | `contents` |
@@ -12,7 +12,7 @@
 //! | `erased/` | a mark for each erased user | `erasures` |
 //!
 //! Bases, segments and contents are encrypted. The names of the files alone tell what can be restored (`timeline`).
-//! Only `head.json` ever changes, so two nodes may write at the same time.
+//! Only the head ever changes, so two nodes may write at the same time.
 
 pub(crate) mod base;
 pub(crate) mod contents;
@@ -27,6 +27,7 @@ use std::sync::Arc;
 use bincode::{Decode, Encode};
 use bytes::Bytes;
 use quorate_cli::terminal::exit::Failure;
+use quorate_storage::block_in_place_if;
 use serde::{Deserialize, Serialize};
 
 use super::cipher::Key;
@@ -34,7 +35,8 @@ use super::destination::Destination;
 
 const PREFIX: &str = "quorate-cluster-";
 const IDENTITY: &str = "cluster.json";
-const HEAD: &str = "head.json";
+/// The head has a new file each day, because some stores limit the versions of one object to 10,000.
+const HEADS: &str = "heads";
 /// The version of the stored format.
 const VERSION: u32 = 1;
 /// The number of requests to the destination that run at once. Each holds a part or a segment in memory.
@@ -68,6 +70,8 @@ pub struct Head {
     pub(crate) complete_ms: u64,
     /// The files that were uploaded up to this revision are stored.
     pub(crate) uploads_revision: u64,
+    /// The number of erased users that are listed.
+    pub(crate) erased: usize,
 }
 
 #[derive(Clone)]
@@ -145,12 +149,12 @@ impl Repository {
     /// Removes the repository. Its `cluster.json` goes last, so that an interrupted removal is repeated.
     pub(crate) async fn remove_all(&self) -> Result<(), Failure> {
         let contents = contents::folders();
-        let folders = [base::FOLDER, segment::FOLDER, contents::UPLOADS].map(str::to_owned);
+        let folders = [base::FOLDER, segment::FOLDER, contents::UPLOADS, HEADS].map(str::to_owned);
         let last = [contents::FOLDER, erasures::FOLDER].map(str::to_owned);
         for folder in folders.into_iter().chain(contents).chain(last) {
-            self.destination.remove_folder(&self.path(&folder), HEAD).await?;
+            self.destination.remove_folder(&self.path(&folder), IDENTITY).await?;
         }
-        self.destination.remove_folder(&self.folder, HEAD).await
+        self.destination.remove_folder(&self.folder, IDENTITY).await
     }
 
     /// Removes the temporary files that killed nodes have left in a directory.
@@ -165,14 +169,28 @@ impl Repository {
         Ok(())
     }
 
-    /// Returns `None` also if the file is damaged, because no restore needs it.
+    /// Returns the most advanced head. A damaged one is ignored, because no restore needs it.
     pub(crate) async fn head(&self) -> Result<Option<Head>, Failure> {
-        let text = self.destination.get(&self.path(HEAD)).await?;
-        Ok(text.and_then(|text| serde_json::from_slice(&text).ok()))
+        let mut heads = Vec::<Head>::new();
+        for name in self.files(HEADS).await? {
+            let text = self.destination.get(&self.path(&format!("{HEADS}/{name}"))).await?;
+            heads.extend(text.and_then(|text| serde_json::from_slice::<Head>(&text).ok()));
+        }
+        Ok(heads.into_iter().max_by_key(|head| (head.index, head.complete_ms)))
     }
 
-    pub(crate) async fn put_head(&self, head: Head) -> Result<(), Failure> {
-        self.put_json(HEAD, &head).await
+    /// Writes the head. `previous` is the one that this worker wrote last.
+    pub(crate) async fn put_head(&self, head: Head, previous: Option<Head>) -> Result<(), Failure> {
+        let name_of = |head: Head| format!("{}.json", head.complete_ms / (24 * 3_600_000));
+        let own = name_of(head);
+        self.put_json(&format!("{HEADS}/{own}"), &head).await?;
+        if previous.is_none_or(|previous| name_of(previous) != own) {
+            for name in self.files(HEADS).await?.into_iter().filter(|name| *name != own) {
+                // The removal of old bases reports a store that refuses to delete.
+                drop(self.remove(&format!("{HEADS}/{name}")).await);
+            }
+        }
+        Ok(())
     }
 
     pub(crate) fn path(&self, path: &str) -> String {
@@ -242,7 +260,9 @@ impl Repository {
     }
 
     async fn get_value<T: Decode<()>>(&self, path: &str) -> Result<T, Failure> {
-        let decoded = bincode::decode_from_slice(&self.get_sealed(path).await?, bincode::config::standard());
+        let bytes = self.get_sealed(path).await?;
+        let decode = || bincode::decode_from_slice(&bytes, bincode::config::standard());
+        let decoded = block_in_place_if(bytes.len() > 1 << 20, decode);
         let damaged = |error| Failure::damaged(format!("{} cannot be read: {error}", self.path(path)));
         decoded.map(|(value, _)| value).map_err(damaged)
     }

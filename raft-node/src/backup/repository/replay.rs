@@ -34,7 +34,7 @@ pub(super) fn apply(state: &RocksState, entries: &[Entry], until: Until, reached
     let is_beyond = |entry: &Entry| match until {
         Until::Time(ms) => entry.wall_ms() > Some(ms),
         Until::Entry(index) => entry.id.index > index,
-        Until::Latest | Until::Revision(_) => false,
+        Until::Latest | Until::Readable | Until::Revision(_) => false,
     };
     let mut cut = entries.iter().position(is_beyond).map(|position| (position, 0));
     let revision_max = match until {

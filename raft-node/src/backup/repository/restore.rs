@@ -60,10 +60,19 @@ impl Repository {
                 let (state, entries, mut reached) = (state.clone(), entries?, reached);
                 blocking(move || replay::apply(&state, &entries, until, &mut reached).map(|()| reached)).await
             };
-            reached = applied.await.map_err(|failure| match is_damage(&failure) {
-                true => failure.with_hint(format!("the log is whole until {}", format_ms(complete_ms))),
-                false => failure,
-            })?;
+            let is_enough = match until {
+                Until::Time(ms) => ms <= complete_ms,
+                Until::Revision(revision) => revision <= reached.revision,
+                Until::Readable => true,
+                Until::Latest | Until::Entry(_) => false,
+            };
+            reached = match applied.await {
+                Err(failure) if is_damage(&failure) && is_enough => break,
+                Err(failure) if is_damage(&failure) => {
+                    return Err(failure.with_hint(format!("the log is whole until {}", format_ms(complete_ms))));
+                }
+                applied => applied?,
+            };
             let segment = chain.segments[number];
             complete_ms = complete_ms.max(segment.complete_ms);
             observe(Event::Applied(number as u64 + 1, chain.segments.len() as u64));

@@ -12,6 +12,8 @@ use super::{Head, Repository};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Until {
     Latest,
+    /// Like `Latest`, but damage in the log ends the restore early instead of failing it.
+    Readable,
     /// A time in milliseconds since 1970.
     Time(u64),
     Revision(u64),
@@ -35,6 +37,15 @@ pub struct Chain {
     pub last_index: u64,
     /// The newest time that the chain can restore.
     pub complete_ms: u64,
+}
+
+impl Chain {
+    /// Returns whether the log passes this time, and then goes back to well before it.
+    pub fn passes_twice(&self, ms: u64) -> bool {
+        const SKEW_MS_MAX: u64 = 5000;
+        let mut later = self.segments.iter().skip_while(|segment| segment.complete_ms <= ms);
+        later.any(|segment| segment.complete_ms + SKEW_MS_MAX < ms)
+    }
 }
 
 impl Repository {
@@ -108,7 +119,7 @@ impl Timeline {
     /// Returns the chains that lead to `until`, the shortest first. Only its replay shows if one has a revision.
     pub fn chains_to(&self, until: Until) -> impl Iterator<Item = Chain> {
         let begins_before = move |base: &&Base| match until {
-            Until::Latest => true,
+            Until::Latest | Until::Readable => true,
             Until::Time(ms) => base.taken_ms <= ms,
             Until::Revision(revision) => base.revision <= revision,
             Until::Entry(index) => base.index <= index,
@@ -116,7 +127,7 @@ impl Timeline {
         let bases = self.bases.iter().rev().filter(begins_before);
         let newest_index = bases.clone().next().map_or(0, |base| base.index);
         let reaches = move |chain: &Chain| match until {
-            Until::Latest | Until::Revision(_) => chain.last_index >= newest_index,
+            Until::Latest | Until::Readable | Until::Revision(_) => chain.last_index >= newest_index,
             Until::Time(ms) => chain.complete_ms >= ms,
             Until::Entry(index) => chain.last_index >= index,
         };
@@ -148,6 +159,7 @@ mod tests {
                 index,
                 complete_ms,
                 uploads_revision: 0,
+                erased: 0,
             }),
         }
     }

@@ -15,10 +15,11 @@ use quorate_state_machine::accounts::erasure::erased_users;
 use quorate_state_machine::chat::contents::{Content, Digest};
 use quorate_state_machine::engine::query;
 use quorate_state_machine::{SpaceId, View};
+use quorate_storage::block_in_place;
 use quorate_storage::state::{StateStore, inspect_checkpoint};
 use quorate_storage::transfer::{self, SnapshotDir};
 use sha2::{Digest as _, Sha256};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::progress::Step;
 use super::worker::Worker;
@@ -30,6 +31,8 @@ use crate::files::all_referenced;
 
 const INTERVAL: Duration = Duration::from_millis(500);
 const LIST_EVERY: Duration = Duration::from_secs(60);
+/// How long a base waits for the log before it. Its next attempt finds its contents stored.
+const LOG_WAIT_MAX: Duration = Duration::from_secs(60);
 /// The bounds of the pause before a failed step is repeated. It doubles each time.
 const BACKOFF_MIN: Duration = Duration::from_secs(2);
 const BACKOFF_MAX: Duration = Duration::from_mins(10);
@@ -66,7 +69,7 @@ impl Worker<'_> {
         let plan = &self.schedule.plan;
         let (mut making, mut proving, mut removing) = (Backoff::new(), Backoff::new(), Backoff::new());
         let (bases, mut listed_at) = (&mut Vec::new(), None::<Instant>);
-        let (mut is_damaged, mut is_tidy) = (false, false);
+        let (mut is_damaged, mut is_tidy, mut grace) = (false, false, removal::Grace::default());
         loop {
             sleep(INTERVAL).await;
             if listed_at.is_none_or(|at| at.elapsed() >= LIST_EVERY) {
@@ -103,15 +106,18 @@ impl Worker<'_> {
             }
             // The contents of an unfinished base stay for its next attempt, unless an old base has to go.
             let expired = removal::count_expired(bases, self.now_ms(), plan.keep_ms);
-            if removing.is_over() && (expired > 0 || !is_tidy && !is_due) {
-                let removed = Box::pin(self.remove_old(bases)).await;
+            if let Err(delayed) = grace.check(&bases[..expired], self.now_ms(), plan) {
+                self.report(Step::Removal, Err(delayed));
+                is_tidy = false;
+            } else if removing.is_over() && (expired > 0 || !is_tidy && !is_due) {
+                let removed = Box::pin(self.remove_old(bases, expired)).await;
                 is_tidy = removing.after(self.report(Step::Removal, removed));
             }
         }
     }
 
     /// Reads the bases again. Somebody may have deleted the newest, and the log is useless without it.
-    pub(super) async fn list_bases(&self, bases: &mut Vec<Base>) -> Result<(), Failure> {
+    async fn list_bases(&self, bases: &mut Vec<Base>) -> Result<(), Failure> {
         let found = self.repository.bases().await?;
         if found.last().map(|base| base.index) < bases.last().map(|base| base.index) {
             tracing::warn!("the newest base of the backups is gone, so a new one is made");
@@ -155,7 +161,9 @@ impl Worker<'_> {
             return Err(Failure::unavailable(why.to_owned()));
         }
 
-        let (stored, mut new_bytes) = (self.repository.stored_parts().await?, 0);
+        let (mut stored, mut new_bytes) = (self.repository.stored_parts().await?, 0);
+        let damaged = self.damaged().clone();
+        stored.retain(|part| !damaged.contains(&part.name));
         let is_in = |parts: &HashSet<Part>, content| self.repository.parts_of(content).all(|it| parts.contains(&it));
         let files = transfer::Manifest::of(dir.path()).map_err(Failure::local)?.files;
         let tables = stream::iter(files).map(|file| {
@@ -174,30 +182,29 @@ impl Worker<'_> {
             manifest.files.push((name, content));
         }
         drop(dir);
-        let uploads = stream::iter(std::mem::take(&mut manifest.uploads)).map(|content| {
-            let is_stored = is_in(&stored, content);
-            async move { Ok::<_, Failure>((is_stored || self.store_upload(content).await?).then_some(content)) }
-        });
-        let uploads = uploads
-            .buffer_unordered(REQUESTS_AT_ONCE)
-            .try_collect::<Vec<_>>()
-            .await?;
-        manifest.uploads = uploads.into_iter().flatten().collect();
+        let all = std::mem::take(&mut manifest.uploads).into_iter();
+        let (present, lacking): (Vec<_>, Vec<_>) = block_in_place(|| all.partition(|content| is_in(&stored, *content)));
+        let store = |content| async move { Ok::<_, Failure>(self.store_upload(content).await?.then_some(content)) };
+        let added = stream::iter(lacking).map(store).buffer_unordered(REQUESTS_AT_ONCE);
+        let added: Vec<_> = added.try_collect().await?;
+        manifest.uploads = present.into_iter().chain(added.into_iter().flatten()).collect();
 
         // An earlier worker may have gone on with a removal for a moment.
         let (stored, tables) = (
             self.repository.stored_parts().await?,
             manifest.files.iter().map(|it| &it.1),
         );
-        if !tables.chain(&manifest.uploads).all(|content| is_in(&stored, *content)) {
+        if !block_in_place(|| tables.chain(&manifest.uploads).all(|content| is_in(&stored, *content))) {
             return Err(Failure::conflict(
                 "a part of the base was removed before it was complete".to_owned(),
             ));
         }
         // So the log of the earlier bases reaches this one, and this one's time can be restored.
-        self.await_copied(|copied| copied.next > base.index && copied.complete_ms >= base.taken_ms)
-            .await;
+        let reached = self.await_copied(|copied| copied.next > base.index && copied.complete_ms >= base.taken_ms);
+        let late = |_| Failure::unavailable("the log at the place has not reached the base in time".to_owned());
+        timeout(LOG_WAIT_MAX, reached).await.map_err(late)?;
         self.repository.put_base(&base, &manifest).await?;
+        self.damaged().clear();
         self.copied.send_modify(|copied| copied.has_base = true);
         self.core.scheduled.status().progress.restorable_ms = Some(self.copied.borrow().complete_ms);
         let bytes: u64 = manifest.files.iter().map(|(_, content)| content.bytes).sum();

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join_all;
+use futures::future::{join_all, try_join_all};
 use quorate_cli::terminal::exit::Failure;
 use quorate_client::secret::redact;
 use quorate_state_machine::backups::{BackupsRow, Plan, Schedule, ScheduleBackups};
@@ -18,8 +18,10 @@ use crate::backup::destination::Destination;
 use crate::backup::repository::{Identity, Repository};
 use crate::node::NodeCore;
 
-/// How long a node has to check a new place. Two checks follow each other within the time-out of one request.
+/// How long a node has for each step of checking a new place.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(4);
+/// The files with which a new place is tried, in a temporary folder.
+const PROBE_FILES: [&str; 4] = ["a1", "b1", "c1", "d1"];
 /// How old a head may look to another node, because a network file system caches files.
 const HEAD_LAG_MS_MAX: u64 = 120_000;
 
@@ -84,7 +86,14 @@ impl<S: StateStore> NodeCore<S> {
         let probe = format!("quorate-probe-{}", uuid::Uuid::new_v4().simple());
         let write = async {
             destination.check_outside_data_dirs().await?;
-            destination.put(&probe, "\n".into()).await
+            let paths = PROBE_FILES.map(|name| format!("{probe}/{name}"));
+            try_join_all(paths.iter().map(|path| destination.put(path, "\n".into()))).await?;
+            let mut listed = destination.files_within(&probe, "b".to_owned().."z".to_owned()).await?;
+            listed.sort();
+            let unsorted = "the store does not list names in their order, which the log of the backups needs";
+            (listed == PROBE_FILES[1..])
+                .then_some(())
+                .ok_or_else(|| Failure::conflict(unsorted.to_owned()))
         };
         in_time(write).await.map_err(own)?;
         let check = |id| {
@@ -102,7 +111,7 @@ impl<S: StateStore> NodeCore<S> {
         };
         let answers = join_all(self.voters().into_iter().map(check)).await;
         // A bucket with Object Lock may refuse this. The step that removes old backups reports that.
-        drop(in_time(destination.remove(&probe)).await);
+        drop(in_time(destination.remove_folder(&probe, PROBE_FILES[0])).await);
         for (id, answer) in answers {
             if let Some(BackupReply::Checked(Err(why))) = answer {
                 return Err(named(id, &why));
@@ -126,14 +135,16 @@ impl<S: StateStore> NodeCore<S> {
         let destination = block_in_place(|| Destination::of_node(place))?;
         in_time(async {
             destination.check_outside_data_dirs().await?;
-            if destination.get(probe).await?.is_none() {
+            if destination.get(&format!("{probe}/{}", PROBE_FILES[0])).await?.is_none() {
                 return Err(Failure::conflict(
                     "it does not see a file that another node has just written there, so the nodes do not share the \
                      place. Use a bucket, or mount one directory on all nodes"
                         .to_owned(),
                 ));
             }
-            destination.put(probe, "\n".into()).await
+            destination
+                .put(&format!("{probe}/node-{}", self.book.id), "\n".into())
+                .await
         })
         .await
     }

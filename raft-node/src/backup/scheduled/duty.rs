@@ -31,6 +31,8 @@ use crate::tasks::spawn_critical;
 const TICK: Duration = Duration::from_millis(500);
 /// How long a worker may be silent, or fail to copy the log, before a follower takes over. The leader waits longer.
 const TAKE_OVER_AFTER: Duration = Duration::from_secs(2);
+/// How long a worker may fail to make a base, as on a low disk, before another node takes over.
+const BASES_FAIL_MAX: Duration = Duration::from_mins(5);
 /// How long a worker that lacks entries waits for a node that has them, before it leaves a gap.
 const GAP_AFTER: Duration = Duration::from_secs(8);
 /// How often a voter checks the place while another works.
@@ -152,7 +154,7 @@ impl Duty {
             }
         };
         let follow = async {
-            let mut well_at = Instant::now();
+            let (mut well_at, mut made_bases_at) = (Instant::now(), Instant::now());
             loop {
                 let status = match row.worker {
                     Some(id) => core
@@ -165,7 +167,14 @@ impl Duty {
                     if status.progress.next_index.is_some() {
                         core.scheduled.status().progress = status.progress;
                     }
-                    if !status.problems.contains_key(&Step::Log) && core.voters().contains(&row.worker.unwrap_or(0)) {
+                    if !status.problems.contains_key(&Step::Base) || core.disk.is_low() {
+                        made_bases_at = Instant::now();
+                    }
+                    let lacks_bases = made_bases_at.elapsed() >= BASES_FAIL_MAX;
+                    if !lacks_bases
+                        && !status.problems.contains_key(&Step::Log)
+                        && core.voters().contains(&row.worker.unwrap_or(0))
+                    {
                         well_at = Instant::now();
                         claimed.take_if(|(id, _)| Some(*id) == row.worker && status.progress.next_index.is_some());
                     }

@@ -17,13 +17,15 @@ use crate::backup::repository::{Head, blocking};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 const HEAD_EVERY: Duration = Duration::from_secs(10);
+const LIST_EVERY: Duration = Duration::from_mins(5);
 /// The pause is at least this many times as long as reading the erased users took.
 const PAUSE_RATIO: u32 = 100;
 
 impl Worker<'_> {
     /// Ends if the repository is gone.
     pub(super) async fn keep_writing_head(&self) -> Result<Infallible, Failure> {
-        let (mut listed, mut written_at) = (None, None::<Instant>);
+        let (mut listed, mut written) = (None, None::<(Head, Instant)>);
+        let mut listed_at = Instant::now();
         self.await_copied(|copied| copied.complete_ms > 0).await;
         loop {
             let mut pause = INTERVAL;
@@ -34,16 +36,22 @@ impl Worker<'_> {
                 let erased = blocking(move || state.read_once(erased_users).map_err(Failure::local)).await?;
                 pause = (began.elapsed() * PAUSE_RATIO).clamp(INTERVAL, HEAD_EVERY);
                 let has_added = self.list_erased(erased.into_keys(), &mut listed).await?;
-                if has_added || written_at.is_none_or(|at| at.elapsed() >= HEAD_EVERY) {
+                let head = Head {
+                    index: copied.next - 1,
+                    complete_ms: copied.complete_ms,
+                    uploads_revision: self.uploads_revision.load(Ordering::Relaxed),
+                    erased: listed.as_ref().map_or(0, BTreeSet::len),
+                };
+                // A node that is cut off from the cluster has no news, and must not overwrite its successor's head.
+                if written.is_none_or(|(last, at)| last != head && (has_added || at.elapsed() >= HEAD_EVERY)) {
                     self.core.check_repository(&self.repository, self.schedule).await?;
-                    let head = Head {
-                        index: copied.next - 1,
-                        complete_ms: copied.complete_ms,
-                        uploads_revision: self.uploads_revision.load(Ordering::Relaxed),
-                    };
-                    self.repository.put_head(head).await?;
+                    self.repository.put_head(head, written.map(|(last, _)| last)).await?;
                     self.core.scheduled.status().progress.head_ms = Some(head.complete_ms);
-                    written_at = Some(Instant::now());
+                    written = Some((head, Instant::now()));
+                    // Somebody may have removed a mark.
+                    if listed_at.elapsed() >= LIST_EVERY {
+                        (listed, listed_at) = (None, Instant::now());
+                    }
                 }
                 Ok(())
             };

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use quorate_cli::terminal::exit::Failure;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::progress::Step;
 use super::worker::Worker;
@@ -14,6 +14,10 @@ use crate::backup::repository::segment::{Entry, Segment};
 const INTERVAL: Duration = Duration::from_secs(2);
 /// How long a majority has to confirm that this node is up to date. Without that, it copies what it has.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(1);
+const SILENCE_MAX: Duration = Duration::from_secs(15);
+/// How often the log at the place is listed. The pause is longer if that takes long.
+const CHECK_EVERY: Duration = Duration::from_secs(30);
+const PAUSE_RATIO: u32 = 300;
 /// The size of a segment. One entry may be larger.
 const SEGMENT_BYTES_MAX: usize = 2 << 20;
 
@@ -29,10 +33,45 @@ impl Worker<'_> {
                     "the node's log lacks the entries that come next".to_owned(),
                 ));
             }
-            let copied = self.copy_log(confirmed.is_ok().then_some(now_ms)).await;
+            let copied = tokio::select! {
+                copied = self.copy_log(confirmed.is_ok().then_some(now_ms)) => copied,
+                never = self.report_silence() => match never {},
+            };
             let unconfirmed = |error| Failure::unavailable(format!("the node may lack recent writes: {error}"));
             let is_well = self.report(Step::Log, copied.and(confirmed.map_err(unconfirmed)));
             sleep_until(began + if is_well { INTERVAL } else { INTERVAL / 4 }).await;
+        }
+    }
+
+    /// Ends if a segment after the newest base has gone from the place. The next worker copies those entries again.
+    pub(super) async fn keep_checking_log(&self) -> Result<Infallible, Failure> {
+        let mut pause = CHECK_EVERY;
+        loop {
+            sleep(pause).await;
+            let (began, copied) = (Instant::now(), *self.copied.borrow());
+            // The other tasks report a place that cannot be listed.
+            if let Ok(timeline) = self.repository.recent_timeline().await
+                && let Some(chain) = timeline.newest()
+                && copied.has_base
+                && chain.last_index + 1 < copied.next
+            {
+                self.core.scheduled.status().progress.restorable_ms = Some(chain.complete_ms);
+                let entry = chain.last_index + 1;
+                return Err(Failure::damaged(format!(
+                    "entry {entry} of the log has gone from the place"
+                )));
+            }
+            pause = (began.elapsed() * PAUSE_RATIO).clamp(CHECK_EVERY, 30 * CHECK_EVERY);
+        }
+    }
+
+    /// Reports a place that hangs, long before its request fails, so that another node can take over.
+    async fn report_silence(&self) -> Infallible {
+        let mut copied = self.copied.subscribe();
+        loop {
+            let silent = |_| Failure::unavailable("the place does not respond".to_owned());
+            let advanced = timeout(SILENCE_MAX, copied.changed()).await;
+            self.report(Step::Log, advanced.map(drop).map_err(silent));
         }
     }
 

@@ -61,7 +61,7 @@ pub struct Status {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum BackupRequest {
     Status,
-    /// Checks that the node has this key, reads the file `probe` at the place, and can write there.
+    /// Checks that the node has this key, reads from the folder `probe` at the place, and can write there.
     CheckPlace {
         place: String,
         key_id: String,

@@ -1,20 +1,25 @@
 //! Proves the backups: restores the newest base and its log, and compares the result with this node's state.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 
 use quorate_cli::terminal::exit::Failure;
+use quorate_state_machine::chat::contents::Content;
+use quorate_storage::block_in_place;
 use quorate_storage::state::{RocksState, StateStore};
 use quorate_storage::transfer::SnapshotDir;
+use rand::seq::SliceRandom;
 
 use super::worker::Worker;
 use crate::backup::repository::base::Base;
-use crate::backup::repository::blocking;
 use crate::backup::repository::restore::Event;
 use crate::backup::repository::timeline::Until;
+use crate::backup::repository::{blocking, is_damage};
 
 /// The longest time between two proofs. Each downloads a whole base.
 const EVERY_MS_MAX: u64 = 24 * 3_600_000;
+/// A proof reads at least this much of the uploaded files, and else as much as it needs for the state.
+const UPLOAD_BYTES_MIN: u64 = 1 << 30;
 /// How often a snapshot of the state is attempted between two writes.
 const SNAPSHOT_ATTEMPTS: usize = 10_000;
 
@@ -50,13 +55,15 @@ impl Worker<'_> {
         }
         let stored = self.repository.stored_parts().await?;
         let mut parts = manifest.uploads.iter().flat_map(|it| self.repository.parts_of(*it));
-        if let Some(part) = parts.find(|part| !stored.contains(part)) {
+        if let Some(part) = block_in_place(|| parts.find(|part| !stored.contains(part))) {
             return Err(Failure::damaged(format!(
                 "{} is missing",
                 self.repository.path(&part.path())
             )));
         }
-        drop((stored, manifest));
+        drop(stored);
+        self.check_uploads(manifest.uploads, bytes.max(UPLOAD_BYTES_MIN))
+            .await?;
 
         let (index, own) = hash_of(&self.core.state).await?;
         self.await_copied(|copied| copied.next > index).await;
@@ -65,23 +72,17 @@ impl Worker<'_> {
             let entry = chain.last_index + 1;
             return Err(Failure::damaged(format!("the log of the backups lacks entry {entry}")));
         }
-        let (dir, damaged) = (SnapshotDir::adopt(self.work_dir("proof")), Mutex::new(Vec::new()));
+        let dir = SnapshotDir::adopt(self.work_dir("proof"));
         let observe = |event| {
             if let Event::Damaged(content) = event {
-                damaged.lock().expect("nothing panics here").push(content);
+                self.damaged().insert(self.repository.name_of(content));
             }
         };
         let dirs = (&*dir.path().join("base"), &*dir.path().join("state"));
         let restored = Box::pin(self.repository.restore(&chain, Until::Entry(index), dirs, &observe)).await;
-        // The next base would take these contents for stored.
-        for content in damaged.into_inner().expect("nothing panics here") {
-            for part in self.repository.parts_of(content) {
-                self.repository.remove(&part.path()).await?;
-            }
-        }
         let (state, _) = restored?;
         let restored = hash_of(&state).await;
-        quorate_storage::block_in_place(|| drop(state));
+        block_in_place(|| drop(state));
         if restored? != (index, own) {
             return Err(Failure::damaged(format!(
                 "a trial restore to entry {index} gives other data than this node has: report this"
@@ -96,6 +97,27 @@ impl Worker<'_> {
             "proved the backups by a trial restore"
         );
         Ok(())
+    }
+
+    /// Reads about `bytes_max` of the uploaded files, in random order.
+    async fn check_uploads(&self, mut uploads: Vec<Content>, bytes_max: u64) -> Result<(), Failure> {
+        block_in_place(|| uploads.shuffle(&mut rand::rng()));
+        let (mut bytes, mut result) = (0, Ok(()));
+        for content in uploads {
+            if bytes >= bytes_max {
+                break;
+            }
+            // A small file costs a request.
+            bytes += content.bytes.max(256 << 10);
+            match self.repository.read_content(content, |_| Ok(())).await {
+                Err(failure) if is_damage(&failure) => {
+                    self.damaged().insert(self.repository.name_of(content));
+                    result = Err(failure);
+                }
+                read => read?,
+            }
+        }
+        result
     }
 }
 

@@ -1,45 +1,77 @@
 //! Removes the bases that are older than the schedule keeps, and all that only they need.
 
 use std::collections::HashSet;
+use std::time::Duration;
 
 use futures::{StreamExt, TryStreamExt, stream};
+use quorate_cli::cluster::backups::age;
 use quorate_cli::terminal::exit::Failure;
+use quorate_state_machine::backups::Plan;
+use quorate_storage::block_in_place;
+use tokio::time::Instant;
 
 use super::worker::Worker;
 use crate::backup::repository::base::Base;
-use crate::backup::repository::{REQUESTS_AT_ONCE, Repository, is_damage};
+use crate::backup::repository::{REQUESTS_AT_ONCE, Repository};
 
 /// The number of files that are removed before the node confirms again that it is the worker.
 const FILES_AT_ONCE: usize = 64;
+/// A base is far older than the schedule keeps if it has been due for this long, and for two intervals.
+const OVERDUE_MS_MIN: u64 = 3_600_000;
+const GRACE: Duration = Duration::from_hours(24);
 
 /// Returns how many of the oldest bases must go. The last proven base stays, or else the newest.
 pub(super) fn count_expired(bases: &[Base], now_ms: u64, keep_ms: u64) -> usize {
     let proven = bases.iter().rposition(|base| base.proven_ms.is_some());
     let older = &bases[..proven.unwrap_or(bases.len().saturating_sub(1))];
-    older
-        .iter()
-        .take_while(|base| base.taken_ms + keep_ms <= now_ms)
-        .count()
+    // A base that is dated in the future goes with the first later one.
+    let expired = older.iter().rposition(|base| base.taken_ms + keep_ms <= now_ms);
+    expired.map_or(0, |position| position + 1)
+}
+
+/// Delays the removal of bases that are far older than the schedule keeps. A mistyped `--keep` or a wrong clock can
+/// then be corrected.
+#[derive(Default)]
+pub(super) struct Grace {
+    began: Option<Instant>,
+}
+
+impl Grace {
+    pub(super) fn check(&mut self, expired: &[Base], now_ms: u64, plan: &Plan) -> Result<(), Failure> {
+        let usual_ms = plan.keep_ms + OVERDUE_MS_MIN.max(2 * plan.every_ms);
+        if expired.iter().all(|base| now_ms <= base.taken_ms + usual_ms) {
+            self.began = None;
+            return Ok(());
+        }
+        match GRACE.checked_sub(self.began.get_or_insert_with(Instant::now).elapsed()) {
+            None => Ok(()),
+            Some(left) => Err(Failure::conflict(format!(
+                "some bases are far older than --keep, and are removed in {}. To keep them, run `quorate backup \
+                 schedule` with a longer --keep, or correct the clock",
+                age(left.as_secs())
+            ))),
+        }
+    }
 }
 
 impl Worker<'_> {
-    /// Leaves the bases that remain in `bases`.
-    pub(super) async fn remove_old(&self, bases: &mut Vec<Base>) -> Result<(), Failure> {
+    /// Removes the first `expired` of the bases, also from the list.
+    pub(super) async fn remove_old(&self, bases: &mut Vec<Base>, expired: usize) -> Result<(), Failure> {
         *self.spared.lock().await = Some(HashSet::new());
-        let removed = self.remove_expired(bases).await;
+        let removed = self.remove_expired(bases, expired).await;
         *self.spared.lock().await = None;
         removed
     }
 
-    async fn remove_expired(&self, bases: &mut Vec<Base>) -> Result<(), Failure> {
-        let (repository, keep_ms) = (&self.repository, self.schedule.plan.keep_ms);
+    async fn remove_expired(&self, bases: &mut Vec<Base>, expired: usize) -> Result<(), Failure> {
+        let repository = &self.repository;
         self.confirm_duty().await?;
-        self.list_bases(bases).await?;
-        for _ in 0..count_expired(bases, self.now_ms(), keep_ms) {
+        self.confirm_bases(&bases[expired..]).await?;
+        for _ in 0..expired {
             repository.remove_base(&bases[0]).await?;
             tracing::info!(entry = bases.remove(0).index, "removed an old base of the backups");
         }
-        let Some(oldest) = bases.first().copied() else {
+        let Some(oldest) = self.confirm_bases(bases).await?.first().copied() else {
             return Ok(());
         };
         let segments = repository.segments(0..oldest.index + 1).await?;
@@ -51,18 +83,10 @@ impl Worker<'_> {
         let uploads = repository.uploads().await?.into_iter();
         let (old, recent): (Vec<_>, Vec<_>) = uploads.partition(|upload| upload.revision <= oldest.revision);
         needed.extend(recent.iter().map(|upload| upload.name));
-        for base in repository.bases().await? {
-            // A base whose list is damaged cannot be restored, so it needs nothing.
-            let manifest = match repository.manifest(&base).await {
-                Err(failure) if is_damage(&failure) => continue,
-                manifest => manifest?,
-            };
-            let contents = manifest
-                .files
-                .iter()
-                .map(|(_, content)| content)
-                .chain(&manifest.uploads);
-            needed.extend(contents.map(|content| repository.name_of(*content)));
+        for base in self.confirm_bases(bases).await? {
+            let manifest = repository.manifest(&base).await?;
+            let tables = manifest.files.iter().map(|(_, content)| content);
+            block_in_place(|| needed.extend(tables.chain(&manifest.uploads).map(|it| repository.name_of(*it))));
         }
         let parts = stored.into_iter().filter(|part| !needed.contains(&part.name));
         let files = parts.map(|part| (Some(part.name), part.path()));
@@ -74,6 +98,18 @@ impl Worker<'_> {
             self.remove_under_old_keys().await?;
         }
         Ok(())
+    }
+
+    /// Lists the bases, and fails unless they include these. After a short listing, a removal would delete too much.
+    async fn confirm_bases(&self, expected: &[Base]) -> Result<Vec<Base>, Failure> {
+        let found = self.repository.bases().await?;
+        let keys: HashSet<_> = found.iter().map(|base| (base.index, base.taken_ms)).collect();
+        match expected.iter().all(|base| keys.contains(&(base.index, base.taken_ms))) {
+            true => Ok(found),
+            false => Err(Failure::conflict(
+                "the place does not list a base that it had".to_owned(),
+            )),
+        }
     }
 
     /// Removes files. A part of a content comes with its name, and stays if that was uploaded again meanwhile.
@@ -142,5 +178,33 @@ mod tests {
             [1, 0, 3]
         );
         assert_eq!(count_expired(&[], 999, 100), 0);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn bases_far_beyond_their_time_get_a_day() {
+        const HOUR: u64 = 3_600_000;
+        let base = |taken_ms| Base {
+            index: 0,
+            revision: 0,
+            taken_ms,
+            proven_ms: None,
+        };
+        assert_eq!(
+            count_expired(&[9999, 10, 990].map(base), 999, 100),
+            2,
+            "one from the future"
+        );
+        let plan = Plan {
+            place: String::new(),
+            every_ms: HOUR,
+            keep_ms: 10 * HOUR,
+        };
+        let mut grace = Grace::default();
+        let mut may_remove = |hour| grace.check(&[base(0)], hour * HOUR, &plan).is_ok();
+        assert!(may_remove(12) && !may_remove(13));
+        tokio::time::advance(GRACE / 2).await;
+        assert!(!may_remove(25));
+        tokio::time::advance(GRACE).await;
+        assert!(may_remove(49));
     }
 }

@@ -56,8 +56,8 @@ impl Worker<'_> {
         if let Some(spared) = self.spared.lock().await.as_mut() {
             spared.insert(name);
         }
-        if !self.repository.has_content(content).await? {
-            self.store_upload(content).await?;
+        if !self.repository.has_content(content).await? && !self.store_upload(content).await? {
+            self.repository.remove(&Upload { revision, name }.path()).await?;
         }
         Ok(Revision(revision))
     }

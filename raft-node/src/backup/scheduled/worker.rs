@@ -103,6 +103,8 @@ pub(super) struct Worker<'a> {
     pub(super) uploads_revision: AtomicU64,
     /// While a removal runs: the contents that were uploaded since it began, which it must spare.
     pub(super) spared: Mutex<Option<HashSet<Name>>>,
+    /// The contents that a proof has found damaged. The lock is never held across an await.
+    damaged: std::sync::Mutex<HashSet<Name>>,
 }
 
 impl<'a> Worker<'a> {
@@ -135,8 +137,9 @@ impl<'a> Worker<'a> {
             }
         }
         let stored = chain.as_ref().map(|chain| {
-            let in_head = timeline.head.map_or(0, |head| head.uploads_revision);
-            chain.base.revision.max(in_head)
+            // A head from beyond a gap says nothing about the files in the gap.
+            let head = timeline.head.filter(|head| head.index <= chain.last_index);
+            chain.base.revision.max(head.map_or(0, |head| head.uploads_revision))
         });
         let copied = Copied {
             next: chain.as_ref().map_or(applied.index(), |chain| chain.last_index) + 1,
@@ -151,6 +154,7 @@ impl<'a> Worker<'a> {
             copied: watch::Sender::new(copied),
             uploads_revision: AtomicU64::new(stored.unwrap_or(applied.revision.0)),
             spared: Mutex::default(),
+            damaged: Default::default(),
         })
     }
 
@@ -158,6 +162,7 @@ impl<'a> Worker<'a> {
     pub(super) async fn run(&self) -> Result<Infallible, Failure> {
         tokio::select! {
             ended = self.keep_copying_log().boxed() => ended,
+            ended = self.keep_checking_log().boxed() => ended,
             never = self.keep_copying_uploads().boxed() => Ok(never),
             ended = self.keep_writing_head().boxed() => ended,
             never = self.keep_making_bases().boxed() => Ok(never),
@@ -166,6 +171,11 @@ impl<'a> Worker<'a> {
 
     pub(super) fn report(&self, step: Step, result: Result<(), Failure>) -> bool {
         self.core.scheduled.report(step, result)
+    }
+
+    /// Returns the contents that the next base must store again.
+    pub(super) fn damaged(&self) -> std::sync::MutexGuard<'_, HashSet<Name>> {
+        self.damaged.lock().expect("no panic while the lock is held")
     }
 
     pub(super) fn now_ms(&self) -> u64 {

@@ -117,7 +117,7 @@ pub(super) async fn read(
     Ok(counted)
 }
 
-/// Like [`read`], from the scheduled backups. A file that `base` does not list may never have reached them.
+/// Like [`read`], from the scheduled backups. A file from their last seconds may never have reached them.
 pub(super) async fn read_scheduled(
     repository: &Repository,
     base: Option<Base>,
@@ -128,13 +128,11 @@ pub(super) async fn read_scheduled(
         files: wanted.len() as u64,
         ..FileCounts::default()
     };
-    let listed = match base {
-        Some(base) => repository.uploads_in(&base).await?,
-        None => HashSet::new(),
-    };
+    let base = base.expect("a state from the scheduled backups has a base");
+    let was_stored = repository.stored_uploads(&base).await?;
     wanted.retain(|content| !into.has(*content));
     let read = async |content: Content, mut writer: Writer| {
-        let is_stored = listed.contains(&content.digest) || repository.has_content(content).await?;
+        let is_stored = was_stored(content) || repository.has_content(content).await?;
         if is_stored {
             repository.read_content(content, |bytes| writer.write(bytes)).await?;
         }

@@ -20,7 +20,11 @@ use raft_node::backup::destination::Destination;
 pub(crate) struct List {
     /// Where the backups are stored: a directory, or s3://BUCKET/PREFIX
     place: String,
-    /// Exit with 1 unless there is a recent backup, also if the directory does not exist
+    /// List only the backups of the cluster with this id
+    #[arg(long, value_name = "ID")]
+    cluster: Option<String>,
+    /// Exit with 1 unless there is a recent backup, also if the directory does not exist. If the place has scheduled
+    /// backups, those of each cluster must be recent
     #[arg(long)]
     check: bool,
     /// What --check accepts as recent [default: 10m for scheduled backups, and 26h for those of `backup create`]
@@ -45,6 +49,9 @@ struct Listed {
 #[derive(Debug, Serialize)]
 struct Scheduled {
     cluster_id: String,
+    /// The first cluster in the line of restores that has led to this one.
+    #[serde(skip)]
+    origin: String,
     key_id: String,
     /// Oldest first. The log has a gap between two spans.
     restorable: Vec<Span>,
@@ -81,6 +88,7 @@ impl Scheduled {
         };
         Ok(Self {
             cluster_id: repository.identity.cluster_id,
+            origin: repository.identity.origin,
             key_id: repository.identity.key_id,
             restorable: timeline.spans().into_iter().map(span).collect(),
             bases: timeline.bases.iter().map(base).collect(),
@@ -163,8 +171,15 @@ impl List {
         }
         let mut scheduled = Vec::new();
         for repository in Repository::all(&destination).await? {
-            scheduled.push(Scheduled::read(repository).await?);
+            if self
+                .cluster
+                .as_ref()
+                .is_none_or(|id| *id == repository.identity.cluster_id)
+            {
+                scheduled.push(Scheduled::read(repository).await?);
+            }
         }
+        backups.retain(|it| self.cluster.is_none() || it.cluster_id == self.cluster);
         let listed = Listed { backups, scheduled };
         let is_table = output.format() == Format::Table;
         if !is_table || listed.scheduled.is_empty() || !listed.backups.is_empty() {
@@ -187,25 +202,29 @@ impl List {
 }
 
 fn check_recent(listed: &Listed, within: Option<Duration>, now: Timestamp) -> Result<(), Failure> {
-    let created = listed.backups.iter().filter_map(|it| it.taken_at.as_ref());
-    let scheduled = listed
-        .scheduled
-        .iter()
-        .filter_map(|it| Some(&it.restorable.last()?.until));
-    let times = (created.map(|at| (at, CREATED_AGE_MAX))).chain(scheduled.map(|at| (at, SCHEDULED_AGE_MAX)));
-    let times = times.filter_map(|(at, age_max)| Some((at.parse::<Timestamp>().ok()?, within.unwrap_or(age_max))));
-    let ages = times.filter(|(at, _)| *at <= now + AHEAD_MAX);
-    let ages: Vec<_> = ages
-        .map(|(at, age_max)| (Duration::try_from(now.duration_since(at)).unwrap_or_default(), age_max))
-        .collect();
-    match ages.iter().min() {
-        _ if ages.iter().any(|(age, age_max)| age <= age_max) => Ok(()),
-        Some((newest, _)) => Err(Failure::unhealthy(format!(
-            "there is no recent backup: the newest time that can be restored is {} old",
-            age(newest.as_secs())
-        ))),
-        None => Err(Failure::not_found("there is no backup that can be restored".to_owned())),
+    let check = |times: Vec<&String>, age_max: Duration, what: &str| {
+        let times = times.iter().filter_map(|time| time.parse::<Timestamp>().ok());
+        let newest = times.filter(|time| *time <= now + AHEAD_MAX).max();
+        match newest.map(|time| Duration::try_from(now.duration_since(time)).unwrap_or_default()) {
+            Some(newest) if newest <= within.unwrap_or(age_max) => Ok(()),
+            Some(newest) => Err(Failure::unhealthy(format!(
+                "there is no recent {what}: the newest time that can be restored is {} old",
+                age(newest.as_secs())
+            ))),
+            None => Err(Failure::not_found(format!("there is no {what} that can be restored"))),
+        }
+    };
+    if listed.scheduled.is_empty() {
+        let times = listed.backups.iter().filter_map(|it| it.taken_at.as_ref());
+        return check(times.collect(), CREATED_AGE_MAX, "backup");
     }
+    // A restored cluster stands in for its predecessor.
+    listed.scheduled.iter().try_for_each(|own| {
+        let related = listed.scheduled.iter().filter(|it| it.origin == own.origin);
+        let times = related.filter_map(|it| Some(&it.restorable.last()?.until));
+        let what = format!("scheduled backup of the cluster {}", own.cluster_id);
+        check(times.collect(), SCHEDULED_AGE_MAX, &what)
+    })
 }
 
 fn row(entry: &Entry) -> Vec<String> {

@@ -207,7 +207,12 @@ impl<'a> Target<'a> {
             .and_then(|attributes| attributes.get(RESTORING_ATTRIBUTE));
         let advice = match mark.and_then(Value::as_str) {
             Some(mark) if self.mark.as_ref().is_none_or(|own| own == mark) => return Ok(room.created_at.parse().ok()),
-            Some(mark) => format!(", and its restore from {mark} is unfinished: repeat that one, or"),
+            Some(mark) => match mark.strip_prefix("revision-").and_then(|rest| rest.split_once('/')) {
+                Some((revision, _)) => {
+                    format!(", and its restore is unfinished: resume it with --until {revision}, or")
+                }
+                None => format!(", and its restore from {mark} is unfinished: repeat that one, or"),
+            },
             None => ":".to_owned(),
         };
         Err(Failure::conflict(format!(

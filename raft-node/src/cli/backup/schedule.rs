@@ -93,7 +93,7 @@ impl Schedule {
                 }
                 Some(_) => {}
             }
-            status.report("making the first base; that goes on if you interrupt this command");
+            status.report("waiting for a base; the backups go on if you interrupt this command");
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     }

@@ -45,10 +45,10 @@ impl Choice {
         }
     }
 
-    pub(in crate::cli) fn latest_of(cluster: String) -> Self {
+    pub(in crate::cli) fn readable_of(cluster: String) -> Self {
         Self {
             backup: None,
-            until: Some(Until::Latest),
+            until: Some(Until::Readable),
             cluster: Some(cluster),
         }
     }
@@ -98,8 +98,11 @@ pub(in crate::cli) struct Built {
 /// What a restore has done about erased users.
 #[derive(Debug, Default, Serialize)]
 pub(in crate::cli) struct Erased {
+    /// The ids of the users whom the restore has erased.
     #[serde(skip_serializing_if = "Option::is_none")]
-    erased_again: Option<u64>,
+    erased_again: Option<Vec<u64>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) erasures_missing: Option<usize>,
     /// The time up to which the place lists erasures. Absent if it has no list.
     #[serde(skip_serializing_if = "Option::is_none")]
     erasures_listed_until: Option<String>,
@@ -107,10 +110,19 @@ pub(in crate::cli) struct Erased {
 
 impl Erased {
     pub(in crate::cli) fn describe(&self) -> String {
-        match self.erased_again.zip(self.erasures_listed_until.as_ref()) {
-            Some((count, until)) => format!("Users erased again: {count}. The place lists erasures until {until}."),
-            None => "The place has no list of erased users. Erase again whoever was erased since.".to_owned(),
-        }
+        let Some((ids, until)) = self.erased_again.as_ref().zip(self.erasures_listed_until.as_ref()) else {
+            return "The place has no list of erased users. Erase again whoever was erased since.".to_owned();
+        };
+        let count = ids.len();
+        let ids = if ids.is_empty() {
+            String::new()
+        } else {
+            format!(", with the ids {ids:?}")
+        };
+        let missing = self.erasures_missing.map_or(String::new(), |missing| {
+            format!(" That list has lost {missing} of its users: erase them again yourself.")
+        });
+        format!("Users erased again: {count}{ids}. The place lists erasures until {until}.{missing}")
     }
 }
 
@@ -171,6 +183,11 @@ impl<'a> Source<'a> {
         }
     }
 
+    /// Returns whether the newest writes are wanted, and a gap in the log comes before them.
+    pub(super) fn stops_at_gap(&self) -> bool {
+        matches!(&self.kind, Kind::Scheduled(_, timeline, Until::Latest) if timeline.ends_with_gap())
+    }
+
     /// Creates the state in `state_dir`. The backup is unpacked in `work_dir`, on the same file system.
     pub(in crate::cli) async fn build(
         &self,
@@ -182,7 +199,7 @@ impl<'a> Source<'a> {
             Kind::Single(folder) => return build_single(folder, work_dir, state_dir).await,
             Kind::Scheduled(repository, timeline, until) => (repository, timeline, *until),
         };
-        if until == Until::Latest && timeline.ends_with_gap() {
+        if self.stops_at_gap() {
             output.warn(
                 "gap",
                 "the place has later writes, but a gap in its log keeps them from being restored",
@@ -205,10 +222,19 @@ impl<'a> Source<'a> {
                 }
                 restored => {
                     let (state, reached) = restored?;
+                    if matches!(until, Until::Time(ms) if chain.passes_twice(ms)) {
+                        let (written, why) = (format_ms(reached.written_ms), "the cluster's clock was set back");
+                        let why =
+                            format!("{why}, so it showed that time twice. The last restored write is of {written}");
+                        output.warn(
+                            "clocks_differ",
+                            &format!("{why}. For a later state, give --until a revision"),
+                        );
+                    }
                     let at_ms = match until {
                         Until::Time(ms) => ms,
                         Until::Latest => chain.complete_ms.max(reached.written_ms),
-                        Until::Revision(_) | Until::Entry(_) => reached.written_ms,
+                        Until::Readable | Until::Revision(_) | Until::Entry(_) => reached.written_ms,
                     };
                     let (revision, base) = (reached.revision, Some(chain.base));
                     return Ok(Built {
@@ -240,6 +266,7 @@ impl<'a> Source<'a> {
             };
             Ok(Erased {
                 erased_again: Some(listed.erase_from(&state, base_ms, begins_us / 1000)?),
+                erasures_missing: Some(listed.missing).filter(|missing| *missing > 0),
                 erasures_listed_until: Some(format_ms(listed.listed_ms)),
             })
         })
@@ -316,7 +343,8 @@ fn pick(
     let Some((_, first)) = found.first() else {
         let of = cluster.map_or(String::new(), |id| format!(" of the cluster {id}"));
         return Err(Failure::not_found(format!(
-            "the place has no scheduled backups{of}. Only those of `quorate backup schedule` have a log"
+            "the place has no base of scheduled backups{of}: check PLACE with `quorate backup list`. A backup of \
+             `backup create` is restored without --until and --cluster"
         )));
     };
     if found.iter().any(|(_, it)| it.identity.origin != first.identity.origin) {

@@ -51,7 +51,11 @@ impl Verify {
                 .map_or(format!(" until {}", verified.taken_at), |_| String::new());
             let (size, warning) = (format_size(verified.bytes), verified.contents.warning());
             format!("{}: whole{until}, {size}{warning}", verified.backup)
-        })
+        })?;
+        match source.stops_at_gap() {
+            true => Err(Failure::damaged("the newest writes cannot be restored".to_owned())),
+            false => Ok(()),
+        }
     }
 }
 
@@ -73,7 +77,12 @@ pub(super) async fn prove(
     })?;
     let wanted = if with_files { built.contents()? } else { Vec::new() };
     let (base, at_ms, bytes) = (built.base(), built.at_ms, built.bytes(source, &wanted));
-    source.begin_cluster(&built, now_us()).await?;
+    let erased = source.begin_cluster(&built, now_us()).await?;
+    if let Some(missing) = erased.erasures_missing.filter(|_| base.is_some()) {
+        return Err(Failure::damaged(format!(
+            "the list of erased users at the place has lost {missing} of them"
+        )));
+    }
     drop((built, work));
     let folder = match &source.kind {
         Kind::Single(folder) => Some(folder),

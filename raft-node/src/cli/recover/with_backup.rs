@@ -26,7 +26,9 @@ pub(super) fn backup_warnings(best: &Survivor, all: &[Survivor], is_usable: impl
             .unwrap_or("it begins after the end of the backups");
         warnings.push(format!("the log of node {} lacks entries: {why}", survivor.node));
     }
-    let whole = all.iter().filter(is_whole).count();
+    // A read replica or a removed node makes no majority.
+    let is_voter = |it: &&Survivor| best.voters.is_empty() || best.voters.contains(&it.node);
+    let whole = all.iter().filter(is_whole).filter(is_voter).count();
     warnings.push(match !best.voters.is_empty() && whole >= best.quorum() {
         true => "the logs of a majority are whole, so no acknowledged write is lost".to_owned(),
         false => format!("whole logs: {whole}. Unless that is a majority of the voters, the last writes may be lost"),

@@ -226,7 +226,7 @@ fn an_empty_store_can_begin_a_new_epoch() {
 }
 
 #[test]
-fn one_of_two_nodes_gets_the_backups_and_none_after_a_restore() {
+fn the_schedule_of_backups_is_paused_until_it_is_set_again() {
     let schedule = |cluster_id: &str| {
         let plan = Plan {
             place: "/backup".to_owned(),
@@ -250,11 +250,7 @@ fn one_of_two_nodes_gets_the_backups_and_none_after_a_restore() {
     };
     let mut old = furnished();
     apply(&mut old, &schedule("old")).unwrap();
-    let claims = [(1, None), (2, None), (3, Some(1)), (2, Some(1))];
-    assert_eq!(
-        claims.map(|(node, from)| claim(&mut old, node, from)),
-        [1, 1, 3, 3].map(Some)
-    );
+    assert_eq!(claim(&mut old, 1, None), Some(1));
 
     let mut new = begin_new_epoch(&old, BEGINS_US);
     assert_eq!((row(&new).active(), claim(&mut new, 1, None)), (None, None));

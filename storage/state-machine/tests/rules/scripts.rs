@@ -5,6 +5,7 @@
 //! The modules below define the verbs, by subject.
 
 mod accounts;
+mod backups;
 mod bucket_files;
 pub(crate) mod bus;
 pub(crate) mod calls;
@@ -117,6 +118,7 @@ scripts! {
     suspensions
     threads
     transactions
+    backups
     undo_invitations undo_matrix undo_mentions undo_namesakes undo_positions undo_queues undo_rooms undo_users
     user_data
     users

@@ -36,8 +36,8 @@ async fn the_log_outlasts_an_outage_within_its_bound_and_has_a_gap_beyond_it() {
         listed["scheduled"][0]["restorable"].as_array().unwrap().len()
     };
 
-    store.handle(|method, _, _| match method {
-        "GET" => Handling::Raw(404, ""),
+    store.handle(|method, path, _| match method {
+        "GET" if path.contains("probe") => Handling::Raw(404, ""),
         _ => Handling::Serve,
     });
     let refused = store.quorate(cluster, &["backup", "schedule", DESTINATION], 1).await;

@@ -15,8 +15,8 @@ use quorate_state_machine::{
 };
 
 use super::{
-    accounts, bucket_files, bus, calls, chat, consumers, engine, erasure, feeds, matrix, matrix_devices, moderation,
-    push, sign_in, streaming, undo, word,
+    accounts, backups, bucket_files, bus, calls, chat, consumers, engine, erasure, feeds, matrix, matrix_devices,
+    moderation, push, sign_in, streaming, undo, word,
 };
 use crate::line::{Line, Part};
 use crate::moderation::undo::undelete;
@@ -46,6 +46,7 @@ const COMMAND_VERBS: &[ParseCommand] = &[
     sign_in::command,
     streaming::command,
     undo::command,
+    backups::command,
 ];
 const QUERY_VERBS: &[RunQuery] = &[
     accounts::query,
@@ -64,6 +65,7 @@ const QUERY_VERBS: &[RunQuery] = &[
     sign_in::query,
     streaming::query,
     undo::query,
+    backups::query,
 ];
 
 #[derive(Default)]
@@ -255,6 +257,7 @@ impl Runner {
                     | Command::ContinueErasure(_)
                     | Command::CountGuess(_)
                     | Command::ExpireDeletions(_)
+                    | Command::ClaimBackups(_)
                     | Command::KeepSignInKey(_)
                     | Command::NoteKeyUse(_)
                     | Command::Checkpoint(_)

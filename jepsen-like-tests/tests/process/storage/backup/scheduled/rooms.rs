@@ -10,11 +10,8 @@ async fn a_room_comes_back_with_bans_and_an_owner_or_is_refused() {
     quorate(cluster, &["matrix", "enable", "example.com"], 0).await;
     for user in ["ada", "bob", "eve"] {
         cluster.create_user(1, user).await.unwrap();
+        cluster.sign_in(1, user).await.unwrap();
     }
-    let session = ask(Call::post("/v1/users/bob/sessions", &json!({})), 201)
-        .await
-        .json()
-        .unwrap();
     let protections = [
         (
             "encrypted",
@@ -30,7 +27,7 @@ async fn a_room_comes_back_with_bans_and_an_owner_or_is_refused() {
     for (name, kind, content) in &protections {
         let room = json!({"name": name, "initial_state": [{"type": kind, "state_key": "", "content": content}]});
         let create = Call::post("/_matrix/client/v3/createRoom", &room);
-        ask(create.token(session["token"].as_str().unwrap()), 200).await;
+        ask(create.as_user("bob"), 200).await;
     }
     site.schedule(&[]).await;
     let room = json!({"room": "plans", "kind": "group", "members": ["bob", "eve"]});
@@ -43,7 +40,7 @@ async fn a_room_comes_back_with_bans_and_an_owner_or_is_refused() {
         .await
     };
     say("eve", "rude").await;
-    quorate(cluster, &["room", "ban", "plans", "eve"], 0).await;
+    quorate(cluster, &["moderate", "ban", "plans", "eve"], 0).await;
     let revision = say("bob", "wanted").await.position().unwrap();
     say("bob", "too late").await;
     quorate(cluster, &["user", "delete", "ada"], 0).await;
