@@ -51,6 +51,8 @@ async fn await_healthy_majority(config: &Config) -> anyhow::Result<()> {
     let urls = other_urls(config);
     let token = config.accounts.root_token.as_ref().map(|token| token.text().to_owned());
     let until = Instant::now() + MAJORITY_TIMEOUT;
+    // One view may be stale, so only the last answers count.
+    let mut seems_removed = false;
     while Instant::now() < until {
         let views = fetch_cluster_views(&urls, token.clone(), &config.tls).await?;
         if views
@@ -60,12 +62,12 @@ async fn await_healthy_majority(config: &Config) -> anyhow::Result<()> {
             return Ok(());
         }
         let mut members = views.iter().flat_map(|view| &view.nodes);
-        if views.iter().any(|view| view.leader.is_some())
-            && !members.any(|node| node.peer_addr == config.advertise_peer_addr)
-        {
-            bail!("no member of the cluster has its address, so it was probably removed");
-        }
+        seems_removed = views.iter().any(|view| view.leader.is_some())
+            && !members.any(|node| node.peer_addr == config.advertise_peer_addr);
         sleep(POLL_INTERVAL).await;
+    }
+    if seems_removed {
+        bail!("no member of the cluster has its address, so it was probably removed");
     }
     bail!("the other nodes are no healthy majority, so its data may still be needed")
 }
