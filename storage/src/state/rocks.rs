@@ -181,6 +181,16 @@ impl RocksState {
         }
     }
 
+    /// Returns the size of the tables on levels 0 and 1, which compactions rewrite often.
+    #[doc(hidden)]
+    pub fn recent_table_bytes(&self) -> u64 {
+        let tables = self.current().db.live_files().unwrap_or_default().into_iter();
+        tables
+            .filter(|table| table.level < 2)
+            .map(|table| table.size as u64)
+            .sum()
+    }
+
     /// Sets a hook that is called once, when a read, a compaction or a check first finds the files damaged.
     #[doc(hidden)]
     pub fn on_damage(&self, hook: FatalHook) {

@@ -10,7 +10,8 @@
 //! | `progress`, `peers`, `metrics` | how far the work is, and who asks for that |
 //! | `worker` | what the following tasks share |
 //! | `log`, `uploads`, `head` | copy the log, the uploaded files and the list of erased users |
-//! | `bases`, `proof`, `removal` | make a base, restore it as a trial, and remove what is too old |
+//! | `bases` | decides when the following are due |
+//! | `new_base`, `proof`, `removal` | make a base, restore it as a trial, and remove what is too old |
 
 mod bases;
 mod checks;
@@ -18,6 +19,7 @@ pub(crate) mod duty;
 mod head;
 mod log;
 mod metrics;
+mod new_base;
 mod peers;
 pub(crate) mod progress;
 mod proof;

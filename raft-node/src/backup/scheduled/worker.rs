@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 use std::convert::Infallible;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
@@ -176,6 +177,12 @@ impl<'a> Worker<'a> {
     /// Returns the contents that the next base must store again.
     pub(super) fn damaged(&self) -> std::sync::MutexGuard<'_, HashSet<Name>> {
         self.damaged.lock().expect("no panic while the lock is held")
+    }
+
+    /// Returns a new path for temporary data. A start of the node removes it, and an erasure waits until it is gone.
+    pub(super) fn work_dir(&self, purpose: &str) -> PathBuf {
+        let id = uuid::Uuid::now_v7().simple();
+        self.core.incoming_dir.join(format!("{purpose}-{id}"))
     }
 
     pub(super) fn now_ms(&self) -> u64 {
