@@ -220,7 +220,8 @@ test("an ack that reaches no node is repeated before the later ones", SLOW, asyn
       proxy.isCut = false;
     }
   });
-  await eventually(t, async () => (await group.get()).acked > 0);
+  // A member that stops does not repeat an ack, so it runs until both have arrived. Nothing is ever delivered again.
+  await eventually(t, async () => (await group.get()).acked >= 2);
   await member.stop();
   assert.equal((await group.get()).acked, 2);
 });
