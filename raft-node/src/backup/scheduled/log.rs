@@ -7,7 +7,7 @@ use quorate_cli::terminal::exit::Failure;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::progress::Step;
-use super::worker::Worker;
+use super::worker::{Worker, lacks_next_entries};
 use crate::backup::repository::segment::{Entry, Segment};
 
 /// The time between two segments, while somebody writes. It bounds what is lost with all disks.
@@ -29,9 +29,7 @@ impl Worker<'_> {
             let confirmed = self.core.catch_up_by(began + CONFIRM_TIMEOUT).await;
             self.node.check_healthy()?;
             if !self.node.has_entries_from(self.copied.borrow().next) {
-                return Err(Failure::unavailable(
-                    "the node's log lacks the entries that come next".to_owned(),
-                ));
+                return Err(lacks_next_entries());
             }
             let copied = tokio::select! {
                 copied = self.copy_log(confirmed.is_ok().then_some(now_ms)) => copied,

@@ -40,7 +40,7 @@ pub(super) struct Node {
 
 impl Node {
     pub(super) fn check_healthy(&self) -> Result<(), Failure> {
-        self.core.integrity.check_copyable(false).map_err(Failure::unavailable)
+        self.core.integrity.check_trusted().map_err(Failure::unavailable)
     }
 
     /// Returns whether the node still has the entries from `index` on, and knows which of their commands were skipped.
@@ -121,17 +121,14 @@ impl<'a> Worker<'a> {
         let (applied, mut chain) = (*core.applied.borrow(), timeline.newest());
         if let Some(found) = &chain {
             let next = found.last_index + 1;
-            let mut status = core.scheduled.status();
-            (status.progress.next_index, status.progress.restorable_ms) = (Some(next), Some(found.complete_ms));
-        }
-        if let Some(found) = &chain {
+            core.scheduled.status().progress.next_index = Some(next);
+            core.scheduled.status().progress.restorable_ms = Some(found.complete_ms);
             let is_whole = is_continued(node, &repository, found, applied.index()).await?;
-            if !node.has_entries_from(found.last_index + 1) && !may_skip() {
-                return Err(Failure::unavailable(
-                    "the node's log lacks the entries that come next".to_owned(),
-                ));
+            let has_entries = node.has_entries_from(next);
+            if !has_entries && !may_skip() {
+                return Err(lacks_next_entries());
             }
-            if !is_whole || !node.has_entries_from(found.last_index + 1) {
+            if !is_whole || !has_entries {
                 let after = found.last_index;
                 tracing::warn!(after, "the log of the backups has a gap, so a new base is made");
                 chain = None;
@@ -193,6 +190,10 @@ impl<'a> Worker<'a> {
     pub(super) async fn await_copied(&self, is_enough: impl FnMut(&Copied) -> bool) {
         drop(self.copied.subscribe().wait_for(is_enough).await);
     }
+}
+
+pub(super) fn lacks_next_entries() -> Failure {
+    Failure::unavailable("the node's log lacks the entries that come next".to_owned())
 }
 
 /// Checks that this node's log goes on from the chain. Returns `false` if the chain's last segment is damaged.
