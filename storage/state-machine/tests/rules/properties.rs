@@ -644,17 +644,25 @@ proptest! {
                 prop_assert_eq!(found.is_empty(), message.redacted_at_ms.is_some());
             }
         }
-        // No earlier text of a redacted message may remain, nor of a room whose deletion is final.
+        let earlier_texts = |world: &World| -> Vec<_> {
+            let view = world.memory.snapshot();
+            let messages = view.iter().filter_map(|(key, _)| match Key::decode(key)? {
+                (_, Key::MessageRevision(keys::at::MessageRevision { room, seq, .. })) => Some((room, seq)),
+                _ => None,
+            });
+            messages.collect()
+        };
+        // No earlier text of a redacted message may remain, even in a room that can be undeleted.
+        for message in earlier_texts(&world) {
+            prop_assert!(said[&message].is_some(), "the text of a redacted message");
+        }
+        // Nor may one of a room whose deletion is final.
         world.apply(EntryMeta::default(), &crate::scripts::envelope("erase-disks"));
         while let Some(step) = crate::moderation::leader_step(&world, 0) {
             world.apply(EntryMeta::default(), &step);
         }
-        let view = world.memory.snapshot();
-        for (key, _) in view.iter() {
-            if let Some((_, Key::MessageRevision(keys::at::MessageRevision { room, seq, .. }))) = Key::decode(key) {
-                prop_assert!(said[&(room, seq)].is_some(), "the text of a redacted message");
-                prop_assert!(ROOMS.iter().any(|name| self::room(&world, name).is_some_and(|found| found.id == room)));
-            }
+        for (room, _) in earlier_texts(&world) {
+            prop_assert!(ROOMS.iter().any(|name| self::room(&world, name).is_some_and(|found| found.id == room)));
         }
     }
 
