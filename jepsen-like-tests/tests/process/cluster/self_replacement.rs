@@ -7,7 +7,7 @@ use quorate_torture::wait::eventually;
 use crate::storage::backup::{path_str, quorate};
 use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
-/// Waits until exactly these nodes are members, and all of them are voters and up to date.
+/// Waits until exactly these nodes are members, and all of them are voters and up to date, and node 2 is ready.
 async fn expect_voters(cluster: &Cluster, expected: [u64; 3]) {
     eventually("the voters are as expected", JOIN_TIMEOUT, async || {
         supervise(cluster);
@@ -17,7 +17,8 @@ async fn expect_voters(cluster: &Cluster, expected: [u64; 3]) {
             .map(|node| (node["role"] == "voter").then(|| node["id"].as_u64()))
             .eq(expected.map(|id| Some(Some(id))));
         anyhow::ensure!(is_so && members["failures_tolerated"] == 1, "{members}");
-        Ok(())
+        // A node replicates a moment before it opens its port for clients.
+        cluster.expect(2, Call::get("/readyz"), 200).await
     })
     .await
     .unwrap();
