@@ -47,8 +47,8 @@ pub use self::devices::keys::{ClaimKeys, ClaimedKeys, PublicKey, UploadKeys, sig
 pub use self::devices::to_device::{SendToDevices, SentToDevices};
 pub use self::devices::{EditDevices, NoteSync, session_label};
 pub use self::directory::{PublishRoom, PutAlias};
-pub(crate) use self::enable::continue_backfill;
 pub use self::enable::{EnableMatrix, GetMatrix, MatrixStatus};
+pub(crate) use self::enable::{continue_backfill, is_in_backfill};
 pub use self::ids::{EventId, Point};
 pub use self::push_rules::EditPushRule;
 pub use self::pushers::{EditPusher, Pusher};
@@ -90,7 +90,7 @@ fn server_name<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<String, Fatal> 
 
 /// Returns whether the API is enabled, and its backfill has ended.
 fn is_ready<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<bool, Fatal> {
-    Ok(read.row(at::Matrix {})?.is_some() && read.row(at::MatrixBackfill {})?.is_none())
+    Ok(read.row(at::Matrix {})?.is_some() && enable::first_backfill_at(read)?.is_none())
 }
 
 /// Returns the caller as the Matrix API sees them: an admin is a plain user, and root is refused.

@@ -124,7 +124,7 @@ pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<Option<(S
                 .rooms
                 .join
                 .extend(reader.joined()?.map(|section| (id, size.count(section)))),
-            Membership::Invite if is_new || is_complete => {
+            Membership::Invite if is_new || is_complete || own.returned >= Some(start) => {
                 let events = state.invite_state(room, &own)?;
                 if events.last().is_some_and(|invitation| !ignored.has(&invitation.sender)) {
                     let events = StrippedEvent::all(events)?;

@@ -133,7 +133,9 @@ impl RoomReader<'_> {
     /// Reads the timeline up to `end`, its state and the account data.
     fn section(&self, room: &RoomView<'_>, end: Point, heroes: Vec<Event>) -> Result<RoomSection, Fatal> {
         let (filter, end) = (&self.query.filter.room, end.min(room.visible.end));
-        let from = if self.is_new() {
+        // A room that has come back gets only its new events. A client that found an old one would keep its timeline,
+        // which ends with the deletion, and could skip the member event that makes it a member again.
+        let from = if self.is_new() && self.own.joined != self.own.returned {
             Point::START
         } else {
             self.query.start()

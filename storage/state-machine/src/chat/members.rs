@@ -16,7 +16,7 @@ use crate::engine::read::ResolvedUser;
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, RoomNameRow, RoomTailRow, Row, StoredResult, UserRoomRow};
-use crate::engine::version::{DIRECT_ROOM_RIGHTS, MODERATION, UNDO, VERSION_FIRST};
+use crate::engine::version::{DIRECT_ROOM_RIGHTS, MODERATION, VERSION_FIRST};
 use crate::engine::view::View;
 use crate::entity::{Member, Role, RoomKind};
 use crate::event::EventBody;
@@ -404,6 +404,7 @@ pub(crate) fn new_member_row<V: View>(
         delivered: Since(Seq(0)),
         receipt_rev: Since(Revision(0)),
         is_hidden: Since(false),
+        first_joined_rev: Since(None),
     }
 }
 
@@ -525,11 +526,7 @@ pub(crate) fn appoint_owner<V: View>(
         .iter()
         .map(|(key, value)| Ok((at::Member::decode(key)?.user, MemberRow::from_bytes(value)?)));
     let mut members: Vec<(&str, MemberRow)> = decoded.collect::<Result<_, Fatal>>()?;
-    members.sort_by_key(|(_, row)| (row.joined_rev.0, row.joined_at_ms, row.user));
-    if context.version >= UNDO {
-        // A membership that comes back has a new `joined_rev`.
-        members.sort_by_key(|(_, row)| row.joined_at_ms);
-    }
+    members.sort_by_key(|(_, row)| (row.member_since(), row.joined_at_ms, row.user));
     let mut successor = None;
     for (name, _) in members {
         if Some(name) != leaving && read.active_user(name)?.is_some_and(|user| !user.is_guest) {

@@ -373,6 +373,7 @@ pub(crate) fn insert<V: View>(
         join: Since(None),
         retention: Since(None),
         posting: Since::default(),
+        absences: Since::default(),
     };
     let tail = RoomTailRow {
         first_seq: Seq(1),
@@ -402,7 +403,6 @@ pub(crate) fn insert<V: View>(
             join: Since(None),
             is_matrix: Since(false),
             undeleted_rev: Since::default(),
-            named_until: Since::default(),
         },
     );
     context.put(at::Room { room }, &row);

@@ -486,6 +486,7 @@ mod tests {
             delivered: Since(Seq(0)),
             receipt_rev: Since(Revision(0)),
             is_hidden: Since(false),
+            first_joined_rev: Since(None),
         };
         let mut memory = Memory::new();
         let key = at::Member { room, user: "a" }.encode(space);

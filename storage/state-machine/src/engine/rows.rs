@@ -6,6 +6,8 @@
 
 mod borrowed;
 
+use std::ops::Range;
+
 use bincode::{Decode, Encode};
 
 pub(crate) use self::borrowed::MessageRowRef;
@@ -150,6 +152,8 @@ pub(crate) struct RoomRow {
     /// The retention limits. `None` keeps all messages.
     pub(crate) retention: Since<4, Option<Retention>>,
     pub(crate) posting: Since<5, Posting>,
+    /// The revisions in which another room may have had this room's name, oldest first.
+    pub(crate) absences: Since<6, Vec<Range<Revision>>>,
 }
 
 impl RoomRow {
@@ -205,8 +209,6 @@ pub(crate) struct RoomNameRow {
     pub(crate) is_matrix: Since<5, bool>,
     /// The revision in which the room last came back. Another room may have had the name before that.
     pub(crate) undeleted_rev: Since<6, Revision>,
-    /// For a room that has come back, the revision of its first deletion. It is 0 if the room has had another name.
-    pub(crate) named_until: Since<6, Revision>,
 }
 
 impl RoomNameRow {
@@ -291,9 +293,16 @@ pub(crate) struct MemberRow {
     pub(crate) receipt_rev: Since<4, Revision>,
     /// Whether the member has hidden this direct room from their lists and their feed.
     pub(crate) is_hidden: Since<5, bool>,
+    /// The original `joined_rev` of a membership that has come back after a deletion.
+    pub(crate) first_joined_rev: Since<6, Option<Revision>>,
 }
 
 impl MemberRow {
+    /// Returns the revision since which the user is a member. A deletion that was undone does not interrupt that.
+    pub(crate) fn member_since(&self) -> Revision {
+        self.first_joined_rev.0.unwrap_or(self.joined_rev.0)
+    }
+
     pub(crate) fn entity(&self, user: String) -> Member {
         Member {
             user,

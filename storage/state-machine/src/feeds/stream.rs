@@ -272,7 +272,7 @@ fn check_after_return<V: View + ?Sized>(
 ) -> Result<(), Stop> {
     let (room, rev) = (found.room, position.revision);
     if rev >= found.undeleted_rev.0
-        || rev <= found.named_until.0
+        || !read.room(room)?.absences.0.iter().any(|absence| absence.contains(&rev))
         || read.row(at::Feed { room, rev, index: 0 })?.is_some()
     {
         return Ok(());

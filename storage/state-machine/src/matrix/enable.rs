@@ -3,6 +3,8 @@
 //! The leader does the backfill in bounded steps, while native commands go on. It writes each room's present state
 //! before the room's first message, and each reaction right after its message. It invents no earlier joins or edits.
 
+use std::ops::Range;
+
 use bincode::{Decode, Encode};
 
 use super::refusal::MatrixRefusal;
@@ -12,8 +14,10 @@ use super::users;
 use crate::chat::reactions;
 use crate::chat::receipts::ReadState;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::codec::Since;
 use crate::engine::keys::{Key, KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::Reader;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, Row};
 use crate::engine::view::{Pair, View, successor};
@@ -82,8 +86,7 @@ impl Rules for EnableMatrix {
         );
         context.touch(Touched::Policy);
         users::assign(context, UserId::ROOT)?;
-        let (room, end, from) = (RoomId(0), context.system.next_room, Vec::new());
-        context.put(at::MatrixBackfill {}, &MatrixBackfillRow { room, end, from });
+        start_backfill(context, RoomId(0)..context.system.next_room, false);
         continue_backfill(context)?;
         Ok(Applied::new(Changed))
     }
@@ -98,9 +101,29 @@ pub(super) fn backfill_room<V: View>(context: &mut Context<'_, V>, room: RoomId)
         let row = context.read().room(room)?;
         at_creation(Timeline::create(context, room))?.begin_native_room(&row)?;
     }
-    let (end, from) = (RoomId(room.0 + 1), Vec::new());
-    context.put(at::MatrixBackfill {}, &MatrixBackfillRow { room, end, from });
+    start_backfill(context, room..RoomId(room.0 + 1), true);
     Ok(())
+}
+
+fn start_backfill<V: View>(context: &mut Context<'_, V>, rooms: Range<RoomId>, is_return: bool) {
+    let task = MatrixBackfillRow {
+        room: rooms.start,
+        end: rooms.end,
+        from: Vec::new(),
+        is_return: Since(is_return),
+    };
+    context.put(at::MatrixBackfill {}, &task);
+}
+
+/// Returns the room that the backfill of all rooms has reached. Until that has ended, the API serves nobody.
+pub(super) fn first_backfill_at<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<Option<RoomId>, Fatal> {
+    let task = read.row(at::MatrixBackfill {})?;
+    Ok(task.filter(|task| !task.is_return.0).map(|task| task.room))
+}
+
+/// Returns whether the backfill is in this room.
+pub(crate) fn is_in_backfill<V: View>(read: &Reader<'_, V>, room: RoomId) -> Result<bool, Fatal> {
+    Ok(read.row(at::MatrixBackfill {})?.is_some_and(|task| task.room == room))
 }
 
 /// Does one step of the backfill, if it is running.
@@ -229,7 +252,7 @@ impl TypedQuery for GetMatrix {
     fn answer(&mut self, QueryContext { read, .. }: &QueryContext<'_>) -> Result<MatrixStatus, Stop> {
         Ok(MatrixStatus {
             server_name: read.row(at::Matrix {})?.map(|row| row.server_name),
-            backfill_at: read.row(at::MatrixBackfill {})?.map(|task| task.room),
+            backfill_at: first_backfill_at(read)?,
         })
     }
 }

@@ -26,6 +26,8 @@ pub(crate) struct MatrixBackfillRow {
     pub(super) end: RoomId,
     /// The first key that has not been read.
     pub(super) from: Vec<u8>,
+    /// Whether the task has one room, which has come back. The API serves the other rooms meanwhile.
+    pub(super) is_return: Since<6, bool>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
@@ -184,6 +186,8 @@ pub(crate) struct MatrixMemberRow {
     pub(super) is_forgotten: bool,
     /// Whether this is a native direct room.
     pub(super) is_direct: bool,
+    /// The revision in which the membership or invitation last came back with its room. No event records that.
+    pub(super) returned: Since<6, Option<Revision>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -193,7 +197,7 @@ pub(crate) struct Stay {
     /// The first event that the user may read, and the first message.
     pub(super) first: Point,
     pub(super) first_seq: Seq,
-    /// The original join, if `joined` is a return after a deletion.
+    /// The original join, if `joined` is the return of a deleted user.
     pub(super) began: Since<6, Option<Point>>,
 }
 

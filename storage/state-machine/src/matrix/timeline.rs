@@ -278,6 +278,7 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
             },
             is_forgotten: !is_joined && membership != Membership::Invite && before.is_some_and(|row| row.is_forgotten),
             is_direct: read.room(room)?.kind == RoomKind::Direct,
+            returned: before.map(|before| before.returned).unwrap_or_default(),
         };
         self.row.invited += u64::from(membership == Membership::Invite);
         self.row.invited -= u64::from(was(Membership::Invite));

@@ -1,5 +1,5 @@
-//! The Matrix side of [undoing a deletion](crate::undo). Clients have seen the deletion as a leave, so each membership
-//! that returns gets a new event.
+//! The Matrix side of [undoing a deletion](crate::undo). A room's deletion and its return write no events: `/sync` tells
+//! each member of them. A deleted user has left with an event, and so returns with one.
 
 use bincode::{Decode, Encode};
 use serde_json::json;
@@ -41,7 +41,7 @@ pub(crate) fn retain_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -
             .map(with_row)
             .collect::<Result<_, _>>()?,
         is_published: read.row(at::Published { room })?.is_some(),
-        was_in_backfill: read.row(at::MatrixBackfill {})?.is_some_and(|task| task.room == room),
+        was_in_backfill: enable::is_in_backfill(&read, room)?,
     };
     context.delete(at::Published { room });
     Ok(listing)
@@ -88,14 +88,14 @@ pub(crate) fn role_set_since<V: View>(
     Ok(changed.map(|(_, event)| levels::role_of(&content::parse(event.inline_content())["users"][&id])))
 }
 
-/// Call it when a membership is back. `retained` is the member's row at the time of the deletion.
+/// Call it when a membership is back. `retained` is the member's row at the time of the deletion, in revision `since`.
 pub(crate) fn rejoin<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
     user: UserId,
-    retained: Option<MatrixMemberRow>,
+    (retained, since): (Option<MatrixMemberRow>, Revision),
 ) -> Result<(), Fatal> {
-    let key = at::MatrixMember { user, room };
+    let (read, key) = (context.read(), at::MatrixMember { user, room });
     let (
         Some(
             retained @ MatrixMemberRow {
@@ -105,19 +105,26 @@ pub(crate) fn rejoin<V: View>(
             },
         ),
         Some(now),
-    ) = (retained, context.read().row(key)?)
+    ) = (retained, read.row(key)?)
     else {
         return mirror::member_changed(context, room, user);
     };
-    if now.membership == Membership::Join {
-        // The new event then begins a new stay, for which `/sync` sends the room's whole state.
-        let membership = Membership::Leave;
-        context.put_invisible(key, &MatrixMemberRow { membership, ..now });
-    }
+    let profile = (read.user(user)?.rev > since).then(|| users::profile(&read, user));
     let mut timeline = Timeline::require(context, room)?;
-    timeline.repeat_member(user, Membership::Join, retained.event)?;
+    if now.membership == Membership::Join {
+        timeline.mark_returned(user, now);
+        if let Some(profile) = profile {
+            timeline.sender = user;
+            timeline.put_member(user, Membership::Join, profile?)?;
+        }
+    } else {
+        timeline.repeat_member(user, Membership::Join, retained.event)?;
+    }
     if timeline.row.is_native {
         mirror::member_changed(context, room, user)?;
+    }
+    if now.membership == Membership::Join {
+        return Ok(());
     }
     // The member may read as much of the history as before.
     let (row, began) = (
@@ -133,8 +140,14 @@ pub(crate) fn rejoin<V: View>(
     Ok(())
 }
 
-/// Call it when an invitation is back. Its event is repeated, because clients show who has sent it.
+/// Call it when an invitation is back.
 pub(crate) fn reinvite<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
+    let row = context.read().row(at::MatrixMember { user, room })?;
+    if let Some(row) = row.filter(|row| row.membership == Membership::Invite) {
+        Timeline::require(context, room)?.mark_returned(user, row);
+        return Ok(());
+    }
+    // The earlier event is repeated, because clients show who has sent it.
     match last_invitation(&context.read(), room, user)? {
         Some(point) => Timeline::require(context, room)?.repeat_member(user, Membership::Invite, point),
         None => mirror::member_changed(context, room, user),
@@ -177,6 +190,16 @@ pub(crate) fn leave<V: View>(context: &mut Context<'_, V>, room: RoomId, user: U
 }
 
 impl<V: View> Timeline<'_, '_, V> {
+    /// Makes `/sync` show the room to the user again.
+    fn mark_returned(&mut self, user: UserId, mut row: MatrixMemberRow) {
+        let (room, is_joined) = (self.room, row.membership == Membership::Join);
+        (row.returned, row.is_forgotten) = (Since(Some(self.rev)), false);
+        self.context.put_invisible(at::MatrixMember { user, room }, &row);
+        // A deleted room does not record the changes of its members' keys.
+        self.row.keys_rev = self.rev;
+        self.store(Touched::MatrixMember { room, user, is_joined });
+    }
+
     /// Appends the user's member event again. It gets the user's profile, if the account has changed since.
     fn repeat_member(&mut self, user: UserId, membership: Membership, point: Point) -> Result<(), Fatal> {
         let (read, room) = (self.context.read(), self.room);

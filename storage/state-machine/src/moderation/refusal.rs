@@ -119,7 +119,7 @@ impl ModerationRefusal {
             }
             Self::NoDeletion => "there is no such deletion: it may be final, or have been undone".to_owned(),
             Self::DeletionRunning => "this large deletion is still running: undo it in a moment".to_owned(),
-            Self::BackfillRunning => "the Matrix API is being enabled: undo this deletion after that".to_owned(),
+            Self::BackfillRunning => "rooms are being prepared for the Matrix API: undo this deletion after that".to_owned(),
             Self::UndoTooLong { ms_max } => {
                 format!("within_ms: must be at most {ms_max}, which is half of the nodes' --erase-within")
             }

@@ -17,7 +17,7 @@ use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::matrix::rows::MatrixMemberRow;
-use crate::matrix::undo as matrix;
+use crate::matrix::{is_in_backfill, undo as matrix};
 
 /// The number of memberships in one step. It is small, so that other writes do not wait long.
 const STEP_MEMBERSHIPS_MAX: usize = 500;
@@ -114,6 +114,11 @@ pub(super) fn continue_room<V: View>(context: &mut Context<'_, V>, room: RoomId)
         return retain_of_room(context, room, STEP_MEMBERSHIPS_MAX).map(drop);
     };
     let mut task = context.read().row(at::RoomTask { room })?.unwrap_or_default();
+    // A Matrix client that had the room already would not get the events that the backfill adds to its history.
+    if is_in_backfill(&context.read(), room)? {
+        context.put_invisible(at::RoomTask { room }, &task);
+        return Ok(());
+    }
     let [from, to] = [task.next, u64::MAX].map(|user| at::RetainedMember {
         room,
         user: UserId(user),
@@ -249,6 +254,7 @@ fn restore<V: View>(
         members::delete_mentions(context, room, user)?;
     }
     let is_hidden = Since(member.is_hidden.0 && found.has_hidden.0);
+    member.first_joined_rev = Since(Some(member.member_since()));
     (member.joined_rev, member.is_hidden) = (Since(context.rev), is_hidden);
     tail.members += 1;
     tail.owners += u64::from(member.role == Role::Owner);
@@ -266,7 +272,7 @@ fn restore<V: View>(
         true => Touched::Retained { room, seq: Seq(0) },
         false => Touched::Joined { room, user },
     });
-    matrix::rejoin(context, room, user, in_matrix)?;
+    matrix::rejoin(context, room, user, (in_matrix, since))?;
     Ok(member.role)
 }
 

@@ -24,6 +24,9 @@ use crate::moderation::bulk_redactions::PURGES_MAX;
 use crate::moderation::checks;
 use crate::moderation::refusal::ModerationRefusal;
 
+/// The number of deletions that a room lists. At the limit, the two oldest count as one.
+const ABSENCES_MAX: usize = 16;
+
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct RetainedRoomRow {
     pub(crate) deletion: Revision,
@@ -121,9 +124,14 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, room: RoomId, name:
             return Err(Refusal::ReservedName { name }.into());
         }
         (row.room.name, row.tail.rev) = (name.clone(), context.rev);
-        row.named.named_until = Since(Revision(0));
-    } else if row.named.undeleted_rev.0 == Revision(0) {
-        row.named.named_until = Since(row.deletion);
+        row.room.absences.0 = vec![Revision(0)..context.rev];
+    } else {
+        let absences = &mut row.room.absences.0;
+        if absences.len() == ABSENCES_MAX {
+            let oldest = absences.remove(0);
+            absences[0].start = oldest.start;
+        }
+        absences.push(Revision(row.deletion.0 + 1)..context.rev);
     }
     // A running erasure may have passed the rooms, and not reached the retained ones.
     erasure::forget_erased(context, &mut row)?;
@@ -145,8 +153,8 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, room: RoomId, name:
         rename_in_queues(context, room, &name)?;
         checks::rename_room(context, room, &name)?;
     }
-    members::continue_room(context, room)?;
-    Ok(crate::matrix::continue_backfill(context)?)
+    crate::matrix::continue_backfill(context)?;
+    Ok(members::continue_room(context, room)?)
 }
 
 fn restore_hooks<V: View>(context: &mut Context<'_, V>, hooks: Vec<RetainedQueue>, epoch: Epoch) -> Result<(), Fatal> {

@@ -139,7 +139,7 @@ impl Candidate {
     /// Returns whether the user has joined, or was invited, after the revision.
     fn is_new(&self, since: Revision) -> bool {
         let began = if self.is_invitation() {
-            Some(self.own.event)
+            self.own.returned.max(Some(self.own.event))
         } else {
             self.own.joined
         };

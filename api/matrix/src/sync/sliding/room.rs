@@ -104,7 +104,7 @@ impl RoomReader<'_> {
             .into_iter()
             .map(|count| self.rules.apply_to(self.id, count));
         let (messages, mentions) = counts.fold((0, 0), |sum, it| (sum.0 + it.messages, sum.1 + it.mentions));
-        let joined_at = self.state.membership(room.id)?.and_then(|own| own.joined);
+        let joined_at = self.state.membership(room.id)?.and_then(|own| own.member_since);
         let is_live = |event: &&Event| self.live_since.is_some_and(|since| event.id.point.rev > since);
         let start = page.events.first().map_or(room.visible.end, |first| first.id.point);
         let mut fields = BTreeMap::from([

@@ -38,7 +38,7 @@ pub(crate) fn is_member<V: View + ?Sized>(
         return Ok(false);
     };
     let member = read.member(room, bot, &user.name)?;
-    Ok(member.is_some_and(|member| member.joined_rev.0 <= rev))
+    Ok(member.is_some_and(|member| member.member_since() <= rev))
 }
 
 /// Returns whether the change is a message of the bot, or an edit of one.

@@ -92,6 +92,7 @@ fn member(muted: bool) -> MemberRow {
         delivered: Since(Seq(0)),
         receipt_rev: Since(Revision(0)),
         is_hidden: Since::default(),
+        first_joined_rev: Since(None),
     }
 }
 
@@ -255,6 +256,7 @@ fn rows() {
             created_by_name: "a".to_owned(),
             join: Since(None),
             retention: Since(None),
+            absences: Since::default(),
         },
         "13010172010101540005060161",
     );
@@ -269,7 +271,6 @@ fn rows() {
             has_hidden: Since::default(),
             is_matrix: Since::default(),
             undeleted_rev: Since::default(),
-            named_until: Since::default(),
         },
         "1401030204",
     );
@@ -883,6 +884,7 @@ fn outcomes() {
         created_by_name: "root".to_owned(),
         join: Since(None),
         retention: Since(None),
+        absences: Since::default(),
     };
     for (response, bytes) in [
         (

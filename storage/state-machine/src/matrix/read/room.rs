@@ -46,11 +46,14 @@ pub struct OwnMembership {
     pub membership: Membership,
     /// The caller's current member event.
     pub event: Point,
-    /// The caller's last join.
+    /// The caller's last join, or the return of their membership.
     pub joined: Option<Point>,
     /// The last join that was not a return after a deletion.
     #[doc(hidden)]
     pub member_since: Option<Point>,
+    /// The last return of the caller's membership or invitation with its room. It has no event.
+    #[doc(hidden)]
+    pub returned: Option<Point>,
     /// The event that last ended the caller's membership or invitation. A ban of an outsider is no such event.
     pub departed: Option<Point>,
     pub is_forgotten: bool,
@@ -73,6 +76,7 @@ impl Snapshot<'_> {
             _ => (row.membership, row.event),
         };
         let stay = row.stay.filter(|_| !row.is_forgotten);
+        let returned = row.returned.0.map(Point::before);
         Ok(Some(OwnMembership {
             membership,
             event,
@@ -81,7 +85,8 @@ impl Snapshot<'_> {
             } else {
                 Some(event)
             },
-            joined: stay.map(|stay| stay.joined),
+            joined: stay.and_then(|stay| returned.max(Some(stay.joined))),
+            returned,
             member_since: stay.map(|stay| stay.began.0.unwrap_or(stay.joined)),
             is_forgotten: row.is_forgotten,
             is_direct: row.is_direct,

@@ -33,7 +33,8 @@ const MORE_LINES: &[(u32, &str)] = &[
     RETENTION,
 ];
 const READS: &str = "rooms;get-room x;members x;history x;threads x;pins x;bans x;invited x;reactions x 1;summary x;read-by x;\
-                     unread;invitations;find-rooms;reports;users;blocked;file 1;file 2;export b messages;export b reactions";
+                     unread;invitations;find-rooms;reports;users;blocked;file 1;file 2;export b messages;export b reactions;\
+                     matrix-get-timeline 1;matrix-get-state 1;matrix-get-timeline 2;matrix-get-state 2";
 const STEP_MS: u64 = 9000;
 
 /// Returns the command that undoes the latest deletion of a name.
@@ -235,6 +236,23 @@ fn a_member_who_forgets_a_very_large_room_reads_no_more_after_its_return() {
     assert_eq!(finish(&mut world, 0), 1);
     try_undelete(&mut world, "matrix:2").unwrap();
     assert_eq!(history(&world), before);
+}
+
+#[test]
+fn matrix_serves_the_other_rooms_while_a_large_room_gets_its_events() {
+    const MESSAGES: usize = 600;
+    let reacted = |seq| ["@ada send hall text".to_owned(), format!("@ada react hall {seq} x")];
+    let last = ["delete-room hall", "matrix-enable x", "@ada create-room tea group"].map(str::to_owned);
+    let mut world = world_after((1..=MESSAGES).flat_map(reacted).chain(last).map(|line| envelope(&line)));
+    try_undelete(&mut world, "hall").unwrap();
+    run(&mut world, 0, "@ada matrix-send 2 m.room.encrypted {}")
+        .response
+        .unwrap();
+    assert_eq!(memberships(&world), 1, "nobody gets the room before its events");
+
+    finish(&mut world, 0);
+    let reactions = count(&world, |key| matches!(key, Key::Annotations(_)));
+    assert_eq!([memberships(&world), reactions], [2, MESSAGES]);
 }
 
 #[test]
