@@ -15,7 +15,7 @@ use quorate_state_machine::chat::contents::{Content, Digest};
 use quorate_state_machine::engine::query;
 use quorate_state_machine::{SpaceId, View};
 use quorate_storage::block_in_place;
-use quorate_storage::state::{StateStore, inspect_checkpoint};
+use quorate_storage::state::{RocksState, StateStore, inspect_checkpoint};
 use quorate_storage::transfer::{self, SnapshotDir};
 use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant, timeout};
@@ -156,7 +156,12 @@ impl Worker<'_> {
         if !self.core.disk.has_room_for(block_in_place(|| state.stats().disk_bytes)) {
             return Ok(false);
         }
-        blocking(move || state.erase_deleted(&|| exiting.is_cancelled()).map_err(Failure::local)).await?;
+        // Without a base, no new write can be restored until this ends.
+        let rewrite = match self.copied.borrow().has_base {
+            true => RocksState::erase_deleted,
+            false => RocksState::erase_deleted_unthrottled,
+        };
+        blocking(move || rewrite(&state, &|| exiting.is_cancelled()).map_err(Failure::local)).await?;
         self.node.rewritten_ms.store(now_ms, Ordering::Relaxed);
         Ok(true)
     }

@@ -40,6 +40,13 @@ impl RocksState {
         erasure.wait_for_readers()?;
         erasure.remove_old_files()
     }
+
+    /// Like [`Self::erase_deleted`], but the compaction does not pause for the node's requests.
+    #[doc(hidden)]
+    pub fn erase_deleted_unthrottled(&self, is_exiting: &dyn Fn() -> bool) -> io::Result<()> {
+        let _unthrottled = self.shared.load.unthrottle();
+        self.erase_deleted(is_exiting)
+    }
 }
 
 struct Erasure<'a> {
