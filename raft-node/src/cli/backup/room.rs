@@ -65,6 +65,10 @@ pub(super) async fn restore(
             Failure::not_found(format!("there is no room {name} in {backup}{earlier}"))
         })?;
         old.check_restorable()?;
+        if old.room.last_seq > Seq(0) && client.me().await?.role != wire::UserRole::Admin {
+            let why = "only admins and root may restore a room, because its messages keep their senders and times";
+            return Err(Failure::Detected(403, "forbidden", why.to_owned()));
+        }
         // The file name is part of the import's idempotency keys, so it must identify the backup and the room.
         let file = format!("{backup}-{}.jsonl", name.replace('/', "%2F"));
         let lines = work.path().join(file);

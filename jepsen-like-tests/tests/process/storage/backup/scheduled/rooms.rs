@@ -47,6 +47,12 @@ async fn a_room_comes_back_with_bans_and_an_owner_or_is_refused() {
     site.backed_up(1).await;
 
     let flags = ["--until", &revision, "--room", "plans", "--to", "again"];
+    let token = cluster.sign_in(1, "bob").await.unwrap();
+    let as_bob = [&flags[..], &["--token", &token]].concat();
+    let said = site.backup("restore", &as_bob, 1).await.stderr;
+    assert!(said.contains("only admins"), "{said}");
+    ask(Call::get("/v1/rooms/again"), 404).await;
+
     let said = site.backup("restore", &flags, 0).await.stderr;
     assert!(said.contains("bob is its owner now"), "{said}");
     assert_eq!(said_in(cluster, "again").await, ["rude", "wanted"]);
