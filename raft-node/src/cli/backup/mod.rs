@@ -3,6 +3,7 @@
 //! The cluster's own backups are in `raft_node::backup::repository`. One of `backup create` is a folder of pieces, each with its digest in its name, and a `manifest.json` that is written last. A
 //! backup without a manifest is unfinished, and is never treated as complete.
 
+mod choice;
 mod clocks;
 mod contents;
 mod copy;
@@ -30,8 +31,9 @@ use quorate_cli::terminal::output::Output;
 use quorate_client::Client;
 use quorate_names::duration::{self, DAY, SECOND};
 
+pub(super) use self::choice::Choice;
 pub(super) use self::restore::{begin_seed, chown_to_dir_owner, finish_seed, next_steps};
-pub(super) use self::source::{Choice, Erased, Source};
+pub(super) use self::source::{Erased, Source};
 use raft_node::backup::cipher::Key;
 use raft_node::backup::destination::Destination;
 

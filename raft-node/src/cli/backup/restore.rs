@@ -11,8 +11,9 @@ use quorate_storage::node_dir::SeedDir;
 use raft_node::backup::repository::format_ms;
 use serde::Serialize;
 
+use super::choice::Choice;
 use super::contents::{ExtractTo, FileCounts};
-use super::source::{Built, Choice, Erased, Source};
+use super::source::{Built, Erased, Source};
 use super::{DestinationArgs, cluster_start_us, room};
 
 #[derive(Debug, clap::Args)]

@@ -8,10 +8,11 @@ use quorate_cli::terminal::output::format_size;
 use raft_node::backup::repository::format_ms;
 use serde::Serialize;
 
+use super::choice::Choice;
 use super::contents::{ExtractTo, FileCounts};
 use super::interrupt::or_interrupted;
 use super::room::private_dir;
-use super::source::{Choice, Kind, Source};
+use super::source::{Kind, Source};
 use super::{DestinationArgs, now_us};
 
 #[derive(Debug, clap::Args)]
