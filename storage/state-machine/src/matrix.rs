@@ -47,8 +47,8 @@ pub use self::devices::keys::{ClaimKeys, ClaimedKeys, PublicKey, UploadKeys, sig
 pub use self::devices::to_device::{SendToDevices, SentToDevices};
 pub use self::devices::{EditDevices, NoteSync, session_label};
 pub use self::directory::{PublishRoom, PutAlias};
+pub(crate) use self::enable::continue_backfill;
 pub use self::enable::{EnableMatrix, GetMatrix, MatrixStatus};
-pub(crate) use self::enable::{continue_backfill, is_in_backfill};
 pub use self::ids::{EventId, Point};
 pub use self::push_rules::EditPushRule;
 pub use self::pushers::{EditPusher, Pusher};

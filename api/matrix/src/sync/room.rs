@@ -60,7 +60,7 @@ pub(super) struct RoomReader<'a> {
 }
 
 impl RoomReader<'_> {
-    /// Returns whether the client knows nothing of the room's history, and so gets it as in an initial sync.
+    /// Returns whether the user has joined, or the room has come back, since the client's last sync.
     fn is_new(&self) -> bool {
         self.own.joined >= Some(self.query.start())
     }

@@ -218,7 +218,7 @@ fn has_permission<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, room: Op
         Some(room) if !read.has_room(room)? => true,
         Some(room) => {
             read.role(&who, room)?
-                .or(undo::members::returning_role(read, room, user)?)
+                .or(undo::members::returning_member(read, room, user)?.map(|member| member.role))
                 == Some(Role::Owner)
         }
         None => false,

@@ -121,11 +121,6 @@ pub(super) fn first_backfill_at<V: View + ?Sized>(read: &Reader<'_, V>) -> Resul
     Ok(task.filter(|task| !task.is_return.0).map(|task| task.room))
 }
 
-/// Returns whether the backfill is in this room.
-pub(crate) fn is_in_backfill<V: View>(read: &Reader<'_, V>, room: RoomId) -> Result<bool, Fatal> {
-    Ok(read.row(at::MatrixBackfill {})?.is_some_and(|task| task.room == room))
-}
-
 /// Does one step of the backfill, if it is running.
 pub(crate) fn continue_backfill<V: View>(context: &mut Context<'_, V>) -> Result<(), Fatal> {
     let Some(mut task) = context.read().row(at::MatrixBackfill {})? else {
@@ -144,6 +139,12 @@ pub(crate) fn continue_backfill<V: View>(context: &mut Context<'_, V>) -> Result
         let [from, to] = [RoomId(task.room.0 + 1), task.end].map(|room| at::Room { room }.encode(context.space));
         let Some((key, value)) = context.state.scan(&from, &to, false, 1)?.pop() else {
             context.delete_invisible(at::MatrixBackfill {});
+            if task.is_return.0
+                && let Some(mut timeline) = Timeline::open(context, task.room)?
+            {
+                timeline.row.backfilled = Since(Some(timeline.rev));
+                timeline.store(Touched::Timeline { room: task.room });
+            }
             return Ok(());
         };
         (task.room, task.from) = (at::Room::decode(&key)?.room, Vec::new());

@@ -6,14 +6,16 @@ use super::ids::{EventId, Point};
 use super::kinds::{
     CREATE, HISTORY_VISIBILITY, JOIN_RULES, MESSAGE, NAME, PINNED_EVENTS, POWER_LEVELS, REACTION, ROOM_VERSION,
 };
-use super::rows::{Deletion, Membership, OriginalRow, PublishedRow, Relation, scan_group};
+use super::rows::{Deletion, MatrixUserRow, Membership, OriginalRow, PublishedRow, Relation, scan_group};
 use super::timeline::{Timeline, state_content};
 use super::{content, directory, levels, messages, users};
 use crate::chat::{pins, reactions};
 use crate::engine::apply::{Context, timers};
+use crate::engine::codec::Since;
 use crate::engine::keys::{Expiring, KeyGroup, at};
 use crate::engine::rejection::Fatal;
 use crate::engine::rows::{MessageRow, RoomRow, UserRoomRow};
+use crate::engine::version::UNDO;
 use crate::engine::view::View;
 use crate::entity::{Role, RoomKind};
 use crate::feeds::journal::Touched;
@@ -124,6 +126,11 @@ pub(crate) fn profile_changed<V: View>(context: &mut Context<'_, V>, user: UserI
     if read.row(at::Matrix {})?.is_none() {
         return Ok(());
     }
+    if let Some(row) = read.row(at::MatrixUser { user })?.filter(|_| context.version >= UNDO) {
+        let profile_rev = Since(context.rev);
+        context.put_invisible(at::MatrixUser { user }, &MatrixUserRow { profile_rev, ..row });
+    }
+    let read = context.read();
     let (profile, group) = (users::profile(&read, user)?, KeyGroup::of::<at::UserRoom>(user));
     for room in scan_group(&read, &group, PROFILE_ROOMS_MAX, |_, row: UserRoomRow| Ok(row.room))? {
         if let Some(mut timeline) = Timeline::open(context, room)? {

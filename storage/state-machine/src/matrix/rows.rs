@@ -26,7 +26,7 @@ pub(crate) struct MatrixBackfillRow {
     pub(super) end: RoomId,
     /// The first key that has not been read.
     pub(super) from: Vec<u8>,
-    /// Whether the task has one room, which has come back. The API serves the other rooms meanwhile.
+    /// Whether the task has one room, which has come back. The API serves its clients meanwhile.
     pub(super) is_return: Since<6, bool>,
 }
 
@@ -38,6 +38,8 @@ pub(crate) struct MatrixUserRow {
     /// The revisions in which the user's keys last changed, and in which the user last signed another user's key.
     pub(super) keys_rev: Revision,
     pub(super) signed_rev: Revision,
+    /// The revision in which the user's name, display name or avatar last changed.
+    pub(super) profile_rev: Since<6, Revision>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -65,6 +67,8 @@ pub(crate) struct MatrixRoomRow {
     /// Retention has removed the events before this point, except the state.
     pub(super) trimmed_to: Point,
     pub(super) deleted: Option<Deletion>,
+    /// The end of the backfill of a room that has come back. Clients may have read its history before it was complete.
+    pub(super) backfilled: Since<6, Option<Revision>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]

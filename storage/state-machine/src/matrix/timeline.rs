@@ -34,8 +34,6 @@ pub(super) struct Timeline<'c, 'a, V: View> {
     pub(super) sender: UserId,
     /// The transaction of the next event.
     pub(super) transaction: Option<Transaction>,
-    /// Whether a state event is appended even if the current one has its content.
-    pub(super) repeats_state: bool,
 }
 
 impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
@@ -69,7 +67,6 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
             at_ms: context.wall_ms,
             sender: context.caller.id,
             transaction: None,
-            repeats_state: false,
             context,
         }
     }
@@ -195,10 +192,7 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
         let (room, text) = (self.room, content.to_string());
         let before = state_event(&self.context.read(), room, kind, key)?;
         let before_text = before.as_ref().map(|(_, event)| event.inline_content());
-        if let Some((point, _)) = before
-            .as_ref()
-            .filter(|_| before_text == Some(&text) && !self.repeats_state)
-        {
+        if let Some((point, _)) = before.as_ref().filter(|_| before_text == Some(&text)) {
             return Ok(*point);
         }
         self.count_state(kind, key, before_text, &text);

@@ -1,9 +1,10 @@
-//! The Matrix side of [undoing a deletion](crate::undo). A room's deletion and its return write no events: `/sync` tells
+//! The Matrix side of [undoing a deletion](crate::undo). A room's deletion and its return have no events: `/sync` tells
 //! each member of them. A deleted user has left with an event, and so returns with one.
 
 use bincode::{Decode, Encode};
-use serde_json::json;
+use serde_json::{Value, json};
 
+use super::devices::key_changes;
 use super::ids::Point;
 use super::kinds::{MEMBER, POWER_LEVELS};
 use super::rows::{AliasRow, MatrixMemberRow, Membership, PublishedRow, Stay};
@@ -41,7 +42,7 @@ pub(crate) fn retain_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -
             .map(with_row)
             .collect::<Result<_, _>>()?,
         is_published: read.row(at::Published { room })?.is_some(),
-        was_in_backfill: enable::is_in_backfill(&read, room)?,
+        was_in_backfill: read.row(at::MatrixBackfill {})?.is_some_and(|task| task.room == room),
     };
     context.delete(at::Published { room });
     Ok(listing)
@@ -88,44 +89,63 @@ pub(crate) fn role_set_since<V: View>(
     Ok(changed.map(|(_, event)| levels::role_of(&content::parse(event.inline_content())["users"][&id])))
 }
 
-/// Call it when a membership is back. `retained` is the member's row at the time of the deletion, in revision `since`.
+/// Call it when a membership is back. `retained` is the member's row at the time of the deletion.
 pub(crate) fn rejoin<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
     user: UserId,
-    (retained, since): (Option<MatrixMemberRow>, Revision),
+    retained: Option<MatrixMemberRow>,
 ) -> Result<(), Fatal> {
-    let (read, key) = (context.read(), at::MatrixMember { user, room });
-    let (
-        Some(
-            retained @ MatrixMemberRow {
-                membership: Membership::Join,
-                stay: Some(before),
-                ..
-            },
-        ),
-        Some(now),
-    ) = (retained, read.row(key)?)
-    else {
+    let joined = retained.filter(|row| row.membership == Membership::Join);
+    let (Some((event, stay)), Some(now)) = (
+        joined.and_then(|row| Some((row.event, row.stay?))),
+        context.read().row(at::MatrixMember { user, room })?,
+    ) else {
         return mirror::member_changed(context, room, user);
     };
-    let profile = (read.user(user)?.rev > since).then(|| users::profile(&read, user));
+    match now.membership {
+        Membership::Join => return_with_room(context, room, user, now)?,
+        _ => return_after_leave(context, room, user, (event, stay))?,
+    }
+    match context.read().require(at::MatrixRoom { room })?.is_native {
+        true => mirror::member_changed(context, room, user),
+        false => Ok(()),
+    }
+}
+
+/// Gives a member the room again, and tells the room what has changed about the member meanwhile.
+fn return_with_room<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    user: UserId,
+    row: MatrixMemberRow,
+) -> Result<(), Fatal> {
+    let read = context.read();
+    let name = &read.room(room)?.name;
+    let undeleted = read.require(at::RoomName { name })?.undeleted_rev.0;
+    // The members of earlier steps have fetched this user's keys already.
+    if read.row(at::MatrixUser { user })?.unwrap_or_default().keys_rev > undeleted {
+        key_changes::announce(context, user)?;
+    }
+    let profile = profile_since(&context.read(), user, row.event)?;
     let mut timeline = Timeline::require(context, room)?;
-    if now.membership == Membership::Join {
-        timeline.mark_returned(user, now);
-        if let Some(profile) = profile {
-            timeline.sender = user;
-            timeline.put_member(user, Membership::Join, profile?)?;
-        }
-    } else {
-        timeline.repeat_member(user, Membership::Join, retained.event)?;
+    timeline.mark_returned(user, row);
+    if let Some(profile) = profile {
+        timeline.sender = user;
+        timeline.put_member(user, Membership::Join, profile)?;
     }
-    if timeline.row.is_native {
-        mirror::member_changed(context, room, user)?;
-    }
-    if now.membership == Membership::Join {
-        return Ok(());
-    }
+    Ok(())
+}
+
+/// Repeats the join of a user who was deleted.
+fn return_after_leave<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    user: UserId,
+    (event, before): (Point, Stay),
+) -> Result<(), Fatal> {
+    let key = at::MatrixMember { user, room };
+    Timeline::require(context, room)?.repeat_member(user, Membership::Join, event)?;
     // The member may read as much of the history as before.
     let (row, began) = (
         context.read().require(key)?,
@@ -138,6 +158,12 @@ pub(crate) fn rejoin<V: View>(
     });
     context.put_invisible(key, &MatrixMemberRow { stay, ..row });
     Ok(())
+}
+
+/// Returns the user's profile, if it has changed after the event.
+fn profile_since<V: View>(read: &Reader<'_, V>, user: UserId, event: Point) -> Result<Option<Value>, Fatal> {
+    let has_changed = read.row(at::MatrixUser { user })?.unwrap_or_default().profile_rev.0 > event.rev;
+    has_changed.then(|| users::profile(read, user)).transpose()
 }
 
 /// Call it when an invitation is back.
@@ -154,18 +180,14 @@ pub(crate) fn reinvite<V: View>(context: &mut Context<'_, V>, room: RoomId, user
     }
 }
 
-/// Returns the user's invitation if it is their current member event, or the one before the leave of a deleted user.
+/// Returns the invitation before the leave of a deleted user.
 fn last_invitation<V: View>(read: &Reader<'_, V>, room: RoomId, user: UserId) -> Result<Option<Point>, Fatal> {
-    let Some((current, event)) = state_event(read, room, MEMBER, &user.to_string())? else {
+    let current = state_event(read, room, MEMBER, &user.to_string())?;
+    let Some(point) = current.and_then(|(_, event)| event.previous) else {
         return Ok(None);
     };
-    for point in std::iter::once(current).chain(event.previous) {
-        let event = read.require(at::Timeline { room, point })?;
-        if content::parse(event.inline_content())["membership"] == Membership::Invite.word() {
-            return Ok(Some(point));
-        }
-    }
-    Ok(None)
+    let event = read.require(at::Timeline { room, point })?;
+    Ok((content::parse(event.inline_content())["membership"] == Membership::Invite.word()).then_some(point))
 }
 
 /// Ends a membership or an invitation that does not come back with its room.
@@ -200,15 +222,13 @@ impl<V: View> Timeline<'_, '_, V> {
         self.store(Touched::MatrixMember { room, user, is_joined });
     }
 
-    /// Appends the user's member event again. It gets the user's profile, if the account has changed since.
+    /// Appends the user's member event again. It gets the user's profile, if that has changed since.
     fn repeat_member(&mut self, user: UserId, membership: Membership, point: Point) -> Result<(), Fatal> {
         let (read, room) = (self.context.read(), self.room);
         let event = read.require(at::Timeline { room, point })?;
-        let content = match membership == Membership::Join && read.user(user)?.rev > point.rev {
-            true => users::profile(&read, user)?,
-            false => content::parse(event.inline_content()),
-        };
-        (self.sender, self.repeats_state) = (event.sender, true);
+        let profile = profile_since(&read, user, point)?.filter(|_| membership == Membership::Join);
+        let content = profile.unwrap_or_else(|| content::parse(event.inline_content()));
+        self.sender = event.sender;
         self.put_member(user, membership, content).map(drop)
     }
 }

@@ -17,7 +17,7 @@ use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::matrix::rows::MatrixMemberRow;
-use crate::matrix::{is_in_backfill, undo as matrix};
+use crate::matrix::undo as matrix;
 
 /// The number of memberships in one step. It is small, so that other writes do not wait long.
 const STEP_MEMBERSHIPS_MAX: usize = 500;
@@ -114,11 +114,6 @@ pub(super) fn continue_room<V: View>(context: &mut Context<'_, V>, room: RoomId)
         return retain_of_room(context, room, STEP_MEMBERSHIPS_MAX).map(drop);
     };
     let mut task = context.read().row(at::RoomTask { room })?.unwrap_or_default();
-    // A Matrix client that had the room already would not get the events that the backfill adds to its history.
-    if is_in_backfill(&context.read(), room)? {
-        context.put_invisible(at::RoomTask { room }, &task);
-        return Ok(());
-    }
     let [from, to] = [task.next, u64::MAX].map(|user| at::RetainedMember {
         room,
         user: UserId(user),
@@ -208,13 +203,13 @@ pub(crate) fn restore_now<V: View>(
     Ok(())
 }
 
-/// Returns the role of a member whom the steps have yet to bring back.
-pub(crate) fn returning_role<V: View + ?Sized>(
+/// Returns a member whom the steps have yet to bring back.
+pub(crate) fn returning_member<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
     user: UserId,
-) -> Result<Option<Role>, Fatal> {
-    Ok(read.row(at::RetainedMember { room, user })?.map(|row| row.member.role))
+) -> Result<Option<MemberRow>, Fatal> {
+    Ok(read.row(at::RetainedMember { room, user })?.map(|row| row.member))
 }
 
 fn active_account<V: View>(context: &Context<'_, V>, user: UserId) -> Result<Option<UserRow>, Fatal> {
@@ -272,7 +267,7 @@ fn restore<V: View>(
         true => Touched::Retained { room, seq: Seq(0) },
         false => Touched::Joined { room, user },
     });
-    matrix::rejoin(context, room, user, (in_matrix, since))?;
+    matrix::rejoin(context, room, user, in_matrix)?;
     Ok(member.role)
 }
 

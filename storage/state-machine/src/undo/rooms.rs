@@ -153,8 +153,8 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, room: RoomId, name:
         rename_in_queues(context, room, &name)?;
         checks::rename_room(context, room, &name)?;
     }
-    crate::matrix::continue_backfill(context)?;
-    Ok(members::continue_room(context, room)?)
+    members::continue_room(context, room)?;
+    Ok(crate::matrix::continue_backfill(context)?)
 }
 
 fn restore_hooks<V: View>(context: &mut Context<'_, V>, hooks: Vec<RetainedQueue>, epoch: Epoch) -> Result<(), Fatal> {

@@ -16,6 +16,7 @@ use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::rows::UserRow;
 use crate::engine::view::{Pair, View};
 use crate::ids::{Revision, UserId};
+use crate::matrix::mirror;
 use crate::moderation::former_accounts;
 use crate::moderation::refusal::ModerationRefusal;
 use crate::moderation::suspensions::SuspensionRow;
@@ -106,6 +107,9 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, user: UserId, name:
     former_accounts::end_succession(context, user)?;
     let earlier_names = users::all_names(context, user, &account)?;
     users::reinstate(context, user, account, name)?;
+    if context.read().user(user)?.rev == context.rev {
+        mirror::profile_changed(context, user)?;
+    }
     note_lost_names(context, user, &earlier_names)?;
     identities::restore_for_user(context, user)?;
     invitations::restore_for_user(context, user)?;

@@ -11,6 +11,7 @@ use crate::engine::view::View;
 use crate::feeds::changes::{ChangeKind, ChangeSelector};
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, UserId};
+use crate::undo::members::returning_member;
 
 /// The kinds of change that a bot's group can deliver.
 pub(crate) const KINDS: [ChangeKind; 7] = [
@@ -37,7 +38,10 @@ pub(crate) fn is_member<V: View + ?Sized>(
     let Some(user) = read.row(at::User { user: bot })? else {
         return Ok(false);
     };
-    let member = read.member(room, bot, &user.name)?;
+    let member = match read.member(room, bot, &user.name)? {
+        None if read.has_room(room)? => returning_member(read, room, bot)?,
+        member => member,
+    };
     Ok(member.is_some_and(|member| member.member_since() <= rev))
 }
 

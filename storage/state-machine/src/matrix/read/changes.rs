@@ -150,6 +150,7 @@ impl Snapshot<'_> {
                 Some(deletion) => deletion.rev,
                 None => read.tail(room).map(|tail| tail.rev.max(tail.feed_rev.0))?,
             };
+            let last = last.max(row.backfilled.0.unwrap_or_default());
             rooms.extend((last.max(row.event_rev).max(row.receipt_rev).max(row.keys_rev) > since).then_some(room));
         }
         Ok(rooms)

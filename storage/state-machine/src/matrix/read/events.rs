@@ -282,17 +282,6 @@ impl RoomView<'_> {
     /// Returns the state event that this one replaced, unless that happened before the caller's history begins.
     pub fn replaced_by(&self, event: &Event) -> Result<Option<Event>, Fatal> {
         let previous = event.previous.filter(|_| event.id.point >= self.visible.start);
-        let mut replaced = previous.map_or(Ok(None), |point| self.follow_back(point, Point::END))?;
-        // The caller has seen a deletion as a leave. Clients hide a join that follows a join.
-        if let Some(replaced) = replaced
-            .as_mut()
-            .filter(|_| event.sender_number == self.snapshot.who.id)
-            && let Some(own) = self.snapshot.membership(self.id)?
-            && own.joined == Some(event.id.point)
-            && own.member_since != own.joined
-        {
-            replaced.content = serde_json::json!({ "membership": "leave" }).to_string();
-        }
-        Ok(replaced)
+        previous.map_or(Ok(None), |point| self.follow_back(point, Point::END))
     }
 }

@@ -71,12 +71,14 @@ impl Snapshot<'_> {
             return Ok(None);
         };
         let is_present = matches!(row.membership, Membership::Join | Membership::Invite);
-        let (membership, event) = match self.read.require(at::MatrixRoom { room })?.deleted {
+        let of_room = self.read.require(at::MatrixRoom { room })?;
+        let (membership, event) = match of_room.deleted {
             Some(deletion) if is_present => (Membership::Leave, Point::first_event(deletion.rev)),
             _ => (row.membership, row.event),
         };
         let stay = row.stay.filter(|_| !row.is_forgotten);
-        let returned = row.returned.0.map(Point::before);
+        let returned = row.returned.0.max(of_room.backfilled.0);
+        let returned = returned.filter(|_| is_present).map(Point::before);
         Ok(Some(OwnMembership {
             membership,
             event,

@@ -7,8 +7,11 @@ use proptest::string::string_regex;
 use quorate_state_machine::engine::keys::Key;
 use quorate_state_machine::engine::view::Change;
 use quorate_state_machine::limits::MEMBERSHIPS_ENDED_MAX;
+use quorate_state_machine::matrix::{Point, ReadMatrix, Snapshot};
 use quorate_state_machine::undo::{ListDeletions, Undelete};
-use quorate_state_machine::{Caller, Code, Command, Envelope, GetRoom, GetUser, PutMember, Revision};
+use quorate_state_machine::{
+    Caller, Code, Command, Envelope, GetPosition, GetRoom, GetUser, PutMember, Revision, RoomId,
+};
 
 use super::random::{BEGINNING, ERASURE_STEP, LINES, RETENTION};
 use super::{at, erasure_step, finish, rows_with};
@@ -239,7 +242,7 @@ fn a_member_who_forgets_a_very_large_room_reads_no_more_after_its_return() {
 }
 
 #[test]
-fn matrix_serves_the_other_rooms_while_a_large_room_gets_its_events() {
+fn matrix_serves_its_clients_while_a_large_room_gets_its_events() {
     const MESSAGES: usize = 600;
     let reacted = |seq| ["@ada send hall text".to_owned(), format!("@ada react hall {seq} x")];
     let last = ["delete-room hall", "matrix-enable x", "@ada create-room tea group"].map(str::to_owned);
@@ -248,11 +251,19 @@ fn matrix_serves_the_other_rooms_while_a_large_room_gets_its_events() {
     run(&mut world, 0, "@ada matrix-send 2 m.room.encrypted {}")
         .response
         .unwrap();
-    assert_eq!(memberships(&world), 1, "nobody gets the room before its events");
+    let reactions = |world: &World| count(world, |key| matches!(key, Key::Annotations(_)));
+    assert!(reactions(&world) < MESSAGES);
+    let (since, hall) = (world.query(Caller::Root, GetPosition).revision, RoomId(1));
 
+    // A client that has synced meanwhile gets the room again.
     finish(&mut world, 0);
-    let reactions = count(&world, |key| matches!(key, Key::Annotations(_)));
-    assert_eq!([memberships(&world), reactions], [2, MESSAGES]);
+    assert_eq!(reactions(&world), MESSAGES);
+    let is_new = |state: &Snapshot<'_>| {
+        let is_changed = state.changed_rooms(since, None)?.contains(&hall);
+        Ok(is_changed && state.membership(hall)?.unwrap().joined >= Some(Point::after(since)))
+    };
+    let ada = Caller::User("ada".to_owned());
+    assert!(world.query(ada, ReadMatrix::new(true, is_new)).answer.unwrap());
 }
 
 #[test]
