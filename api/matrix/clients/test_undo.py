@@ -23,8 +23,8 @@ def delete(room):
     ok(ROOT.request("DELETE", room.v1))
 
 
-def undelete(room):
-    [number] = [it["deletion"] for it in ROOT.get("/v1/deletions", limit=500)["deletions"] if it["name"] == room.name]
+def undelete(named):
+    [number] = [it["deletion"] for it in ROOT.get("/v1/deletions", limit=500)["deletions"] if it["name"] == named.name]
     ok(ROOT.request("POST", f"/v1/deletions/{number}/undelete", {}))
 
 
@@ -97,3 +97,17 @@ def test_keys_are_fetched_again(ada, bob):
     since = bob.sync()["next_batch"]
     undelete(room)
     assert ada.id in bob.poll(since)["device_lists"]["changed"]
+
+
+def test_a_user_comes_back_with_their_receipts(ada, bob, room):
+    message = ada.say(room, "Is the Longjing in?")
+    ok(bob.request("POST", f"{room.matrix}/receipt/m.read.private/{message.event_id}", {}))
+
+    def reading(user):
+        joined = user.sync()["rooms"]["join"][room.id]
+        return joined["ephemeral"], joined["unread_notifications"]
+
+    before = reading(bob)
+    ok(ROOT.request("DELETE", f"/v1/users/{bob.name}"))
+    undelete(bob)
+    assert reading(User(bob.name, ok(ROOT.request("POST", f"/v1/users/{bob.name}/sessions", {}))["token"])) == before

@@ -1,10 +1,13 @@
 //! The routes that list deleted rooms and users, and bring them back.
 
+use std::time::{Duration, Instant};
+
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_state_machine::undo::{Deletion, GetUndo, ListDeletions, SetUndo, Subject, Undelete};
-use quorate_state_machine::{Code, Revision};
+use quorate_service::replica::Level;
+use quorate_state_machine::undo::{Deletion, GetUndo, IsUndoRunning, ListDeletions, SetUndo, Subject, Undelete};
+use quorate_state_machine::{Caller, Code, Revision};
 
 use crate::http::cursor::{self, List};
 use crate::http::operation::Operation;
@@ -15,6 +18,7 @@ use crate::render::time::format_ms;
 use crate::routes::{Table, page_params, with_next_link};
 
 const LIST: List = List('D');
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 pub(super) fn routes(table: Table) -> Table {
     table
@@ -91,8 +95,26 @@ async fn undelete(call: Call) -> Result<Response, Problem> {
     if let Some(why) = name.as_deref().and_then(quorate_service::names::refusal) {
         return Err(Problem::bad_request(format!("name: {why}")));
     }
+    let deadline = call.deadline()?;
     let committed = call.write(intent, Undelete { deletion, name }).await?;
+    wait_for_steps(&call, deadline).await;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+/// Waits until a large room or user is whole, but for at most half of the time that the request has left.
+async fn wait_for_steps(call: &Call, deadline: Instant) {
+    let left = deadline.saturating_duration_since(Instant::now());
+    let ask = || {
+        call.app
+            .query("", &Caller::Root, IsUndoRunning, Level::Linearizable, deadline)
+    };
+    let finished = async {
+        while let Ok(Ok(true)) = ask().await {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    };
+    // The undelete has succeeded in any case.
+    let _ = tokio::time::timeout(left / 2, finished).await;
 }
 
 async fn get(call: Call) -> Result<Response, Problem> {

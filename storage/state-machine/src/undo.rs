@@ -12,7 +12,7 @@ pub(crate) mod users;
 use bincode::{Decode, Encode};
 
 pub(crate) use self::queries::audit_subject;
-pub use self::queries::{Deletion, GetUndo, ListDeletions};
+pub use self::queries::{Deletion, GetUndo, IsUndoRunning, ListDeletions};
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::{AuthenticatedCaller, Reader};

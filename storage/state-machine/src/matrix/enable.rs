@@ -139,11 +139,8 @@ pub(crate) fn continue_backfill<V: View>(context: &mut Context<'_, V>) -> Result
         let [from, to] = [RoomId(task.room.0 + 1), task.end].map(|room| at::Room { room }.encode(context.space));
         let Some((key, value)) = context.state.scan(&from, &to, false, 1)?.pop() else {
             context.delete_invisible(at::MatrixBackfill {});
-            if task.is_return.0
-                && let Some(mut timeline) = Timeline::open(context, task.room)?
-            {
-                timeline.row.backfilled = Since(Some(timeline.rev));
-                timeline.store(Touched::Timeline { room: task.room });
+            if task.is_return.0 {
+                mark_backfilled(context, task.room)?;
             }
             return Ok(());
         };
@@ -186,16 +183,7 @@ fn backfill_row<V: View>(context: &mut Context<'_, V>, key: &[u8], value: &[u8])
             at_creation(Timeline::create(context, room))?.begin_native_room(&Row::from_bytes(value)?)?;
             return Ok(10);
         }
-        Some(Key::Member(at::Member { room, .. })) => {
-            let member = MemberRow::from_bytes(value)?;
-            let read = ReadState::of(&context.read().tail(room)?, &member).read;
-            let mut timeline = at_creation(Timeline::require(context, room)?)?;
-            timeline.at_ms = member.joined_at_ms;
-            timeline.mirror_member(member.user)?;
-            if read > member.joined_seq {
-                timeline.mirror_receipt(member.user, None, read)?;
-            }
-        }
+        Some(Key::Member(at::Member { room, .. })) => backfill_joined(context, room, &Row::from_bytes(value)?)?,
         Some(Key::Ban(at::Ban { room, user }) | Key::Invitation(at::Invitation { room, user })) => {
             at_creation(Timeline::require(context, room)?)?.mirror_member(user)?;
         }
@@ -214,6 +202,35 @@ fn backfill_row<V: View>(context: &mut Context<'_, V>, key: &[u8], value: &[u8])
         _ => return Err(Fatal::Corrupt(format!("malformed key: {key:02x?}"))),
     }
     Ok(1)
+}
+
+fn backfill_joined<V: View>(context: &mut Context<'_, V>, room: RoomId, member: &MemberRow) -> Result<(), Fatal> {
+    let read = ReadState::of(&context.read().tail(room)?, member).read;
+    let mut timeline = at_creation(Timeline::require(context, room)?)?;
+    timeline.at_ms = member.joined_at_ms;
+    timeline.mirror_member(member.user)?;
+    if read > member.joined_seq {
+        timeline.mirror_receipt(member.user, None, read)?;
+    }
+    Ok(())
+}
+
+/// Writes the event of one member or invited user.
+pub(super) fn backfill_member<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
+    let read = context.read();
+    match read.member(room, user, &read.user(user)?.name)? {
+        Some(member) => backfill_joined(context, room, &member),
+        None => at_creation(Timeline::require(context, room)?)?.mirror_member(user),
+    }
+}
+
+/// Makes `/sync` send the room anew to all members, because its history has got earlier events.
+pub(super) fn mark_backfilled<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
+    if let Some(mut timeline) = Timeline::open(context, room)? {
+        timeline.row.backfilled = Since(Some(timeline.rev));
+        timeline.store(Touched::Timeline { room });
+    }
+    Ok(())
 }
 
 /// Makes the timeline write its events as the room's creator did, in the revision that created the room.

@@ -67,7 +67,7 @@ pub(crate) struct MatrixRoomRow {
     /// Retention has removed the events before this point, except the state.
     pub(super) trimmed_to: Point,
     pub(super) deleted: Option<Deletion>,
-    /// The end of the backfill of a room that has come back. Clients may have read its history before it was complete.
+    /// When the history of a room that has come back was last extended. Clients that have read it earlier lack events.
     pub(super) backfilled: Since<6, Option<Revision>>,
 }
 

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::devices::key_changes;
 use super::ids::Point;
 use super::kinds::{MEMBER, POWER_LEVELS};
-use super::rows::{AliasRow, MatrixMemberRow, Membership, PublishedRow, Stay};
+use super::rows::{AliasRow, MatrixMemberRow, MatrixReceiptsRow, Membership, PublishedRow, Stay};
 use super::timeline::{Timeline, state_event};
 use super::{content, directory, enable, levels, mirror, users};
 use crate::engine::apply::Context;
@@ -58,11 +58,15 @@ pub(crate) fn restore_room<V: View>(
     if context.read().row(at::Matrix {})?.is_none() {
         return Ok(());
     }
-    if listing.was_in_backfill || context.read().row(at::MatrixRoom { room })?.is_none() {
+    let needs_backfill = listing.was_in_backfill || context.read().row(at::MatrixRoom { room })?.is_none();
+    if needs_backfill {
         enable::backfill_room(context, room)?;
     }
     let mut timeline = Timeline::require(context, room)?;
     timeline.row.deleted = None;
+    if needs_backfill {
+        timeline.row.backfilled = Since(Some(timeline.rev));
+    }
     timeline.store(Touched::Timeline { room });
     for (alias, row) in &listing.aliases {
         match directory::resolve(&context.read(), alias)?.is_none_or(|found| found == room) {
@@ -101,7 +105,7 @@ pub(crate) fn rejoin<V: View>(
         joined.and_then(|row| Some((row.event, row.stay?))),
         context.read().row(at::MatrixMember { user, room })?,
     ) else {
-        return mirror::member_changed(context, room, user);
+        return add_first_event(context, room, user);
     };
     match now.membership {
         Membership::Join => return_with_room(context, room, user, now)?,
@@ -176,8 +180,40 @@ pub(crate) fn reinvite<V: View>(context: &mut Context<'_, V>, room: RoomId, user
     // The earlier event is repeated, because clients show who has sent it.
     match last_invitation(&context.read(), room, user)? {
         Some(point) => Timeline::require(context, room)?.repeat_member(user, Membership::Invite, point),
-        None => mirror::member_changed(context, room, user),
+        None => add_first_event(context, room, user),
     }
+}
+
+/// Handles a membership or an invitation from before Matrix was enabled. If the room was deleted then too, the event
+/// goes where the backfill would have put it.
+fn add_first_event<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
+    let (read, key) = (context.read(), at::MatrixMember { user, room });
+    let backfilled = read.row(at::MatrixRoom { room })?.and_then(|row| row.backfilled.0);
+    if backfilled.is_none() || read.row(key)?.is_some() {
+        return mirror::member_changed(context, room, user);
+    }
+    enable::backfill_member(context, room, user)?;
+    enable::mark_backfilled(context, room)?;
+    if let Some(row) = context.read().row(key)? {
+        Timeline::require(context, room)?.mark_returned(user, row);
+    }
+    Ok(())
+}
+
+/// Gives a user the receipts back that they had in the room before they were deleted.
+pub(crate) fn restore_receipts<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    user: UserId,
+    mut receipts: MatrixReceiptsRow,
+) -> Result<(), Fatal> {
+    receipts.0.iter_mut().for_each(|receipt| receipt.rev = context.rev);
+    context.put_invisible(at::MatrixReceipts { room, user }, &receipts);
+    if let Some(mut timeline) = Timeline::open(context, room)? {
+        timeline.row.receipt_rev = timeline.rev;
+        timeline.store(Touched::Timeline { room });
+    }
+    Ok(())
 }
 
 /// Returns the invitation before the leave of a deleted user.

@@ -16,7 +16,7 @@ use crate::entity::{Role, RoomKind};
 use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, UserId};
-use crate::matrix::rows::MatrixMemberRow;
+use crate::matrix::rows::{MatrixMemberRow, MatrixReceiptsRow};
 use crate::matrix::undo as matrix;
 
 /// The number of memberships in one step. It is small, so that other writes do not wait long.
@@ -30,8 +30,11 @@ pub(crate) struct RetainedMemberRow {
     pub(crate) since: Revision,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct RetainedUserRoomRow {}
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct RetainedUserRoomRow {
+    /// A copy, because a leave deletes them.
+    receipts: Option<MatrixReceiptsRow>,
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub(crate) struct RoomTaskRow {
@@ -71,9 +74,15 @@ pub(crate) fn retain_of_user<V: View>(context: &mut Context<'_, V>, room: RoomId
         context.read().require(at::Member { room, user: name })?,
         context.read().tail(room)?,
     );
-    let user = member.user;
-    context.put_invisible(at::RetainedUserRoom { user, room }, &RetainedUserRoomRow {});
+    list_for_user(context, room, member.user)?;
     retain(context, room, &tail, member)
+}
+
+/// Notes that a retained user is about to leave the room.
+fn list_for_user<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
+    let receipts = context.read().row(at::MatrixReceipts { room, user })?;
+    context.put_invisible(at::RetainedUserRoom { user, room }, &RetainedUserRoomRow { receipts });
+    Ok(())
 }
 
 /// Ends and retains up to `limit` memberships of a retained room. Returns whether more are left.
@@ -161,7 +170,7 @@ pub(super) fn continue_user<V: View>(context: &mut Context<'_, V>, user: UserId)
             .state
             .scan(&range.start, &range.end, false, STEP_MEMBERSHIPS_MAX)?,
     };
-    for (key, _) in &rows {
+    for (key, value) in &rows {
         let room = at::RetainedUserRoom::decode(key)?.room;
         context.delete_invisible(at::RetainedUserRoom { user, room });
         let Some(retained) = context.read().row(at::RetainedMember { room, user })? else {
@@ -171,6 +180,9 @@ pub(super) fn continue_user<V: View>(context: &mut Context<'_, V>, user: UserId)
             discard(context, room, user)?;
             continue;
         };
+        if let Some(receipts) = RetainedUserRoomRow::from_bytes(value)?.receipts {
+            matrix::restore_receipts(context, room, user, receipts)?;
+        }
         if let Some(row) = context.read().row(at::Room { room })? {
             let role = restore(context, (room, &row.name), account, retained)?;
             mark_changed(context, room)?;
@@ -278,12 +290,11 @@ fn leave<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> R
         return Ok(());
     }
     mark_changed(context, room)?;
-    matrix::leave(context, room, user)?;
-    if context.read().row(at::RetainedUser { user })?.is_none() {
-        return discard(context, room, user);
+    match context.read().row(at::RetainedUser { user })? {
+        Some(_) => list_for_user(context, room, user)?,
+        None => discard(context, room, user)?,
     }
-    context.put_invisible(at::RetainedUserRoom { user, room }, &RetainedUserRoomRow {});
-    Ok(())
+    matrix::leave(context, room, user)
 }
 
 fn discard<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {

@@ -32,6 +32,29 @@ impl TypedQuery for GetUndo {
     }
 }
 
+/// Asks whether memberships or Matrix events of a room or user that has come back may still be missing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct IsUndoRunning;
+
+impl TypedQuery for IsUndoRunning {
+    type Answer = bool;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<bool, Stop> {
+        check_admin(who)?;
+        Ok(read.first(&KeyGroup::all::<at::RoomTask>())?.is_some()
+            || read.first(&KeyGroup::all::<at::UserTask>())?.is_some()
+            || read.row(at::MatrixBackfill {})?.is_some())
+    }
+}
+
 /// Lists the deletions that can be undone, oldest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListDeletions {

@@ -18,6 +18,7 @@ use crate::matrix::timeline::Timeline;
 use crate::matrix::{NativeRoom, content, run_native, users};
 use crate::moderation::bans::{BanUser, NewBan};
 use crate::policy::{look_alikes, quota};
+use crate::undo;
 
 /// The maximum size of a member event's content. A list of members reads one for each member.
 const CONTENT_BYTES_MAX: usize = 4 << 10;
@@ -49,7 +50,8 @@ pub(super) fn put<V: View>(
         None if wanted == Leave => return Err(MatrixRefusal::WrongMembership.into()),
         None => return Err(MatrixRefusal::NoUser.into()),
     };
-    let before = read.row(at::MatrixMember { user: id, room })?;
+    undo::members::restore_now(context, (room, &name), id)?;
+    let before = context.read().row(at::MatrixMember { user: id, room })?;
     let was = before.map_or(Leave, |row| row.membership);
     MatrixRefusal::WrongMembership.unless(expects_ban.is_none_or(|expected| expected == (was == Ban)))?;
     MatrixRefusal::LevelTooLow.unless(!is_self || expects_ban != Some(true))?;

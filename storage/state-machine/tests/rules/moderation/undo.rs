@@ -8,7 +8,7 @@ use quorate_state_machine::engine::keys::Key;
 use quorate_state_machine::engine::view::Change;
 use quorate_state_machine::limits::MEMBERSHIPS_ENDED_MAX;
 use quorate_state_machine::matrix::{Point, ReadMatrix, Snapshot};
-use quorate_state_machine::undo::{ListDeletions, Undelete};
+use quorate_state_machine::undo::{IsUndoRunning, ListDeletions, Undelete};
 use quorate_state_machine::{
     Caller, Code, Command, Envelope, GetPosition, GetRoom, GetUser, PutMember, Revision, RoomId,
 };
@@ -239,6 +239,26 @@ fn a_member_who_forgets_a_very_large_room_reads_no_more_after_its_return() {
     assert_eq!(finish(&mut world, 0), 1);
     try_undelete(&mut world, "matrix:2").unwrap();
     assert_eq!(history(&world), before);
+}
+
+#[test]
+fn a_matrix_join_before_the_members_step_leaves_no_trace() {
+    let join = |number| [format!("create-user u{number}"), format!("put-member hall u{number}")];
+    let lines = ["matrix-enable x".to_owned()]
+        .into_iter()
+        .chain((1..=501).flat_map(join));
+    let mut world = world_after(lines.map(|line| envelope(&line)));
+    let events = |world: &World| count(world, |key| matches!(key, Key::Timeline(_)));
+    let is_running = |world: &World| world.query(Caller::Root, IsUndoRunning).answer.unwrap();
+    let before = events(&world);
+    run(&mut world, 0, "delete-room hall").response.unwrap();
+    try_undelete(&mut world, "hall").unwrap();
+    assert!(is_running(&world));
+    run(&mut world, 0, "@u501 matrix-member 1 @u501:x join")
+        .response
+        .unwrap();
+    finish(&mut world, 0);
+    assert_eq!((events(&world), is_running(&world)), (before, false));
 }
 
 #[test]
