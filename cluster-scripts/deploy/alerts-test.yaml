@@ -347,6 +347,10 @@ tests:
       - {series: 'quorate_audit_stalled_seconds{job="quorate", instance="b"}', values: '0x20'}
       - {series: 'quorate_build_info{job="quorate", instance="a", version="1", commit="a"}', values: '1x420'}
       - {series: 'quorate_build_info{job="quorate", instance="b", version="1", commit="b"}', values: '1x420'}
+      - {series: 'quorate_setting_info{job="quorate", instance="a", name="auth", value="on"}', values: '1x420'}
+      - {series: 'quorate_setting_info{job="quorate", instance="b", name="auth", value="open"}', values: '1x420'}
+      - {series: 'quorate_setting_info{job="quorate", instance="a", name="search", value="on"}', values: '1x420'}
+      - {series: 'quorate_setting_info{job="quorate", instance="b", name="search", value="on"}', values: '1x420'}
     alert_rule_test:
       - alertname: QuorateOverloaded
         eval_time: 20m
@@ -368,6 +372,13 @@ tests:
           - exp_labels: {job: quorate, instance: a, severity: warning}
             exp_annotations:
               summary: 'a is dropping log lines because its standard error is not being read'
+              runbook: 'OPERATIONS.md#alarms'
+      - alertname: QuorateSettingsDiffer
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {job: quorate, name: auth, severity: warning}
+            exp_annotations:
+              summary: 'The setting auth differs between the nodes'
               runbook: 'OPERATIONS.md#alarms'
       - alertname: QuorateHalfUpgraded
         eval_time: 7h

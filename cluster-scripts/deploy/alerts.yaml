@@ -281,3 +281,12 @@ groups:
         annotations:
           summary: 'The nodes have run different versions for six hours'
           runbook: 'OPERATIONS.md#upgrade'
+
+      - alert: QuorateSettingsDiffer
+        # The default of cluster-version-max depends on the build.
+        expr: count by (job, name) (count by (job, name, value) (quorate_setting_info{name!="cluster-version-max"})) > 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: 'The setting {{ $labels.name }} differs between the nodes'
+          runbook: 'OPERATIONS.md#alarms'

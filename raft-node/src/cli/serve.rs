@@ -11,6 +11,7 @@ mod settings;
 #[cfg(test)]
 mod tests;
 mod validation;
+mod variables;
 
 use std::num::{NonZeroU8, NonZeroUsize};
 use std::os::unix::process::CommandExt;
@@ -39,7 +40,8 @@ Example (the first of three nodes; the others differ in id, addresses and direct
 
 Each setting can also be given as an environment variable (QUORATE_DATA_DIR for --data-dir) or as a
 key in the --config file (data_dir = \"data/node-1\"). Flags override the environment, and the
-environment overrides the file. An unknown key in the file is an error.
+environment overrides the file. An unknown key in the file is an error, and an unknown variable
+gets a warning.
 
 BYTES, SECONDS and MS (milliseconds) are plain numbers, without a unit. A flag that may be repeated
 takes comma-separated values in its variable, and a list in the file.";
@@ -84,6 +86,7 @@ impl Serve {
             self_replacement::check(&config).map_err(named)?;
         }
         let mut advice = config.advice();
+        advice.extend(variables::warnings(&super::definition(), std::env::vars_os()));
         advice.extend(token_file.as_deref().and_then(root_token::warning));
         advice.extend(issuers::warnings(&config.accounts.issuers));
         if let Some(url) = &options.service.public_url {

@@ -124,12 +124,18 @@ fn refuse_unknown_keys(text: &str) -> Result<(), String> {
         return Ok(());
     };
     let name = key.get_ref();
-    let scored = known.iter().map(|known| (strsim::jaro(name, known), known));
-    let message = match scored.max_by(|a, b| a.0.total_cmp(&b.0)) {
-        Some((similarity, nearest)) if similarity > 0.8 => format!("unknown key `{name}`: did you mean {nearest}?"),
-        _ => format!("unknown key `{name}`: `quorate serve --help` lists the settings"),
+    let message = match nearest(name, &known) {
+        Some(nearest) => format!("unknown key `{name}`: did you mean {nearest}?"),
+        None => format!("unknown key `{name}`: `quorate serve --help` lists the settings"),
     };
     Err(describe_error(text, Some(key.span().start), &message))
+}
+
+/// Returns the known name that is most like this one, if it is similar enough to be meant.
+pub(super) fn nearest<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
+    let scored = known.iter().map(|known| (strsim::jaro(name, known), *known));
+    let (similarity, nearest) = scored.max_by(|a, b| a.0.total_cmp(&b.0))?;
+    (similarity > 0.8).then_some(nearest)
 }
 
 fn parse<T: DeserializeOwned>(text: &str) -> Result<T, String> {
