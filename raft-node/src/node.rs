@@ -42,6 +42,7 @@ use crate::backup::scheduled::progress::Scheduled;
 use crate::clock::{Clock, WallClock};
 use crate::cluster::admin::unexpected;
 use crate::cluster::builds::Builds;
+use crate::cluster::enforcement::Enforcement;
 use crate::cluster::failover::Failover;
 use crate::cluster::leadership::contact::LeaderContact;
 use crate::cluster::reconfiguration::progress::Changes;
@@ -134,6 +135,7 @@ pub struct NodeCore<S: StateStore> {
     pub(crate) time: Arc<ClusterTime>,
     pub(crate) reports: Reports,
     pub(crate) builds: Builds,
+    pub(crate) enforcement: Enforcement,
     /// Held by the leader while it begins a comparison of all nodes' states.
     pub verifying: tokio::sync::Mutex<()>,
     pub disk: DiskGuard,
@@ -614,6 +616,14 @@ impl<S: StateStore> Replica for NodeCore<S> {
 
     fn node_build(&self, id: u64) -> Option<quorate_client::wire::Build> {
         self.builds.of(id)
+    }
+
+    fn node_version_max(&self, id: u64) -> Option<u32> {
+        self.builds.version_max_of(id)
+    }
+
+    fn may_serve(&self) -> Result<(), String> {
+        self.check_may_serve()
     }
 
     fn node_data(&self, id: u64) -> Option<&'static str> {

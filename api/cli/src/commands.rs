@@ -8,7 +8,7 @@ use crate::chat::{
     check, edit, export, file, history, inbox, moderation, pins, reactions, receipts, redact, revisions, room, search,
     send, tail, threads,
 };
-use crate::cluster::matrix;
+use crate::cluster::{enforcement, matrix};
 use crate::global::{DEFAULT_TIMEOUT, Global, UNATTENDED_TIMEOUT, block_on};
 use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
@@ -22,6 +22,9 @@ pub enum ClientCommand {
     /// Show and change what users and guests may do (admins only)
     #[command(subcommand)]
     Policy(policy::Policy),
+    /// Show and change whether all nodes must run with accounts on (admins only)
+    #[command(subcommand)]
+    Auth(enforcement::Auth),
     /// Let people use these rooms with Matrix clients (admins only)
     #[command(subcommand)]
     Matrix(matrix::Matrix),
@@ -135,6 +138,7 @@ impl ClientCommand {
                 let global = Global { token, ..global };
                 block_on(user.run(global.client(DEFAULT_TIMEOUT)?, output))
             }
+            Self::Auth(auth) => block_on(auth.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Matrix(matrix) => block_on(matrix.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Policy(policy) => block_on(policy.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Check(check) => block_on(check.run(global.client(DEFAULT_TIMEOUT)?, output)),

@@ -273,6 +273,7 @@ mod tests {
                 replica: false,
                 build_version: None,
                 build_commit: None,
+                version_max: None,
                 data: None,
             })
             .collect();

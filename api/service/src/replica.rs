@@ -96,6 +96,18 @@ pub trait Replica: Send + Sync + 'static {
         None
     }
 
+    /// Returns the highest cluster version of a member, as of the last call of [`Self::cluster`]. The default is `None`.
+    #[doc(hidden)]
+    fn node_version_max(&self, _id: u64) -> Option<u32> {
+        None
+    }
+
+    /// Returns why this node must not serve clients now. By default it may.
+    #[doc(hidden)]
+    fn may_serve(&self) -> Result<(), String> {
+        Ok(())
+    }
+
     /// Returns the member's `data` for `/v1/cluster`, as of the last call of [`Self::cluster`]. The default is `None`.
     #[doc(hidden)]
     fn node_data(&self, _id: u64) -> Option<&'static str> {

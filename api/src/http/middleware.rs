@@ -104,6 +104,11 @@ async fn admit(
     body: &mut Body,
     handler: Handler,
 ) -> Result<Response, Problem> {
+    // The list of nodes tells an operator why this one does not serve.
+    if !matches!(meta.rule, RouteKind::Probe) && operation.path != "/v1/cluster" {
+        let refusal = |why| Problem::new(Kind::NotReady, format!("this node serves no clients: {why}"));
+        app.replica.may_serve().map_err(refusal)?;
+    }
     // Check the limits before doing any work.
     meta.rate.map_or(Ok(()), |verdict| app.user_rate.enforce(verdict))?;
     let class = operation.class;

@@ -7,9 +7,11 @@ use std::time::Instant;
 use anyhow::Context;
 use jiff::Timestamp;
 use prometheus::{IntGaugeVec, Opts, Registry};
-use quorate_state_machine::{Caller, Fatal, GetData, ListData, Query, SpaceId, TypedQuery, View, query};
+use quorate_state_machine::{Fatal, GetData, ListData, View};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_128;
+
+use crate::raft::internal_command::query_as_root;
 
 /// The prefix of the user-data keys that hold these records.
 const KEY_PREFIX: &str = "newest-backup-";
@@ -45,16 +47,6 @@ pub fn newest_backups(view: &dyn View) -> Result<Vec<NewestBackup>, Fatal> {
         }
     }
     Ok(found)
-}
-
-/// Runs a query as root. Returns `None` if the query is refused.
-fn query_as_root<Q: TypedQuery>(view: &dyn View, question: Q) -> Result<Option<Q::Answer>, Fatal> {
-    let mut asked = Query {
-        space: SpaceId::MAIN,
-        caller: Caller::Root,
-        question,
-    };
-    Ok(query(view, &mut asked)?.answer.ok())
 }
 
 /// The gauges that export the newest backups at `/metrics`.

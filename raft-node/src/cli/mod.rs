@@ -10,6 +10,7 @@ mod man;
 mod node;
 mod recover;
 mod serve;
+mod upgrade;
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -73,6 +74,9 @@ enum Command {
     /// List, add, replace and remove nodes, transfer leadership, and take snapshots
     #[command(subcommand)]
     Node(node::Node),
+    /// Hold an upgrade so that the nodes can go back, and finish it
+    #[command(subcommand)]
+    Upgrade(upgrade::Upgrade),
     #[command(flatten)]
     Client(ClientCommand),
     /// Back up a running cluster, and verify and restore backups
@@ -152,6 +156,7 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
             let timeout = global.timeout;
             block_on(node.run(global.client(DEFAULT_TIMEOUT)?, timeout, output))
         }
+        Command::Upgrade(upgrade) => block_on(upgrade.run(global.client(DEFAULT_TIMEOUT)?, output)),
         Command::Erase(erase) => {
             let timeout = global.timeout;
             block_on(erase.run(global.client(DEFAULT_TIMEOUT)?, timeout, output))

@@ -9,7 +9,7 @@ use quorate_client::wire::Build;
 use quorate_storage::state::StateStore;
 
 use crate::node::NodeCore;
-use crate::peers::frame::{PROTOCOL_BUILDS, Reply, Request};
+use crate::peers::frame::{MemberPoll, PROTOCOL_BUILDS, Reply, Request};
 use crate::this_build;
 
 /// The builds of the members that answered the last round of requests.
@@ -17,11 +17,28 @@ use crate::this_build;
 pub(crate) struct Builds {
     /// The lock is held only for a look-up or an assignment, never across an await.
     known: Mutex<BTreeMap<u64, Build>>,
+    /// The highest cluster version of each member. Every build reports that.
+    versions_max: Mutex<BTreeMap<u64, u32>>,
 }
 
 impl Builds {
     pub(crate) fn of(&self, member: u64) -> Option<Build> {
         self.known().get(&member).cloned()
+    }
+
+    pub(crate) fn version_max_of(&self, member: u64) -> Option<u32> {
+        self.versions_max().get(&member).copied()
+    }
+
+    pub(crate) fn note_versions(&self, poll: &MemberPoll) {
+        let answers = poll.values().flatten();
+        *self.versions_max() = answers.map(|answer| (answer.id, answer.versions.max)).collect();
+    }
+
+    fn versions_max(&self) -> MutexGuard<'_, BTreeMap<u64, u32>> {
+        self.versions_max
+            .lock()
+            .expect("nothing panics while it holds the lock")
     }
 
     fn known(&self) -> MutexGuard<'_, BTreeMap<u64, Build>> {

@@ -7,6 +7,7 @@ pub mod address_change;
 pub mod admin;
 pub(crate) mod builds;
 mod doctor;
+pub(crate) mod enforcement;
 pub mod failover;
 pub mod join;
 pub mod leadership;

@@ -57,6 +57,7 @@ impl<S: StateStore> NodeCore<S> {
         }
         self.integrity.check_usable()?;
         self.stall.check()?;
+        self.check_accounts()?;
         if !self.book.has_members() {
             return Err("the cluster is not initialised yet".to_owned());
         }
@@ -86,6 +87,7 @@ impl<S: StateStore> NodeCore<S> {
             return Err(format!("it has applied {applied} of {committed} committed entries"));
         }
         self.reports.behind(now.log_id).map_or(Ok(()), Err)?;
+        self.check_may_serve()?;
         self.is_rejoining.store(false, std::sync::atomic::Ordering::Relaxed);
         Ok(())
     }
@@ -104,7 +106,10 @@ impl<S: StateStore> NodeCore<S> {
         let progress = progress.or_else(|| self.integrity.known().obstacle.clone());
         match (self.stall.check().and(self.integrity.check_trusted()).err(), progress) {
             (Some(data), Some(progress)) => Some(format!("{data}; {progress}")),
-            (data, progress) => data.or(progress).or_else(|| self.reports.behind(applied)),
+            (data, progress) => data
+                .or(progress)
+                .or_else(|| self.check_accounts().err())
+                .or_else(|| self.reports.behind(applied)),
         }
     }
 
@@ -124,6 +129,7 @@ impl<S: StateStore> NodeCore<S> {
         let builds = self.collect_builds(within);
         let health = self.poll_health(members.keys().copied().collect(), within);
         let (answers, ..) = tokio::join!(self.poll_members_within(within), reports, builds, health);
+        self.builds.note_versions(&answers);
         let leader = self.live_leader();
         let changes = answers
             .values()

@@ -75,7 +75,8 @@ pub async fn poll_members_while_leading<S: StateStore>(core: Arc<NodeCore<S>>) {
             if let Some(advice) = core.round_trips.advice() {
                 tracing::warn!("{advice}");
             }
-            if core.applied.borrow().version < core.versions.max {
+            let is_below = core.applied.borrow().version < core.versions.max;
+            if is_below && !core.is_upgrade_held() {
                 pause = UPGRADE_POLL_INTERVAL;
             }
         } else {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_service::replica::ReplicaError;
-use quorate_state_machine::{Command, RaiseVersion};
+use quorate_state_machine::{Command, GetData, RaiseVersion, View};
 use quorate_storage::state::StateStore;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -14,8 +14,16 @@ use tokio::time::Instant;
 use crate::cluster::versions::Supported;
 use crate::node::NodeCore;
 use crate::peers::frame::MemberPoll;
-use crate::raft::internal_command::{CLUSTER_VERSION, internal_command};
+use crate::raft::internal_command::{CLUSTER_VERSION, internal_command, query_as_root};
 use crate::raft::proposer::ProposeError;
+
+/// While root's private data has this key, the version is not raised. Older builds can store it too, so an operator can
+/// set it before the upgrade.
+#[doc(hidden)]
+pub const HOLD_KEY: &str = "upgrade-hold";
+/// The first cluster version that has private data.
+const HOLD_SINCE: u32 = 4;
+const HOLD: &str = "`quorate upgrade hold`, until `quorate upgrade finish`";
 
 /// The time-out for proposing a version upgrade. After it, the leader decides again; the earlier proposal may still
 /// commit.
@@ -90,7 +98,8 @@ impl VersionUpgrade {
     pub(crate) fn on_poll<S: StateStore>(&mut self, core: &Arc<NodeCore<S>>, member_poll: &MemberPoll) {
         let version = core.applied.borrow().version;
         let builds = self.deciding(builds(member_poll), &core.book.replica_ids(), Instant::now());
-        if let Some(to) = upgrade_target(version, &builds) {
+        let is_held = core.is_upgrade_held();
+        if let Some(to) = upgrade_target(version, &builds).filter(|_| !is_held) {
             // Run one upgrade at a time. Its task ends when the outcome is known or the proposal has timed out.
             if self.in_flight.as_ref().is_none_or(JoinHandle::is_finished) {
                 self.in_flight = Some(tokio::spawn(raise(
@@ -102,12 +111,13 @@ impl VersionUpgrade {
             return;
         }
         let holding = match core.versions.max > version {
+            true if is_held => HOLD.to_owned(),
             true => describe_blockers(core.versions.max, &builds),
             false => String::new(),
         };
         if self.last_logged != holding {
             if !holding.is_empty() {
-                tracing::info!(version, by = %holding, "the cluster version is held back by nodes that run an older build or do not answer");
+                tracing::info!(version, by = %holding, "the cluster version is held back");
             }
             self.last_logged = holding;
         }
@@ -115,6 +125,11 @@ impl VersionUpgrade {
 }
 
 async fn raise<S: StateStore>(core: Arc<NodeCore<S>>, polled: Vec<u64>, to: u32) {
+    // A new leader may not have applied the hold yet.
+    let may_be_held = core.applied.borrow().version >= HOLD_SINCE;
+    if may_be_held && (core.catch_up().await.is_err() || core.is_upgrade_held()) {
+        return;
+    }
     // Hold the membership lock, so that no node that might not support the new version is added meanwhile. If the lock
     // is taken, give up: the leader tries again after its next poll of the members.
     let Some(_guard) = core.changes.try_lock_membership() else {
@@ -150,6 +165,20 @@ async fn raise<S: StateStore>(core: Arc<NodeCore<S>>, polled: Vec<u64>, to: u32)
 }
 
 impl<S: StateStore> NodeCore<S> {
+    /// Returns whether an operator keeps the cluster below this build's version. An unreadable state counts as that.
+    pub(crate) fn is_upgrade_held(&self) -> bool {
+        let hold = |view: &dyn View| {
+            query_as_root(
+                view,
+                GetData {
+                    key: HOLD_KEY.to_owned(),
+                },
+            )
+        };
+        let is_below = self.applied.borrow().version < self.versions.max;
+        is_below && !matches!(self.state.read(hold), Ok(None))
+    }
+
     /// Waits briefly for the cluster version that a command needs. A new cluster, or one whose last node was just
     /// upgraded, reaches it soon. The command must not be proposed earlier, because an older build could not read it.
     pub(crate) async fn await_version(&self, needed: u32, deadline: Instant) -> Result<(), ReplicaError> {
@@ -161,6 +190,9 @@ impl<S: StateStore> NodeCore<S> {
     pub(crate) async fn await_version_for(&self, needed: u32, what: &str, deadline: Instant) -> Result<(), String> {
         if self.applied.borrow().version >= needed {
             return Ok(());
+        }
+        if self.is_upgrade_held() {
+            return self.require_version(needed, what).await;
         }
         let mut applied = self.applied.clone();
         let raised = applied.wait_for(|now| now.version >= needed);
@@ -180,6 +212,7 @@ impl<S: StateStore> NodeCore<S> {
         }
         let holding = describe_blockers(needed, &builds(&self.poll_members().await));
         let why = match holding.is_empty() {
+            true if self.is_upgrade_held() => format!("held back by {HOLD}"),
             true => "the version is being raised, so try again".to_owned(),
             false => format!("held back by {holding}"),
         };

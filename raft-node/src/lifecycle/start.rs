@@ -17,6 +17,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::backup::checkpoints::Backups;
 use crate::clock::{Clock, WallClock};
+use crate::cluster::enforcement::Enforcement;
 use crate::cluster::failover::Failover;
 use crate::cluster::join::{JoinMode, join_as};
 use crate::cluster::leadership::LeaderContact;
@@ -233,6 +234,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             time,
             reports: Reports::default(),
             builds: Default::default(),
+            enforcement: Enforcement::new(config),
             search: std::sync::OnceLock::new(),
             verifying: tokio::sync::Mutex::default(),
             disk: DiskGuard::default(),

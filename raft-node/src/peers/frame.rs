@@ -34,7 +34,7 @@ pub use crate::released::frame_names::*;
 /// - Version 4 makes each end of a handshake send the progress that the other end has confirmed, and adds `Report`,
 ///   `Refused` and `LeaderChanges`.
 /// - Version 5 adds `Build`.
-/// - Version 6 adds `Integrity`, `SnapshotOffer`, `SnapshotOrigin` and `Backups`.
+/// - Version 6 adds `Integrity`, `SnapshotOffer`, `SnapshotOrigin`, `Backups` and `HasAccounts`.
 pub const PROTOCOL_MIN: u32 = 2;
 pub const PROTOCOL_MAX: u32 = 6;
 /// The first protocol version in which a peer takes part in a failover.
@@ -179,6 +179,9 @@ pub enum Request {
     SnapshotOrigin(Option<u64>),
     #[doc(hidden)]
     Backups(BackupRequest),
+    /// Asks whether the peer runs with accounts on.
+    #[doc(hidden)]
+    HasAccounts,
 }
 
 #[derive(Debug, Encode, Decode)]
@@ -235,6 +238,8 @@ pub enum Reply {
     SnapshotResumed(u64),
     #[doc(hidden)]
     Backups(BackupReply),
+    #[doc(hidden)]
+    HasAccounts(bool),
 }
 
 /// What a node regularly tells the other members about itself.

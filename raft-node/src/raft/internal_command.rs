@@ -1,11 +1,13 @@
-//! Commands that the node proposes itself, as the administrator, rather than for a client.
+//! Commands and queries that the node makes itself, as the administrator, rather than for a client.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use bytes::Bytes;
 pub(crate) use quorate_state_machine::feeds::audit::INTERNAL_REQUEST_ID;
-use quorate_state_machine::{Caller, Code, Command, Conditions, Envelope, Outcome, SpaceId};
+use quorate_state_machine::{
+    Caller, Code, Command, Conditions, Envelope, Fatal, Outcome, Query, SpaceId, TypedQuery, View, query,
+};
 
 /// The request id of a cluster version upgrade.
 pub(crate) const CLUSTER_VERSION: &str = "cluster-version";
@@ -23,6 +25,16 @@ pub(crate) fn internal_command(command: Command, request_id: &str) -> Envelope {
         conditions: Conditions::default(),
         command,
     }
+}
+
+/// Runs a query as root. Returns `None` if the query is refused.
+pub(crate) fn query_as_root<Q: TypedQuery>(view: &dyn View, question: Q) -> Result<Option<Q::Answer>, Fatal> {
+    let mut asked = Query {
+        space: SpaceId::MAIN,
+        caller: Caller::Root,
+        question,
+    };
+    Ok(query(view, &mut asked)?.answer.ok())
 }
 
 pub(crate) fn is_skipped(outcome: &Outcome) -> bool {

@@ -15,6 +15,8 @@ pub mod bucket_files;
 pub mod bus;
 pub mod chat;
 pub mod disk_erasure;
+#[doc(hidden)]
+pub mod enforcement;
 pub mod engine;
 pub mod entity;
 pub mod event;

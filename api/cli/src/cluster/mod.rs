@@ -3,6 +3,8 @@
 pub mod app_services;
 pub mod backups;
 pub mod doctor;
+#[doc(hidden)]
+pub mod enforcement;
 pub mod file_store;
 pub mod matrix;
 pub mod nodes;

@@ -1,5 +1,7 @@
 //! The terminal handling that all commands share: output, errors and exit codes, input, progress and signals.
 
+#[doc(hidden)]
+pub mod confirmation;
 pub mod exit;
 pub(crate) mod input;
 pub mod output;

@@ -61,6 +61,10 @@ pub struct ClusterNode {
     /// The hash of the commit that the node's program was built from, or `unknown`. It comes with `build_version`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub build_commit: Option<String>,
+    /// The highest cluster version that the node supports. Absent if it is unreachable, and in the answers of nodes
+    /// older than version 0.2.0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub version_max: Option<u32>,
     /// The node's data at its last comparison with the others: `same`, `differs` or `not_checked`. It is `quarantined`
     /// while the node waits for new data. Absent if the node is unreachable or older than version 0.2.0.
     #[serde(skip_serializing_if = "Option::is_none")]

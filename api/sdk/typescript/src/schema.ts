@@ -159,6 +159,30 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/cluster/auth": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Show whether all nodes must run with accounts on
+         * @description For admins and root.
+         */
+        get: operations["getAuthRule"];
+        /**
+         * Allow nodes without accounts, or take that back
+         * @description For admins and root. A node without accounts treats everybody as root.
+         */
+        put: operations["setAuthRule"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/cluster/backups": {
         parameters: {
             query?: never;
@@ -3044,6 +3068,12 @@ export interface components {
         Attributes: {
             [key: string]: components["schemas"]["AnyValue"];
         };
+        AuthRule: {
+            /** @description Whether a node without `--auth on` refuses to serve. */
+            required: boolean;
+            /** @description Whether an admin has allowed nodes without accounts, and no such node has been seen since. */
+            waived: boolean;
+        };
         /**
          * @description A picture: an `https://` URL, or the id of an uploaded file.
          * @example https://example.org/alice.png
@@ -3298,6 +3328,11 @@ export interface components {
             role: string;
             /** @description `leader`, `follower`, `candidate` or `unreachable`. */
             state: string;
+            /**
+             * @description The highest cluster version that the node supports. Absent if it is unreachable, and in the answers of nodes
+             *     older than version 0.2.0.
+             */
+            version_max?: number;
         };
         /** @description A request to sign in with a password and a second factor. */
         CodeSession: {
@@ -4259,6 +4294,10 @@ export interface components {
             sender_localpart: string;
             /** @description Where every node reaches the service. Without it, the service gets no events. */
             url?: components["schemas"]["HookUrl"];
+        };
+        NewAuthRule: {
+            /** @description With `true`, nodes may serve without accounts. With `false`, accounts are required once all nodes have them on. */
+            waived: boolean;
         };
         NewBackupSchedule: {
             /** @description The time between two bases, which are copies of the whole state. */
@@ -6160,6 +6199,54 @@ export interface operations {
                 content: {
                     "application/json": components["schemas"]["Cluster"];
                 };
+            };
+        };
+    };
+    getAuthRule: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["AuthRule"];
+                };
+            };
+        };
+    };
+    setAuthRule: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewAuthRule"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
             };
         };
     };

@@ -4,6 +4,7 @@ mod app_services;
 mod backup;
 mod backup_schedule;
 mod disk_erasure;
+mod enforcement;
 mod file_store;
 mod health;
 mod matrix;
@@ -18,6 +19,7 @@ pub(super) fn routes(mut table: Table) -> Table {
     table = app_services::routes(table);
     table = status::routes(table);
     table = nodes::routes(table);
+    table = enforcement::routes(table);
     table = disk_erasure::routes(table);
     table = file_store::routes(table);
     table = backup_schedule::routes(table);

@@ -208,6 +208,7 @@ fn cluster_node(replica: &dyn Replica, node: ClusterNode) -> wire::ClusterNode {
         replica: replica.is_read_replica(node.id),
         build_version,
         build_commit,
+        version_max: replica.node_version_max(node.id),
         data: replica.node_data(node.id).map(str::to_owned),
     }
 }

@@ -506,6 +506,8 @@ fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
         ),
         ("GET", "/v1/cluster/backups", None, 200),
         ("DELETE", "/v1/cluster/backups", None, 204),
+        ("PUT", "/v1/cluster/auth", Some(json!({"waived": true})), 204),
+        ("GET", "/v1/cluster/auth", None, 200),
         ("GET", "/v1/backup", None, 200),
         ("GET", "/v1/backup/0198", None, 200),
         ("GET", "/v1/backup/0198/1", None, 200),

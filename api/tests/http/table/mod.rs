@@ -124,7 +124,7 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
         }
         ("POST", "/v1/rooms/{room}/signals", "conflict") => Some("only in a room of more than 1000 members"),
         ("PUT", "/v1/matrix/services/{service}", "not_found") => Some("a missing service is created"),
-        ("PUT", "/v1/undo", "conflict") | ("DELETE", "/v1/cluster/backups", "conflict") => {
+        ("PUT", "/v1/undo" | "/v1/cluster/auth", "conflict") | ("DELETE", "/v1/cluster/backups", "conflict") => {
             Some("only below cluster version 6")
         }
         ("GET", "/", "bad_request") => Some("the page ignores its query string"),

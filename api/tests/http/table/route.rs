@@ -110,7 +110,13 @@ impl Route {
 
     /// Returns whether this is an administration route, which the replica handles without a state machine command.
     pub(super) fn is_admin(&self) -> bool {
-        let is_command = ["/v1/cluster/erase", "/v1/cluster/files", "/v1/cluster/backups"].contains(&self.pattern);
+        let is_command = [
+            "/v1/cluster/auth",
+            "/v1/cluster/erase",
+            "/v1/cluster/files",
+            "/v1/cluster/backups",
+        ]
+        .contains(&self.pattern);
         (self.pattern.starts_with("/v1/cluster/") && !is_command) || self.pattern.starts_with("/v1/backup")
     }
 

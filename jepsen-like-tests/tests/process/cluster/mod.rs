@@ -2,6 +2,7 @@
 
 mod address_changes;
 mod dns;
+mod enforcement;
 mod membership;
 mod refused_changes;
 mod replaced_node;

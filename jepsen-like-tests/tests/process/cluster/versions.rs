@@ -12,6 +12,7 @@ use quorate_torture::wait::eventually;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use crate::storage::backup::quorate;
 use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 /// A configuration file that all nodes read at start. It decides whether a starting node acts as an older or a newer
@@ -145,4 +146,43 @@ async fn a_rolling_upgrade_raises_the_version_at_its_end_and_there_is_no_way_bac
     assert_states_are_equal(&cluster).await;
     let verdict = chat.drain_and_check().await.unwrap();
     assert!(verdict.acknowledged >= 300, "too little happened: {verdict}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_held_upgrade_can_be_taken_back_until_it_is_finished() {
+    let build = Build {
+        folder: tempfile::tempdir().unwrap(),
+    };
+    let (former, config) = (CLUSTER_VERSION - 1, build.file().display().to_string());
+    let limit = format!("cluster_version_max = {former}");
+    std::fs::write(&config, &limit).unwrap();
+    let options = Cluster::options().nodes(1).serve_args(&["--config", &config]);
+    let cluster = options.start().await.unwrap();
+    cluster.wait_version(former).await.unwrap();
+    let restart_with = async |settings: &str| {
+        cluster.terminate(1, WAIT_LIMIT).await.unwrap();
+        std::fs::write(&config, settings).unwrap();
+        cluster.restart(1).unwrap();
+        cluster.wait_ready(&[1]).await.unwrap();
+    };
+    let upgrade = async |args: &[&str], code| quorate(&cluster, &[&["upgrade"], args].concat(), code).await;
+    upgrade(&["hold"], 0).await;
+    let refused = upgrade(&["finish", "--yes"], 1).await.stderr;
+    assert!(refused.contains("node 1 has --cluster-version-max"), "{refused}");
+
+    restart_with("").await;
+    let log = || cluster.node(1).process().log_since(0);
+    let has_decided = async || log().contains("quorate upgrade hold").then_some(()).ok_or_else(log);
+    eventually("the leader has seen the hold", WAIT_LIMIT, has_decided)
+        .await
+        .unwrap();
+    let early = cluster.send(1, Call::put("/v1/undo", &json!({"within_ms": 0}))).await;
+    assert!(early.unwrap().to_string().contains("quorate upgrade finish"));
+    restart_with(&limit).await;
+
+    restart_with("").await;
+    assert!(upgrade(&["status"], 0).await.stdout.contains("can still go back"));
+    assert!(upgrade(&["finish"], 2).await.stderr.contains("--yes"));
+    upgrade(&["finish", "--yes"], 0).await;
+    assert_eq!(versions(&cluster).await, [CLUSTER_VERSION]);
 }

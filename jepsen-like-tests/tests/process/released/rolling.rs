@@ -15,6 +15,7 @@ use quorate_torture::wait::eventually;
 use super::builds::wait_for_builds;
 use super::regular::Regular;
 use super::{FORMAT_1, FORMAT_2, FORMAT_3, Release, Unpacked, golden, provided};
+use crate::storage::backup::quorate;
 use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 const REGULARS: u64 = 2;
@@ -36,6 +37,29 @@ async fn a_cluster_of_format_3_is_upgraded_through_changes_of_leader_and_downgra
             nodes.replace(id, Build::New).await;
         }
         nodes.loaded.cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_held_upgrade_goes_back_to_format_3_and_forward_again() {
+    let Some(folder) = provided() else { return };
+    with_released_nodes(FORMAT_3, &folder, async |nodes: &mut Mixed<'_>| {
+        let cluster = nodes.loaded.cluster.clone();
+        nodes.program.set(Build::New);
+        quorate(&cluster, &["upgrade", "hold"], 0).await;
+        for build in [Build::New, Build::Old, Build::New] {
+            for id in [1, 2, 3] {
+                nodes.replace(id, build).await;
+            }
+            assert_eq!(
+                cluster.membership(1).await.unwrap()["version"],
+                FORMAT_3.cluster_version
+            );
+        }
+        quorate(&cluster, &["upgrade", "finish", "--yes"], 0).await;
+        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+        nodes.loaded.goes_on().await;
     })
     .await;
 }

@@ -34,7 +34,7 @@ impl Kind {
     /// A log entry that holds the decision to skip an earlier command.
     #[doc(hidden)]
     pub const SKIP: Self = Self::new(5, "Skip");
-    // Tags 16..=63 and 128.. are for the rows of the state machine, which `keys` lists. Tags 64..=95 are for storage
+    // Tags 8..=63 and 128.. are for the rows of the state machine, which `keys` lists. Tags 64..=95 are for storage
     // (log records, vote, applied), and 96..=127 for frames between peers.
     pub const LOG_RECORD: Self = Self::new(64, "LogRecord");
     pub const VOTE: Self = Self::new(65, "Vote");

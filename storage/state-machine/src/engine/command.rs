@@ -51,6 +51,7 @@ use crate::chat::rooms::{CreateRoom, DeleteRoom, UpdateRoom};
 use crate::chat::streaming::{Checkpoint, RequestStop, StartStreaming};
 use crate::chat::threads::{FollowThread, ReadThread};
 use crate::disk_erasure::{EraseDisks, PrepareDiskErasure};
+use crate::enforcement::{NoteAccounts, WaiveAccounts};
 use crate::engine::apply::timers::Tick;
 use crate::engine::apply::{
     Acquired, AppliedAny, Changed, CommandProperties, Context, Deleted, DirectRoom, Idempotent, Joined, Renewed,
@@ -491,4 +492,8 @@ commands! {
     UnscheduleBackups -> Changed, once;
     #[doc(hidden)]
     ClaimBackups -> Changed, once;
+    #[doc(hidden)]
+    NoteAccounts -> Changed, once;
+    #[doc(hidden)]
+    WaiveAccounts -> Changed, once;
 }

@@ -46,6 +46,7 @@ use crate::chat::streaming::StreamingRow;
 use crate::chat::threads::{FollowRow, FollowerRow, LastReplyRow, ReplyRow, ThreadReadRow, ThreadRow};
 use crate::chat::uncounted::UncountedRow;
 use crate::disk_erasure::DiskErasure as DiskErasureRow;
+use crate::enforcement::EnforcementRow;
 use crate::engine::codec::Kind;
 use crate::engine::rejection::Fatal;
 use crate::engine::rows::*;
@@ -423,6 +424,9 @@ keys! {
     /// The schedule of backups, and the node that works on it.
     #[doc(hidden)]
     Backups {} = 0x5f, BackupsRow = 254, Nothing;
+    /// Whether all nodes must run with accounts on.
+    #[doc(hidden)]
+    Enforcement {} = 0x5e, EnforcementRow = 8, Nothing;
 
     /// A file content, keyed by its digest.
     Content { digest: Digest } = 0x70, ContentRow = 140, Nothing;

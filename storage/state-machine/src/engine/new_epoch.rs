@@ -202,6 +202,7 @@ impl NewEpoch {
         state.delete(at::Auditors {}.encode(space));
         consumers::begin_new_epoch(state, space)?;
         backups::begin_new_epoch(state, space)?;
+        crate::enforcement::begin_new_epoch(state, space)?;
 
         // Never decrease the epoch, the revision or the ids, even if the clock is wrong.
         let seconds = u32::try_from(self.begins_us / 1_000_000).unwrap_or(u32::MAX);

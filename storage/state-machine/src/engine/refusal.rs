@@ -437,6 +437,7 @@ pub enum PrivilegedAction {
     FileLocation,
     Undo,
     Backups,
+    Enforcement,
 }
 
 impl Refusal {
@@ -858,6 +859,7 @@ impl PrivilegedAction {
                 "only root may choose where files are kept, and only admins and root see it"
             }
             PrivilegedAction::Backups => "only root may schedule backups, and only admins and root see the schedule",
+            PrivilegedAction::Enforcement => "only admins and root may see and change whether accounts are required",
             PrivilegedAction::Undo => "only admins and root may see and undo deletions",
             PrivilegedAction::EraseDisks => "only admins and root may erase deleted data from the disks",
             PrivilegedAction::Notify => "only a node may send notifications",

@@ -196,6 +196,10 @@ pub const UNDO: u32 = 6;
 #[doc(hidden)]
 pub const SCHEDULED_BACKUPS: u32 = 6;
 
+/// The version from which the cluster can require all nodes to run with accounts on.
+#[doc(hidden)]
+pub const REQUIRED_ACCOUNTS: u32 = 6;
+
 const _: () = assert!(VERSION_FIRST <= VERSION_MAX && VERSION_MIN <= VERSION_MAX);
 
 /// Reads the cluster version.

@@ -1,6 +1,7 @@
 //! Tests that a store that begins a new epoch keeps its messages and never reuses an id, revision or token.
 
 use quorate_state_machine::backups::{ClaimBackups, GetBackups, Plan, ScheduleBackups};
+use quorate_state_machine::enforcement::{EnforcementRow, GetEnforcement, NoteAccounts};
 use quorate_state_machine::engine::apply::Response;
 use quorate_state_machine::engine::keys::Key;
 use quorate_state_machine::{
@@ -259,4 +260,16 @@ fn the_schedule_of_backups_is_paused_until_it_is_set_again() {
         (claim(&mut new, 1, None), row(&new).origin),
         (Some(1), Some("old".to_owned()))
     );
+}
+
+#[test]
+fn a_restored_cluster_requires_accounts_fully_once_its_own_nodes_have_them() {
+    let all_on = root(NoteAccounts { are_all_on: true }.into());
+    let row = |world: &World| world.query(Caller::Root, GetEnforcement).answer.unwrap();
+    let mut old = furnished();
+    apply(&mut old, &all_on).unwrap();
+    let mut new = begin_new_epoch(&old, BEGINS_US);
+    assert_eq!(row(&new), EnforcementRow::Inherited);
+    apply(&mut new, &all_on).unwrap();
+    assert_eq!(row(&new), EnforcementRow::Required);
 }

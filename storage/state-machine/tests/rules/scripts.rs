@@ -11,6 +11,7 @@ pub(crate) mod bus;
 pub(crate) mod calls;
 mod chat;
 pub(crate) mod consumers;
+mod enforcement;
 mod engine;
 mod erasure;
 mod feeds;
@@ -68,6 +69,7 @@ scripts! {
     disk_erasure removed_reactions
     edits
     elections
+    enforcement
     erasure
     erasure_marks
     expiry

@@ -40,6 +40,7 @@ WITHOUT_KEY = (
 
 WITHOUT_LOCK = (
     "POST /in/{token}",
+    "PUT /v1/cluster/auth",
     "DELETE /v1/cluster/backups",
     "PUT /v1/cluster/backups",
     "PUT /v1/cluster/files",
@@ -77,6 +78,8 @@ ANSWERS = {
     "DELETE /v1/checks/{check}": "204",
     "PUT /v1/checks/{check}": "check on_failure rev timeout_ms url",
     "GET /v1/cluster": "changes cluster_id failures_tolerated nodes term version",
+    "GET /v1/cluster/auth": "required waived",
+    "PUT /v1/cluster/auth": "204",
     "DELETE /v1/cluster/backups": "204",
     "PUT /v1/cluster/backups": "204",
     "GET /v1/cluster/doctor": "findings",

@@ -67,6 +67,11 @@ class Appended(TypedDict):
 Attributes: TypeAlias = dict[str, Any]
 
 
+class AuthRule(TypedDict):
+    required: bool
+    waived: bool
+
+
 class BackupCheck(TypedDict):
     compared: bool
     finished: bool
@@ -719,6 +724,7 @@ class ClusterNode(TypedDict):
     replica: NotRequired[bool]
     role: str
     state: str
+    version_max: NotRequired[int]
 
 
 class Cluster(TypedDict):
@@ -2057,6 +2063,10 @@ class NewAppService(TypedDict):
     rate_limited: NotRequired[bool]
     sender_localpart: str
     url: NotRequired[str]
+
+
+class NewAuthRule(TypedDict):
+    waived: bool
 
 
 class NewBackupSchedule(TypedDict):

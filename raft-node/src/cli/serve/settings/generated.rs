@@ -189,7 +189,7 @@ fn comment(text: &str) -> String {
 fn by_topic(start_topic: fn(&str) -> String, entry: fn(&Arg, &Help) -> String) -> String {
     let (mut text, mut previous) = (String::new(), "");
     let definition = definition();
-    for setting in definition.get_arguments().filter(|setting| !setting.is_hide_set()) {
+    for setting in definition.get_arguments() {
         let topic = setting.get_help_heading().expect("every topic has a heading");
         if topic != previous {
             text += &start_topic(topic);

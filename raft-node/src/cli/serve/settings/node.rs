@@ -64,7 +64,8 @@ pub(crate) struct NodeSettings {
     /// [default: the number of cores minus 1, at least 1] [example: 4]
     #[arg(long, env = "QUORATE_WORKER_THREADS", value_name = "N")]
     pub(crate) worker_threads: Option<NonZeroU8>,
-    /// Support cluster versions only up to N, like an older build. This is for tests of clusters with mixed versions
-    #[arg(long, env = "QUORATE_CLUSTER_VERSION_MAX", value_name = "N", hide = true)]
+    /// Keep the cluster at version N or below, so that the nodes can go back to an older program. A node does not start
+    /// on a higher version. See also `quorate upgrade hold` [default: the program's own version] [example: 5]
+    #[arg(long, env = "QUORATE_CLUSTER_VERSION_MAX", value_name = "N")]
     pub(crate) cluster_version_max: Option<u32>,
 }

@@ -116,6 +116,8 @@ actions! {
     ScheduleBackups = "backup.schedule";
     #[doc(hidden)]
     UnscheduleBackups = "backup.unschedule";
+    #[doc(hidden)]
+    WaiveAccounts = "cluster.auth";
 }
 
 impl AuditAction {
@@ -428,6 +430,10 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
             vec![AuditDetail::Name(it.plan.place.clone())],
         ),
         Command::UnscheduleBackups(_) => (AuditAction::UnscheduleBackups, vec![]),
+        Command::WaiveAccounts(it) => (
+            AuditAction::WaiveAccounts,
+            vec![AuditDetail::Name(if it.is_waived { "off" } else { "on" }.to_owned())],
+        ),
         Command::EraseDisks(_) => (AuditAction::EraseDisks, vec![]),
         Command::SetFileLocation(it) => {
             let store = it.bucket.as_ref().map_or("nodes", |bucket| &bucket.url);
@@ -502,6 +508,7 @@ pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> 
         | Command::FreeFileSpace(_)
         | Command::ExpireDeletions(_)
         | Command::ClaimBackups(_)
+        | Command::NoteAccounts(_)
         | Command::PrepareDiskErasure(_)
         | Command::FinishFileMove(_)
         | Command::RecordObject(_)

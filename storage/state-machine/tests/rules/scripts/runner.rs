@@ -15,8 +15,8 @@ use quorate_state_machine::{
 };
 
 use super::{
-    accounts, backups, bucket_files, bus, calls, chat, consumers, engine, erasure, feeds, matrix, matrix_devices,
-    moderation, push, sign_in, streaming, undo, word,
+    accounts, backups, bucket_files, bus, calls, chat, consumers, enforcement, engine, erasure, feeds, matrix,
+    matrix_devices, moderation, push, sign_in, streaming, undo, word,
 };
 use crate::line::{Line, Part};
 use crate::moderation::undo::undelete;
@@ -47,6 +47,7 @@ const COMMAND_VERBS: &[ParseCommand] = &[
     streaming::command,
     undo::command,
     backups::command,
+    enforcement::command,
 ];
 const QUERY_VERBS: &[RunQuery] = &[
     accounts::query,
@@ -66,6 +67,7 @@ const QUERY_VERBS: &[RunQuery] = &[
     streaming::query,
     undo::query,
     backups::query,
+    enforcement::query,
 ];
 
 #[derive(Default)]
@@ -258,6 +260,7 @@ impl Runner {
                     | Command::CountGuess(_)
                     | Command::ExpireDeletions(_)
                     | Command::ClaimBackups(_)
+                    | Command::NoteAccounts(_)
                     | Command::KeepSignInKey(_)
                     | Command::NoteKeyUse(_)
                     | Command::Checkpoint(_)

@@ -1,0 +1,53 @@
+//! Routes for whether the cluster requires all nodes to run with accounts on.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_service::admission::concurrency::Class;
+use quorate_state_machine::Code;
+use quorate_state_machine::enforcement::{EnforcementRow, GetEnforcement, WaiveAccounts};
+
+use crate::http::operation::Operation;
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::Call;
+use crate::routes::Table;
+
+const PATH: &str = "/v1/cluster/auth";
+
+pub(super) fn routes(table: Table) -> Table {
+    table
+        .add(
+            Operation::read(PATH, "getAuthRule", "Show whether all nodes must run with accounts on")
+                .description("For admins and root.")
+                .class(Class::Admin)
+                .responds::<wire::AuthRule>(200)
+                .errors(&[Code::Forbidden]),
+            get,
+        )
+        .add(
+            Operation::put(PATH, "setAuthRule", "Allow nodes without accounts, or take that back")
+                .description("For admins and root. A node without accounts treats everybody as root.")
+                .json::<wire::NewAuthRule>()
+                .unconditional()
+                .class(Class::Admin)
+                .no_content()
+                .errors(&[Code::Forbidden, Code::Conflict]),
+            put,
+        )
+}
+
+async fn get(call: Call) -> Result<Response, Problem> {
+    let read = call.read(call.read_intent(&call.params()?)?, GetEnforcement).await?;
+    let mut shown = wire::AuthRule::default();
+    shown.required = matches!(read.answer, EnforcementRow::Required | EnforcementRow::Inherited);
+    shown.waived = read.answer == EnforcementRow::Waived;
+    Ok(reply::json(StatusCode::OK, &shown)?.with_position(read.position))
+}
+
+async fn put(call: Call) -> Result<Response, Problem> {
+    let wire::NewAuthRule { waived: is_waived, .. } = call.json()?;
+    let intent = call.write_intent()?.without_key();
+    let committed = call.write(intent, WaiveAccounts { is_waived }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}

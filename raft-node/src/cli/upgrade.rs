@@ -1,0 +1,192 @@
+//! `quorate upgrade`: holds the cluster version during an upgrade, so that the nodes can go back to their former program.
+
+use std::time::{Duration, Instant};
+
+use quorate_cli::terminal::confirmation::Confirmation;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::Output;
+use quorate_cli::terminal::status_line::StatusLine;
+use quorate_client::Client;
+use quorate_client::wire::ClusterNode;
+use quorate_state_machine::VERSION_MAX;
+use raft_node::leader::version_upgrade::HOLD_KEY;
+use serde::Serialize;
+use serde_json::json;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// How long `finish` waits for the version. The leader waits five seconds for a read replica that does not answer.
+const RAISE_TIMEOUT: Duration = Duration::from_secs(30);
+
+const HELP: &str = "\
+A new program may bring a new cluster version. That version rises when the last node runs the program,
+and the former program then no longer starts. A hold keeps the way back open. Use root's token.
+
+Example:
+  quorate upgrade hold       before the last node gets the new program
+  quorate upgrade status
+  quorate upgrade finish     when you trust the new program";
+
+#[derive(Debug, clap::Subcommand)]
+#[command(after_help = HELP)]
+pub(crate) enum Upgrade {
+    /// Show the cluster version, what each node supports, and whether the nodes can go back
+    Status,
+    /// Keep the cluster version from rising, until `upgrade finish`
+    Hold,
+    /// End the hold, and wait until the cluster version has risen. This cannot be undone
+    Finish(Confirmation),
+}
+
+#[derive(Debug, Serialize)]
+struct State {
+    version: u32,
+    held: bool,
+    nodes: Vec<ClusterNode>,
+}
+
+impl Upgrade {
+    pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        // The hold is stored in root's private data.
+        if client.me().await?.id != 0 {
+            let why = "only root may see and change the hold of an upgrade: use root's token";
+            return Err(Failure::Detected(403, "forbidden", why.to_owned()));
+        }
+        match self {
+            Self::Status => {}
+            Self::Hold => client.put_data(HOLD_KEY, json!({})).await.map_err(|error| {
+                Failure::from(error).with_hint("below cluster version 4, use `serve --cluster-version-max`".to_owned())
+            })?,
+            Self::Finish(confirmation) => finish(&client, confirmation, output).await?,
+        }
+        let state = State::read(&client).await?;
+        output.value(&state, || state.describe())
+    }
+}
+
+async fn finish(client: &Client, confirmation: Confirmation, output: &Output) -> Result<(), Failure> {
+    let before = State::read(client).await?;
+    let (target, obstacles) = (before.target(), before.obstacles());
+    if !obstacles.is_empty() {
+        return Err(Failure::conflict(format!(
+            "the upgrade is not complete: {}. Nothing was changed",
+            obstacles.join("; ")
+        )));
+    }
+    if before.held {
+        if target > before.version {
+            confirmation.ask(&format!(
+                "At cluster version {target}, no node can go back to its former program."
+            ))?;
+        }
+        client.delete_data(HOLD_KEY).await?;
+    }
+    let (began, mut status) = (Instant::now(), StatusLine::new(output.format()));
+    while client.cluster().await?.version < target {
+        if began.elapsed() > RAISE_TIMEOUT {
+            let why = "the hold has ended, but the cluster version has not risen yet: see `quorate upgrade status`";
+            return Err(Failure::unhealthy(why.to_owned()));
+        }
+        status.report("waiting for the cluster version");
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+    Ok(())
+}
+
+impl State {
+    async fn read(client: &Client) -> Result<Self, Failure> {
+        let held = match client.data(HOLD_KEY).await {
+            Err(error) if error.code() == Some("not_found") => false,
+            data => data.map(|_| true)?,
+        };
+        let cluster = client.cluster().await?;
+        Ok(Self {
+            version: cluster.version,
+            held,
+            nodes: cluster.nodes,
+        })
+    }
+
+    /// Returns the highest cluster version that the program of any node has.
+    fn target(&self) -> u32 {
+        let of_node = |node: &ClusterNode| runs_this_build(node).then_some(VERSION_MAX).or(node.version_max);
+        self.nodes.iter().filter_map(of_node).fold(self.version, u32::max)
+    }
+
+    /// Names what keeps the cluster below its target, apart from a hold.
+    fn obstacles(&self) -> Vec<String> {
+        let target = self.target();
+        let of_node = |node: &ClusterNode| {
+            let why = match node.version_max {
+                Some(max) if max >= target => return None,
+                Some(max) if runs_this_build(node) => format!("has --cluster-version-max {max}"),
+                None if node.state == "unreachable" && (node.replica || target == self.version) => return None,
+                None if node.state == "unreachable" => "does not answer".to_owned(),
+                Some(_) => "runs an older program".to_owned(),
+                // A node of an older release reports this for no node.
+                None => return None,
+            };
+            Some(format!("node {} {why}", node.id))
+        };
+        let mut obstacles: Vec<_> = self.nodes.iter().filter_map(of_node).collect();
+        if self.nodes.iter().all(|node| node.version_max.is_none()) {
+            obstacles.push("the node that answered runs an older program".to_owned());
+        }
+        obstacles
+    }
+
+    fn describe(&self) -> String {
+        let (obstacles, is_running) = (self.obstacles(), self.target() > self.version);
+        let next = match (self.held, obstacles.is_empty()) {
+            (true, true) if is_running => {
+                "All nodes are upgraded, and can still go back. End with `quorate upgrade finish`."
+            }
+            (true, true) => "No node has a newer cluster version. The next one will wait for `quorate upgrade finish`.",
+            (true, false) => "The nodes can go back until you run `quorate upgrade finish`.",
+            (false, true) if is_running => "The version is rising, and the nodes cannot go back.",
+            (false, true) => "No node has a newer cluster version. Run `quorate upgrade hold` before the next upgrade.",
+            (false, false) => {
+                "After that, the version rises at once. To keep the way back, run `quorate upgrade hold`."
+            }
+        };
+        let held = if self.held { "held" } else { "not held" };
+        let waits = obstacles.iter().map(|obstacle| format!("waiting: {obstacle}\n"));
+        format!(
+            "cluster version {}, {held}\n{}{next}",
+            self.version,
+            waits.collect::<String>()
+        )
+    }
+}
+
+fn runs_this_build(node: &ClusterNode) -> bool {
+    node.build() == Some(raft_node::this_build::get())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_an_upgrade_waits_for_is_named() {
+        let build = raft_node::this_build::get();
+        let obstacles = |more: serde_json::Value| {
+            let node = |id: u64, more: &serde_json::Value| {
+                let mut node = json!({"id": id, "client_url": "", "peer_addr": "", "role": "voter", "state": "follower",
+                                      "last_log": 0, "applied": 0, "lag": 0});
+                node.as_object_mut()
+                    .expect("an object")
+                    .extend(more.as_object().expect("an object").clone());
+                serde_json::from_value(node).expect("a node")
+            };
+            let nodes = vec![node(1, &json!({"version_max": VERSION_MAX})), node(2, &more)];
+            let (version, held) = (VERSION_MAX - 1, true);
+            State { version, held, nodes }.obstacles().join("; ")
+        };
+        assert_eq!(obstacles(json!({"version_max": VERSION_MAX})), "");
+        assert_eq!(obstacles(json!({"version_max": 1})), "node 2 runs an older program");
+        assert_eq!(obstacles(json!({"state": "unreachable"})), "node 2 does not answer");
+        assert_eq!(obstacles(json!({"state": "unreachable", "replica": true})), "");
+        let limited = json!({"version_max": 1, "build_version": build.version, "build_commit": build.commit});
+        assert_eq!(obstacles(limited), "node 2 has --cluster-version-max 1");
+    }
+}

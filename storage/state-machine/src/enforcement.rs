@@ -1,0 +1,133 @@
+//! Whether the cluster requires all nodes to run with accounts on (docs/operations/accounts.md).
+
+use bincode::{Decode, Encode};
+
+use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::keys::{RowKey, at};
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::Reader;
+use crate::engine::refusal::PrivilegedAction;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::Row;
+use crate::engine::version::REQUIRED_ACCOUNTS;
+use crate::engine::view::{Overlay, View};
+use crate::feeds::journal::Touched;
+use crate::ids::SpaceId;
+
+const PROPERTIES: CommandProperties = CommandProperties {
+    since: REQUIRED_ACCOUNTS,
+    long: false,
+    frees_space: true,
+};
+
+/// Which nodes may serve without accounts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+pub enum EnforcementRow {
+    /// Any node, until all have accounts on at the same time.
+    #[default]
+    Optional,
+    /// None.
+    Required,
+    /// A node that listens on loopback. This is a restored or recovered copy of a cluster that required accounts.
+    Inherited,
+    /// Any node. An admin has allowed it, and no node has used that yet.
+    Waived,
+}
+
+impl EnforcementRow {
+    /// Returns the state that follows when all nodes, or not all, are found to have accounts on.
+    pub fn after_poll(self, are_all_on: bool) -> Self {
+        match (self, are_all_on) {
+            (Self::Optional | Self::Inherited, true) => Self::Required,
+            (Self::Waived, false) => Self::Optional,
+            _ => self,
+        }
+    }
+}
+
+pub fn current(view: &dyn View) -> Result<EnforcementRow, Fatal> {
+    let space = SpaceId::MAIN;
+    Ok(Reader { view, space }.row(at::Enforcement {})?.unwrap_or_default())
+}
+
+pub(crate) fn begin_new_epoch(state: &mut Overlay<&dyn View>, space: SpaceId) -> Result<(), Fatal> {
+    if (Reader { view: &*state, space }).row(at::Enforcement {})? == Some(EnforcementRow::Required) {
+        state.put(at::Enforcement {}.encode(space), EnforcementRow::Inherited.to_bytes());
+    }
+    Ok(())
+}
+
+/// Reports whether all nodes have accounts on. The leader proposes it as root.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct NoteAccounts {
+    pub are_all_on: bool,
+}
+
+impl Rules for NoteAccounts {
+    const PROPERTIES: CommandProperties = PROPERTIES;
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        context.check_sweep()?;
+        let before = context.read().row(at::Enforcement {})?.unwrap_or_default();
+        context.put_invisible(at::Enforcement {}, &before.after_poll(self.are_all_on));
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Allows nodes to serve without accounts, or takes that back. Admins only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct WaiveAccounts {
+    pub is_waived: bool,
+}
+
+impl Rules for WaiveAccounts {
+    const PROPERTIES: CommandProperties = PROPERTIES;
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        if !context.caller.is_admin() {
+            return Err(PrivilegedAction::Enforcement.into());
+        }
+        context.check_conditions(None)?;
+        let was_waived = context.read().row(at::Enforcement {})? == Some(EnforcementRow::Waived);
+        if self.is_waived != was_waived {
+            let row = match self.is_waived {
+                true => EnforcementRow::Waived,
+                false => EnforcementRow::Optional,
+            };
+            context.put(at::Enforcement {}, &row);
+            context.touch(Touched::Audit);
+        }
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Admins only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct GetEnforcement;
+
+impl TypedQuery for GetEnforcement {
+    type Answer = EnforcementRow;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<EnforcementRow, Stop> {
+        match who.is_admin() {
+            true => Ok(read.row(at::Enforcement {})?.unwrap_or_default()),
+            false => Err(PrivilegedAction::Enforcement.into()),
+        }
+    }
+}
