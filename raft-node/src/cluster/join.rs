@@ -7,12 +7,13 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use futures::future::try_join_all;
-use quorate_client::wire::NewNode;
+use quorate_client::wire::{Change, ChangeStep, NewNode};
 use quorate_client::{Client, Options};
 use quorate_service::address::is_encrypted;
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 
+use crate::cluster::reconfiguration::CANCELLED;
 use crate::cluster::trust::trust;
 use crate::config::{InitialMember, Tls};
 use crate::lifecycle::bootstrap::handshake_with;
@@ -69,12 +70,13 @@ pub(crate) async fn join_as<S: StateStore>(
     }
     let mut endpoints = endpoints.to_vec();
     let mut asked = client(&endpoints, token.clone(), tls).context("join")?;
-    let mut said = None::<Instant>;
+    let (mut said, mut addition) = (None::<Instant>, Addition::Unknown);
     loop {
         if core.stopping.is_cancelled() || core.book.has_members() {
             return Ok(());
         }
-        let detail = match request_join(joining, &core, &asked, &own, &on_cluster_id).await? {
+        let was_cancelled = addition == Addition::Cancelled;
+        let detail = match request_join(joining, &core, &asked, &own, &on_cluster_id, &mut addition).await? {
             JoinStatus::InProgress(detail) => detail,
             JoinStatus::Retry(reason) => reason,
             // The node that answered may itself be waiting to join, so try the next endpoint.
@@ -90,7 +92,8 @@ pub(crate) async fn join_as<S: StateStore>(
                 "the node that answered belongs to no cluster yet".to_owned()
             }
         };
-        if said.is_none_or(|said| said.elapsed() >= LOG_INTERVAL) {
+        let is_just_cancelled = !was_cancelled && addition == Addition::Cancelled;
+        if is_just_cancelled || said.is_none_or(|said| said.elapsed() >= LOG_INTERVAL) {
             tracing::info!(?endpoints, %detail, "joining the cluster");
             said = Some(Instant::now());
         }
@@ -125,12 +128,42 @@ enum JoinStatus {
     NoCluster,
 }
 
+/// What this process has seen of the change that adds its node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Addition {
+    Unknown,
+    /// The leader is trying to reach the node. Holds its last answer to this node's request.
+    Pending(String),
+    Cancelled,
+}
+
+impl Addition {
+    /// Takes note of the cluster's changes. Returns why the node waits, or `None` if it should ask to be added.
+    ///
+    /// A request is not repeated while the change is pending, because it could arrive just after a cancellation.
+    fn follow(&mut self, changes: &[Change], id: u64) -> Option<String> {
+        let last = changes.iter().rfind(|change| change.node == id);
+        match (&*self, last) {
+            (Self::Pending(answer), Some(last)) if last.step == ChangeStep::Contacting => {
+                return Some(format!("{}; {answer}", last.detail));
+            }
+            (Self::Pending(_), Some(last)) if last.detail == CANCELLED => *self = Self::Cancelled,
+            // An operator has announced the node again.
+            (Self::Cancelled, Some(last)) if last.step == ChangeStep::Contacting => *self = Self::Unknown,
+            _ => {}
+        }
+        let waits = "adding this node was cancelled: announce it with `quorate node add` or `replace`, or restart it";
+        (*self == Self::Cancelled).then(|| waits.to_owned())
+    }
+}
+
 async fn request_join<S: StateStore>(
     joining: JoinMode,
     core: &NodeCore<S>,
     client: &Client,
     own: &InitialMember,
     on_cluster_id: &OnClusterId,
+    addition: &mut Addition,
 ) -> anyhow::Result<JoinStatus> {
     let cluster = match client.cluster().await {
         Ok(cluster) => cluster,
@@ -162,6 +195,9 @@ async fn request_join<S: StateStore>(
         })
         .collect();
     core.book.set_hints(&members);
+    if let Some(reason) = addition.follow(&cluster.changes, own.id) {
+        return Ok(JoinStatus::Retry(reason));
+    }
     let replaces = match (joining, predecessors(&cluster, own.id, &own.peer_addr)) {
         (JoinMode::Added | JoinMode::Replica, _) => None,
         (JoinMode::AtOwnAddress, (voter, None)) => voter,
@@ -182,6 +218,14 @@ async fn request_join<S: StateStore>(
         JoinMode::Replica => client.add_replica(&node).await,
         JoinMode::Added | JoinMode::AtOwnAddress => client.add_node(&node).await,
     };
+    let is_announced = |change: &Change| change.node == own.id && change.step == ChangeStep::Contacting;
+    match &asked {
+        Ok(_) => *addition = Addition::Pending("the cluster has accepted the request".to_owned()),
+        Err(error) if error.code() == Some("conflict") && cluster.changes.iter().any(is_announced) => {
+            *addition = Addition::Pending(error.to_string());
+        }
+        Err(_) => {}
+    }
     match asked {
         Ok(change) => Ok(JoinStatus::InProgress(format!("{:?}: {}", change.step, change.detail))),
         // Retrying would not help: for example, a removed id stays removed.

@@ -8,10 +8,13 @@ use openraft::Instant as _;
 use openraft::async_runtime::WatchReceiver;
 use quorate_storage::log;
 use quorate_storage::state::StateStore;
+use tokio::time::Instant;
 
 pub use self::contact::LeaderContact;
 use crate::node::NodeCore;
+use crate::peers::Purpose;
 use crate::peers::admin::AdminRefusal;
+use crate::peers::frame::Request;
 use crate::raft::quorum::each_has_quorum;
 use crate::raft::types::{Vote, to_stored_vote};
 
@@ -115,6 +118,7 @@ impl<S: StateStore> NodeCore<S> {
         if !self.leads() {
             return Err(AdminRefusal::NotLeader);
         }
+        let is_chosen = to.is_some();
         let to = match to {
             Some(to) if to == self.book.id => return Ok(to),
             Some(to) => to,
@@ -131,6 +135,13 @@ impl<S: StateStore> NodeCore<S> {
         if self.integrity.is_in_quarantine(to) {
             return Err(AdminRefusal::Conflict(format!("node {to} is in quarantine")));
         }
+        // The leader stops taking writes when the transfer begins, also if nobody takes over.
+        if is_chosen && !self.responds(to).await {
+            return Err(AdminRefusal::Conflict(format!(
+                "node {to} does not respond, so node {} stays the leader",
+                self.book.id
+            )));
+        }
         tracing::info!(to, "handing leadership over");
         if let Err(error) = self.raft.trigger().transfer_leader(to).await {
             return Err(AdminRefusal::Unknown(error.to_string()));
@@ -144,6 +155,21 @@ impl<S: StateStore> NodeCore<S> {
                 "node {to} has not taken leadership over in time"
             ))),
         }
+    }
+
+    /// Returns whether the node answers a request now. A busy node has the time of a lease to answer a heartbeat instead.
+    async fn responds(&self, id: u64) -> bool {
+        let (began, within) = (Instant::now(), self.poll_timeout());
+        if self
+            .pool
+            .call(id, Purpose::Control, Request::Status, within)
+            .await
+            .is_ok()
+        {
+            return true;
+        }
+        tokio::time::sleep_until(began + self.contact.lease()).await;
+        self.answered_within(began.elapsed()).contains(&id)
     }
 
     /// Returns whether the followers that have synced all of this leader's entries form a majority without the leader.

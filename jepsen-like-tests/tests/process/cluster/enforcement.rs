@@ -1,5 +1,6 @@
 //! Once all nodes have had accounts on, a node without them serves no clients.
 
+use quorate_torture::cli;
 use quorate_torture::cluster::{Cluster, NewNode};
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
@@ -49,6 +50,9 @@ async fn a_node_without_accounts_serves_only_after_an_admin_has_turned_them_off(
     restart_with("auth = 'on'").await;
     cluster.wait_ready(&[1]).await.unwrap();
     wait_until_required().await;
+
+    let doctor = cli::run(cluster.cli(&["doctor", "--token", ROOT_TOKEN]), WAIT_LIMIT).await;
+    assert!(doctor.unwrap().stderr.contains("one voter and no schedule of backups"));
 
     // A new node gives nothing away while it catches up.
     std::fs::write(&config, "").unwrap();

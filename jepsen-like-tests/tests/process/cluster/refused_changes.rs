@@ -109,14 +109,23 @@ async fn a_change_with_a_wrong_address_is_named_and_can_be_cancelled() {
     let refused = add(&cluster, 1, &right, 409).await.json().unwrap();
     let said = refused["detail"].as_str().unwrap();
     let address = wrong["peer_addr"].as_str().unwrap();
-    for part in [address, "first stop node 4", "`quorate node remove 4`"] {
+    for part in [address, "`quorate node remove 4`"] {
         assert!(said.contains(part), "{said}");
     }
 
+    cluster.start_new(&NewNode::new(4)).await.unwrap();
+    let expect_log = async |part: &str| {
+        let log = || cluster.node(4).process().log_since(0);
+        let has_part = async || log().contains(part).then_some(()).ok_or_else(log);
+        eventually("the new node says why it waits", WAIT_LIMIT, has_part)
+            .await
+            .unwrap();
+    };
+    expect_log("is being added with the peer address").await;
     let said = quorate(&cluster, &["node", "remove", "4"], 0).await.stdout;
     assert!(said.contains("adding node 4 was cancelled"), "{said}");
+    expect_log("adding this node was cancelled").await;
     add(&cluster, 1, &right, 202).await;
-    cluster.start_new(&NewNode::new(4)).await.unwrap();
     cluster.wait_voter(4).await.unwrap();
     // The earlier cancellation does not change what a real removal prints.
     let said = quorate(&cluster, &["node", "remove", "4"], 0).await.stdout;
@@ -151,8 +160,14 @@ async fn a_removal_that_would_cost_the_quorum_is_refused() {
     }
     cluster.wait_writable(alive, "hall").await.unwrap();
 
-    // The dead node can be removed, because two live nodes remain.
-    remove(&cluster, alive, dead, 204).await;
+    // The dead node cannot lead. It can be removed, because two live nodes remain.
+    let transfer = Call::post("/v1/cluster/transfer", &json!({ "to": dead }));
+    let refused = cluster.expect(alive, transfer, 409).await.unwrap();
+    assert!(refused.to_string().contains("does not respond"), "{refused}");
+    let said = quorate(&cluster, &["node", "remove", &dead.to_string()], 0)
+        .await
+        .stderr;
+    assert!(said.contains("only two voters"), "{said}");
     assert_eq!(remove(&cluster, leader, dead, 404).await.code(), "not_found");
     cluster.forget(dead);
     cluster.wait_writable(leader, "hall").await.unwrap();

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_client::Client;
-use quorate_client::wire::ChangeStep;
+use quorate_client::wire::{ChangeStep, Cluster};
 use raft_node::cluster::reconfiguration::CANCELLED;
 
 use super::parse_id;
@@ -18,9 +18,9 @@ The command exits once the removal is committed. The node then stops itself. Its
 again. A removal that would leave the cluster without a quorum (a working majority) is refused.
 
 If the node was announced but has not been reached yet, the command only cancels that change, and the
-id stays free. Stop that node first. Otherwise it asks to join again, and replaces no node.";
+id stays free. If that node runs, it waits until it is announced again or restarted.";
 
-/// The time-out for asking whether the removal only cancelled a change. After it, the command reports a removal.
+/// The time-out for asking what the removal has done. After it, the command reports a removal.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Debug, clap::Args)]
@@ -34,12 +34,13 @@ impl Remove {
     pub(crate) async fn run(self, client: &Client, output: &Output) -> Result<(), Failure> {
         let id = self.id;
         client.remove_node(id).await?;
-        let text = if was_cancelled(client, id).await {
-            format!(
-                "adding node {id} was cancelled, and its id stays free. If it still runs with --join, it asks to join \
-                 again, and replaces no node: check `quorate status`"
-            )
+        let cluster = client.with_times(STATUS_TIMEOUT, STATUS_TIMEOUT).cluster().await.ok();
+        let text = if cluster.as_ref().is_some_and(|cluster| was_cancelled(cluster, id)) {
+            format!("adding node {id} was cancelled, and its id stays free")
         } else {
+            if let Some(warning) = cluster.and_then(|cluster| too_few_voters(&cluster, id)) {
+                output.warn("few_voters", warning);
+            }
             format!("node {id} was removed")
         };
         output.value(&serde_json::json!({ "removed": id }), || text)
@@ -47,11 +48,23 @@ impl Remove {
 }
 
 /// Returns whether the last finished change of the node was cancelled. The answer to a removal does not say that.
-async fn was_cancelled(client: &Client, id: u64) -> bool {
-    let cluster = client.with_times(STATUS_TIMEOUT, STATUS_TIMEOUT).cluster().await;
-    let changes = cluster.map(|cluster| cluster.changes).unwrap_or_default();
-    changes
+fn was_cancelled(cluster: &Cluster, id: u64) -> bool {
+    cluster
+        .changes
         .iter()
         .rfind(|change| change.node == id && matches!(change.step, ChangeStep::Done | ChangeStep::Failed))
         .is_some_and(|change| change.detail == CANCELLED)
+}
+
+/// The node that answers may still list the removed one.
+fn too_few_voters(cluster: &Cluster, removed: u64) -> Option<&'static str> {
+    let voters = cluster
+        .nodes
+        .iter()
+        .filter(|node| node.role == "voter" && node.id != removed);
+    match voters.count() {
+        1 => Some("only one voter is left: if its disk fails, the data is lost. Add two voters to be safe again"),
+        2 => Some("only two voters are left: if either stops, nobody can write. Add a third to be safe again"),
+        _ => None,
+    }
 }

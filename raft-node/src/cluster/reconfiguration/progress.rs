@@ -53,8 +53,8 @@ impl Pending {
         } = &self.node;
         AdminRefusal::Conflict(format!(
             "node {id} is being added with the peer address {peer_addr} and the client URL {client_url}: one change at \
-             a time, so try again when it has joined. If that change is wrong, first stop node {id}, then cancel the \
-             change with `quorate node remove {id}`, then repeat your command"
+             a time, so try again when it has joined. If that change is wrong, cancel it with \
+             `quorate node remove {id}`, then repeat your command"
         ))
     }
 }

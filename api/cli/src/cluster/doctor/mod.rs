@@ -113,6 +113,9 @@ impl Doctor {
             failure.with_hint(hint.to_owned())
         })?;
         let findings = rules::findings(&examination);
+        if let Some(warning) = backups::only_copy_warning(&examination) {
+            output.warn("only_copy", warning);
+        }
         output.value(&serde_json::json!({ "findings": findings }), || {
             let texts: Vec<String> = findings.iter().map(format_finding).collect();
             texts.join("\n")
