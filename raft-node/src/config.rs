@@ -316,7 +316,7 @@ impl Config {
         Ok(())
     }
 
-    fn listens_on_loopback(&self) -> bool {
+    pub(crate) fn listens_on_loopback(&self) -> bool {
         self.client_addr.ip().to_canonical().is_loopback()
     }
 

@@ -501,6 +501,8 @@ impl<S: StateStore> NodeCore<S> {
             Level::Present => 0,
         };
         self.wait_applied(index, options.min_position, deadline).await?;
+        // The entries that this request has waited for may require accounts.
+        self.check_accounts().map_err(ReplicaError::NotReady)?;
         let refused = self.book.confirmations.check();
         refused.map_err(|refusal| ReplicaError::NotReady(refusal.to_string()))?;
         let may_take_long = question.may_take_long();

@@ -66,7 +66,12 @@ impl Upgrade {
 async fn finish(client: &Client, confirmation: Confirmation, output: &Output) -> Result<(), Failure> {
     let before = State::read(client).await?;
     let (target, obstacles) = (before.target(), before.obstacles());
-    if !obstacles.is_empty() {
+    // After going back, the hold must end without an upgrade.
+    let has_gone_back = before.held && before.has_older_answer();
+    if has_gone_back {
+        confirmation
+            .ask("The node that answered runs an older program. Without the hold, an upgrade is final at once.")?;
+    } else if !obstacles.is_empty() {
         return Err(Failure::conflict(format!(
             "the upgrade is not complete: {}. Nothing was changed",
             obstacles.join("; ")
@@ -112,6 +117,11 @@ impl State {
         self.nodes.iter().filter_map(of_node).fold(self.version, u32::max)
     }
 
+    /// Returns whether a node of an older release has answered. It does not say what the nodes support.
+    fn has_older_answer(&self) -> bool {
+        self.nodes.iter().all(|node| node.version_max.is_none())
+    }
+
     /// Names what keeps the cluster below its target, apart from a hold.
     fn obstacles(&self) -> Vec<String> {
         let target = self.target();
@@ -122,13 +132,12 @@ impl State {
                 None if node.state == "unreachable" && (node.replica || target == self.version) => return None,
                 None if node.state == "unreachable" => "does not answer".to_owned(),
                 Some(_) => "runs an older program".to_owned(),
-                // A node of an older release reports this for no node.
                 None => return None,
             };
             Some(format!("node {} {why}", node.id))
         };
         let mut obstacles: Vec<_> = self.nodes.iter().filter_map(of_node).collect();
-        if self.nodes.iter().all(|node| node.version_max.is_none()) {
+        if self.has_older_answer() {
             obstacles.push("the node that answered runs an older program".to_owned());
         }
         obstacles

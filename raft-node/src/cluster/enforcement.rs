@@ -2,6 +2,7 @@
 //!
 //! The node still replicates and votes, so a wrong setting on two nodes does not stop the third.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -10,7 +11,7 @@ use futures::future::join_all;
 use quorate_state_machine::enforcement::{self, EnforcementRow, NoteAccounts};
 use quorate_state_machine::engine::version::REQUIRED_ACCOUNTS;
 use quorate_storage::state::StateStore;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use crate::config::Config;
 use crate::node::NodeCore;
@@ -22,6 +23,8 @@ const INTERVAL: Duration = Duration::from_millis(500);
 /// The interval until accounts are required. A new cluster must get there before a wrong node can join it.
 const FIRST_INTERVAL: Duration = Duration::from_millis(100);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
+/// A read replica that is silent for this long may be gone for good, and no longer counts.
+const REPLICA_SILENCE_MAX: Duration = Duration::from_secs(60);
 
 const REFUSAL: &str = "it runs without `--auth on`, and its cluster requires accounts. Restart it with that setting. To \
                        turn accounts off, first run `quorate auth off` at a node that has them on";
@@ -32,7 +35,7 @@ pub(crate) struct Enforcement {
     pub(crate) has_accounts: bool,
     is_on_loopback: bool,
     has_joined: bool,
-    /// Set once the node is up to date and may serve, so that a request needs no read of the state.
+    /// While this is set, the node may serve, and a request needs no read of the state. [`start`] keeps it up to date.
     is_cleared: AtomicBool,
 }
 
@@ -40,24 +43,36 @@ impl Enforcement {
     pub(crate) fn new(config: &Config) -> Self {
         Self {
             has_accounts: config.accounts.enforced,
-            is_on_loopback: config.client_addr.ip().is_loopback(),
+            is_on_loopback: config.listens_on_loopback(),
             has_joined: !config.join.is_empty(),
-            is_cleared: AtomicBool::new(false),
+            is_cleared: AtomicBool::new(true),
         }
     }
 
-    fn needs_no_check(&self) -> bool {
-        self.has_accounts || self.is_cleared.load(Ordering::Relaxed)
+    fn is_cleared(&self) -> bool {
+        self.is_cleared.load(Ordering::Relaxed)
+    }
+
+    fn set_cleared(&self, is_cleared: bool) {
+        self.is_cleared.store(is_cleared, Ordering::Relaxed);
+    }
+
+    fn allows(&self, row: EnforcementRow) -> bool {
+        match row {
+            EnforcementRow::Optional | EnforcementRow::Waived => true,
+            EnforcementRow::Inherited => self.has_accounts || self.is_on_loopback,
+            EnforcementRow::Required => self.has_accounts,
+        }
     }
 }
 
 impl<S: StateStore> NodeCore<S> {
     /// Returns why this node must not serve clients now.
     pub(crate) fn check_may_serve(&self) -> Result<(), String> {
-        // A node without its state refuses all requests anyway, and says why.
-        if self.enforcement.needs_no_check() || self.integrity.lacks_state {
+        if self.enforcement.is_cleared() {
             return Ok(());
         }
+        self.integrity.check_usable()?;
         // The entry that adds a node comes after the one that requires accounts, so this must be checked first.
         if self.enforcement.has_joined && !self.has_applied_own_join() {
             return Err("it is still joining the cluster".to_owned());
@@ -67,18 +82,17 @@ impl<S: StateStore> NodeCore<S> {
 
     /// Fails if the cluster requires accounts of this node, as far as it has applied the log.
     pub(crate) fn check_accounts(&self) -> Result<(), String> {
-        if self.enforcement.needs_no_check() {
+        if self.enforcement.is_cleared() {
             return Ok(());
         }
-        match self
+        let row = self
             .state
             .read(enforcement::current)
-            .map_err(|error| error.to_string())?
-        {
-            EnforcementRow::Optional | EnforcementRow::Waived => Ok(()),
-            EnforcementRow::Inherited if self.enforcement.is_on_loopback => Ok(()),
-            EnforcementRow::Required | EnforcementRow::Inherited => Err(REFUSAL.to_owned()),
-        }
+            .map_err(|error| error.to_string())?;
+        self.enforcement
+            .allows(row)
+            .then_some(())
+            .ok_or_else(|| REFUSAL.to_owned())
     }
 
     fn has_applied_own_join(&self) -> bool {
@@ -87,39 +101,42 @@ impl<S: StateStore> NodeCore<S> {
         record.is_some_and(|record| record.stored.membership().get_node(&self.book.id).is_some())
     }
 
-    /// Returns whether all members have accounts on, or `None` if that depends on a voter that does not answer.
-    async fn are_all_accounts_on(&self) -> Option<bool> {
+    /// Returns for each member whether it has accounts on, or `None` if it does not answer.
+    async fn poll_accounts(&self) -> BTreeMap<u64, Option<bool>> {
         let ask = |id| async move {
             if id == self.book.id {
-                return Some(self.enforcement.has_accounts);
+                return (id, Some(self.enforcement.has_accounts));
             }
-            let within = self.poll_timeout();
+            let (request, within) = (Request::HasAccounts, self.poll_timeout());
             match self
                 .pool
-                .call_if_supported(id, PROTOCOL_INTEGRITY, Request::HasAccounts, within)
+                .call_if_supported(id, PROTOCOL_INTEGRITY, request, within)
                 .await
             {
-                Ok(Some(Reply::HasAccounts(is_on))) => Some(is_on),
-                // A read replica may be gone for good.
-                _ => self.book.is_replica(id).then_some(true),
+                Ok(Some(Reply::HasAccounts(is_on))) => (id, Some(is_on)),
+                _ => (id, None),
             }
         };
-        let answers = join_all(self.book.members().into_keys().map(ask)).await;
-        match answers.contains(&Some(false)) {
-            true => Some(false),
-            false => answers.iter().all(Option::is_some).then_some(true),
-        }
+        join_all(self.book.members().into_keys().map(ask))
+            .await
+            .into_iter()
+            .collect()
     }
 
-    /// Tells the cluster whether all nodes have accounts on, if that changes what it requires.
-    async fn note_accounts(&self, row: EnforcementRow) {
-        let can_change =
-            row == EnforcementRow::Waived || row != EnforcementRow::Required && self.enforcement.has_accounts;
-        if can_change
-            && self.applied.borrow().version >= REQUIRED_ACCOUNTS
-            && let Some(are_all_on) = self.are_all_accounts_on().await
-            && row.after_poll(are_all_on) != row
-        {
+    /// Tells the cluster whether all nodes have accounts on, if that changes what it requires. `silent_since` is the
+    /// time since which only read replicas have been missing.
+    async fn note_accounts(&self, row: EnforcementRow, silent_since: &mut Option<Instant>) {
+        let answers = self.poll_accounts().await;
+        let silent: Vec<u64> = answers
+            .iter()
+            .filter_map(|(id, it)| it.is_none().then_some(*id))
+            .collect();
+        let (is_anybody_silent, is_any_off) = (!silent.is_empty(), answers.values().any(|it| *it == Some(false)));
+        let waits_for_replicas = is_anybody_silent && silent.iter().all(|id| self.book.is_replica(*id));
+        *silent_since = waits_for_replicas.then(|| silent_since.unwrap_or_else(Instant::now));
+        let has_waited = silent_since.is_some_and(|since| since.elapsed() >= REPLICA_SILENCE_MAX);
+        let are_all_on = !is_any_off;
+        if (is_any_off || !is_anybody_silent || has_waited) && row.after_poll(are_all_on) != row {
             let command = internal_command(NoteAccounts { are_all_on }.into(), INTERNAL_REQUEST_ID).encode();
             let noted = self
                 .proposer
@@ -130,35 +147,64 @@ impl<S: StateStore> NodeCore<S> {
             }
         }
     }
+
+    /// A leader that serves nobody could not send notifications or call hooks.
+    async fn hand_over_to_accounts(&self) {
+        for (id, answer) in self.poll_accounts().await {
+            if answer == Some(true) && self.transfer_as_leader(Some(id)).await.is_ok() {
+                return;
+            }
+        }
+    }
+}
+
+/// Call it before the node serves clients.
+pub(crate) fn start<S: StateStore>(core: &Arc<NodeCore<S>>) {
+    core.enforcement.set_cleared(core.enforcement.has_accounts);
+    if !core.integrity.lacks_state {
+        tokio::spawn(follow_state(core.clone()));
+    } else if !core.enforcement.has_accounts {
+        tokio::spawn(follow_peers(core.clone()));
+    }
 }
 
 /// Follows what the cluster requires. The leader also keeps that up to date.
-pub(crate) async fn follow_enforcement<S: StateStore>(core: Arc<NodeCore<S>>) {
-    let (mut row, mut read_at) = (EnforcementRow::Optional, None);
-    let (is_cleared, mut was_refused) = (&core.enforcement.is_cleared, false);
+async fn follow_state<S: StateStore>(core: Arc<NodeCore<S>>) {
+    let (own, mut row, mut read_at) = (&core.enforcement, EnforcementRow::Optional, None);
+    let (mut was_ready, mut was_allowed, mut silent_since) = (own.has_accounts, true, None);
     while !core.stopping.is_cancelled() {
+        was_ready = was_ready || core.readiness().is_ok();
         let applied = core.applied.borrow().log_id;
         // Without new entries the state is not read, because each read slows compactions down for a moment.
         if std::mem::replace(&mut read_at, applied) != applied {
             // An unreadable state is reported by whoever needs it next.
-            row = core
-                .state
-                .read(enforcement::current)
-                .unwrap_or(EnforcementRow::Required);
-            is_cleared.store(false, Ordering::Relaxed);
+            row = core.state.read(enforcement::current).unwrap_or(row);
         }
-        if !core.enforcement.needs_no_check() {
-            is_cleared.store(core.readiness().is_ok(), Ordering::Relaxed);
+        let is_allowed = own.allows(row);
+        own.set_cleared(was_ready && is_allowed);
+        if std::mem::replace(&mut was_allowed, is_allowed) && !is_allowed {
+            tracing::error!("this node serves no clients: {REFUSAL}");
         }
-        let refusal = core.check_accounts().err();
-        if let Some(why) = refusal.as_ref().filter(|_| !was_refused) {
-            tracing::error!("this node serves no clients: {why}");
+        let can_change = row == EnforcementRow::Waived || own.has_accounts && row != EnforcementRow::Required;
+        let may_note = can_change && core.applied.borrow().version >= REQUIRED_ACCOUNTS;
+        match core.leads() {
+            true if !is_allowed => core.hand_over_to_accounts().await,
+            true if may_note => core.note_accounts(row, &mut silent_since).await,
+            _ => silent_since = None,
         }
-        was_refused = refusal.is_some();
-        if core.leads() {
-            core.note_accounts(row).await;
+        let is_first = own.has_accounts && row == EnforcementRow::Optional;
+        sleep(if is_first { FIRST_INTERVAL } else { INTERVAL }).await;
+    }
+}
+
+/// A node in quarantine has no state that says what is required. It serves operators only if no member has accounts.
+async fn follow_peers<S: StateStore>(core: Arc<NodeCore<S>>) {
+    while !core.stopping.is_cancelled() {
+        let has_accounts = core.poll_accounts().await.values().any(|it| *it == Some(true));
+        core.enforcement.set_cleared(!has_accounts);
+        if has_accounts {
+            return;
         }
-        let is_first = core.enforcement.has_accounts && row == EnforcementRow::Optional;
-        tokio::time::sleep(if is_first { FIRST_INTERVAL } else { INTERVAL }).await;
+        sleep(INTERVAL).await;
     }
 }

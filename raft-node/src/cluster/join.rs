@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use futures::future::try_join_all;
-use quorate_client::wire::{Change, ChangeStep, NewNode};
+use quorate_client::wire::{Change, ChangeStep, Cluster, NewNode};
 use quorate_client::{Client, Options};
 use quorate_service::address::is_encrypted;
 use quorate_storage::state::StateStore;
@@ -132,8 +132,8 @@ enum JoinStatus {
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Addition {
     Unknown,
-    /// The leader is trying to reach the node. Holds its last answer to this node's request.
-    Pending(String),
+    /// The leader is trying to reach the node. Holds the leader's term, and its answer to this node's request.
+    Pending(u64, String),
     Cancelled,
 }
 
@@ -141,13 +141,15 @@ impl Addition {
     /// Takes note of the cluster's changes. Returns why the node waits, or `None` if it should ask to be added.
     ///
     /// A request is not repeated while the change is pending, because it could arrive just after a cancellation.
-    fn follow(&mut self, changes: &[Change], id: u64) -> Option<String> {
-        let last = changes.iter().rfind(|change| change.node == id);
+    fn follow(&mut self, cluster: &Cluster, id: u64) -> Option<String> {
+        let last = cluster.changes.iter().rfind(|change| change.node == id);
         match (&*self, last) {
-            (Self::Pending(answer), Some(last)) if last.step == ChangeStep::Contacting => {
+            // Another leader does not know the change, and may remember an older one.
+            (Self::Pending(term, _), _) if *term != cluster.term => *self = Self::Unknown,
+            (Self::Pending(_, answer), Some(last)) if last.step == ChangeStep::Contacting => {
                 return Some(format!("{}; {answer}", last.detail));
             }
-            (Self::Pending(_), Some(last)) if last.detail == CANCELLED => *self = Self::Cancelled,
+            (Self::Pending(..), Some(last)) if last.detail == CANCELLED => *self = Self::Cancelled,
             // An operator has announced the node again.
             (Self::Cancelled, Some(last)) if last.step == ChangeStep::Contacting => *self = Self::Unknown,
             _ => {}
@@ -195,7 +197,7 @@ async fn request_join<S: StateStore>(
         })
         .collect();
     core.book.set_hints(&members);
-    if let Some(reason) = addition.follow(&cluster.changes, own.id) {
+    if let Some(reason) = addition.follow(&cluster, own.id) {
         return Ok(JoinStatus::Retry(reason));
     }
     let replaces = match (joining, predecessors(&cluster, own.id, &own.peer_addr)) {
@@ -220,9 +222,9 @@ async fn request_join<S: StateStore>(
     };
     let is_announced = |change: &Change| change.node == own.id && change.step == ChangeStep::Contacting;
     match &asked {
-        Ok(_) => *addition = Addition::Pending("the cluster has accepted the request".to_owned()),
+        Ok(_) => *addition = Addition::Pending(cluster.term, "the cluster has accepted the request".to_owned()),
         Err(error) if error.code() == Some("conflict") && cluster.changes.iter().any(is_announced) => {
-            *addition = Addition::Pending(error.to_string());
+            *addition = Addition::Pending(cluster.term, error.to_string());
         }
         Err(_) => {}
     }

@@ -28,7 +28,7 @@ use crate::audit::{Audit, Output, Stalled};
 use crate::backup::newest::{BackupGauges, newest_backups};
 use crate::backup::scheduled;
 use crate::clock::wall_ms;
-use crate::cluster::enforcement::follow_enforcement;
+use crate::cluster::enforcement;
 use crate::cluster::join::JoinMode;
 use crate::config::Config;
 use crate::disk_erasure::Eraser;
@@ -301,6 +301,7 @@ async fn run_as(
         .transfers
         .bytes_per_s
         .store(options.repair.snapshot_bytes_per_s, Ordering::Relaxed);
+    enforcement::start(&core);
     // In quarantine the state is empty. These parts would conclude that nothing on the disk is needed.
     let has_state = !core.integrity.lacks_state;
     let (_search, _eraser, _backups);
@@ -313,7 +314,6 @@ async fn run_as(
             .context("failed to set up the metrics of backups")?;
         _eraser = Eraser::start(&core, log.clone(), node_dir.clone(), options.erase_within, &registry)
             .context("failed to set up the metrics of erasures")?;
-        tokio::spawn(follow_enforcement(core.clone()));
         tokio::spawn(super::policy_warning::warn_unless_chosen(
             core.clone(),
             config.accounts.clone(),

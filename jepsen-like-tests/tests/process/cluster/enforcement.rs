@@ -74,7 +74,8 @@ async fn a_node_without_accounts_serves_only_after_an_admin_has_turned_them_off(
     expect_stranger_gets(&cluster, 1, 401, "token").await;
 
     // Without that node, accounts are required again. A restart does not forget it.
-    cluster.kill(2).await.unwrap();
+    quorate(&cluster, &["node", "remove", "2", "--token", ROOT_TOKEN], 0).await;
+    cluster.forget(2);
     auth(&["on"], 0).await;
     wait_until_required().await;
     restart_with("").await;

@@ -63,8 +63,8 @@ fn too_few_voters(cluster: &Cluster, removed: u64) -> Option<&'static str> {
         .iter()
         .filter(|node| node.role == "voter" && node.id != removed);
     match voters.count() {
-        1 => Some("only one voter is left: if its disk fails, the data is lost. Add two voters to be safe again"),
-        2 => Some("only two voters are left: if either stops, nobody can write. Add a third to be safe again"),
+        1 => Some("the cluster has only one voter: if its disk fails, the data is lost. Add two voters to be safe"),
+        2 => Some("the cluster has only two voters: if either stops, nobody can write. Add a third to be safe"),
         _ => None,
     }
 }

@@ -26,7 +26,7 @@ pub(crate) struct Transfer {
 impl Transfer {
     pub(crate) async fn run(self, client: &Client, output: &Output) -> Result<(), Failure> {
         if let Some(to) = self.to {
-            // A transfer to a node that is down fails, but still makes the leader step down.
+            // A leader of an older release steps down for a transfer to a node that is down.
             let cluster = client.cluster().await?;
             let is_down = cluster
                 .nodes

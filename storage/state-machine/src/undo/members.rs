@@ -249,6 +249,14 @@ fn restore<V: View>(
 ) -> Result<Role, Fatal> {
     let user = member.user;
     context.delete_invisible(at::RetainedMember { room, user });
+    // The membership may return before the user's own step.
+    if let Some(receipts) = context
+        .read()
+        .row(at::RetainedUserRoom { user, room })?
+        .and_then(|row| row.receipts)
+    {
+        matrix::restore_receipts(context, room, user, receipts)?;
+    }
     let read = context.read();
     let (found, mut tail) = (read.require(at::RoomName { name })?, read.tail(room)?);
     if found.is_matrix.0 {
