@@ -42,9 +42,9 @@ use crate::backup::scheduled::progress::Scheduled;
 use crate::clock::{Clock, WallClock};
 use crate::cluster::admin::unexpected;
 use crate::cluster::builds::Builds;
-use crate::cluster::enforcement::Enforcement;
 use crate::cluster::failover::Failover;
 use crate::cluster::leadership::contact::LeaderContact;
+use crate::cluster::own_auth::OwnAuth;
 use crate::cluster::reconfiguration::progress::Changes;
 use crate::cluster::reports::Reports;
 use crate::cluster::round_trips::RoundTrips;
@@ -135,7 +135,7 @@ pub struct NodeCore<S: StateStore> {
     pub(crate) time: Arc<ClusterTime>,
     pub(crate) reports: Reports,
     pub(crate) builds: Builds,
-    pub(crate) enforcement: Enforcement,
+    pub(crate) own_auth: OwnAuth,
     /// Held by the leader while it begins a comparison of all nodes' states.
     pub verifying: tokio::sync::Mutex<()>,
     pub disk: DiskGuard,

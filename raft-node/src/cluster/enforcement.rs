@@ -4,7 +4,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -13,7 +12,6 @@ use quorate_state_machine::engine::version::REQUIRED_ACCOUNTS;
 use quorate_storage::state::StateStore;
 use tokio::time::{Instant, sleep};
 
-use crate::config::Config;
 use crate::node::NodeCore;
 use crate::peers::frame::{PROTOCOL_INTEGRITY, Reply, Request};
 use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
@@ -29,52 +27,15 @@ const REPLICA_SILENCE_MAX: Duration = Duration::from_secs(60);
 const REFUSAL: &str = "it runs without `--auth on`, and its cluster requires accounts. Restart it with that setting. To \
                        turn accounts off, first run `quorate auth off` at a node that has them on";
 
-/// How this node was set up.
-#[derive(Debug)]
-pub(crate) struct Enforcement {
-    pub(crate) has_accounts: bool,
-    is_on_loopback: bool,
-    has_joined: bool,
-    /// While this is set, the node may serve, and a request needs no read of the state. [`start`] keeps it up to date.
-    is_cleared: AtomicBool,
-}
-
-impl Enforcement {
-    pub(crate) fn new(config: &Config) -> Self {
-        Self {
-            has_accounts: config.accounts.enforced,
-            is_on_loopback: config.listens_on_loopback(),
-            has_joined: !config.join.is_empty(),
-            is_cleared: AtomicBool::new(true),
-        }
-    }
-
-    fn is_cleared(&self) -> bool {
-        self.is_cleared.load(Ordering::Relaxed)
-    }
-
-    fn set_cleared(&self, is_cleared: bool) {
-        self.is_cleared.store(is_cleared, Ordering::Relaxed);
-    }
-
-    fn allows(&self, row: EnforcementRow) -> bool {
-        match row {
-            EnforcementRow::Optional | EnforcementRow::Waived => true,
-            EnforcementRow::Inherited => self.has_accounts || self.is_on_loopback,
-            EnforcementRow::Required => self.has_accounts,
-        }
-    }
-}
-
 impl<S: StateStore> NodeCore<S> {
     /// Returns why this node must not serve clients now.
     pub(crate) fn check_may_serve(&self) -> Result<(), String> {
-        if self.enforcement.is_cleared() {
+        if self.own_auth.is_cleared() {
             return Ok(());
         }
         self.integrity.check_usable()?;
         // The entry that adds a node comes after the one that requires accounts, so this must be checked first.
-        if self.enforcement.has_joined && !self.has_applied_own_join() {
+        if self.own_auth.has_joined && !self.has_applied_own_join() {
             return Err("it is still joining the cluster".to_owned());
         }
         self.check_accounts()
@@ -82,14 +43,14 @@ impl<S: StateStore> NodeCore<S> {
 
     /// Fails if the cluster requires accounts of this node, as far as it has applied the log.
     pub(crate) fn check_accounts(&self) -> Result<(), String> {
-        if self.enforcement.is_cleared() {
+        if self.own_auth.is_cleared() {
             return Ok(());
         }
         let row = self
             .state
             .read(enforcement::current)
             .map_err(|error| error.to_string())?;
-        self.enforcement
+        self.own_auth
             .allows(row)
             .then_some(())
             .ok_or_else(|| REFUSAL.to_owned())
@@ -105,7 +66,7 @@ impl<S: StateStore> NodeCore<S> {
     async fn poll_accounts(&self) -> BTreeMap<u64, Option<bool>> {
         let ask = |id| async move {
             if id == self.book.id {
-                return (id, Some(self.enforcement.has_accounts));
+                return (id, Some(self.own_auth.has_accounts));
             }
             let (request, within) = (Request::HasAccounts, self.poll_timeout());
             match self
@@ -160,24 +121,24 @@ impl<S: StateStore> NodeCore<S> {
 
 /// Call it before the node serves clients.
 pub(crate) fn start<S: StateStore>(core: &Arc<NodeCore<S>>) {
-    core.enforcement.set_cleared(core.enforcement.has_accounts);
+    core.own_auth.set_cleared(core.own_auth.has_accounts);
     if !core.integrity.lacks_state {
         tokio::spawn(follow_state(core.clone()));
-    } else if !core.enforcement.has_accounts {
+    } else if !core.own_auth.has_accounts {
         tokio::spawn(follow_peers(core.clone()));
     }
 }
 
 /// Follows what the cluster requires. The leader also keeps that up to date.
 async fn follow_state<S: StateStore>(core: Arc<NodeCore<S>>) {
-    let (own, mut row, mut read_at) = (&core.enforcement, EnforcementRow::Optional, None);
+    let (own, mut row, mut read_at) = (&core.own_auth, EnforcementRow::Optional, None);
     let (mut was_ready, mut was_allowed, mut silent_since) = (own.has_accounts, true, None);
     while !core.stopping.is_cancelled() {
         was_ready = was_ready || core.readiness().is_ok();
         let applied = core.applied.borrow().log_id;
         // Without new entries the state is not read, because each read slows compactions down for a moment.
         if std::mem::replace(&mut read_at, applied) != applied {
-            // An unreadable state is reported by whoever needs it next.
+            // An unreadable state is reported by the next request that needs it.
             row = core.state.read(enforcement::current).unwrap_or(row);
         }
         let is_allowed = own.allows(row);
@@ -201,7 +162,7 @@ async fn follow_state<S: StateStore>(core: Arc<NodeCore<S>>) {
 async fn follow_peers<S: StateStore>(core: Arc<NodeCore<S>>) {
     while !core.stopping.is_cancelled() {
         let has_accounts = core.poll_accounts().await.values().any(|it| *it == Some(true));
-        core.enforcement.set_cleared(!has_accounts);
+        core.own_auth.set_cleared(!has_accounts);
         if has_accounts {
             return;
         }

@@ -11,6 +11,7 @@ pub(crate) mod enforcement;
 pub mod failover;
 pub mod join;
 pub mod leadership;
+pub(crate) mod own_auth;
 pub mod reconfiguration;
 pub mod reports;
 pub mod round_trips;

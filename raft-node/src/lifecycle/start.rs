@@ -17,10 +17,10 @@ use tokio_util::sync::CancellationToken;
 
 use crate::backup::checkpoints::Backups;
 use crate::clock::{Clock, WallClock};
-use crate::cluster::enforcement::Enforcement;
 use crate::cluster::failover::Failover;
 use crate::cluster::join::{JoinMode, join_as};
 use crate::cluster::leadership::LeaderContact;
+use crate::cluster::own_auth::OwnAuth;
 use crate::cluster::reconfiguration::Changes;
 use crate::cluster::reports::Reports;
 use crate::cluster::round_trips::RoundTrips;
@@ -234,7 +234,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             time,
             reports: Reports::default(),
             builds: Default::default(),
-            enforcement: Enforcement::new(config),
+            own_auth: OwnAuth::new(config),
             search: std::sync::OnceLock::new(),
             verifying: tokio::sync::Mutex::default(),
             disk: DiskGuard::default(),

@@ -300,7 +300,7 @@ async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> 
         Request::Status => Reply::Status(core.status_answer()),
         Request::Report => Reply::Report(core.report()),
         Request::Build => crate::cluster::builds::reply(),
-        Request::HasAccounts => Reply::HasAccounts(core.enforcement.has_accounts),
+        Request::HasAccounts => Reply::HasAccounts(core.own_auth.has_accounts),
         Request::Integrity(request) => Reply::Integrity(core.answer_integrity(request).await),
         Request::Examine => Box::pin(core.examination_reply()).await,
         Request::Backups(request) => Reply::Backups(Box::pin(core.answer_backups(request)).await),
