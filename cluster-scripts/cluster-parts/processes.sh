@@ -65,7 +65,7 @@ spawn() {
     (
         trap '' HUP
         cd /
-        # These belong to the scripts. The node would warn that they are no settings.
+        # These belong to the scripts. The node would warn that they are not settings.
         unset QUORATE_BIN QUORATE_CLUSTER_DIR QUORATE_NODES QUORATE_PROFILE QUORATE_TLS "${!QUORATE_TEST_@}"
         exec "$binary" serve --id "$i" --data-dir "$dir/node-$i" \
             --client-addr "127.0.0.1:$((client_port + i))" --peer-addr "127.0.0.1:$((peer_port + i))" \

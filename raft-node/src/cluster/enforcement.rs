@@ -109,7 +109,7 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// A leader that serves nobody could not send notifications or call hooks.
+    /// Hands leadership to a voter that has accounts on. This node could not send notifications or call hooks.
     async fn hand_over_to_accounts(&self) {
         for (id, answer) in self.poll_accounts().await {
             if answer == Some(true) && self.transfer_as_leader(Some(id)).await.is_ok() {

@@ -10,6 +10,7 @@ use crate::config::Config;
 pub(crate) struct OwnAuth {
     pub(crate) has_accounts: bool,
     is_on_loopback: bool,
+    /// Whether the node was started with `--join`.
     pub(super) has_joined: bool,
     /// While this is set, the node may serve, and a request needs no read of the state. `enforcement` keeps it up to date.
     is_cleared: AtomicBool,

@@ -124,7 +124,7 @@ impl Supervisor {
                 started |= counts_as_started(readiness.is_ok(), core.book.has_members(), last_leader.elapsed());
                 // A refill may take longer than systemd waits for a start.
                 started |= core.integrity.is_quarantined();
-                // Only an operator can change that.
+                // A node that lacks the required accounts never becomes ready, so systemd would wait for ever.
                 started |= core.check_accounts().is_err();
                 let words = status_message(started, &readiness, leader, core.book.id);
                 if words != said && self.notify(&words).is_ok() {

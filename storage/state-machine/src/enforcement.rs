@@ -26,7 +26,7 @@ pub enum EnforcementRow {
     /// Any node, until all have accounts on at the same time.
     #[default]
     Optional,
-    /// None.
+    /// No node. All have had accounts on at the same time.
     Required,
     /// A node that listens on loopback. This is a restored or recovered copy of a cluster that required accounts.
     Inherited,
@@ -109,7 +109,7 @@ impl Rules for WaiveAccounts {
     }
 }
 
-/// Admins only.
+/// Reads which nodes may serve without accounts. Admins only.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GetEnforcement;
 

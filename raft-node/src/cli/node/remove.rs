@@ -56,7 +56,7 @@ fn was_cancelled(cluster: &Cluster, id: u64) -> bool {
         .is_some_and(|change| change.detail == CANCELLED)
 }
 
-/// The node that answers may still list the removed one.
+/// Returns a warning if fewer than three voters are left. `cluster` may still list the removed node.
 fn too_few_voters(cluster: &Cluster, removed: u64) -> Option<&'static str> {
     let voters = cluster
         .nodes

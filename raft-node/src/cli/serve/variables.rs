@@ -1,4 +1,4 @@
-//! Finds `QUORATE_` variables that are no setting. A misspelt one would leave its setting at the default unnoticed.
+//! Finds `QUORATE_` variables that name no setting. A misspelt one would leave its setting at the default unnoticed.
 
 use std::ffi::OsString;
 
@@ -23,7 +23,9 @@ pub(super) fn warnings(program: &clap::Command, variables: impl Iterator<Item = 
             Some(nearest) => format!("did you mean {PREFIX}{nearest}?"),
             None => "`quorate serve --help` lists the settings".to_owned(),
         };
-        Some(format!("the variable {name} is no setting, and is ignored: {advice}"))
+        Some(format!(
+            "the variable {name} is not a setting, and is ignored: {advice}"
+        ))
     };
     let mut warnings: Vec<String> = variables.filter_map(warning).collect();
     warnings.sort();

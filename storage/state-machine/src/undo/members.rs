@@ -32,7 +32,7 @@ pub(crate) struct RetainedMemberRow {
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct RetainedUserRoomRow {
-    /// A copy, because a leave deletes them.
+    /// A copy of the user's Matrix receipts, which the user's leave deletes from the room.
     receipts: Option<MatrixReceiptsRow>,
 }
 
@@ -78,7 +78,7 @@ pub(crate) fn retain_of_user<V: View>(context: &mut Context<'_, V>, room: RoomId
     retain(context, room, &tail, member)
 }
 
-/// Notes that a retained user is about to leave the room.
+/// Adds the room to those that a retained user returns to. Call it before the user's leave.
 fn list_for_user<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
     let receipts = context.read().row(at::MatrixReceipts { room, user })?;
     context.put_invisible(at::RetainedUserRoom { user, room }, &RetainedUserRoomRow { receipts });
