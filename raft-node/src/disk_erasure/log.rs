@@ -16,8 +16,8 @@ const BACKUPS_WAIT_MIN: Duration = Duration::from_secs(5);
 
 /// Begins a new file of the log, purges all entries before it once they are applied, and deletes their files.
 ///
-/// It waits up to `backups_wait` for the scheduled backups to copy these entries.
-pub(crate) async fn discard_log(core: &NodeCore<RocksState>, log: &DiskLog, backups_wait: Duration) -> io::Result<()> {
+/// The scheduled backups have until `waits_end` to copy these entries, and at least [`BACKUPS_WAIT_MIN`].
+pub(crate) async fn discard_log(core: &NodeCore<RocksState>, log: &DiskLog, waits_end: Instant) -> io::Result<()> {
     let _turn = core.compaction.discarding.lock().await;
     let handle = log.clone();
     let erasure = tokio::task::spawn_blocking(move || handle.start_erasure()).await??;
@@ -28,7 +28,7 @@ pub(crate) async fn discard_log(core: &NodeCore<RocksState>, log: &DiskLog, back
         sleep(CHECK_INTERVAL).await;
         last = last.min(last_index());
     }
-    let until = Instant::now() + backups_wait.max(BACKUPS_WAIT_MIN);
+    let until = waits_end.max(Instant::now() + BACKUPS_WAIT_MIN);
     while Instant::now() < until && purge_limit_for_backups(core, log, u64::MAX).is_some_and(|limit| limit < last) {
         sleep(CHECK_INTERVAL).await;
     }

@@ -22,7 +22,7 @@ use quorate_storage::block_in_place;
 use quorate_storage::log::DiskLog;
 use quorate_storage::node_dir::NodeDir;
 use quorate_storage::state::{RocksState, StateStore};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use self::progress::Finished;
@@ -61,7 +61,7 @@ impl Eraser {
         if let Some((request, installed)) = block_in_place(|| dir.erased()) {
             core.erasure.finish(Finished { request, installed });
         }
-        core.erasure.backups_wait.get_or_init(|| within / 16);
+        core.erasure.wait_max.get_or_init(|| schedule::wait_max(within));
         let exiting = CancellationToken::new();
         let eraser = Arc::new(Self {
             core: core.clone(),
@@ -93,11 +93,8 @@ impl Eraser {
         while let Some(request) = self.next_poll().await {
             let finished = Revision(self.core.finished_erasure());
             if request.prepared > finished && self.may_start(&request, finished) {
-                let erased = self
-                    .core
-                    .stopping
-                    .run_until_cancelled(self.erase(request.prepared))
-                    .await;
+                let erase = self.erase(request.prepared, self.waits_end(&request));
+                let erased = self.core.stopping.run_until_cancelled(erase).await;
                 if let Some(Err(error)) = erased {
                     tracing::info!(%error, "the erasure of deleted data was interrupted and will start again");
                 }
@@ -107,13 +104,13 @@ impl Eraser {
     }
 
     /// Carries out a request. After a crash the node starts it again, because only the end is recorded.
-    async fn erase(&self, request: Revision) -> io::Result<()> {
+    async fn erase(&self, request: Revision, waits_end: Instant) -> io::Result<()> {
         tracing::info!(%request, "erasing deleted data from the disk");
         let (request, installed) = (request.0, self.core.installed_index());
         let aside = || async { block_in_place(|| self.dir.erase_aside(request)) };
         self.step("removing the data that a repair has set aside", aside)
             .await?;
-        self.run_steps().await?;
+        self.run_steps(waits_end).await?;
         let store = || {
             let dir = self.dir.clone();
             run_blocking_io(move || dir.store_erased(request, installed))
@@ -136,5 +133,10 @@ impl<S: StateStore> NodeCore<S> {
     pub(crate) fn disk_erasure(&self) -> Option<DiskErasure> {
         let read = self.state.read(|view| disk_erasure::current(view, SpaceId::MAIN));
         read.map_err(|error| (self.on_fatal)(error.to_string())).ok()
+    }
+
+    pub(crate) fn erasure_age(&self, request: &DiskErasure) -> Duration {
+        let elapsed_ms = self.applied.borrow().estimated_ms();
+        Duration::from_millis(request.age_ms(elapsed_ms, (self.wall)()))
     }
 }

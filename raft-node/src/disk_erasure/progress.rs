@@ -21,8 +21,8 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) struct ErasureProgress {
     /// The lock is held only for a look-up, never across an await.
     known: Mutex<Known>,
-    /// How long a request may wait for the scheduled backups.
-    pub(crate) backups_wait: OnceLock<Duration>,
+    /// How long a request may wait for others, such as the scheduled backups.
+    pub(crate) wait_max: OnceLock<Duration>,
 }
 
 #[derive(Debug, Default)]

@@ -2,7 +2,7 @@
 //!
 //! A deleted room or user may be retained for half of the time, so only the other half is left once it is purged. The
 //! leader then makes the request after a quarter. The nodes start at different times within the next eighth, and the
-//! last eighth is left for the work.
+//! last eighth is left for the work. All waits for others end a sixteenth after a node's turn, so they never add up.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,6 +14,7 @@ use quorate_state_machine::undo::{self, ExpireDeletions};
 use quorate_state_machine::{Revision, SpaceId};
 use quorate_storage::block_in_place;
 use quorate_storage::state::StateStore;
+use tokio::time::Instant;
 
 use super::Eraser;
 
@@ -70,16 +71,30 @@ impl Eraser {
 
     /// Returns whether it is this node's turn. It does not wait for an admin's request, or if it has missed a request.
     pub(super) fn may_start(&self, request: &DiskErasure, finished: Revision) -> bool {
+        finished < request.previous || self.age(request) >= self.turn(request)
+    }
+
+    /// Returns when this node stops waiting for the backups and for nodes that catch up.
+    pub(super) fn waits_end(&self, request: &DiskErasure) -> Instant {
+        Instant::now() + (self.turn(request) + wait_max(self.within)).saturating_sub(self.age(request))
+    }
+
+    /// Returns the age of a request at which this node starts.
+    fn turn(&self, request: &DiskErasure) -> Duration {
         let members = self.core.book.members();
-        let earlier = members.keys().filter(|id| **id < self.core.book.id).count();
-        let delay = (self.within / 8).mul_f64(earlier as f64 / members.len().max(1) as f64);
-        !request.is_scheduled || finished < request.previous || self.age(request) >= delay
+        let earlier = members
+            .keys()
+            .filter(|id| request.is_scheduled && **id < self.core.book.id);
+        (self.within / 8).mul_f64(earlier.count() as f64 / members.len().max(1) as f64)
     }
 
     fn age(&self, request: &DiskErasure) -> Duration {
-        let elapsed_ms = self.core.applied.borrow().estimated_ms();
-        Duration::from_millis(request.age_ms(elapsed_ms, (self.core.wall)()))
+        self.core.erasure_age(request)
     }
+}
+
+pub(super) fn wait_max(within: Duration) -> Duration {
+    within / 16
 }
 
 /// Returns the time from `request` to the next one.

@@ -9,6 +9,7 @@ use quorate_storage::block_in_place;
 use tokio::time::{Instant, sleep};
 
 use super::log::discard_log;
+use super::schedule::wait_max;
 use super::{CHECK_INTERVAL, Eraser};
 use crate::peers::snapshot::transfers::Rebuild;
 
@@ -23,24 +24,24 @@ const LATER_STEPS_BYTES: u64 = 16 << 20;
 const RECENT_UPLOADS_WAIT_MAX: Duration = Duration::from_secs(60);
 
 impl Eraser {
-    pub(super) async fn run_steps(&self) -> io::Result<()> {
+    pub(super) async fn run_steps(&self, waits_end: Instant) -> io::Result<()> {
         self.step("rewriting the state", || self.erase_state()).await?;
         let copies = "waiting for earlier backups and snapshot transfers";
-        self.step(copies, || self.erase_checkpoints()).await?;
+        self.step(copies, || self.erase_checkpoints(waits_end)).await?;
         if let Some(files) = self.core.file_storage() {
-            let backups_wait = RECENT_UPLOADS_WAIT_MAX.min(self.within / 16);
+            let backups_wait = RECENT_UPLOADS_WAIT_MAX.min(wait_max(self.within));
             self.step("removing files", || files.erase_unreferenced(backups_wait))
                 .await?;
         }
         self.step("rewriting the search index", || self.erase_search()).await?;
         // These come last, because they can be blocked for long: by a log in the old format, and by the bucket.
-        self.step("waiting for nodes that catch up", || self.await_rebuilds())
+        self.step("waiting for nodes that catch up", || self.await_rebuilds(waits_end))
             .await?;
         let purging = match self.core.first_entry_to_back_up() {
             Some(_) => "purging the log, once the backups have copied it",
             None => "purging the log",
         };
-        self.step(purging, || discard_log(&self.core, &self.log, self.within / 16))
+        self.step(purging, || discard_log(&self.core, &self.log, waits_end))
             .await?;
         let (Some(files), Some(request)) = (self.core.file_storage(), self.core.disk_erasure()) else {
             return Ok(());
@@ -83,11 +84,11 @@ impl Eraser {
     }
 
     /// Waits until all present copies of the state are gone: snapshots, incoming snapshots, and checkpoints for backups.
-    async fn erase_checkpoints(&self) -> io::Result<()> {
+    async fn erase_checkpoints(&self, waits_end: Instant) -> io::Result<()> {
         let list = || block_in_place(|| copies_in(&self.core.incoming_dir));
         let old = list()?;
         // An interrupted transfer can resume only with the same snapshot.
-        self.await_rebuilds().await?;
+        self.await_rebuilds(waits_end).await?;
         while !list()?.is_disjoint(&old) {
             self.core.snapshots.discard_files(|path| old.contains(path));
             self.core.backups.release_finished();
@@ -106,9 +107,8 @@ impl Eraser {
     }
 
     /// Gives the receivers of snapshots time to fetch the entries after them. Otherwise they would need another one.
-    async fn await_rebuilds(&self) -> io::Result<()> {
+    async fn await_rebuilds(&self, until: Instant) -> io::Result<()> {
         let is_active = |rebuild: &Rebuild| rebuild.is_sending || rebuild.active_at.elapsed() < REBUILD_SILENCE_MAX;
-        let until = Instant::now() + self.within / 16;
         while Instant::now() < until && self.core.pool.transfers.rebuilds().values().any(is_active) {
             sleep(CHECK_INTERVAL).await;
         }

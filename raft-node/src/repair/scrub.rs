@@ -137,7 +137,7 @@ impl Scrubber {
         match block_in_place(|| self.options.check_limit(self.dir.path())) {
             Ok(()) => {
                 tracing::warn!(reason, "beginning a new log");
-                discard_log(&self.core, &self.log, Duration::ZERO).await?;
+                discard_log(&self.core, &self.log, Instant::now()).await?;
                 block_in_place(|| record(self.dir.path(), "new log", cause::DAMAGED_LOG, &reason));
             }
             Err(why) => (self.core.on_fatal)(format!("this node needs a repair ({reason}): {why}")),

@@ -8,6 +8,7 @@ use bincode::{Decode, Encode};
 use crate::accounts::{cleanup, erasure};
 use crate::chat::files;
 use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules, Swept};
+use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
@@ -35,6 +36,8 @@ pub struct DiskErasure {
     /// The time of the request, on the replicated clock and on the wall clock.
     elapsed_ms: u64,
     wall_ms: u64,
+    /// A request that is being prepared, and the revision up to which it has passed the queue of deleted files.
+    passed: Since<6, (Revision, Revision)>,
 }
 
 impl DiskErasure {
@@ -132,12 +135,20 @@ impl Rules for PrepareDiskErasure {
         if !is_open || is_deleting(context.state, context.space)? {
             return Ok(Applied::new(Swept { more: false }));
         }
-        let more = files::deleted::erase(context, self.request)?;
-        if !more {
-            (row.prepared, row.prepared_in) = (self.request, context.rev);
+        let (before, (request, passed)) = (row, row.passed.0);
+        let passed = if request == self.request { passed } else { Revision(0) };
+        let next = files::deleted::erase(context, self.request, passed)?;
+        match next {
+            // Older cluster versions have no queue, and store no progress.
+            Some(Revision(0)) => {}
+            Some(passed) => row.passed.0 = (self.request, passed),
+            None => (row.prepared, row.prepared_in, row.passed) = (self.request, context.rev, Since::default()),
+        }
+        if row != before {
             context.put(at::DiskErasure {}, &row);
             context.touch(Touched::DiskErasure);
         }
+        let more = next.is_some();
         Ok(Applied::new(Swept { more }))
     }
 }

@@ -41,6 +41,8 @@ const HEADS: &str = "heads";
 const VERSION: u32 = 1;
 /// The number of requests to the destination that run at once. Each holds a part or a segment in memory.
 pub(crate) const REQUESTS_AT_ONCE: usize = 4;
+/// The number of small uploaded files that a node copies at once. Further ones wait.
+pub(crate) const SMALL_UPLOADS_AT_ONCE: usize = 16;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Identity {

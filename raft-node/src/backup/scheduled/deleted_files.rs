@@ -31,14 +31,14 @@ impl<S: StateStore> NodeCore<S> {
         let (Some(copied), Some(request)) = (self.awaited_uploads_after(), self.disk_erasure()) else {
             return false;
         };
-        let elapsed_ms = self.applied.borrow().estimated_ms();
-        let age = Duration::from_millis(request.age_ms(elapsed_ms, (self.wall)()));
         let has_deleted = || {
-            self.state
-                .read_once(|view| deleted::contents_after(view, SpaceId::MAIN, copied).next().is_some())
+            let next = self
+                .state
+                .read_once(|view| deleted::contents_after(view, SpaceId::MAIN, copied));
+            next.is_ok_and(|(contents, more)| !contents.is_empty() || more.is_some())
         };
         request.unprepared() > Some(copied)
-            && self.erasure.backups_wait.get().is_some_and(|wait| age < *wait)
+            && Some(&self.erasure_age(&request)) < self.erasure.wait_max.get()
             && (self.newest_file() > Some(copied) || block_in_place(has_deleted))
     }
 

@@ -608,7 +608,7 @@ impl Refusal {
                 files_max,
             } => format!(
                 "over your quota: {bytes} of {quota_bytes} bytes and {files} of {files_max} files are in use; a \
-                 deleted file counts for up to two more minutes, or until a running backup ends"
+                 deleted file counts for up to two more minutes, or until the backups have copied it"
             ),
             Refusal::ClientIdOfOtherFiles { client_id, seq } => {
                 format!(

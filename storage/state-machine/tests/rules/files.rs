@@ -3,13 +3,13 @@
 use std::ops::Range;
 
 use quorate_state_machine::chat::contents::{self, Content, Digest};
-use quorate_state_machine::chat::files::deleted::{FreeFileSpace, QUEUED_MS};
+use quorate_state_machine::chat::files::deleted::{self, FreeFileSpace, QUEUED_MS};
 use quorate_state_machine::chat::files::{File, LinkKey, UNREFERENCED_TTL_MS};
 use quorate_state_machine::engine::apply::{Response, Swept};
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::{
     AddFile, Caller, Code, Command, CreateRoom, DeleteRoom, EntryMeta, Envelope, FileId, GetFile, NewEpoch, NewMessage,
-    RaiseVersion, Revision, RoomKind, SendMessages, SpaceId, SweepFiles, VERSION_MAX,
+    RaiseVersion, Revision, RoomKind, SendMessages, SpaceId, SweepFiles, VERSION_MAX, disk_erasure,
 };
 
 use crate::world::{World, create_user, root};
@@ -130,6 +130,46 @@ fn the_files_of_a_deleted_room_are_swept_in_steps_even_in_a_new_epoch() {
             .iter()
             .any(|(key, _)| of_files.contains(&key[4]))
     );
+}
+
+#[test]
+fn an_erasure_passes_the_files_that_stay_for_the_backups_in_steps() {
+    fn line(world: &mut World, text: &str) -> Response {
+        run(world, 0, &crate::scripts::envelope(text)).unwrap()
+    }
+    let request = |world: &mut World| {
+        line(world, "erase-disks");
+        let requested = disk_erasure::current(&world.memory, SpaceId::MAIN).unwrap().requested;
+        format!("prepare-erasure {requested}")
+    };
+    let queued = |world: &World| {
+        let (mut count, mut next) = (0, Some(Revision(0)));
+        while let Some(after) = next {
+            let page;
+            (page, next) = deleted::contents_after(&world.memory, SpaceId::MAIN, after).unwrap();
+            count += page.len();
+        }
+        count
+    };
+    let mut world = furnished(1, 1);
+    line(&mut world, "schedule-backups /backup");
+    let first = request(&mut world);
+    for file in 1..=600 {
+        line(&mut world, &format!("upload {file} text{file}"));
+        line(&mut world, &format!("delete-file {file}"));
+    }
+    line(&mut world, "delete-file 0");
+    let mut overtaken = World::from_memory(world.memory.clone());
+    for more in [true, true, false] {
+        assert_eq!(line(&mut world, &first), Swept { more }.into());
+    }
+    assert_eq!(queued(&world), 600, "only the file from before the request goes");
+
+    // A later request covers the files that the first one has passed.
+    line(&mut overtaken, &first);
+    let second = request(&mut overtaken);
+    while line(&mut overtaken, &second) == (Swept { more: true }).into() {}
+    assert_eq!(queued(&overtaken), 0);
 }
 
 #[test]

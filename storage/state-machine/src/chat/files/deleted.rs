@@ -37,45 +37,42 @@ pub struct DeletedContent {
     pub deleted: Revision,
 }
 
-/// Returns the contents that were deleted after a revision, oldest deletion first.
+/// Returns the next contents that were deleted after a revision, oldest deletion first. If more may follow, it also
+/// returns the revision after which to go on.
 pub fn contents_after(
     view: &dyn View,
     space: SpaceId,
     after: Revision,
-) -> impl Iterator<Item = Result<DeletedContent, Fatal>> {
-    let content = |(key, row): (at::DeletedFile, DeletedFileRow)| {
+) -> Result<(Vec<DeletedContent>, Option<Revision>), Fatal> {
+    let content = |(key, row): Queued| {
         Some(DeletedContent {
             content: row.content,
             added: row.content_added?,
             deleted: key.rev,
         })
     };
-    rows_after(view, space, after).filter_map(move |row| row.map(content).transpose())
+    let (page, next) = page_after(view, space, after)?;
+    Ok((page.into_iter().filter_map(content).collect(), next))
 }
 
-/// Reads the queue page by page, from the deletions after a revision on.
-fn rows_after<V: View + ?Sized>(
+type Queued = (at::DeletedFile, DeletedFileRow);
+
+/// Reads `SWEPT_MAX` rows after a revision, and the rest of the last one's revision. Returns that revision if the page
+/// is full.
+fn page_after<V: View + ?Sized>(
     view: &V,
     space: SpaceId,
     after: Revision,
-) -> impl Iterator<Item = Result<(at::DeletedFile, DeletedFileRow), Fatal>> {
+) -> Result<(Vec<Queued>, Option<Revision>), Fatal> {
+    let end_of = |rev: Revision| KeyGroup::of::<at::DeletedFile>(rev).range(space).end;
     let end = KeyGroup::all::<at::DeletedFile>().range(space).end;
-    let mut start = KeyGroup::of::<at::DeletedFile>(after).range(space).end;
-    let mut page = Vec::new().into_iter();
-    let mut next = move || {
-        if page.len() == 0 {
-            page = view.scan(&start, &end, false, SWEPT_MAX)?.into_iter();
-        }
-        let Some((key, value)) = page.next() else {
-            return Ok(None);
-        };
-        start = successor(&key);
-        Ok(Some((
-            at::DeletedFile::decode(&key)?,
-            DeletedFileRow::from_bytes(&value)?,
-        )))
-    };
-    std::iter::from_fn(move || next().transpose())
+    let (mut rows, mut next) = (view.scan(&end_of(after), &end, false, SWEPT_MAX)?, None);
+    if let Some((last, _)) = rows.get(SWEPT_MAX - 1) {
+        let rev = *next.insert(at::DeletedFile::decode(last)?.rev);
+        rows.extend(view.scan(&successor(last), &end_of(rev), false, usize::MAX)?);
+    }
+    let decode = |(key, value): &(Vec<u8>, Vec<u8>)| Ok((at::DeletedFile::decode(key)?, Row::from_bytes(value)?));
+    Ok((rows.iter().map(decode).collect::<Result<_, Fatal>>()?, next))
 }
 
 /// A reader's place in the queue. The default is its start.
@@ -151,21 +148,34 @@ impl Rules for FreeFileSpace {
         context.check_sweep()?;
         let has_more_released = self.is_disk_low && remove_released(context)?;
         let now_ms = context.now_ms().saturating_sub(self.backup_age_ms);
-        let more = dequeue(context, now_ms, |_| false)? || has_more_released;
+        let (page, _) = page_after(context.state, context.space, Revision(0))?;
+        for due in page.into_iter().take_while(|(_, row)| row.until_ms <= now_ms) {
+            dequeue(context, due)?;
+        }
+        let more = has_more_released || may_leave(&context.read(), now_ms)?;
         Ok(Applied::new(Swept { more }))
     }
 }
 
-/// Does one step of an erasure, and returns whether more may be left. The queue has digests, so it is emptied too.
+/// Does one step of an erasure. The queue has digests, so it is emptied too, from the deletions after `passed` on.
+/// Returns the next step's `passed`, or `None` at the end.
 ///
 /// Uploads after the `request` stay for the scheduled backups. The next erasure covers them.
-pub(crate) fn erase<V: View>(context: &mut Context<'_, V>, request: Revision) -> Result<bool, Fatal> {
-    let has_schedule = context
-        .read()
-        .row(at::Backups {})?
-        .is_some_and(|row| row.active().is_some());
-    let stays = |row: &DeletedFileRow| has_schedule && row.content_added > Some(request);
-    Ok(remove_released(context)? | dequeue(context, u64::MAX, stays)?)
+pub(crate) fn erase<V: View>(
+    context: &mut Context<'_, V>,
+    request: Revision,
+    passed: Revision,
+) -> Result<Option<Revision>, Fatal> {
+    let backups = context.read().row(at::Backups {})?;
+    let has_schedule = backups.is_some_and(|row| row.active().is_some());
+    let has_more_released = remove_released(context)?;
+    let (page, next) = page_after(context.state, context.space, passed)?;
+    for (key, row) in page {
+        if !has_schedule || row.content_added <= Some(request) {
+            dequeue(context, (key, row))?;
+        }
+    }
+    Ok(next.or(has_more_released.then_some(passed)))
 }
 
 /// Returns whether a file may leave the queue at `now_ms`.
@@ -176,24 +186,10 @@ fn may_leave<V: View + ?Sized>(read: &Reader<'_, V>, now_ms: u64) -> Result<bool
     }
 }
 
-/// Takes some of the files out of the queue that may leave it at `now_ms`. Returns whether more are left.
-fn dequeue<V: View>(
-    context: &mut Context<'_, V>,
-    now_ms: u64,
-    stays: impl Fn(&DeletedFileRow) -> bool,
-) -> Result<bool, Fatal> {
-    let due = rows_after(context.state, context.space, Revision(0))
-        .take_while(|found| !found.as_ref().is_ok_and(|(_, row)| row.until_ms > now_ms))
-        .filter(|found| !found.as_ref().is_ok_and(|(_, row)| stays(row)))
-        .take(SWEPT_MAX + 1)
-        .collect::<Result<Vec<_>, _>>()?;
-    let more = due.len() > SWEPT_MAX;
-    for (key, row) in due.into_iter().take(SWEPT_MAX) {
-        context.delete(key);
-        free_quota(context, row)?;
-        context.touch(Touched::Files);
-    }
-    Ok(more)
+fn dequeue<V: View>(context: &mut Context<'_, V>, (key, row): Queued) -> Result<(), Fatal> {
+    context.delete(key);
+    context.touch(Touched::Files);
+    free_quota(context, row)
 }
 
 fn free_quota<V: View>(context: &mut Context<'_, V>, row: DeletedFileRow) -> Result<(), Fatal> {
