@@ -263,8 +263,12 @@ impl<S: StateStore> FileStore for Store<S> {
             let mut rest = self.0.read(content, range);
             // Read the first block before the response starts, so that the client gets an error instead of a broken
             // connection.
-            let first = rest.try_next().await;
-            let first = first.map_err(|missing| ReplicaError::NotReady(missing.to_string()))?;
+            let first = match rest.try_next().await {
+                Err(missing) if self.0.is_lost(&missing) => {
+                    return Ok(stream::iter([Err(io::ErrorKind::NotFound.into())]).boxed());
+                }
+                first => first.map_err(|missing| ReplicaError::NotReady(missing.to_string()))?,
+            };
             Ok(stream::iter(first.map(Ok))
                 .chain(rest.map_err(io::Error::other))
                 .boxed())

@@ -17,6 +17,7 @@ use quorate_storage::state::StateStore;
 use super::Files;
 use super::bucket::client::BucketError;
 use crate::peers::files::{FileReply, FileRequest};
+use crate::raft::quorum::has_quorum;
 
 /// If a node has not answered within this time, the next node is asked in parallel.
 const ASK_NEXT_AFTER: Duration = Duration::from_millis(500);
@@ -164,9 +165,8 @@ impl<S: StateStore> Files<S> {
 
     /// Like [`Self::is_lost`], but most voters are enough.
     pub(super) fn majority_lacks(&self, missing: &Missing) -> bool {
-        let voters = self.core.book.voting_ids();
-        let lacking = voters.iter().filter(|node| missing.lacking.contains(node));
-        lacking.count() > voters.len() / 2 && !missing.may_be_in_bucket()
+        let voters = self.core.book.voting_ids().into_iter().collect();
+        has_quorum(&voters, |node| missing.lacking.contains(&node)) && !missing.may_be_in_bucket()
     }
 
     pub(super) async fn read_here(&self, content: Content, block: u64) -> FileReply {

@@ -70,11 +70,10 @@ pub async fn open(
 impl Download {
     /// Returns these bytes of the original file.
     pub async fn read(self, range: Range<u64>) -> Result<Pieces<'static>, Error> {
-        let asked = self.store.get(self.file.content, range);
+        let asked = super::store::read(&*self.store, self.file.content, range);
         let pieces = tokio::time::timeout_at(deadline_with_slack(self.deadline), asked)
             .await
-            .map_err(|_| Error::new(Kind::NotReady, "timed out while fetching the file"))?
-            .map_err(|error| Error::from_replica(error, true, ""))?;
+            .map_err(|_| Error::new(Kind::NotReady, "timed out while fetching the file"))??;
         let held = self.held;
         let pieces = pieces.inspect(move |_| {
             let _until_the_end = &held;

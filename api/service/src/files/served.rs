@@ -53,14 +53,17 @@ pub async fn respond(opened: Download, request: &Parts, link: Option<&Link>) -> 
     let (mut response, range) = served.response(request)?;
     match &opened.thumbnail {
         _ if range.is_empty() => {}
+        Some(_) if request.method == Method::HEAD => {}
         Some(smaller) => *response.body_mut() = smaller.bytes.slice(range.start as usize..range.end as usize).into(),
+        // The status must say whether the bytes can be had.
+        None if request.method == Method::HEAD => drop(opened.read(0..1).await?),
         None => *response.body_mut() = Body::from_stream(opened.read(range).await?),
     }
     Ok(response)
 }
 
 impl Served<'_> {
-    /// Returns the response without its body, and the byte range to send.
+    /// Returns the response without its body, and the byte range that it announces.
     fn response(&self, request: &Parts) -> Result<(Response, Range<u64>), Error> {
         let tag = format!("\"{}\"", self.tag);
         let caching = match self.link {
@@ -98,7 +101,7 @@ impl Served<'_> {
             (header::CONTENT_SECURITY_POLICY, value(POLICY)),
             (header::REFERRER_POLICY, value("no-referrer")),
         ]);
-        Ok((response, if request.method == Method::HEAD { 0..0 } else { range }))
+        Ok((response, range))
     }
 
     /// Returns the requested range, or `None` for the whole file. Multiple ranges and a malformed header also give

@@ -6,10 +6,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use futures::stream::BoxStream;
+use futures::stream::{self, BoxStream};
+use futures::{StreamExt, TryStreamExt};
+use quorate_state_machine::Code;
 use quorate_state_machine::bucket_files::Bucket;
 use quorate_state_machine::chat::contents::Content;
 
+use crate::error::{Error, Kind};
 use crate::replica::ReplicaError;
 
 pub type SharedFileStore = Arc<dyn FileStore>;
@@ -42,12 +45,29 @@ pub trait FileStore: Send + Sync + 'static {
 
     /// Reads `range`, which must be in bounds, from the bytes of a file that the state refers to. Missing or damaged
     /// data is fetched from another node; damaged bytes are never returned. Fails with `NotReady` if no reachable node
-    /// has the file.
+    /// has the file. If it is certain that no node has it, the first piece is an error of the kind `NotFound`.
     fn get(
         &self,
         content: Content,
         range: std::ops::Range<u64>,
     ) -> BoxFuture<'_, Result<Pieces<'static>, ReplicaError>>;
+}
+
+/// Reads a range of a file. It waits for the first piece, so that a failure can still be the status of the response.
+pub(super) async fn read(
+    store: &dyn FileStore,
+    content: Content,
+    range: std::ops::Range<u64>,
+) -> Result<Pieces<'static>, Error> {
+    let pieces = store.get(content, range).await;
+    let mut rest = pieces.map_err(|error| Error::from_replica(error, true, ""))?;
+    match rest.try_next().await {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Err(Error::new(
+            Kind::Refused(Code::NotFound),
+            "the file's content is lost: no node has an intact copy of it",
+        )),
+        first => Ok(stream::iter(first.transpose()).chain(rest).boxed()),
+    }
 }
 
 #[derive(Debug, thiserror::Error)]

@@ -125,8 +125,7 @@ impl Thumbnails {
         if let Some(made) = kept.get(&key) {
             return Ok(made);
         }
-        let pieces = store.get(file.content, 0..file.content.bytes).await;
-        let mut pieces = pieces.map_err(|error| Error::from_replica(error, true, ""))?;
+        let mut pieces = super::store::read(store, file.content, 0..file.content.bytes).await?;
         let unread = |error| Error::new(Kind::NotReady, format!("failed to read the picture: {error}"));
         let mut original = Vec::with_capacity(file.content.bytes as usize);
         while let Some(piece) = pieces.try_next().await.map_err(unread)? {

@@ -147,7 +147,10 @@ async fn a_new_node_votes_when_it_has_all_files_that_are_not_lost() {
     let cluster = start().await;
     let lost = File::upload(&cluster, 1, "lost", 100).await;
     lost.lose(&cluster).await;
-    cluster.expect(2, download(&lost.id), 503).await.unwrap();
+    for method in [reqwest::Method::GET, reqwest::Method::HEAD] {
+        let call = Call::new(method, format!("/v1/files/{}", lost.id));
+        cluster.expect(2, call, 404).await.unwrap();
+    }
     let mut files = Vec::new();
     // More files than a node reads from its state in one batch.
     for number in 0..300 {
