@@ -9,6 +9,7 @@ use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue};
 use crate::attempt::{Limits, RenewingSession};
 use crate::error::Error;
 use crate::path;
+use crate::resolver::Resolver;
 use crate::route::Route;
 use crate::secret;
 use crate::tls::{HTTP1, Trust};
@@ -78,6 +79,7 @@ pub struct Client {
 #[derive(Debug)]
 pub(crate) struct Shared {
     pub(crate) http: reqwest::Client,
+    pub(crate) resolver: Arc<Resolver>,
     /// The TLS settings, also used for WebSockets. `None` if none were given and no endpoint is `https://`.
     pub(crate) trust: Option<Trust>,
     /// Locked only briefly, never across an await.
@@ -141,7 +143,9 @@ impl Client {
             // Do not load the system's certificates. They are not needed, and loading fails if there are none.
             None => reqwest::Client::builder().tls_certs_only([]),
         };
+        let resolver = Arc::new(Resolver::default());
         let http = builder
+            .dns_resolver(resolver.clone())
             .connect_timeout(options.connect)
             .tcp_nodelay(true)
             // Connect directly, because a web proxy in the environment is not meant for the cluster.
@@ -154,6 +158,7 @@ impl Client {
         Ok(Self {
             shared: Arc::new(Shared {
                 http,
+                resolver,
                 route: Mutex::new(Route::new(urls, trust.is_some())),
                 trust,
                 last_discovery: Mutex::new(None),

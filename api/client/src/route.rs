@@ -385,6 +385,19 @@ mod tests {
         assert_eq!(urls(&route, 1, true), ["http://front", "http://n1"]);
     }
 
+    #[test]
+    fn a_leader_that_was_never_reached_gets_one_attempt() {
+        let (mut route, now) = (route(1), Instant::now());
+        let later = now + BACKOFF_MAX;
+        route.learn(&cluster(Some(2), &[(1, "http://n1"), (2, "http://private")]));
+        assert_eq!(route.choose(true, now).index, 1);
+        route.failed(1, now, None, 0.0);
+        route.record_hints(0, hints(1, 2));
+        assert_eq!(route.choose(true, later).index, 0);
+        route.record_hints(1, hints(2, 2));
+        assert_eq!(route.choose(true, later).index, 1, "it has answered since");
+    }
+
     /// A client that was given only `https://` endpoints must never send its token unencrypted.
     #[test]
     fn only_addresses_of_the_clients_own_kind_are_learnt() {

@@ -1,7 +1,8 @@
 //! Requests that only one node can serve, such as those for the pieces of a backup.
 //!
 //! A load balancer picks the node itself. Each response names its node, so the client repeats the request until the
-//! right node responds. This needs no setting in the load balancer.
+//! right node responds. This needs no setting in the load balancer. A name with the addresses of several nodes is
+//! treated in the same way.
 
 use std::time::{Duration, Instant};
 
@@ -96,6 +97,7 @@ impl Client {
                 _ => break response,
             };
             misses += 1;
+            self.shared.resolver.rotate();
             if misses >= misses_max || began.elapsed() >= self.options.deadline {
                 return Err(format!(
                     "node {node} answered none of {misses} requests to this URL (a load balancer may be sending them \
@@ -170,6 +172,21 @@ mod tests {
         let (_balancer, client) = balancer(|number| [1, 3][number % 2]).await;
         let failed = client.backup_piece(2, "b", 1).await.unwrap_err();
         assert!(matches!(failed, Error::Unavailable { problem: None, .. }), "{failed}");
+    }
+
+    #[tokio::test]
+    async fn each_node_is_reached_through_a_name_that_has_their_addresses() {
+        let mut nodes = Vec::new();
+        for id in 1..=3 {
+            let answer = move || Reply::Whole(200, vec![("X-Quorate-Node", id.to_string())], format!("up {id}"));
+            nodes.push(FakeNode::start(move |_, _| answer()).await);
+        }
+        let client = Client::new(&["chat.example"], Options::default()).unwrap();
+        let addresses = nodes.iter().map(|node| node.url["http://".len()..].parse().unwrap());
+        client.shared.resolver.fixed.set(addresses.collect()).unwrap();
+        for id in [3, 1, 2] {
+            assert_eq!(client.metrics_of(id).await.unwrap(), format!("up {id}"));
+        }
     }
 
     /// Starts a proxy for node 1, whose direct URL is `own_url`. If `own_error` returns a status, the proxy responds
