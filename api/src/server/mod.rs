@@ -200,12 +200,7 @@ impl Server {
     fn accept(self: &Arc<Self>, socket: TcpStream, peer: SocketAddr) {
         let address = peer.ip().to_canonical();
         let network = client_address::network(Some(address));
-        let is_proxy = self
-            .app
-            .accounts
-            .trusted_proxies
-            .iter()
-            .any(|proxy| proxy.contains(&address));
+        let is_proxy = client_address::is_trusted(address, &self.app.accounts.trusted_proxies);
         let Some(slot) = self.slots.take((!is_proxy).then_some(network), &self.force_close) else {
             return self.accept_probe(socket, peer, network);
         };

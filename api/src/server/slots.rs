@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use tokio_util::sync::CancellationToken;
@@ -19,6 +20,8 @@ pub(super) struct Slots {
     max: usize,
     /// The lock is held only for a look-up, never across an await.
     open: Mutex<Open>,
+    /// Every request reads this, so it is kept outside the lock.
+    is_reserve_in_use: AtomicBool,
 }
 
 #[derive(Default)]
@@ -42,8 +45,11 @@ pub(super) struct Slot {
 
 impl Slots {
     pub(super) fn new(max: usize) -> Arc<Self> {
-        let open = Mutex::default();
-        Arc::new(Self { max, open })
+        Arc::new(Self {
+            max,
+            open: Mutex::default(),
+            is_reserve_in_use: AtomicBool::default(),
+        })
     }
 
     /// Returns a slot, unless all are taken and no other address has clearly more of them.
@@ -62,7 +68,12 @@ impl Slots {
     }
 
     pub(super) fn is_reserve_in_use(&self) -> bool {
-        self.open().count > self.unreserved()
+        self.is_reserve_in_use.load(Ordering::Relaxed)
+    }
+
+    fn publish(&self, open: &Open) {
+        self.is_reserve_in_use
+            .store(open.count > self.unreserved(), Ordering::Relaxed);
     }
 
     fn unreserved(&self) -> usize {
@@ -82,6 +93,7 @@ impl Slots {
         open.last_id += 1;
         let (id, close) = (open.last_id, close.child_token());
         open.change(source, |all| all.insert(id, close.clone()));
+        self.publish(open);
         Some(Slot {
             slots: Arc::clone(self),
             source,
@@ -121,7 +133,9 @@ impl Open {
 
 impl Drop for Slot {
     fn drop(&mut self) {
-        self.slots.open().change(self.source, |all| all.remove(&self.id));
+        let mut open = self.slots.open();
+        open.change(self.source, |all| all.remove(&self.id));
+        self.slots.publish(&open);
     }
 }
 
