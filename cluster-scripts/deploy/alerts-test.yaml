@@ -319,6 +319,8 @@ tests:
     input_series:
       - {series: 'quorate_tls_certificate_expires_timestamp_seconds{job="quorate", instance="a", port="peer"}', values: '864600x20'}
       - {series: 'quorate_tls_certificate_expires_timestamp_seconds{job="quorate", instance="b", port="peer"}', values: '8640000x20'}
+      - {series: 'quorate_tls_certificate_expires_timestamp_seconds{job="quorate", instance="c", port="peer"}', values: '864600x20'}
+      - {series: 'quorate_tls_certificate_warning_seconds{job="quorate", instance="c", port="peer"}', values: '432000x20'}
       - {series: 'quorate_tls_files_rejected{job="quorate", instance="a", port="client"}', values: '0x2 1x20'}
     alert_rule_test:
       - alertname: QuorateCertificateEnds

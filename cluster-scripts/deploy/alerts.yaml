@@ -234,7 +234,9 @@ groups:
       # If certificates expire unnoticed, the nodes refuse each other's connections, possibly all on the same day.
 
       - alert: QuorateCertificateEnds
-        expr: quorate_tls_certificate_expires_timestamp_seconds - time() < 14 * 86400
+        expr: >-
+          quorate_tls_certificate_expires_timestamp_seconds - time()
+          < (quorate_tls_certificate_warning_seconds or quorate_tls_certificate_expires_timestamp_seconds * 0 + 14 * 86400)
         labels: {severity: warning}
         annotations:
           summary: 'The {{ $labels.port }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'

@@ -131,6 +131,12 @@ impl NodeDir {
         small_file::read(&identity_path(dir)).ok()??.get("node")?.parse().ok()
     }
 
+    /// Returns the id of the cluster that `dir` belongs to. Takes no lock.
+    #[doc(hidden)]
+    pub fn cluster_id_in(dir: &Path) -> Option<String> {
+        load_identity(dir).ok()??.cluster_id
+    }
+
     /// Returns whether `dir` holds restored or recovered data, with which a new cluster begins. Takes no lock.
     #[doc(hidden)]
     pub fn has_seed_in(dir: &Path) -> bool {

@@ -45,6 +45,7 @@ pub struct KeyFiles {
 #[derive(Debug, Clone)]
 pub struct TlsMetrics {
     expires: IntGaugeVec,
+    warning: IntGaugeVec,
     rejected: IntGaugeVec,
     authorities: IntGaugeVec,
     authorities_digest: IntGaugeVec,
@@ -75,6 +76,10 @@ impl TlsMetrics {
                 "quorate_tls_certificate_expires_timestamp_seconds",
                 "When the certificate in use expires, in seconds since 1970.",
             ),
+            warning: gauge(
+                "quorate_tls_certificate_warning_seconds",
+                "How long before its end the certificate should have been replaced.",
+            ),
             rejected: gauge(
                 "quorate_tls_files_rejected",
                 "1 if the certificate files have changed but are unusable, so that the node still uses the old ones.",
@@ -96,6 +101,14 @@ impl TlsMetrics {
         let count = i64::try_from(count).unwrap_or(i64::MAX);
         self.authorities.with_label_values(&[port]).set(count);
         self.authorities_digest.with_label_values(&[port]).set(digest.into());
+    }
+
+    /// Records that a certificate is renewed with more than a quarter of its lifetime left, so that no warning comes
+    /// before that.
+    #[doc(hidden)]
+    pub fn set_renewed(&self, port: &str, lifetime: Duration) {
+        let warning_s = EXPIRY_WARNING_S.min((lifetime / 4).as_secs().cast_signed());
+        self.warning.with_label_values(&[port]).set(warning_s);
     }
 
     /// Records whether the files of the `authority` or of the `public` certificate are unusable.

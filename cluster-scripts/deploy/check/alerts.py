@@ -11,7 +11,12 @@ import proxies
 import web
 
 # Metrics that the test nodes do not export: Prometheus creates `up`, and the others exist only with TLS.
-NOT_HERE = {"up", "quorate_tls_certificate_expires_timestamp_seconds", "quorate_tls_files_rejected"}
+NOT_HERE = {
+    "up",
+    "quorate_tls_certificate_expires_timestamp_seconds",
+    "quorate_tls_certificate_warning_seconds",
+    "quorate_tls_files_rejected",
+}
 # This one exists only after a command was skipped.
 NOT_HERE.add("quorate_commands_skipped_last_day")
 

@@ -4,6 +4,7 @@
 mod backup;
 mod cert;
 mod erase;
+mod interrupt;
 mod man;
 mod node;
 #[cfg(target_os = "linux")]

@@ -23,9 +23,3 @@ pub(super) async fn read<T: DeserializeOwned>(client: &Client, key: &str) -> Res
         data => Ok(serde_json::from_value(data?.value).ok()),
     }
 }
-
-pub(super) fn format_time(seconds: u64) -> String {
-    jiff::Timestamp::from_second(seconds.cast_signed())
-        .unwrap_or(jiff::Timestamp::MAX)
-        .to_string()
-}

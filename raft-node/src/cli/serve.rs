@@ -3,7 +3,7 @@
 //!
 //! [`settings`] declares the settings, and [`validation`] turns them into a node's configuration.
 
-mod check;
+pub(super) mod check;
 mod issuers;
 mod keys;
 mod logging;

@@ -10,6 +10,7 @@ use quorate_client::Client;
 use quorate_client::wire::ClusterNode;
 use quorate_names::duration::{self, DAY};
 use quorate_state_machine::VERSION_MAX;
+use raft_node::backup::repository::format_ms;
 use raft_node::leader::upgrade_delay::{DELAY_KEY, Delay, Running};
 use raft_node::leader::version_upgrade::HOLD_KEY;
 use serde::Serialize;
@@ -137,7 +138,7 @@ impl State {
         Ok(Self {
             version: cluster.version,
             held: has_hold || until_ms.is_some(),
-            held_until: until_ms.map(|ms| root_data::format_time(ms.max(raft_node::clock::wall_ms()) / 1000)),
+            held_until: until_ms.map(|ms| format_ms(ms.max(raft_node::clock::wall_ms()))),
             delay_ms: delay.ms,
             nodes: cluster.nodes,
         })

@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, anyhow, bail};
+use anyhow::{Context, anyhow, bail, ensure};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use http_body_util::{BodyExt, Limited};
@@ -16,6 +16,7 @@ use quorate_client::Trust;
 use quorate_client::tls::HTTP1;
 use quorate_storage::block_in_place;
 use serde::{Deserialize, Serialize};
+use tokio::time::{Instant, sleep};
 
 use super::authority::{KEY_MODE, read, write};
 use super::dir::{ACME_ACCOUNT, AcmeOptions};
@@ -24,6 +25,9 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
 /// How the client waits for the validation, and then for the certificate.
 const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.3).timeout(Duration::from_mins(3));
+/// How long an issued certificate is asked for, and the first pause in between.
+const DOWNLOAD_TIMEOUT: Duration = Duration::from_hours(1);
+const DOWNLOAD_PAUSE: Duration = Duration::from_secs(1);
 
 /// Returns the certificate chain and its key, in PEM. `publish` makes all nodes answer the challenge with this digest.
 pub(super) async fn order<'a>(
@@ -56,7 +60,29 @@ pub(super) async fn order<'a>(
         );
     }
     let key = order.finalize().await?;
-    Ok(format!("{}\n{key}", order.poll_certificate(&POLLING).await?.trim_end()))
+    let chain = download(&mut order).await?;
+    // RFC 8555, section 11.4: a key in the chain would take the place of ours.
+    let count = |text| chain.matches(text).count();
+    ensure!(
+        count("-----BEGIN") == count("-----BEGIN CERTIFICATE-----"),
+        "the ACME server has sent something other than certificates"
+    );
+    Ok(format!("{}\n{key}", chain.trim_end()))
+}
+
+/// Fetches the chain of a finalized order. Errors do not end it, because the server limits how many certificates it
+/// issues, and has counted this one.
+async fn download(order: &mut Order) -> Result<String, Error> {
+    let began = Instant::now();
+    loop {
+        match order.poll_certificate(&POLLING).await {
+            Err(error) if order.state().status != OrderStatus::Invalid && began.elapsed() < DOWNLOAD_TIMEOUT => {
+                tracing::warn!(%error, "failed to fetch the certificate from the ACME server; will retry");
+                sleep(DOWNLOAD_PAUSE.max(began.elapsed() / 2)).await;
+            }
+            ended => return ended,
+        }
+    }
 }
 
 async fn failed_challenge(order: &mut Order) -> Option<String> {
@@ -137,5 +163,58 @@ impl HttpClient for Http {
             let response = http::Response::from(client.execute(request).await.map_err(failed)?);
             Ok(response.map(|body| Limited::new(body, RESPONSE_BYTES_MAX)).into())
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicBool, Ordering};
+
+    use http_body_util::Full;
+    use serde_json::json;
+
+    use super::*;
+
+    /// An ACME server that does not find the certificate of its finished order at first.
+    struct Lagging(AtomicBool);
+
+    impl HttpClient for Lagging {
+        fn request(
+            &self,
+            request: http::Request<BodyWrapper<Bytes>>,
+        ) -> BoxFuture<'static, Result<BytesResponse, Error>> {
+            let at = |path| format!("https://acme.example/{path}");
+            let (status, body) = match request.uri().path() {
+                "/directory" => (
+                    200,
+                    json!({"newNonce": at("nonce"), "newAccount": at("account"), "newOrder": at("")}),
+                ),
+                "/order" => (
+                    200,
+                    json!({"status": "valid", "authorizations": [], "finalize": "", "certificate": at("chain")}),
+                ),
+                "/chain" if self.0.swap(false, Ordering::Relaxed) => (404, json!({"detail": "not found"})),
+                "/chain" => (200, json!("the chain")),
+                _ => (200, json!({})),
+            };
+            let response = http::Response::builder().status(status).header("Replay-Nonce", "n");
+            let response = response.header("Location", at("account"));
+            let response = response.body(Full::new(Bytes::from(body.to_string())));
+            Box::pin(async { Ok(response.unwrap().into()) })
+        }
+    }
+
+    #[tokio::test]
+    async fn an_issued_certificate_is_asked_for_again() {
+        let new = NewAccount {
+            contact: &[],
+            terms_of_service_agreed: true,
+            only_return_existing: false,
+        };
+        let builder = Account::builder_with_http(Box::new(Lagging(true.into())));
+        let created = builder.create(&new, "https://acme.example/directory".to_owned(), None);
+        let (account, _) = created.await.unwrap();
+        let mut order = account.order("https://acme.example/order".to_owned()).await.unwrap();
+        assert_eq!(download(&mut order).await.unwrap(), "\"the chain\"");
     }
 }

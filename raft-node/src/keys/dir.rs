@@ -4,7 +4,11 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use anyhow::Context;
+use quorate_storage::node_dir::NodeDir;
 use serde::{Deserialize, Serialize};
+
+use crate::config::Config;
 
 /// The trusted authorities, and the key of the one that issues certificates.
 pub const CA_CERTIFICATE: &str = "ca.crt";
@@ -32,6 +36,14 @@ pub struct KeyOptions {
     pub acme: Option<AcmeOptions>,
     /// The settings that a joining node gets, in TOML.
     pub shared_settings: String,
+}
+
+impl KeyOptions {
+    /// Returns whether the client port has another certificate than the one that the node issues.
+    pub fn has_foreign_certificate(&self, config: &Config) -> bool {
+        let files = config.tls.client.as_ref();
+        files.is_some_and(|files| files.cert != self.dir.join(NODE_CERTIFICATE))
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -62,6 +74,20 @@ pub fn member_urls(dir: &Path) -> std::io::Result<Vec<String>> {
     match std::fs::read_to_string(dir.join(MEMBERS)) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Vec::new()),
         text => Ok(text?.split_whitespace().map(str::to_owned).collect()),
+    }
+}
+
+/// Makes a node that has known other members join them, so that it never begins a second cluster after losing its data.
+pub fn add_known_members(config: &mut Config, dir: &Path) -> anyhow::Result<()> {
+    let mut urls = member_urls(dir).with_context(|| format!("failed to read {}", dir.join(MEMBERS).display()))?;
+    if !NodeDir::has_seed_in(&config.data_dir) {
+        config.join.retain(|url| !urls.contains(url));
+        urls.append(&mut config.join);
+        config.join = urls;
+    }
+    match config.join.is_empty() {
+        true => check_data_is_there(dir, &config.data_dir),
+        false => Ok(()),
     }
 }
 

@@ -106,7 +106,7 @@ impl Https {
         );
         let (validity, mut current) = ((info.begins_s, info.expires_s), self.lock());
         if Some(rank(&(validity, bundle.clone()))) > current.as_ref().map(rank) {
-            self.public.set_certificate(Some((certificate, info.expires_s)));
+            self.public.set_certificate(Some((certificate, validity)));
             *current = Some((validity, bundle));
             tracing::info!(
                 domain,

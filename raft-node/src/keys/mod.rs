@@ -7,11 +7,13 @@
 //! | `renewal` | issues this node's certificate, as long as it is a member |
 //! | `https` | this node's copy of the certificate for the public name |
 //! | `sharing` | fetches that certificate from the other nodes, and renews it on the leader |
+//! | `pacing` | the pauses between orders |
 //! | `acme` | one order at an ACME server |
 
 mod acme;
 pub mod authority;
 pub mod dir;
 pub(crate) mod https;
+mod pacing;
 pub(crate) mod renewal;
 pub(crate) mod sharing;

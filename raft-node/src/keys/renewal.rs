@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow, bail};
 use quorate_api::server::tls::{TlsMetrics, certificate_info, certified_key, check_host};
+use quorate_client::wire::{Cluster, ClusterNode};
 use quorate_service::address::authority;
 use quorate_storage::block_in_place;
 use quorate_storage::node_dir::NodeDir;
@@ -13,13 +14,10 @@ use quorate_storage::state::StateStore;
 use tokio::time::sleep;
 
 use super::authority::{Authority, KEY_MODE, read, write};
-use super::dir::{
-    ACME_ACCOUNT, CA_KEY, HTTPS_CERTIFICATE, JOINED, KeyOptions, MEMBERS, NODE_CERTIFICATE, check_data_is_there,
-    member_urls,
-};
+use super::dir::{ACME_ACCOUNT, CA_KEY, HTTPS_CERTIFICATE, JOINED, KeyOptions, MEMBERS, NODE_CERTIFICATE, member_urls};
 use crate::clock::wall_ms;
 use crate::config::Config;
-use crate::lifecycle::self_replacement::{fetch_cluster_views, other_urls};
+use crate::lifecycle::self_replacement::{ID_STEP, fetch_cluster_views, other_urls};
 use crate::node::NodeCore;
 use crate::peers::tls::check_node;
 use crate::tasks::FailureLog;
@@ -30,20 +28,6 @@ const START_MARGIN: Duration = Duration::from_secs(3);
 const MEMBERS_CHECK_EVERY: Duration = Duration::from_millis(500);
 const COME_BACK: &str = "To use its machine again, remove its configuration file and its directories of keys and data, \
                          and run `quorate join` with a new token";
-
-/// Makes a node that has known other members join them, so that it never begins a second cluster after losing its data.
-pub(crate) fn add_known_members(config: &mut Config, dir: &Path) -> anyhow::Result<()> {
-    let mut urls = member_urls(dir).with_context(|| format!("failed to read {}", dir.join(MEMBERS).display()))?;
-    if !NodeDir::has_seed_in(&config.data_dir) {
-        config.join.retain(|url| !urls.contains(url));
-        urls.append(&mut config.join);
-        config.join = urls;
-    }
-    match config.join.is_empty() {
-        true => check_data_is_there(dir, &config.data_dir),
-        false => Ok(()),
-    }
-}
 
 /// Gives the node a usable certificate before it starts, also if its last one has expired.
 pub(crate) async fn prepare(config: &Config, keys: &KeyOptions) -> anyhow::Result<()> {
@@ -78,7 +62,7 @@ async fn renew_within(margin: Duration, config: &Config, keys: &KeyOptions) -> a
             return Ok(());
         }
     }
-    if keys.dir.join(MEMBERS).exists() && delete_keys_if_removed(config, &keys.dir).await {
+    if keys.dir.join(MEMBERS).exists() && delete_keys_if_removed(config, &keys.dir, false).await {
         bail!("this node was removed from its cluster, so it gets no certificate. {COME_BACK}");
     }
     let (host, _port) = authority(&config.advertise_client_url)
@@ -101,9 +85,19 @@ fn expiry_if_own(text: &str, config: &Config) -> Result<i64, String> {
     check_node(&info, config.id).map(|()| info.expires_s)
 }
 
-/// Deletes the private keys if the cluster confirms that it has removed this node.
-pub(crate) async fn delete_keys_if_removed(config: &Config, dir: &Path) -> bool {
-    let is_removed = is_removed(config, dir).await;
+/// Deletes the private keys if the cluster confirms that it has removed this node. Without an answer the node counts
+/// as a member, because otherwise a cluster whose certificates have all expired could never start.
+///
+/// A member at this node's address may be its predecessor, unless the cluster `has_refused` this node's id.
+pub(crate) async fn delete_keys_if_removed(config: &Config, dir: &Path, has_refused: bool) -> bool {
+    let own_cluster = block_in_place(|| NodeDir::cluster_id_in(&config.data_dir));
+    let is_this_node = |node: &ClusterNode| {
+        let is_successor = node.id % ID_STEP == config.id % ID_STEP;
+        node.id == config.id || node.peer_addr == config.advertise_peer_addr && (is_successor || !has_refused)
+    };
+    let is_removed = view_of_leader(config, dir)
+        .await
+        .is_some_and(|view| own_cluster.is_none_or(|id| id == view.cluster_id) && !view.nodes.iter().any(is_this_node));
     let files = [CA_KEY, NODE_CERTIFICATE, HTTPS_CERTIFICATE, ACME_ACCOUNT, JOINED].map(|name| dir.join(name));
     for file in files.iter().filter(|file| is_removed && file.exists()) {
         if let Err(error) = std::fs::remove_file(file) {
@@ -113,9 +107,7 @@ pub(crate) async fn delete_keys_if_removed(config: &Config, dir: &Path) -> bool 
     is_removed
 }
 
-/// Returns whether the leader lists neither this node nor its address. Without an answer the node counts as a member,
-/// because otherwise a cluster whose certificates have all expired could never start.
-async fn is_removed(config: &Config, dir: &Path) -> bool {
+async fn view_of_leader(config: &Config, dir: &Path) -> Option<Cluster> {
     let mut urls = [
         block_in_place(|| member_urls(dir)).unwrap_or_default(),
         other_urls(config),
@@ -137,10 +129,7 @@ async fn is_removed(config: &Config, dir: &Path) -> bool {
     let views = fetch_cluster_views(url.as_slice(), token, &config.tls)
         .await
         .unwrap_or_default();
-    views.first().filter(|view| view.leader.is_some()).is_some_and(|view| {
-        let mut members = view.nodes.iter();
-        !members.any(|node| node.id == config.id || node.peer_addr == config.advertise_peer_addr)
-    })
+    views.into_iter().find(|view| view.leader.is_some())
 }
 
 /// Keeps the file of the members up to date.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use futures::FutureExt;
 use futures::future::join_all;
 use quorate_api::server::tls::TlsMetrics;
@@ -15,16 +16,12 @@ use super::acme;
 use super::authority::{KEY_MODE, write};
 use super::dir::{AcmeOptions, HTTPS_PROBLEM, KeyOptions};
 use super::https::{Bundle, Https, HttpsRequest, Validity, now_s, rank};
+use super::pacing::Pacing;
 use crate::node::NodeCore;
 use crate::peers::frame::{Purpose, Reply, Request};
 use crate::tasks::FailureLog;
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// The pause after an order doubles within these bounds. Let's Encrypt allows five failures in an hour.
-const BACKOFF_MIN: Duration = Duration::from_mins(2);
-const BACKOFF_MAX: Duration = Duration::from_hours(1);
-/// With a wrong clock, a new certificate is unusable or due at once. Let's Encrypt issues only five in a week.
-const PAUSE_AFTER_USELESS_ORDER: Duration = Duration::from_hours(34);
 
 /// Keeps this node's certificate and its file up to date.
 pub(crate) async fn keep_fetching<S: StateStore>(core: Arc<NodeCore<S>>, https: Arc<Https>, metrics: TlsMetrics) {
@@ -72,18 +69,15 @@ pub(crate) async fn keep_ordering<S: StateStore>(core: Arc<NodeCore<S>>, https: 
     let clear_problem = || drop(block_in_place(|| std::fs::remove_file(&problem_file)));
     let members = || core.book.members().into_keys().collect::<Vec<_>>();
     let is_due = || is_due(https.current(), options, now_s());
-    let (mut attempts, mut not_before, mut tried_with) = (0, Instant::now(), Vec::new());
+    let mut pacing = Pacing::new(Instant::now());
     clear_problem();
     loop {
         sleep(INTERVAL).await;
         if !is_due() {
-            if not_before.elapsed() >= BACKOFF_MAX {
-                attempts = 0;
-            }
+            pacing.rest(Instant::now());
             continue;
         }
-        // The name may have led the ACME server to a machine that has joined since.
-        let may_try = Instant::now() >= not_before || members() != tried_with;
+        let may_try = pacing.may_order(members(), Instant::now());
         if !may_try || !core.leads() || core.applied.borrow().version < SHARED_CERTIFICATE {
             continue;
         }
@@ -93,7 +87,6 @@ pub(crate) async fn keep_ordering<S: StateStore>(core: Arc<NodeCore<S>>, https: 
             continue;
         }
         clear_problem();
-        tried_with = members();
         let publish = |digest| {
             https.answer(HttpsRequest::Challenge(digest));
             ask(&core, members(), HttpsRequest::Challenge(digest)).map(drop).boxed()
@@ -101,12 +94,11 @@ pub(crate) async fn keep_ordering<S: StateStore>(core: Arc<NodeCore<S>>, https: 
         let ordered = Box::pin(acme::order(options, &keys.dir, &https.public.domain, &publish)).await;
         let was_issued = ordered.is_ok();
         let offered = ordered.and_then(|pem| https.install(&options.directory, &pem));
-        let pause = match was_issued && is_due() {
-            true => PAUSE_AFTER_USELESS_ORDER,
-            false => backoff(attempts, https.current().map(|(validity, _)| validity)),
-        };
-        (attempts, not_before) = (attempts + 1, Instant::now() + pause);
-        if let Err(error) = offered {
+        let (validity, is_useless) = (https.current().map(|(validity, _)| validity), was_issued && is_due());
+        let pause = pacing.record_order(validity, is_useless, Instant::now());
+        let due_at_once =
+            || anyhow!("the new certificate is due at once: correct this machine's clock, and restart it");
+        if let Some(error) = offered.err().or(is_useless.then(due_at_once)) {
             let reason = format!("{error:#}");
             tracing::warn!(
                 reason,
@@ -122,14 +114,6 @@ pub(crate) async fn keep_ordering<S: StateStore>(core: Arc<NodeCore<S>>, https: 
 fn is_due(current: Option<(Validity, Bundle)>, options: &AcmeOptions, now_s: i64) -> bool {
     current.is_none_or(|((begins_s, expires_s), bundle)| {
         now_s >= expires_s - (expires_s - begins_s) / 3 || bundle.parts().1 != options.directory
-    })
-}
-
-/// Returns the pause after an order. A short-lived certificate gets twenty attempts before it expires.
-fn backoff(earlier_attempts: u32, validity: Option<Validity>) -> Duration {
-    let pause = BACKOFF_MAX.min(BACKOFF_MIN * (1 << earlier_attempts.min(8)));
-    validity.map_or(pause, |(begins_s, expires_s)| {
-        pause.min(Duration::from_secs(expires_s.abs_diff(begins_s) / 60))
     })
 }
 
@@ -150,12 +134,5 @@ mod tests {
             [due("staging", 159), due("staging", 160), due("real", 100)],
             [false, true, true]
         );
-    }
-
-    #[test]
-    fn five_pauses_take_more_than_an_hour() {
-        let five_pauses: Duration = (0..5).map(|earlier| backoff(earlier, Some((0, 90 * 86_400)))).sum();
-        assert!(five_pauses > Duration::from_hours(1));
-        assert_eq!(backoff(1000, None), BACKOFF_MAX);
     }
 }

@@ -55,13 +55,13 @@ impl Encryption {
             None => Arc::new(Tcp),
         };
         let tasks = keys.map(|keys| {
+            metrics.set_renewed("peer", keys.lifetime);
+            if client.is_some() && !keys.has_foreign_certificate(config) {
+                metrics.set_renewed("client", keys.lifetime);
+            }
             let https = client.as_ref().zip(keys.domain.clone()).map(|(client, domain)| {
                 let file = keys.dir.join(HTTPS_CERTIFICATE);
-                let has_other = !config.accounts.trusted_proxies.is_empty()
-                    || tls
-                        .client
-                        .as_ref()
-                        .is_some_and(|files| !files.cert.starts_with(&keys.dir));
+                let has_other = !config.accounts.trusted_proxies.is_empty() || keys.has_foreign_certificate(config);
                 let https = Https::open(
                     PublicName::new(domain, metrics.clone()),
                     file,

@@ -33,7 +33,7 @@ use crate::cluster::join::JoinMode;
 use crate::config::Config;
 use crate::disk_erasure::Eraser;
 use crate::files::Files;
-use crate::keys::dir::{KeyOptions, joined};
+use crate::keys::dir::{KeyOptions, add_known_members, joined};
 use crate::keys::renewal;
 use crate::lifecycle::awaiting_peers::AwaitingPeers;
 use crate::lifecycle::bootstrap_from_state::{SeedNode, bootstrap_with_progress};
@@ -142,7 +142,7 @@ pub async fn run_with(
     };
     let keys = options.keys.clone();
     match &keys {
-        Some(keys) => renewal::add_known_members(&mut config, &keys.dir)?,
+        Some(keys) => add_known_members(&mut config, &keys.dir)?,
         None if joining == JoinMode::AtOwnAddress => self_replacement::check(&config)?,
         None => {}
     }
@@ -172,7 +172,7 @@ pub async fn run_with(
         return Ok(());
     };
     if let Some(keys) = keys.filter(|_| error.is::<IdRefused>())
-        && Box::pin(renewal::delete_keys_if_removed(&config, &keys.dir)).await
+        && Box::pin(renewal::delete_keys_if_removed(&config, &keys.dir, true)).await
     {
         return Err(error);
     }

@@ -1,6 +1,7 @@
 //! The certificate for the cluster's public name. Clients that ask for another name get the node's own.
 
 use std::sync::{Arc, RwLock};
+use std::time::Duration;
 
 use quorate_client::tls::provider;
 use rustls::ServerConfig;
@@ -32,14 +33,14 @@ impl PublicName {
         }
     }
 
-    /// Sets the certificate and its expiry time. `None` reports that one is needed, as an expiry time of 0.
-    pub fn set_certificate(&self, certificate: Option<(CertifiedKey, i64)>) {
-        let (certificate, expires_s) = certificate.unzip();
+    /// Sets the certificate and the times of its start and end. `None` reports that one is needed, as an end of 0.
+    pub fn set_certificate(&self, certificate: Option<(CertifiedKey, (i64, i64))>) {
+        let (certificate, validity) = certificate.unzip();
         *self.certificate.write().expect(NO_PANIC) = certificate.map(Arc::new);
+        let (begins_s, expires_s) = validity.unwrap_or_default();
+        self.metrics.expires.with_label_values(&["public"]).set(expires_s);
         self.metrics
-            .expires
-            .with_label_values(&["public"])
-            .set(expires_s.unwrap_or(0));
+            .set_renewed("public", Duration::from_secs(expires_s.abs_diff(begins_s)));
     }
 
     /// Sets the certificate that answers the ACME server's challenge.

@@ -88,6 +88,7 @@ impl<T: Send + Sync + 'static> Reloading<T> {
             );
         }
         metrics.expires.with_label_values(&[port]).set(expires_s);
+        metrics.warning.with_label_values(&[port]).set(EXPIRY_WARNING_S);
         metrics.rejected.with_label_values(&[port]).set(0);
         Ok(Arc::new(Self {
             port,
@@ -195,7 +196,7 @@ impl<T: Send + Sync + 'static> Reloading<T> {
                 }
             }
         }
-        let ends_soon = seen.expires_s - now_s() < EXPIRY_WARNING_S;
+        let ends_soon = seen.expires_s - now_s() < self.metrics.warning.with_label_values(&[self.port]).get();
         if ends_soon && seen.warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
             seen.warned_at = Some(Instant::now());
             tracing::warn!(

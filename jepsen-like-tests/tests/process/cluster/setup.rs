@@ -19,7 +19,7 @@ const THREE: &str = "1 voter, 2 voter, 3 voter";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn three_commands_make_a_cluster_that_outlives_its_first_machine() {
-    let [one, two, three, four] = machines();
+    let [one, two, three, mut four] = machines();
     let printed = one.init("--set session_ttl=3h").await;
     two.join(printed["join_tokens"][0].as_str().unwrap()).await;
     two.wait_roles("1 voter, 2 learner").await;
@@ -74,10 +74,13 @@ async fn three_commands_make_a_cluster_that_outlives_its_first_machine() {
     one.node.start().unwrap();
     one.wait_roles("2 voter, 3 voter, 101 voter").await;
 
+    // The fourth machine takes the first one's address too.
     one.kill().await;
+    four.ip = one.ip;
     four.join(&two.token("--replace 101").await).await;
     four.wait_roles("2 voter, 3 voter, 4 voter").await;
     four.run("send tea hello").await;
+    four.kill().await;
     one.node.start().unwrap();
     one.node.wait_exit(WAIT_LIMIT).await.unwrap();
     assert!(!one.path("keys/ca.key").exists(), "{}", one.node.log_tail(2000));
@@ -123,12 +126,16 @@ async fn each_refusal_names_its_cause_and_leaves_nothing_behind() {
     };
     eventually("the token expires", WAIT_LIMIT, has_expired).await.unwrap();
     drop(taken);
+    one.run("backup create backups").await;
 
     one.kill().await;
     std::fs::remove_dir_all(one.path("data")).unwrap();
-    for line in ["serve".to_owned(), one.here("init")] {
-        assert!(one.try_run(&line).await.stderr.contains("has been a member"), "{line}");
+    for line in ["serve", "serve --check", &one.here("init")] {
+        let ended = one.try_run(line).await;
+        assert!((ended.stdout + &ended.stderr).contains("has been a member"), "{line}");
     }
+    one.run("backup restore backups --data-dir node/data").await;
+    assert!(one.try_run(&one.here("init")).await.stderr.contains("former cluster"));
     std::fs::remove_dir_all(one.path("")).unwrap();
     one.init("").await;
     refuses(&format!("join {token}"), "another cluster").await;

@@ -16,13 +16,13 @@ use serde::{Deserialize, Serialize};
 use super::choice::Choice;
 use super::copy::{Copied, CopyError, PendingBackup, Piece, Source, copy};
 use super::folder::{MANIFEST, UNFINISHED, UNFINISHED_SHARED, backup_names, last_key_id, name_after, piece_name};
-use super::interrupt::or_interrupted;
 use super::manifest::{Manifest, Shared};
 use super::retention::remove_old;
 use super::shared::SharedFiles;
 use super::shared::removal::remove_unnamed;
 use super::source;
 use super::{DestinationArgs, clocks, every, parse_interval, verify};
+use crate::cli::interrupt::or_interrupted;
 use raft_node::backup::cipher::{Cipher, Encryption, Key};
 use raft_node::backup::destination::Destination;
 

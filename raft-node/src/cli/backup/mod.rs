@@ -10,7 +10,6 @@ mod copy;
 mod create;
 mod every;
 mod folder;
-mod interrupt;
 mod list;
 mod manifest;
 mod restore;

@@ -27,9 +27,9 @@ use tempfile::TempDir;
 use self::attachments::Attachments;
 use self::authors::Authors;
 use self::old_room::{OldRoom, OldUser, write_pages};
-use super::interrupt::or_interrupted;
 use super::now_us;
 use super::source::{Kind, Source};
+use crate::cli::interrupt::or_interrupted;
 
 /// The attribute that marks a room until its restore is complete. A repeated restore uses it to recognise the room that
 /// it created.

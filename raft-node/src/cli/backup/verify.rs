@@ -10,10 +10,10 @@ use serde::Serialize;
 
 use super::choice::Choice;
 use super::contents::{ExtractTo, FileCounts};
-use super::interrupt::or_interrupted;
 use super::room::private_dir;
 use super::source::{Kind, Source};
 use super::{DestinationArgs, now_us};
+use crate::cli::interrupt::or_interrupted;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Verify {

@@ -7,13 +7,14 @@ use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
 use quorate_client::Client;
 use quorate_names::duration::{self, DAY, SECOND};
+use raft_node::backup::repository::format_ms;
 use raft_node::clock::wall_ms;
 use raft_node::enrolment::token::{AUTHORITY_KEY, KEY_PREFIX, Record, Role, Secret, Token};
 use serde::Serialize;
 use serde_json::json;
 
 use super::parse_id;
-use crate::cli::root_data::{self, format_time};
+use crate::cli::root_data;
 
 /// The number of tokens that the cluster remembers. Used ones make room; if there are none, a new one is refused.
 const TOKENS_MAX: usize = 64;
@@ -124,10 +125,10 @@ pub(crate) async fn create(client: &Client, role: Role, ttl: Duration) -> Result
             "node {old} is not a member of this cluster"
         )));
     }
-    make_room(client).await?;
+    let kept = make_room(client).await?;
     // The second machine would become a further voter.
     if let Role::Replaces(old) = role
-        && let Some((id, _)) = records(client).await?.iter().find(|(_, record)| record.role == role)
+        && let Some((id, _)) = kept.iter().find(|(_, record)| record.role == role)
     {
         return Err(Failure::conflict(format!(
             "there is a token for replacing node {old} already: use it, or run `quorate node token revoke {id}`"
@@ -163,24 +164,26 @@ pub(crate) async fn create(client: &Client, role: Role, ttl: Duration) -> Result
             peer_addrs,
         }
         .to_string(),
-        expires_at: format_time(expires_s),
+        expires_at: format_ms(expires_s * 1000),
     })
 }
 
-/// Drops the expired records, and used ones if there are too many.
-async fn make_room(client: &Client) -> Result<(), Failure> {
+/// Drops the expired records, and used ones if there are too many. Returns the others.
+async fn make_room(client: &Client) -> Result<Vec<(String, Record)>, Failure> {
     let all = records(client).await?;
-    let mut count = all.len();
+    let (mut count, mut kept) = (all.len(), Vec::new());
     for (id, record) in all {
         if has_expired(&record) || count >= TOKENS_MAX && record.used.is_some() {
             match client.delete_data(&format!("{KEY_PREFIX}{id}")).await {
                 Err(error) if error.code() != Some("not_found") => return Err(error.into()),
                 _ => count -= 1,
             }
+        } else {
+            kept.push((id, record));
         }
     }
     match count < TOKENS_MAX {
-        true => Ok(()),
+        true => Ok(kept),
         false => Err(Failure::conflict(format!(
             "there are {TOKENS_MAX} unused tokens: revoke one"
         ))),
@@ -221,7 +224,7 @@ async fn list(client: &Client, output: &Output) -> Result<(), Failure> {
         .into_iter()
         .filter(|(_, record)| !has_expired(record))
     {
-        let (expires_at, used_by) = (format_time(record.expires_s), record.used.map(|used| used.host));
+        let (expires_at, used_by) = (format_ms(record.expires_s * 1000), record.used.map(|used| used.host));
         values.push(json!({ "id": id, "role": record.role, "expires_at": expires_at, "used_by": used_by }));
         let role = match record.role {
             Role::Voter => "a voter".to_owned(),

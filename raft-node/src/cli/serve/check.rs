@@ -1,7 +1,7 @@
 //! `quorate serve --check`: finds the problems that starting the node would run into, without binding an address or
 //! changing a file. The settings have already been validated by the code that a real start uses.
 
-mod addresses;
+pub(in crate::cli) mod addresses;
 mod certificates;
 mod files;
 

@@ -34,6 +34,19 @@ pub(super) fn line(flags: &[&str]) -> Overrides {
 }
 
 #[test]
+fn a_joined_node_keeps_its_clusters_scheme_when_it_adopts_the_keys() {
+    for scheme in ["http", "https"] {
+        let text = format!(
+            "id = 4\ndata_dir = 'd'\nclient_addr = '127.0.0.4:7101'\npeer_addr = '127.0.0.4:7201'\n\
+             join = '{scheme}://127.0.0.1:7101'\nkeys_dir = 'k'"
+        );
+        let config = parse_file(&text).expect("a good file").into_config();
+        let config = config.expect("a good configuration");
+        assert_eq!(config.advertise_client_url, format!("{scheme}://127.0.0.4:7101"));
+    }
+}
+
+#[test]
 fn flags_override_the_file_and_the_file_overrides_defaults() {
     let config = file().into_config().expect("a good configuration");
     assert_eq!(config.data_dir, Path::new("file"));

@@ -8,6 +8,7 @@ use ipnet::IpNet;
 use quorate_api::server::tls::KeyFiles;
 use quorate_api::{Accounts, SESSION_TTL_MS, origin_of};
 use quorate_names::duration;
+use quorate_service::address::is_encrypted;
 use quorate_service::auth::throttle::SignInRate;
 use quorate_service::config::{FILE_BYTES_MAX, FILE_QUOTA_BYTES, ServiceOptions};
 use quorate_service::outgoing::Proxy;
@@ -95,7 +96,9 @@ impl Settings {
             optional: self.tls.tls_optional.unwrap_or(false),
             ca_file: None,
         };
-        let scheme = match (tls.client.is_some() || self.tls.keys_dir.is_some()) && !tls.optional {
+        // A node that adopts --keys-dir keeps the scheme of the nodes that it has joined.
+        let issues_own = self.tls.keys_dir.is_some() && join.iter().any(|url| is_encrypted(url));
+        let scheme = match (tls.client.is_some() || issues_own) && !tls.optional {
             true => "https",
             false => "http",
         };

@@ -10,13 +10,13 @@ use raft_node::keys::authority::{self, Authority};
 use raft_node::keys::dir::{CA_CERTIFICATE, CA_KEY, JOINED, MEMBERS, check_data_is_there};
 use reqwest::Url;
 use serde_json::json;
-use tokio::signal::unix::{SignalKind, signal};
 
 use super::layout::{Drafts, Layout};
 use super::local::LocalNode;
 use super::network::{Ports, own_address};
 use super::service::{self, Temporary};
 use super::{Machine, POLL_INTERVAL, first_use};
+use crate::cli::interrupt::or_interrupted;
 use crate::cli::serve::settings::read_file_and_text;
 
 const RECORD_TIMEOUT: Duration = Duration::from_secs(5);
@@ -91,6 +91,13 @@ impl Init {
         let node = LocalNode::read(&layout.config)?.ok_or_else(|| layout.occupied())?;
         if is_repeated {
             check_data_is_there(&node.keys.dir, &node.config.data_dir).map_err(Failure::Local)?;
+            if NodeDir::has_seed_in(&node.config.data_dir) && node.keys.dir.join(MEMBERS).exists() {
+                return Err(Failure::conflict(format!(
+                    "the data was restored or recovered, but {} is from the former cluster: move that file away, and \
+                     repeat this command",
+                    layout.config.display()
+                )));
+            }
             layout.warn_of_repeat(output);
         }
         let (client, mut temporary) = (node.client()?, None);
@@ -111,12 +118,7 @@ impl Init {
             first_use::prepare(&node, &client, output).await
         };
         // A signal must also end the temporary node.
-        let mut terminate = signal(SignalKind::terminate()).map_err(Failure::local)?;
-        let steps = tokio::select! {
-            steps = prepare => steps?,
-            _ = tokio::signal::ctrl_c() => return Err(Failure::Exit(130)),
-            _ = terminate.recv() => return Err(Failure::Exit(143)),
-        };
+        let steps = or_interrupted(Box::pin(prepare)).await?;
         let start = match temporary.take() {
             Some(_) => service::how_to_start(&layout),
             None => format!("The node runs. Its settings are in {}.", layout.config.display()),

@@ -261,7 +261,7 @@ async fn await_joined(node: &LocalNode, timeout: Option<Duration>, output: &Outp
                     service::SEE_JOURNAL
                 )));
             }
-            Some(_) if began.elapsed() < ASK_TIMEOUT => "the node is copying the data".to_owned(),
+            Some(_) if began.elapsed() < service::USUAL_START => "the node is starting".to_owned(),
             Some(why) => format!("the node is not ready yet: {why}"),
             None => {
                 let roster = root_data::read(&client, ROSTER_KEY).await?.unwrap_or_default();

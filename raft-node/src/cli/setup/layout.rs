@@ -1,7 +1,8 @@
 //! Where a node's files go, and who owns them.
 
 use std::fs::{self, File, Permissions};
-use std::io;
+use std::io::{self, Write};
+use std::os::fd::AsRawFd;
 use std::os::unix::fs::{PermissionsExt, lchown};
 use std::path::{Path, PathBuf};
 
@@ -98,7 +99,7 @@ impl Layout {
             .with_context(|| format!("failed to create {}", dir.display()))
     }
 
-    pub(super) fn hand_over(&self, path: &Path) -> io::Result<()> {
+    fn hand_over(&self, path: &Path) -> io::Result<()> {
         let Some(owner) = &self.owner else { return Ok(()) };
         if fs::symlink_metadata(path)?.is_dir() {
             fs::read_dir(path)?.try_for_each(|entry| self.hand_over(&entry?.path()))?;
@@ -108,10 +109,7 @@ impl Layout {
 
     /// Writes a file that only the node's user can read.
     pub(super) fn write(&self, file: &Path, content: impl AsRef<[u8]>) -> anyhow::Result<()> {
-        if let Some(dir) = file.parent().filter(|dir| !dir.exists()) {
-            // The service must get into it, whatever root's umask is.
-            fs::create_dir_all(dir).and_then(|()| fs::set_permissions(dir, Permissions::from_mode(0o755)))?;
-        }
+        create_parent(file)?;
         write(file, content, KEY_MODE)?;
         Ok(self.hand_over(file)?)
     }
@@ -131,7 +129,22 @@ impl Layout {
             self.write(&file, content)?;
             *path = file.display().to_string();
         }
-        self.write(&self.config, table::commented(settings))
+        self.write_config(&table::commented(settings))
+    }
+
+    /// Root's commands read the files that the configuration names, so the service must not be able to change it.
+    fn write_config(&self, text: &str) -> anyhow::Result<()> {
+        let Some(owner) = &self.owner else {
+            return self.write(&self.config, text);
+        };
+        let draft = self.config.with_extension("draft");
+        create_parent(&draft)?;
+        write(&draft, text, KEY_MODE)?;
+        lchown(&draft, None, Some(owner.gid.as_raw()))
+            .and_then(|()| fs::set_permissions(&draft, Permissions::from_mode(0o640)))
+            .and_then(|()| fs::rename(&draft, &self.config))
+            .and_then(|()| File::open(self.config.with_file_name(""))?.sync_all())
+            .with_context(|| format!("failed to write {}", self.config.display()))
     }
 
     /// Adds the directories and the operator's settings, and checks the result as `quorate serve` does.
@@ -174,16 +187,24 @@ impl Layout {
     }
 }
 
-/// Files that settings name while they are being checked. They are removed when this is dropped.
+fn create_parent(file: &Path) -> io::Result<()> {
+    match file.parent().filter(|dir| !dir.exists()) {
+        // The service must get into it, whatever root's umask is.
+        Some(dir) => fs::create_dir_all(dir).and_then(|()| fs::set_permissions(dir, Permissions::from_mode(0o755))),
+        None => Ok(()),
+    }
+}
+
+/// Files that settings name while they are being checked. They hold secrets, so they have no name in any directory.
 #[derive(Default)]
-pub(super) struct Drafts(Vec<tempfile::NamedTempFile>);
+pub(super) struct Drafts(Vec<File>);
 
 impl Drafts {
-    /// Returns the path of a new file.
+    /// Returns a path at which this process can read the content, until this is dropped.
     pub(super) fn add(&mut self, content: impl AsRef<[u8]>) -> Result<String, Failure> {
-        let file = tempfile::NamedTempFile::new().map_err(Failure::local)?;
-        fs::write(&file, content).map_err(Failure::local)?;
-        let path = file.path().display().to_string();
+        let mut file = tempfile::tempfile().map_err(Failure::local)?;
+        file.write_all(content.as_ref()).map_err(Failure::local)?;
+        let path = format!("/proc/self/fd/{}", file.as_raw_fd());
         self.0.push(file);
         Ok(path)
     }

@@ -76,13 +76,7 @@ pub(crate) fn fill_in(global: &mut Global, output: &Output) {
         _ => return,
     };
     global.endpoints = node.endpoints();
-    if node
-        .config
-        .tls
-        .client
-        .as_ref()
-        .is_none_or(|files| files.cert.starts_with(&node.keys.dir))
-    {
+    if !node.keys.has_foreign_certificate(&node.config) {
         global.ca_file.get_or_insert_with(|| node.keys.dir.join(CA_CERTIFICATE));
     }
     if global.token.is_none() && global.acting.is_none() {

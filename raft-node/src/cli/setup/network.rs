@@ -12,6 +12,8 @@ use tokio::net::{TcpListener, TcpStream, lookup_host};
 use tokio::time::timeout;
 use toml::Table;
 
+use crate::cli::serve::check::addresses::is_local_address;
+
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A node's two ports. They stay open until this is dropped, so that the way to them can be tested.
@@ -24,7 +26,7 @@ pub(super) struct Ports {
 impl Ports {
     pub(super) async fn open(host: String, client_port: u16, peer_port: u16, has_tls: bool) -> Result<Self, Failure> {
         let resolved = resolve(&host).await.map_err(Failure::conflict)?;
-        let own = resolved.into_iter().find(|ip| is_local(*ip));
+        let own = resolved.into_iter().find(|ip| is_local_address(*ip));
         // Many systems map their own host name to a loopback address, which other machines do not use.
         let own = own.filter(|_| host.parse::<IpAddr>().is_ok() || host == "localhost");
         // Clients may come through any address, unless the node is only for this machine.
@@ -65,7 +67,7 @@ impl Ports {
         let (all, (addr, listener)) = (resolve(domain).await?, &self.client);
         if all
             .iter()
-            .any(|ip| *ip == addr.ip() || addr.ip().is_unspecified() && is_local(*ip))
+            .any(|ip| *ip == addr.ip() || addr.ip().is_unspecified() && is_local_address(*ip))
         {
             return Ok(());
         }
@@ -105,7 +107,7 @@ pub(super) async fn own_address(domain: Option<&str>) -> Result<String, Failure>
     let found = in_domain
         .into_iter()
         .chain(routed)
-        .find(|ip| !ip.is_loopback() && is_local(*ip));
+        .find(|ip| !ip.is_loopback() && is_local_address(*ip));
     let missing = || {
         let cause = domain.map(|domain| format!("{domain} does not point to this machine, and "));
         Failure::Usage(format!(
@@ -124,10 +126,6 @@ async fn resolve(host: &str) -> Result<Vec<IpAddr>, String> {
     let mut all: Vec<_> = found.map(|addr| addr.ip()).collect();
     all.sort();
     Ok(all)
-}
-
-fn is_local(ip: IpAddr) -> bool {
-    UdpSocket::bind((ip, 0)).is_ok()
 }
 
 /// Returns the wildcard address that covers both IPv4 and IPv6, if the system has one.

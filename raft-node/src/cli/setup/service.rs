@@ -1,14 +1,14 @@
 //! Starts the node: as the package's systemd service, or else as a child for as long as the setup takes.
 
+use std::ffi::OsString;
 use std::io::{Read, Seek};
-use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
 use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
+use nix::unistd::{Pid, User};
 use quorate_cli::terminal::output::Output;
 use quorate_cli::terminal::status_line::StatusLine;
 use quorate_client::Client;
@@ -16,7 +16,8 @@ use quorate_client::Client;
 use super::POLL_INTERVAL;
 use super::layout::Layout;
 
-const USUAL_START: Duration = Duration::from_secs(3);
+/// Until this time has passed, the reason why a node is not ready is of no interest.
+pub(super) const USUAL_START: Duration = Duration::from_secs(3);
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 pub(super) const SEE_JOURNAL: &str = "`journalctl -u quorate` says why";
 
@@ -45,15 +46,23 @@ fn systemctl(arguments: &[&str]) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Returns the start of a command line that runs a program as the service's user, who may then listen on port 443.
+fn as_owner(layout: &Layout) -> Vec<String> {
+    let Some(User { name, gid, .. }) = &layout.owner else {
+        return Vec::new();
+    };
+    let line = format!(
+        "setpriv --reuid={name} --regid={gid} --init-groups --inh-caps=+net_bind_service \
+         --ambient-caps=+net_bind_service"
+    );
+    line.split(' ').map(str::to_owned).collect()
+}
+
 pub(super) fn how_to_start(layout: &Layout) -> String {
     let file = format!("'{}'", layout.config.display().to_string().replace('\'', r"'\''"));
-    let user = layout
-        .owner
-        .as_ref()
-        .map(|owner| format!(" as the user {}", owner.name))
-        .unwrap_or_default();
+    let prefix: String = as_owner(layout).into_iter().map(|word| word + " ").collect();
     format!(
-        "Start the node{user}, under a supervisor that restarts it:\n  quorate serve --config {file}\n\
+        "Start the node, under a supervisor that restarts it:\n  {prefix}quorate serve --config {file}\n\
          Other commands find it after:\n  export QUORATE_CONFIG={file}"
     )
 }
@@ -67,16 +76,22 @@ pub(super) struct Temporary<'a> {
 
 impl<'a> Temporary<'a> {
     pub(super) fn start(layout: &'a Layout) -> anyhow::Result<Self> {
-        let (mut command, log) = (Command::new(std::env::current_exe()?), tempfile::tempfile()?);
+        let mut words: Vec<OsString> = as_owner(layout).into_iter().map(OsString::from).collect();
+        words.push(std::env::current_exe()?.into());
+        let (mut command, log) = (Command::new(&words[0]), tempfile::tempfile()?);
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"QUORATE_")) {
             command.env_remove(name);
         }
-        command.arg0("quorate").args(["serve", "--config"]).arg(&layout.config);
+        command
+            .args(&words[1..])
+            .args(["serve", "--config"])
+            .arg(&layout.config);
         let child = command
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(log.try_clone()?)
-            .spawn()?;
+            .spawn()
+            .with_context(|| format!("failed to run {}", words[0].display()))?;
         Ok(Self { layout, child, log })
     }
 
@@ -97,11 +112,6 @@ impl Drop for Temporary<'_> {
             let _ = kill(Pid::from_raw(self.child.id().cast_signed()), Signal::SIGTERM);
             let _ = self.child.wait();
         }
-        // If this fails, the node names the file that it cannot open.
-        let _ = self
-            .layout
-            .hand_over(&self.layout.data)
-            .and(self.layout.hand_over(&self.layout.keys));
     }
 }
 

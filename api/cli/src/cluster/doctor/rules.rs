@@ -13,6 +13,7 @@ pub(super) const BACKUP_OVERDUE: &str = "backup";
 
 const CLOCK_OFFSET_MAX_S: f64 = 2.0;
 const DAY_S: f64 = 86_400.0;
+/// For nodes that do not say when their certificates should have been replaced.
 const CERTIFICATE_DAYS_MIN: f64 = 14.0;
 const AUDIT_STALL_MAX_S: f64 = 60.0;
 
@@ -279,7 +280,9 @@ fn check_certificates(Node { metrics, .. }: &Node, now_s: f64, found: &mut Findi
             false if sample.value == 0.0 => "is missing".to_owned(),
             false => "has expired".to_owned(),
         };
-        if days < CERTIFICATE_DAYS_MIN {
+        let mut warnings = metrics.all("quorate_tls_certificate_warning_seconds");
+        let warning = warnings.find(|warning| warning.labels == sample.labels);
+        if days < warning.map_or(CERTIFICATE_DAYS_MIN, |warning| warning.value / DAY_S) {
             found.add(
                 "certificate",
                 format!("its {} certificate {when}", sample.label("port")),
@@ -289,7 +292,7 @@ fn check_certificates(Node { metrics, .. }: &Node, now_s: f64, found: &mut Findi
                         .all("quorate_tls_files_rejected")
                         .any(|it| it.label("port") == "authority") =>
                     {
-                        "The node renews it by itself, and its log says if that fails. Or raise --certificate-lifetime."
+                        "The node renews it by itself, and its log says why that fails."
                     }
                     _ => "Renew it, for example with `quorate cert --renew ID=HOST`. The node needs no restart.",
                 },
@@ -386,7 +389,10 @@ mod tests {
         let (recent, old) = (backup(999_000), backup(990_000));
         let expires = |at| format!("quorate_tls_certificate_expires_timestamp_seconds{{port=\"peer\"}} {at}");
         let (late, soon) = (expires(3_000_000), expires(2_000_000));
+        let renewed = |at| expires(at) + "\nquorate_tls_certificate_warning_seconds{port=\"peer\"} 100";
+        let (renewed, not_renewed) = (renewed(1_000_101), renewed(1_000_099));
         for (fine, wrong, kind, node) in [
+            (&*renewed, &*not_renewed, "certificate", Some(1)),
             (
                 "quorate_clock_offset_seconds -1.9",
                 "quorate_clock_offset_seconds -2.1",

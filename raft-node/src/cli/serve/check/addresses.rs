@@ -133,7 +133,7 @@ fn running_node_listeners(config: &Config, tables: &[String]) -> Option<Vec<Sock
     Some(listening.filter(is_own).filter_map(listener).collect())
 }
 
-fn is_local_address(ip: IpAddr) -> bool {
+pub(in crate::cli) fn is_local_address(ip: IpAddr) -> bool {
     let ip = ip.to_canonical();
     let has_it = |interface: InterfaceAddress| {
         interface.address.is_some_and(|address| {

@@ -10,7 +10,7 @@ use raft_node::clock::wall_ms;
 use raft_node::cluster::trust::trust;
 use raft_node::config::{Config, PeerFiles};
 use raft_node::keys::authority::Authority;
-use raft_node::keys::dir::{KeyOptions, NODE_CERTIFICATE};
+use raft_node::keys::dir::{KeyOptions, add_known_members};
 use raft_node::peers::tls::check_files;
 use rustls::RootCertStore;
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
@@ -27,20 +27,14 @@ pub(super) fn check(config: &Config, keys: Option<&KeyOptions>, findings: &mut F
         findings.record_error("ca-file", read)
     });
     // The node issues this certificate when it starts.
-    let issued = keys.map(|keys| keys.dir.join(NODE_CERTIFICATE));
-    if let Some(files) = config
-        .tls
-        .client
-        .as_ref()
-        .filter(|files| Some(&files.cert) != issued.as_ref())
+    if let Some(files) = &config.tls.client
+        && keys.is_none_or(|keys| keys.has_foreign_certificate(config))
     {
         client(config, files, authorities, findings);
     }
     if let Some(keys) = keys {
-        findings.record_error(
-            "keys-dir",
-            Authority::open(&keys.dir).map_err(|error| format!("{error:#}")),
-        );
+        let usable = add_known_members(&mut config.clone(), &keys.dir).and_then(|()| Authority::open(&keys.dir));
+        findings.record_error("keys-dir", usable.map_err(|error| format!("{error:#}")));
     } else if let Some(files) = &config.tls.peer {
         peer(config.id, files, findings);
     }
