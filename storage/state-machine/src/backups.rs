@@ -3,7 +3,7 @@
 
 use bincode::{Decode, Encode};
 
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::{RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
@@ -14,16 +14,11 @@ use crate::engine::version::SCHEDULED_BACKUPS;
 use crate::engine::view::{Overlay, View};
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, SpaceId};
+use crate::lists::audit::{Audit, AuditAction};
 
 pub const PLACE_BYTES_MAX: usize = 1024;
 const EVERY_MS_MIN: u64 = 1000;
 const KEEP_MS_MAX: u64 = 3660 * 24 * 3_600_000;
-
-const PROPERTIES: CommandProperties = CommandProperties {
-    since: SCHEDULED_BACKUPS,
-    long: false,
-    frees_space: true,
-};
 
 /// What an operator chooses.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -115,7 +110,11 @@ pub struct ScheduleBackups {
 }
 
 impl Rules for ScheduleBackups {
-    const PROPERTIES: CommandProperties = PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(SCHEDULED_BACKUPS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::ScheduleBackups).name(&self.plan.place)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         self.plan.check()
@@ -142,7 +141,11 @@ impl Rules for ScheduleBackups {
 pub struct UnscheduleBackups;
 
 impl Rules for UnscheduleBackups {
-    const PROPERTIES: CommandProperties = PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(SCHEDULED_BACKUPS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::UnscheduleBackups)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())
@@ -167,7 +170,11 @@ pub struct ClaimBackups {
 }
 
 impl Rules for ClaimBackups {
-    const PROPERTIES: CommandProperties = PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(SCHEDULED_BACKUPS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

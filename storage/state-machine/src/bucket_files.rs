@@ -6,7 +6,7 @@
 use bincode::{Decode, Encode};
 
 use crate::chat::contents::{self, Content, Digest};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules, Swept};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules, Swept};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
@@ -17,6 +17,7 @@ use crate::engine::version::BUCKET_FILES;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{Epoch, Revision, SpaceId};
+use crate::lists::audit::{Audit, AuditAction};
 
 const URL_BYTES_MAX: usize = 512;
 /// An upload that has not become a file after this time is given up.
@@ -200,12 +201,6 @@ fn check_root<V: View>(context: &Context<'_, V>) -> Result<(), Stop> {
     context.check_conditions(None)
 }
 
-const PROPERTIES: CommandProperties = CommandProperties {
-    since: BUCKET_FILES,
-    long: false,
-    frees_space: true,
-};
-
 /// Chooses the place of all contents. The nodes then move the older ones there. Root only.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
@@ -215,7 +210,11 @@ pub struct SetFileLocation {
 }
 
 impl Rules for SetFileLocation {
-    const PROPERTIES: CommandProperties = PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(BUCKET_FILES, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::SetFileLocation).name(self.bucket.as_ref().map_or("nodes", |bucket| &bucket.url))
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         self.bucket.as_ref().map_or(Ok(()), |bucket| check_url(&bucket.url))
@@ -270,10 +269,11 @@ impl FinishFileMove {
 }
 
 impl Rules for FinishFileMove {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        long: true,
-        ..PROPERTIES
-    };
+    const PROPERTIES: Properties = Properties::new(BUCKET_FILES, Guests::Refused).long().frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())
@@ -334,7 +334,11 @@ impl RecordObject {
 }
 
 impl Rules for RecordObject {
-    const PROPERTIES: CommandProperties = PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(BUCKET_FILES, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         check_url(&self.object.bucket.url)

@@ -7,7 +7,7 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::{cleanup, erasure};
 use crate::chat::files;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules, Swept};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules, Swept};
 use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, at};
 use crate::engine::query::{QueryContext, TypedQuery};
@@ -18,6 +18,7 @@ use crate::engine::version::DISK_ERASURE;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, SpaceId};
+use crate::lists::audit::{Audit, AuditAction};
 use crate::undo;
 
 /// The latest request. All fields are zero until there is one.
@@ -70,11 +71,11 @@ pub struct EraseDisks {
 }
 
 impl Rules for EraseDisks {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: DISK_ERASURE,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(DISK_ERASURE, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::EraseDisks)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())
@@ -118,11 +119,11 @@ impl PrepareDiskErasure {
 }
 
 impl Rules for PrepareDiskErasure {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: DISK_ERASURE,
-        long: true,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(DISK_ERASURE, Guests::Refused).long().frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

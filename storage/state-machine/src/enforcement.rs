@@ -2,7 +2,7 @@
 
 use bincode::{Decode, Encode};
 
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::{RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
@@ -13,12 +13,7 @@ use crate::engine::version::REQUIRED_ACCOUNTS;
 use crate::engine::view::{Overlay, View};
 use crate::feeds::journal::Touched;
 use crate::ids::SpaceId;
-
-const PROPERTIES: CommandProperties = CommandProperties {
-    since: REQUIRED_ACCOUNTS,
-    long: false,
-    frees_space: true,
-};
+use crate::lists::audit::{Audit, AuditAction};
 
 /// Which nodes may serve without accounts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
@@ -64,7 +59,11 @@ pub struct NoteAccounts {
 }
 
 impl Rules for NoteAccounts {
-    const PROPERTIES: CommandProperties = PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(REQUIRED_ACCOUNTS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())
@@ -85,7 +84,11 @@ pub struct WaiveAccounts {
 }
 
 impl Rules for WaiveAccounts {
-    const PROPERTIES: CommandProperties = PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(REQUIRED_ACCOUNTS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::WaiveAccounts).name(if self.is_waived { "off" } else { "on" })
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

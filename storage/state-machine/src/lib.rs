@@ -24,6 +24,7 @@ pub mod feeds;
 pub mod fields;
 pub mod ids;
 pub mod limits;
+mod lists;
 #[doc(hidden)]
 pub mod low_disk;
 pub mod matrix;

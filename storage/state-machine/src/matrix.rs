@@ -58,31 +58,22 @@ pub use self::read::{
     UnreadCount, UserKeys,
 };
 pub use self::receipts::PutReadMarkers;
+use self::refusal::MatrixRefusal;
 pub use self::rows::{Membership, Receipt};
 pub use self::send::SendEvent;
 pub use self::uploads::KeepUpload;
 #[doc(hidden)]
 pub use self::visibility::{Protection, protection_of};
-
-use self::refusal::MatrixRefusal;
-use crate::engine::apply::{CommandProperties, Context, Response};
+use crate::engine::apply::{Api, Context, Response};
 use crate::engine::command::Command;
 use crate::engine::keys::at;
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::rows::RoomNameRow;
-use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::entity::UserRole;
 use crate::feeds::audit;
 use crate::ids::RoomId;
-
-/// The properties of most Matrix commands.
-const PROPERTIES: CommandProperties = CommandProperties {
-    since: MATRIX,
-    long: false,
-    frees_space: false,
-};
 
 fn server_name<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<String, Fatal> {
     Ok(read.require(at::Matrix {})?.server_name)
@@ -104,10 +95,10 @@ pub(crate) fn caller<V: View + ?Sized>(
     Ok(AuthenticatedCaller { role, ..who.clone() })
 }
 
-/// Begins a Matrix command. It writes its own events, so the native commands that it runs add none.
+/// Begins a Matrix command.
 fn begin<V: View>(context: &mut Context<'_, V>) -> Result<(), Stop> {
+    assert_eq!(context.api(), Api::Matrix, "the command must declare `of_matrix`");
     context.caller = caller(&context.read(), &context.caller)?;
-    context.mirrors_to_matrix = false;
     context.check_conditions(None)
 }
 

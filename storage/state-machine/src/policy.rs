@@ -12,7 +12,7 @@ mod rights;
 use bincode::{Decode, Encode};
 
 pub use self::rights::{Rights, RightsPatch, UserSearch};
-use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
+use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
 use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
@@ -25,6 +25,7 @@ use crate::entity::UserRole;
 use crate::feeds::journal::Touched;
 use crate::fields;
 use crate::ids::{Revision, SpaceId};
+use crate::lists::audit::{Audit, AuditAction};
 
 /// The highest value of [`Policy::password_chars_min`].
 pub const PASSWORD_CHARS_MIN_MAX: u32 = 64;
@@ -132,12 +133,12 @@ pub struct UpdatePolicy {
 }
 
 impl Rules for UpdatePolicy {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: POLICY,
-        long: false,
-        // An operator must be able to restrict users who are filling the disks.
-        frees_space: true,
-    };
+    // An operator must be able to restrict users who are filling the disks.
+    const PROPERTIES: Properties = Properties::new(POLICY, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::UpdatePolicy)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         let bad = |detail: String| Err(Rejection::new(Code::BadRequest, detail));

@@ -13,7 +13,7 @@ use bincode::{Decode, Encode};
 
 pub(crate) use self::queries::audit_subject;
 pub use self::queries::{Deletion, GetUndo, IsUndoRunning, ListDeletions};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::refusal::PrivilegedAction;
@@ -22,6 +22,7 @@ use crate::engine::version::UNDO;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, SpaceId, UserId};
+use crate::lists::audit::{Audit, AuditAction, AuditDetail};
 use crate::moderation::refusal::ModerationRefusal;
 
 const WITHIN_MS_DEFAULT: u64 = 24 * 3_600_000;
@@ -121,11 +122,12 @@ pub struct Undelete {
 }
 
 impl Rules for Undelete {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: UNDO,
-        long: true,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(UNDO, Guests::Refused).long();
+
+    fn audit(&self) -> Audit {
+        let name = self.name.clone().map(AuditDetail::NewName);
+        Audit::of(AuditAction::Undelete).name(self.deletion).with(name)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         self.name.iter().try_for_each(|name| crate::names::check("name", name))
@@ -153,11 +155,11 @@ pub struct SetUndo {
 }
 
 impl Rules for SetUndo {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: UNDO,
-        long: true,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(UNDO, Guests::Refused).long().frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::SetUndo).name(format!("{}ms", self.within_ms))
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())
@@ -232,11 +234,11 @@ impl ExpireDeletions {
 }
 
 impl Rules for ExpireDeletions {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: UNDO,
-        long: true,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(UNDO, Guests::Refused).long().frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

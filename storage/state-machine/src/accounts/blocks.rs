@@ -4,7 +4,7 @@
 use bincode::{Decode, Encode};
 
 use crate::chat::invitations;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
@@ -17,6 +17,7 @@ use crate::entity::RoomKind;
 use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, UserId};
+use crate::lists::audit::Audit;
 use crate::moderation::former_accounts;
 use crate::names;
 use crate::policy::enforce;
@@ -41,11 +42,11 @@ pub struct BlockUser {
 }
 
 impl Rules for BlockUser {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: MODERATION,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Allowed).in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("user", &self.user)

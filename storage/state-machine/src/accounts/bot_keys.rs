@@ -8,7 +8,7 @@ use bincode::{Decode, Encode};
 use crate::accounts::confirmation;
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::sessions::{self, NEVER, NewSession};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Deleted, Rules, SessionCreated};
+use crate::engine::apply::{Applied, Changed, Context, Deleted, Guests, Properties, Rules, SessionCreated};
 use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{Reader, ResolvedUser};
@@ -17,6 +17,7 @@ use crate::engine::rows::SessionRow;
 use crate::engine::version::SIGN_IN_METHODS;
 use crate::engine::view::View;
 use crate::ids::{Revision, TokenHash, UserId};
+use crate::lists::audit::{Audit, AuditAction, AuditDetail};
 use crate::{fields, names};
 
 pub const USER_KEYS_MAX: usize = 20;
@@ -44,11 +45,11 @@ impl AddKey {
 }
 
 impl Rules for AddKey {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: SIGN_IN_METHODS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Allowed);
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::AddKey).user(&self.user).name(&self.name)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("user", &self.user)?;
@@ -88,11 +89,12 @@ impl RevokeKey {
 }
 
 impl Rules for RevokeKey {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: SIGN_IN_METHODS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Allowed).frees_space();
+
+    fn audit(&self) -> Audit {
+        let key = AuditDetail::Session(self.key);
+        Audit::of(AuditAction::RevokeKey).user(&self.user).with(key)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("user", &self.user)
@@ -116,11 +118,11 @@ impl Rules for RevokeKey {
 pub struct NoteKeyUse {}
 
 impl Rules for NoteKeyUse {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: SIGN_IN_METHODS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Allowed).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

@@ -9,7 +9,7 @@ use bincode::{Decode, Encode};
 use crate::accounts::{deletion, erasure, grants};
 use crate::bus::eviction;
 use crate::chat::{files, push};
-use crate::engine::apply::{Applied, CommandProperties, Context, Rules, Swept};
+use crate::engine::apply::{Applied, Context, Guests, Properties, Rules, Swept};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
@@ -17,6 +17,7 @@ use crate::engine::rows::Row;
 use crate::engine::version::STEPWISE_DELETION;
 use crate::engine::view::View;
 use crate::ids::{Revision, SpaceId, UserId};
+use crate::lists::audit::Audit;
 use crate::moderation::suspensions;
 use crate::policy::look_alikes;
 use crate::{matrix, undo};
@@ -39,11 +40,11 @@ pub struct CleanupRow {
 pub struct ContinueCleanup {}
 
 impl Rules for ContinueCleanup {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: STEPWISE_DELETION,
-        long: true,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(STEPWISE_DELETION, Guests::Refused).long().frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

@@ -9,7 +9,7 @@ use crate::accounts::proofs::{self, Proof};
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::users::{self, UpdateUser};
 use crate::accounts::{factors, identities, sessions};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::command::{Caller, Patch};
 use crate::engine::keys::at;
 use crate::engine::read::{AuthenticatedCaller, Reader};
@@ -19,9 +19,10 @@ use crate::engine::rows::{SessionRow, UserRow};
 use crate::engine::version::SIGN_IN_METHODS;
 use crate::engine::view::View;
 use crate::entity::UserRole;
+use crate::fields;
 use crate::ids::UserId;
-use crate::policy::enforce;
-use crate::{fields, policy};
+use crate::lists::audit::{Audit, AuditAction};
+use crate::policy::{self, enforce};
 
 /// How long a confirmation lasts, on the replicated clock.
 pub const CONFIRMED_MS: u64 = 5 * 60 * 1000;
@@ -36,11 +37,14 @@ pub enum ConfirmSession {
 }
 
 impl Rules for ConfirmSession {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: SIGN_IN_METHODS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Allowed).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::ConfirmSession).name(match self {
+            Self::Factor(proof) => proof.kind(),
+            Self::Password(_) => "password",
+        })
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())
@@ -81,11 +85,11 @@ impl ChangePassword {
 }
 
 impl Rules for ChangePassword {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: SIGN_IN_METHODS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Allowed);
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::SetPassword)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         fields::password_hash(&self.new_hash)

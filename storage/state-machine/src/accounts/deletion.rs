@@ -10,7 +10,7 @@ use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{cleanup, identities, users};
 use crate::bus::consumers::bots;
 use crate::chat::{files, invitations, members, push};
-use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Rules};
+use crate::engine::apply::{Applied, Context, Deleted, Guests, Properties, Rules};
 use crate::engine::codec::Since;
 use crate::engine::keys::{self, KeyGroup, RowKey, at};
 use crate::engine::refusal::Refusal;
@@ -23,6 +23,7 @@ use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::ids::UserId;
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
+use crate::lists::audit::{Audit, AuditAction};
 use crate::matrix::devices;
 use crate::moderation::{former_accounts, suspensions};
 use crate::policy::look_alikes;
@@ -39,11 +40,11 @@ pub struct DeleteUser {
 }
 
 impl Rules for DeleteUser {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: VERSION_FIRST,
-        long: true,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Refused).long().frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::DeleteUser).user(&self.user)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("user", &self.user)

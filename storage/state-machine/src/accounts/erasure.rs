@@ -21,7 +21,7 @@ pub(crate) use self::traces::forget_erased;
 use crate::accounts::{cleanup, deletion, identities, users};
 use crate::bus::eviction;
 use crate::chat::files;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::engine::read::Reader;
@@ -32,10 +32,9 @@ use crate::engine::version::ERASURE;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::UserId;
-use crate::matrix;
+use crate::lists::audit::{Audit, AuditAction, AuditDetail};
 use crate::moderation::refusal::ModerationRefusal;
-use crate::names;
-use crate::undo;
+use crate::{matrix, names, undo};
 
 /// The name that replaces that of an erased user.
 pub const ERASED_NAME: &str = "(erased)";
@@ -94,11 +93,12 @@ impl EraseUser {
 }
 
 impl Rules for EraseUser {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: ERASURE,
-        long: true,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(ERASURE, Guests::Refused).long().frees_space();
+
+    fn audit(&self) -> Audit {
+        let id = self.id.map(AuditDetail::UserId);
+        Audit::of(AuditAction::EraseUser).user(&self.user).with(id)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("user", &self.user)

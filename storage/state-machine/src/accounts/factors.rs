@@ -9,7 +9,7 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::{confirmation, one_time, sessions, users};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Deleted, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Deleted, Guests, Properties, Rules};
 use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
@@ -20,6 +20,7 @@ use crate::engine::view::View;
 use crate::entity::UserRole;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, TokenHash, UserId};
+use crate::lists::audit::{Audit, AuditAction, AuditDetail};
 use crate::{fields, names, policy};
 
 pub const PASSKEYS_MAX: usize = 16;
@@ -103,11 +104,15 @@ impl AddFactor {
 }
 
 impl Rules for AddFactor {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: SIGN_IN_METHODS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Allowed);
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::AddFactor).name(match self.factor {
+            NewFactor::Totp(_) => "totp",
+            NewFactor::Passkey { .. } => "passkey",
+            NewFactor::RecoveryCodes => "recovery_code",
+        })
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         let bytes = match &self.factor {
@@ -184,11 +189,17 @@ impl RemoveFactor {
 }
 
 impl Rules for RemoveFactor {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: SIGN_IN_METHODS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Allowed).frees_space();
+
+    fn audit(&self) -> Audit {
+        let kind = match self.factor {
+            Factor::Totp => "totp",
+            Factor::Passkey(_) => "passkey",
+            Factor::All => "all",
+        };
+        let user = self.user.clone().map(AuditDetail::User);
+        Audit::of(AuditAction::RemoveFactor).with(user).name(kind)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         fields::optional(&self.user, |name| names::check("user", name))

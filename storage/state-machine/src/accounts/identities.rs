@@ -9,7 +9,7 @@ use bincode::{Decode, Encode};
 use crate::accounts::confirmation;
 use crate::accounts::sessions::{self, NewSession};
 use crate::accounts::users::{self, NewUser};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Deleted, Rules, SessionCreated};
+use crate::engine::apply::{Applied, Changed, Context, Deleted, Guests, Properties, Rules, SessionCreated};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::ResolvedUser;
@@ -20,9 +20,10 @@ use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{TokenHash, UserId};
 use crate::limits::{NAME_BYTES_MAX, USER_IDENTITIES_MAX};
+use crate::lists::audit::{Audit, AuditAction, AuditDetail};
 use crate::moderation::{former_accounts, suspensions};
-use crate::policy::look_alikes;
-use crate::{fields, names, policy};
+use crate::policy::{self, look_alikes};
+use crate::{fields, names};
 
 /// The user who has an identity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -78,11 +79,11 @@ pub struct SignInAs {
 }
 
 impl Rules for SignInAs {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: IDENTITIES,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(IDENTITIES, Guests::Refused);
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::SignIn).with(AuditDetail::Identity(self.identity.clone()))
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         self.identity.check()?;
@@ -115,11 +116,11 @@ pub struct ProlongSession {
 }
 
 impl Rules for ProlongSession {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: IDENTITIES,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(IDENTITIES, Guests::Refused);
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::ProlongSession).with(AuditDetail::Identity(self.identity.clone()))
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         self.identity.check()?;
@@ -149,11 +150,12 @@ pub struct LinkIdentity {
 }
 
 impl Rules for LinkIdentity {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: IDENTITIES,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(IDENTITIES, Guests::Refused).in_transactions();
+
+    fn audit(&self) -> Audit {
+        let identity = AuditDetail::Identity(self.identity.clone());
+        Audit::of(AuditAction::AddIdentity).user(&self.user).with(identity)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("user", &self.user)?;
@@ -184,11 +186,14 @@ pub struct UnlinkIdentity {
 }
 
 impl Rules for UnlinkIdentity {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: IDENTITIES,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(IDENTITIES, Guests::Refused)
+        .frees_space()
+        .in_transactions();
+
+    fn audit(&self) -> Audit {
+        let identity = AuditDetail::Identity(self.identity.clone());
+        Audit::of(AuditAction::RemoveIdentity).user(&self.user).with(identity)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("user", &self.user)?;

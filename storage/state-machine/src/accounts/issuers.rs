@@ -9,7 +9,7 @@ use crate::accounts::identities::{self, Identity};
 use crate::accounts::one_time::{self, check_root};
 use crate::accounts::sessions::{self, NewSession, SessionTerms};
 use crate::accounts::users::{self, NewUser, UpdateUser};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules, SessionCreated};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules, SessionCreated};
 use crate::engine::codec::Since;
 use crate::engine::command::Patch;
 use crate::engine::keys::at;
@@ -22,6 +22,7 @@ use crate::entity::UserRole;
 use crate::fields;
 use crate::ids::{Revision, TokenHash};
 use crate::limits::USER_IDENTITIES_MAX;
+use crate::lists::audit::{Audit, AuditAction, AuditDetail};
 use crate::matrix::devices;
 use crate::moderation::suspensions;
 use crate::policy::{self, look_alikes};
@@ -131,11 +132,18 @@ impl SignInWithIssuer {
 }
 
 impl Rules for SignInWithIssuer {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: SIGN_IN_METHODS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Refused);
+
+    fn audit(&self) -> Audit {
+        let role = |is_admin| if is_admin { UserRole::Admin } else { UserRole::User };
+        let action = match self.prolongs {
+            true => AuditAction::ProlongSession,
+            false => AuditAction::SignIn,
+        };
+        Audit::of(action)
+            .with(AuditDetail::Identity(self.identity.clone()))
+            .with(self.statement.is_admin.map(role).map(AuditDetail::UserRole))
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         if self.earlier.len() > EARLIER_IDENTITIES_MAX {
@@ -191,7 +199,13 @@ impl ConfirmWithIssuer {
 }
 
 impl Rules for ConfirmWithIssuer {
-    const PROPERTIES: CommandProperties = SignInWithIssuer::PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Refused);
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::ConfirmSession)
+            .with(AuditDetail::Identity(self.identity.clone()))
+            .with(AuditDetail::Session(self.session))
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         self.identity.check()

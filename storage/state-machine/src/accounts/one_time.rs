@@ -8,7 +8,7 @@ use std::fmt;
 use bincode::{Decode, Encode};
 
 use crate::accounts::refusal::AccountRefusal;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::AuthenticatedCaller;
@@ -17,6 +17,7 @@ use crate::engine::rejection::{Rejection, Stop};
 use crate::engine::version::SIGN_IN_METHODS;
 use crate::engine::view::View;
 use crate::ids::TokenHash;
+use crate::lists::audit::Audit;
 
 /// How long a used value is remembered, on the replicated clock. The nodes accept a value for a much shorter time by
 /// their own clocks, which may differ.
@@ -57,11 +58,11 @@ impl KeepSignInKey {
 }
 
 impl Rules for KeepSignInKey {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: SIGN_IN_METHODS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

@@ -6,7 +6,7 @@ use bincode::{Decode, Encode};
 use crate::accounts::grants::{self, Grantor};
 use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{confirmation, factors};
-use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Rules, SessionCreated};
+use crate::engine::apply::{Applied, Context, Deleted, Guests, Properties, Rules, SessionCreated};
 use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{Reader, ResolvedUser};
@@ -16,6 +16,7 @@ use crate::engine::version::PASSWORD_TOKENS;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{TokenHash, UserId};
+use crate::lists::audit::{Audit, AuditAction};
 use crate::moderation::suspensions;
 use crate::policy::enforce;
 use crate::{fields, names};
@@ -39,11 +40,11 @@ pub struct AllowPassword {
 }
 
 impl Rules for AllowPassword {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: PASSWORD_TOKENS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(PASSWORD_TOKENS, Guests::Refused);
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::AllowPassword).user(&self.user)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("user", &self.user)?;
@@ -85,11 +86,11 @@ pub struct SetPassword {
 }
 
 impl Rules for SetPassword {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: PASSWORD_TOKENS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(PASSWORD_TOKENS, Guests::Refused);
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::SetPassword).user(&self.user)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("user", &self.user)?;

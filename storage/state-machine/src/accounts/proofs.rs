@@ -9,13 +9,14 @@ use crate::accounts::factors::{self, FactorsRow};
 use crate::accounts::one_time::{self, check_root};
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::sessions::{self, NewSession};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules, SessionCreated};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules, SessionCreated};
 use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::rejection::{Rejection, Stop};
 use crate::engine::version::SIGN_IN_METHODS;
 use crate::engine::view::View;
 use crate::ids::{TokenHash, UserId};
+use crate::lists::audit::{Audit, AuditAction};
 use crate::{fields, names};
 
 /// The number of codes that may be tried without a wait.
@@ -79,11 +80,11 @@ impl SignInWithFactor {
 }
 
 impl Rules for SignInWithFactor {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: SIGN_IN_METHODS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Refused);
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::SignIn).user(&self.user).name(self.proof.kind())
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("user", &self.user)?;
@@ -118,11 +119,11 @@ impl CountGuess {
 }
 
 impl Rules for CountGuess {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: SIGN_IN_METHODS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Refused);
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

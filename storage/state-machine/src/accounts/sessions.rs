@@ -20,7 +20,7 @@ pub(crate) use self::lifecycle::{
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::{confirmation, factors};
 use crate::chat::push;
-use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Rules, SessionCreated};
+use crate::engine::apply::{Applied, Context, Deleted, Guests, Properties, Rules, SessionCreated};
 use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
@@ -30,6 +30,7 @@ use crate::engine::rows::UserSessionRow;
 use crate::engine::version::{LOCKS_SESSIONS_EDITS, SESSION_MANAGEMENT};
 use crate::engine::view::View;
 use crate::ids::{Revision, TokenHash, UserId};
+use crate::lists::audit::{Audit, AuditAction, AuditDetail};
 use crate::{fields, names};
 
 /// Signs a user in. Root only: the node proposes it after verifying the password.
@@ -46,11 +47,11 @@ pub struct CreateSession {
 }
 
 impl Rules for CreateSession {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: LOCKS_SESSIONS_EDITS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Refused);
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::SignIn).user(&self.user)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("user", &self.user)?;
@@ -76,11 +77,11 @@ pub struct OpenSession {
 }
 
 impl Rules for OpenSession {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: SESSION_MANAGEMENT,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(SESSION_MANAGEMENT, Guests::Refused);
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::OpenSession).user(&self.user)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("user", &self.user)?;
@@ -106,11 +107,11 @@ impl Rules for OpenSession {
 pub struct EndSession;
 
 impl Rules for EndSession {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: LOCKS_SESSIONS_EDITS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Allowed).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::SignOut)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())
@@ -136,11 +137,13 @@ pub struct EndOneSession {
 }
 
 impl Rules for EndOneSession {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: SESSION_MANAGEMENT,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(SESSION_MANAGEMENT, Guests::Allowed).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::EndSession)
+            .with(self.user.clone().map(AuditDetail::User))
+            .with(AuditDetail::Session(self.session))
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         fields::optional(&self.user, |name| names::check("user", name))

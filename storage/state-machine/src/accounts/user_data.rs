@@ -3,7 +3,7 @@
 
 use bincode::{Decode, Encode};
 
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::refusal::Refusal;
@@ -13,6 +13,7 @@ use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::Revision;
+use crate::lists::audit::Audit;
 use crate::{attributes, names};
 
 /// The maximum number of keys per user.
@@ -65,11 +66,11 @@ pub(crate) fn canonical(value: &str) -> Result<String, Rejection> {
 }
 
 impl Rules for PutData {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: USER_DATA,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(USER_DATA, Guests::Allowed).in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("key", &self.key)?;

@@ -14,7 +14,7 @@ use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{cleanup, confirmation, factors, password_reset};
 use crate::bus::consumers::bots;
 use crate::chat::{files, members};
-use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
+use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
 use crate::engine::codec::Since;
 use crate::engine::command::Patch;
 use crate::engine::keys::{KeyGroup, RowKey, at};
@@ -29,6 +29,7 @@ use crate::entity::{Role, RoomKind, User, UserRole};
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, UserId};
 use crate::limits::{ATTRIBUTES_BYTES_MAX, MEMBERSHIPS_ENDED_MAX, USER_LOOKUP_MAX};
+use crate::lists::audit::{Audit, AuditAction, AuditDetail, Field};
 use crate::matrix::{self, mirror};
 use crate::moderation::former_accounts;
 use crate::moderation::refusal::ModerationRefusal;
@@ -51,11 +52,15 @@ pub struct CreateUser {
 }
 
 impl Rules for CreateUser {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: VERSION_FIRST,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Refused);
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::CreateUser).user(&self.user)
+    }
+
+    fn may_be_in_transaction(&self) -> bool {
+        self.password_hash.is_none()
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("user", &self.user)?;
@@ -114,13 +119,41 @@ pub struct UpdateUser {
     pub avatar: Since<4, Patch<String>>,
 }
 
+impl UpdateUser {
+    fn audit_with(&self, sets_guest: bool, sets_bot: bool) -> Audit {
+        Audit::of(AuditAction::UpdateUser)
+            .user(&self.user)
+            .with(self.name.0.clone().map(AuditDetail::NewName))
+            .with(self.role.0.map(AuditDetail::UserRole))
+            .fields(&[
+                (Field::DisplayName, self.display_name != Patch::Keep),
+                (Field::Email, self.email != Patch::Keep),
+                (Field::Password, self.password_hash != Patch::Keep),
+                (Field::Attributes, self.attributes != Patch::Keep),
+                (Field::Avatar, self.avatar.0 != Patch::Keep),
+                (Field::Guest, sets_guest),
+                (Field::Bot, sets_bot),
+            ])
+    }
+}
+
 impl Rules for UpdateUser {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: VERSION_FIRST,
-        // A rename rewrites all of the user's memberships.
-        long: true,
-        frees_space: false,
-    };
+    // A rename rewrites all of the user's memberships.
+    const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Allowed).long();
+
+    fn audit(&self) -> Audit {
+        self.audit_with(false, false)
+    }
+
+    fn may_be_in_transaction(&self) -> bool {
+        self.password_hash == Patch::Keep
+    }
+
+    fn check_rights(&self, who: &AuthenticatedCaller) -> Result<(), Stop> {
+        let fields = [&self.display_name, &self.email, &self.attributes, &self.avatar.0];
+        let keeps_profile = self.name.0.is_none() && fields.iter().all(|field| **field == Patch::Keep);
+        Restriction::Profile.unless(who.rights.profile || keeps_profile)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("user", &self.user)?;
@@ -183,10 +216,15 @@ impl UpdateUserFlags {
 }
 
 impl Rules for UpdateUserFlags {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: POLICY,
-        ..UpdateUser::PROPERTIES
-    };
+    const PROPERTIES: Properties = Properties::new(POLICY, Guests::Refused).long();
+
+    fn audit(&self) -> Audit {
+        self.update.audit_with(self.guest.is_some(), self.bot.is_some())
+    }
+
+    fn may_be_in_transaction(&self) -> bool {
+        self.update.may_be_in_transaction()
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         self.update.check()

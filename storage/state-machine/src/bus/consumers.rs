@@ -26,7 +26,7 @@ pub use self::refusal::QueueRefusal;
 pub(crate) use self::retained::RetainedQueue;
 pub use self::window::{Counters, Delivery, DeliveryId, Lost, Nack, PENDING_MAX, Runner, WindowRow};
 use crate::bus::hooks::{self, Hook};
-use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, Rules};
+use crate::engine::apply::{Applied, Context, Deleted, Guests, Idempotent, Properties, ReplayContext, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
@@ -37,6 +37,7 @@ use crate::event::Topic;
 use crate::feeds::changes::{ChangeSelector, Filter, Start};
 use crate::feeds::journal::{self, Touched};
 use crate::ids::{Position, Revision, SpaceId};
+use crate::lists::audit::{Audit, AuditAction, AuditDetail};
 use crate::names;
 
 /// The maximum number of consumer groups in a store, and separately of hooks. Further ones are refused.
@@ -151,11 +152,12 @@ pub struct PutGroup {
 }
 
 impl Rules for PutGroup {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: BUS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused);
+
+    fn audit(&self) -> Audit {
+        let room = self.wanted.room.clone().map(AuditDetail::Room);
+        Audit::of(AuditAction::PutGroup).with(room).name(&self.group)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("group", &self.group)?;
@@ -294,11 +296,15 @@ pub struct DeleteQueue {
 }
 
 impl Rules for DeleteQueue {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: BUS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        let action = match self.queue.kind == QueueKind::Group {
+            true => AuditAction::DeleteGroup,
+            false => AuditAction::DeleteHook,
+        };
+        Audit::of(action).name(&self.queue.name)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         self.queue.check()

@@ -10,7 +10,7 @@
 use bincode::{Decode, Encode};
 
 use crate::bus::ttl::Ttl;
-use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, Rules, timers};
+use crate::engine::apply::{Applied, Context, Deleted, Guests, Idempotent, Properties, ReplayContext, Rules, timers};
 use crate::engine::keys::{Expiring, KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
@@ -22,6 +22,7 @@ use crate::engine::view::View;
 use crate::event::Topic;
 use crate::feeds::changes::{self, NamedObject};
 use crate::ids::{FencingToken, Revision, UserId};
+use crate::lists::audit::Audit;
 use crate::policy::enforce;
 use crate::{fields, names};
 
@@ -104,13 +105,17 @@ pub struct PutCandidate {
 }
 
 impl Rules for PutCandidate {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: BUS,
-        long: false,
-        // Accept the command even if the disk is almost full. It is usually a renewal, and refusing it would make
-        // leaders lose their elections.
-        frees_space: true,
-    };
+    // Accept the command even if the disk is almost full. It is usually a renewal, and refusing it would make
+    // leaders lose their elections.
+    const PROPERTIES: Properties = Properties::new(BUS, Guests::Allowed).frees_space().in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
+
+    fn check_rights(&self, who: &AuthenticatedCaller) -> Result<(), Stop> {
+        enforce::check_locks(who)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("election", &self.election)?;
@@ -170,11 +175,15 @@ pub struct DeleteCandidate {
 }
 
 impl Rules for DeleteCandidate {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: BUS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(BUS, Guests::Allowed).frees_space().in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
+
+    fn check_rights(&self, who: &AuthenticatedCaller) -> Result<(), Stop> {
+        enforce::check_locks(who)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("election", &self.election)?;

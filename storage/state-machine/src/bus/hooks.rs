@@ -7,7 +7,7 @@ use bincode::{Decode, Encode};
 use crate::accounts::blocks;
 use crate::bus::consumers::{self, Queue, QueueInfo, QueueKind, QueueRefusal, QueueRow};
 use crate::chat::push::URL_BYTES_MAX;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Idempotent, ReplayContext, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
 use crate::engine::keys::{KeyGroup, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
@@ -18,8 +18,8 @@ use crate::engine::view::View;
 use crate::entity::Role;
 use crate::feeds::changes::ChangeSelector;
 use crate::ids::{Revision, RoomId, SpaceId, UserId};
-use crate::names;
-use crate::undo;
+use crate::lists::audit::{Audit, AuditAction, AuditDetail};
+use crate::{names, undo};
 
 /// The number of failures after which a delivery is given up. With five minutes between attempts, this is about a day.
 pub const FAILURES_MAX: u32 = 300;
@@ -93,11 +93,12 @@ pub struct PutHook {
 }
 
 impl Rules for PutHook {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: BUS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused);
+
+    fn audit(&self) -> Audit {
+        let room = self.wanted.room.clone().map(AuditDetail::Room);
+        Audit::of(AuditAction::PutHook).with(room).name(&self.hook)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("hook", &self.hook)?;
@@ -291,11 +292,11 @@ pub struct PauseHook {
 }
 
 impl Rules for PauseHook {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: BUS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("hook", &self.hook)

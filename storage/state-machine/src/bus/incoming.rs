@@ -6,7 +6,7 @@ use bincode::{Decode, Encode};
 use crate::accounts::grants::{self, Grantor};
 use crate::bus::consumers::QueueRefusal;
 use crate::bus::hooks::allowed_room;
-use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Rules};
+use crate::engine::apply::{Applied, Context, Deleted, Guests, Properties, Rules};
 use crate::engine::command::Caller;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
@@ -18,6 +18,7 @@ use crate::engine::version::BUS;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, TokenHash, UserId};
+use crate::lists::audit::{Audit, AuditAction};
 use crate::{fields, names};
 
 /// The maximum number of incoming hooks per room. Further hooks are refused.
@@ -51,11 +52,11 @@ pub struct AddIncoming {
 }
 
 impl Rules for AddIncoming {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: BUS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused);
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::AddIncoming).room(&self.room).name(&self.name)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)?;
@@ -104,11 +105,11 @@ pub struct DeleteIncoming {
 }
 
 impl Rules for DeleteIncoming {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: BUS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::DeleteIncoming).room(&self.room).name(&self.name)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)?;

@@ -32,13 +32,13 @@ pub(crate) use self::waiting::expire_waiter;
 pub use self::waiting::{AbandonLock, DropWaiters};
 use crate::bus::elections;
 use crate::engine::apply::{
-    Acquired, Applied, CommandProperties, Context, Deleted, Idempotent, LockHeld, LockWaiting, Renewed, ReplayContext,
+    Acquired, Applied, Context, Deleted, Guests, Idempotent, LockHeld, LockWaiting, Properties, Renewed, ReplayContext,
     Rules, ShareRenewed, timers,
 };
 use crate::engine::codec::Since;
 use crate::engine::command::{IfLock, WaiterNode};
 use crate::engine::keys::{Expiring, at};
-use crate::engine::read::Reader;
+use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{HolderRow, LockRow, StoredResult, TimersRow, WaiterRow};
@@ -48,6 +48,8 @@ use crate::event::Topic;
 use crate::feeds::journal::Touched;
 use crate::ids::{FencingToken, LockId, Revision, WaiterId};
 use crate::limits::{FREE_LOCK_TTL_MS, LOCK_TTL_MS_MAX, LOCK_WAITERS_MAX};
+use crate::lists::audit::Audit;
+use crate::policy::enforce;
 use crate::{fields, names};
 
 // All shared holders must expire before their lock is deleted.
@@ -69,11 +71,19 @@ pub struct AcquireLock {
 }
 
 impl Rules for AcquireLock {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: LOCKS_SESSIONS_EDITS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Allowed);
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
+
+    fn may_be_in_transaction(&self) -> bool {
+        self.wait_ms == 0
+    }
+
+    fn check_rights(&self, who: &AuthenticatedCaller) -> Result<(), Stop> {
+        enforce::check_locks(who)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("lock", &self.lock)?;
@@ -136,13 +146,19 @@ pub struct RenewLock {
 }
 
 impl Rules for RenewLock {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: LOCKS_SESSIONS_EDITS,
-        long: false,
-        // Accept a renewal even if the disk is almost full. It only overwrites existing rows, and refusing it would
-        // make holders lose their locks.
-        frees_space: true,
-    };
+    // Accept a renewal even if the disk is almost full. It only overwrites existing rows, and refusing it would
+    // make holders lose their locks.
+    const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Allowed)
+        .frees_space()
+        .in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
+
+    fn check_rights(&self, who: &AuthenticatedCaller) -> Result<(), Stop> {
+        enforce::check_locks(who)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("lock", &self.lock)?;
@@ -203,11 +219,17 @@ pub struct ReleaseLock {
 }
 
 impl Rules for ReleaseLock {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: LOCKS_SESSIONS_EDITS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Allowed)
+        .frees_space()
+        .in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
+
+    fn check_rights(&self, who: &AuthenticatedCaller) -> Result<(), Stop> {
+        enforce::check_locks(who)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("lock", &self.lock)

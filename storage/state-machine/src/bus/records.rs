@@ -9,7 +9,7 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::user_data;
 use crate::bus::ttl::Ttl;
-use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, Rules, timers};
+use crate::engine::apply::{Applied, Context, Deleted, Guests, Idempotent, Properties, ReplayContext, Rules, timers};
 use crate::engine::keys::{Expiring, KeyGroup, RowKey, at, joined, split_joined};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::engine::read::Reader;
@@ -20,6 +20,7 @@ use crate::engine::version::BUS;
 use crate::engine::view::View;
 use crate::feeds::changes::{self, NamedObject};
 use crate::ids::Revision;
+use crate::lists::audit::Audit;
 use crate::{fields, names};
 
 pub const KEY_BYTES_MAX: usize = 256;
@@ -94,11 +95,11 @@ pub struct PutRecord {
 }
 
 impl Rules for PutRecord {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: BUS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         check_path(&self.collection, &self.key)?;
@@ -175,11 +176,11 @@ pub struct DeleteRecord {
 }
 
 impl Rules for DeleteRecord {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: BUS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).frees_space().in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         check_path(&self.collection, &self.key)

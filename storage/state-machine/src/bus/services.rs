@@ -10,7 +10,7 @@ use std::net::Ipv6Addr;
 use bincode::{Decode, Encode};
 
 use crate::bus::ttl::Ttl;
-use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, Rules, timers};
+use crate::engine::apply::{Applied, Context, Deleted, Guests, Idempotent, Properties, ReplayContext, Rules, timers};
 use crate::engine::keys::{Expiring, KeyGroup, RowKey, at, joined, split_joined};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::engine::refusal::Refusal;
@@ -21,6 +21,7 @@ use crate::engine::view::View;
 use crate::event::Topic;
 use crate::feeds::changes::{self, NamedObject};
 use crate::ids::Revision;
+use crate::lists::audit::Audit;
 use crate::{fields, names};
 
 /// The maximum number of instances per service, so that one response holds them all. A further one is refused as rate
@@ -147,13 +148,13 @@ impl PutInstance {
 }
 
 impl Rules for PutInstance {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: BUS,
-        long: false,
-        // Accept the command even if the disk is almost full. It is usually a heartbeat, and refusing heartbeats would
-        // make all instances expire.
-        frees_space: true,
-    };
+    // Accept the command even if the disk is almost full. It is usually a heartbeat, and refusing heartbeats would
+    // make all instances expire.
+    const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).frees_space().in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("service", &self.service)?;
@@ -209,11 +210,11 @@ pub struct DeleteInstance {
 }
 
 impl Rules for DeleteInstance {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: BUS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).frees_space().in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("service", &self.service)?;

@@ -10,8 +10,8 @@
 use bincode::{Decode, Encode};
 
 use crate::bus::{locks, records};
-use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Response, Rules};
-use crate::engine::command::{Caller, Command, Patch};
+use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Response, Rules};
+use crate::engine::command::{Caller, Command};
 use crate::engine::keys::at;
 use crate::engine::read::Reader;
 use crate::engine::refusal::Refusal;
@@ -22,6 +22,7 @@ use crate::engine::view::View;
 use crate::feeds::audit;
 use crate::ids::{Revision, Seq};
 use crate::limits::BATCH_MESSAGES_MAX;
+use crate::lists::audit::{Audit, AuditAction};
 use crate::names;
 
 pub const CONDITIONS_MAX: usize = 128;
@@ -81,50 +82,7 @@ pub struct Transacted {
 
 /// Returns whether a command may be an operation of a transaction. All of these commands accept an idempotency key.
 pub fn is_allowed(command: &Command) -> bool {
-    match command {
-        Command::CreateUser(it) => it.password_hash.is_none(),
-        Command::UpdateUser(it) => it.password_hash == Patch::Keep,
-        Command::UpdateUserFlags(it) => it.update.password_hash == Patch::Keep,
-        Command::AcquireLock(it) => it.wait_ms == 0,
-        Command::ShareLock(it) => it.asked.wait_ms == 0,
-        Command::CreateRoom(_)
-        | Command::UpdateRoom(_)
-        | Command::UpdatePosting(_)
-        | Command::OpenDirect(_)
-        | Command::PutMember(_)
-        | Command::RemoveMember(_)
-        | Command::BanUser(_)
-        | Command::Invite(_)
-        | Command::MuteRoom(_)
-        | Command::SendMessages(_)
-        | Command::StartStreaming(_)
-        | Command::EditMessage(_)
-        | Command::UpdateMessage(_)
-        | Command::RedactMessage(_)
-        | Command::RedactAllOf(_)
-        | Command::PinMessage(_)
-        | Command::React(_)
-        | Command::RemoveReaction(_)
-        | Command::ReportMessage(_)
-        | Command::CloseReport(_)
-        | Command::PutData(_)
-        | Command::BlockUser(_)
-        | Command::LinkIdentity(_)
-        | Command::UnlinkIdentity(_)
-        | Command::PutDevice(_)
-        | Command::RegisterDevice(_)
-        | Command::PutNotifications(_)
-        | Command::RenewLock(_)
-        | Command::ReleaseLock(_)
-        | Command::BreakLock(_)
-        | Command::PutRecord(_)
-        | Command::DeleteRecord(_)
-        | Command::PutInstance(_)
-        | Command::DeleteInstance(_)
-        | Command::PutCandidate(_)
-        | Command::DeleteCandidate(_) => true,
-        _ => false,
-    }
+    command.may_be_in_transaction()
 }
 
 /// Returns the name of an operation in a refusal, such as `then[0]` for the first one.
@@ -133,11 +91,15 @@ pub fn operation_name(succeeded: bool, index: usize) -> String {
 }
 
 impl Rules for Transact {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: BUS,
-        long: true,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).long();
+
+    fn audit(&self) -> Audit {
+        // Used only if the transaction is refused. In a successful one, each operation gets its own record.
+        match self.then.iter().chain(&self.otherwise).find_map(audit::of_command) {
+            Some(_) => Audit::of(AuditAction::Transact),
+            None => Audit::NONE,
+        }
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         check_count("conditions", self.conditions.len(), CONDITIONS_MAX)?;

@@ -12,7 +12,7 @@ use crate::accounts::blocks;
 use crate::chat::messages::{NewMessage, SendMessages};
 use crate::chat::posting;
 use crate::chat::refusal::ChatRefusal;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
@@ -22,6 +22,7 @@ use crate::engine::rows::RoomNameRow;
 use crate::engine::version::CALLS;
 use crate::engine::view::View;
 use crate::ids::{RoomId, Seq, UserId};
+use crate::lists::audit::Audit;
 use crate::names;
 use crate::policy::quota;
 
@@ -34,12 +35,6 @@ pub const RING_MS: u64 = 45_000;
 /// A participant is removed this long after its last [`JoinCall`].
 pub const PARTICIPANT_TTL_MS: u64 = 60_000;
 pub const PEER_BYTES_MAX: usize = 64;
-
-const PROPERTIES: CommandProperties = CommandProperties {
-    since: CALLS,
-    long: false,
-    frees_space: false,
-};
 
 /// A running call.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -87,7 +82,11 @@ impl StartCall {
 }
 
 impl Rules for StartCall {
-    const PROPERTIES: CommandProperties = PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(CALLS, Guests::Allowed);
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)?;
@@ -163,7 +162,11 @@ impl JoinCall {
 }
 
 impl Rules for JoinCall {
-    const PROPERTIES: CommandProperties = PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(CALLS, Guests::Allowed);
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)?;
@@ -210,10 +213,11 @@ impl LeaveCall {
 }
 
 impl Rules for LeaveCall {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        frees_space: true,
-        ..PROPERTIES
-    };
+    const PROPERTIES: Properties = Properties::new(CALLS, Guests::Allowed).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)?;

@@ -7,7 +7,7 @@ use bincode::{Decode, Encode};
 use crate::accounts::blocks;
 use crate::chat::hiding;
 use crate::chat::rooms::{self, NewRoom};
-use crate::engine::apply::{Applied, CommandProperties, Context, DirectRoom, Idempotent, ReplayContext, Rules};
+use crate::engine::apply::{Applied, Context, DirectRoom, Guests, Idempotent, Properties, ReplayContext, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::{Reader, ResolvedUser};
 use crate::engine::refusal::Refusal;
@@ -18,6 +18,7 @@ use crate::engine::view::View;
 use crate::entity::{Role, Room, RoomKind};
 use crate::ids::{RoomId, UserId};
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
+use crate::lists::audit::{Audit, AuditAction};
 use crate::names;
 use crate::policy::quota::{self, Quota};
 
@@ -49,11 +50,11 @@ pub(crate) fn is_reserved(name: &str) -> bool {
 }
 
 impl Rules for OpenDirect {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: MODERATION,
-        long: true,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Allowed).long().in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::CreateRoom).user(&self.user)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("user", &self.user)

@@ -8,13 +8,13 @@
 use bincode::{Decode, Encode};
 
 use crate::accounts::{blocks, users};
-use crate::chat::files::FileId;
-use crate::chat::mentions::{Mentions, MessageLocation};
+use crate::chat::files::{self, FileId};
+use crate::chat::mentions::{self, Mentions, MessageLocation};
 use crate::chat::refusal::ChatRefusal;
 use crate::chat::streaming::{self, Streaming};
-use crate::chat::{calls, files, mentions, posting, receipts, threads};
+use crate::chat::{calls, posting, receipts, threads};
 use crate::engine::apply::{
-    Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, RoomAccess, Rules,
+    Applied, Context, Deleted, Guests, Idempotent, Properties, ReplayContext, RoomAccess, Rules,
 };
 use crate::engine::codec::Since;
 use crate::engine::command::Patch;
@@ -29,6 +29,7 @@ use crate::entity::{Message, MessageRevision};
 use crate::event::EventBody;
 use crate::ids::{Revision, RoomId, Seq};
 use crate::limits::{MESSAGE_ATTRIBUTES_BYTES_MAX, MESSAGE_REVISIONS_MAX};
+use crate::lists::audit::{Audit, AuditAction};
 use crate::matrix::mirror;
 use crate::policy::quota;
 use crate::{fields, names};
@@ -44,11 +45,11 @@ pub struct EditMessage {
 }
 
 impl Rules for EditMessage {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: LOCKS_SESSIONS_EDITS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Allowed).in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::EditMessage).room(&self.room).message(self.seq)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         check_target(&self.room, self.mentions.0.as_ref())?;
@@ -107,10 +108,11 @@ impl UpdateMessage {
 }
 
 impl Rules for UpdateMessage {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: STREAMING,
-        ..EditMessage::PROPERTIES
-    };
+    const PROPERTIES: Properties = Properties::new(STREAMING, Guests::Allowed).in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::EditMessage).room(&self.room).message(self.seq)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         check_target(&self.room, self.mentions.as_ref())?;
@@ -150,11 +152,13 @@ pub struct RedactMessage {
 }
 
 impl Rules for RedactMessage {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: LOCKS_SESSIONS_EDITS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Allowed)
+        .frees_space()
+        .in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::RedactMessage).room(&self.room).message(self.seq)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)

@@ -25,7 +25,7 @@ pub use self::removal::{DeleteFile, RemovedFileRow};
 pub(crate) use self::removal::{continue_removal, remove_now};
 pub use self::sweep::{SweepFiles, is_sweep_due};
 use crate::chat::contents::{self, Content};
-use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
+use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
 use crate::engine::codec::Since;
 use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
@@ -38,6 +38,7 @@ use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::fields;
 use crate::ids::UserId;
+use crate::lists::audit::Audit;
 use crate::policy::quota::{self, Quota};
 
 pub const MESSAGE_FILES_MAX: usize = 10;
@@ -106,11 +107,11 @@ pub struct AddFile {
 }
 
 impl Rules for AddFile {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: FILES,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(FILES, Guests::Allowed);
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         fields::optional(&self.file.name, fields::file_name)?;

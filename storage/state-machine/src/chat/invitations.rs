@@ -6,7 +6,7 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::blocks;
 use crate::chat::members;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, RoomAccess, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
@@ -19,6 +19,7 @@ use crate::entity::{Role, RoomKind};
 use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, RoomId, UserId};
+use crate::lists::audit::{Audit, AuditAction};
 use crate::matrix::{self, mirror};
 use crate::moderation::bans;
 use crate::names;
@@ -49,11 +50,15 @@ pub struct Invite {
 }
 
 impl Rules for Invite {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: MODERATION,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Allowed).in_transactions();
+
+    fn audit(&self) -> Audit {
+        let action = match self.invited {
+            true => AuditAction::PutInvitation,
+            false => AuditAction::RemoveInvitation,
+        };
+        Audit::of(action).room(&self.room).user(&self.user)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)?;

@@ -4,10 +4,9 @@
 use bincode::{Decode, Encode};
 
 use crate::accounts::blocks;
-use crate::chat::posting;
-use crate::chat::{hiding, invitations};
+use crate::chat::{hiding, invitations, posting};
 use crate::engine::apply::{
-    Applied, Changed, CommandProperties, Context, Deleted, Idempotent, Joined, ReplayContext, RoomAccess, Rules,
+    Applied, Changed, Context, Deleted, Guests, Idempotent, Joined, Properties, ReplayContext, RoomAccess, Rules,
 };
 use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, RowKey, at};
@@ -24,6 +23,7 @@ use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
+use crate::lists::audit::{Audit, AuditAction, AuditDetail};
 use crate::matrix::mirror;
 use crate::matrix::visibility::may_join_restricted;
 use crate::moderation::bans;
@@ -39,11 +39,14 @@ pub struct PutMember {
 }
 
 impl Rules for PutMember {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: VERSION_FIRST,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Allowed).in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::PutMember)
+            .room(&self.room)
+            .user(&self.user)
+            .with(self.role.map(AuditDetail::RoomRole))
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)?;
@@ -114,11 +117,13 @@ pub struct RemoveMember {
 }
 
 impl Rules for RemoveMember {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: VERSION_FIRST,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Allowed)
+        .frees_space()
+        .in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::RemoveMember).room(&self.room).user(&self.user)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)?;
@@ -138,11 +143,11 @@ pub struct MuteRoom {
 }
 
 impl Rules for MuteRoom {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: MODERATION,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Allowed).in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)

@@ -10,11 +10,11 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::blocks;
 use crate::chat::files::{self, FileId};
-use crate::chat::mentions::{Mentions, MessageLocation};
+use crate::chat::mentions::{self, Mentions, MessageLocation};
 use crate::chat::streaming::Streaming;
-use crate::chat::{hiding, mentions, posting, push, receipts, threads};
+use crate::chat::{hiding, posting, push, receipts, threads};
 use crate::engine::apply::{
-    Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules, SendResponse, Sent, SentBatch,
+    Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules, SendResponse, Sent, SentBatch,
 };
 use crate::engine::codec::Since;
 use crate::engine::keys::at;
@@ -28,6 +28,8 @@ use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::{ATTRIBUTES_BYTES_MAX, BATCH_MESSAGES_MAX, BODY_BYTES_MAX, MESSAGE_ATTRIBUTES_BYTES_MAX};
+use crate::lists::audit::{Audit, AuditAction, AuditDetail};
+use crate::policy::enforce::Restriction;
 use crate::policy::quota;
 use crate::{fields, names};
 
@@ -96,11 +98,23 @@ impl SendMessages {
 }
 
 impl Rules for SendMessages {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: VERSION_FIRST,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Allowed).in_transactions();
+
+    fn audit(&self) -> Audit {
+        let is_imported = |message: &NewMessage| message.sender.is_some() || message.sent_at_ms.is_some();
+        if !self.messages.iter().any(is_imported) {
+            return Audit::NONE;
+        }
+        let sender = self.messages.first().and_then(|message| message.sender.as_ref());
+        let is_one = self.messages.iter().all(|message| message.sender.as_ref() == sender);
+        let sender = sender.filter(|_| is_one).cloned().map(AuditDetail::User);
+        Audit::of(AuditAction::ImportMessages).room(&self.room).with(sender)
+    }
+
+    fn check_rights(&self, who: &AuthenticatedCaller) -> Result<(), Stop> {
+        let mut kinds = self.messages.iter().map(|message| message.kind.as_deref());
+        Restriction::SystemMessages.unless(who.rights.system_messages || kinds.all(|kind| kind != Some(KIND_SYSTEM)))
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         let too_large = |detail| Err(Rejection::new(Code::TooLarge, detail));

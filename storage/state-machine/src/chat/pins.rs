@@ -2,7 +2,7 @@
 
 use bincode::{Decode, Encode};
 
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, RoomAccess, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
@@ -14,6 +14,7 @@ use crate::engine::view::View;
 use crate::entity::Message;
 use crate::event::EventBody;
 use crate::ids::{RoomId, Seq};
+use crate::lists::audit::{Audit, AuditAction};
 use crate::matrix::mirror;
 use crate::matrix::visibility::Floor;
 use crate::names;
@@ -37,11 +38,15 @@ pub struct PinMessage {
 }
 
 impl Rules for PinMessage {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: PINS_REACTIONS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(PINS_REACTIONS, Guests::Refused).in_transactions();
+
+    fn audit(&self) -> Audit {
+        let action = match self.pinned {
+            true => AuditAction::PinMessage,
+            false => AuditAction::UnpinMessage,
+        };
+        Audit::of(action).room(&self.room).message(self.seq)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)

@@ -3,7 +3,7 @@
 use bincode::{Decode, Encode};
 
 use crate::chat::rooms::{self, UpdateRoom};
-use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
+use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
 use crate::engine::keys::at;
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::rejection::{Code, Rejection, Stop};
@@ -11,6 +11,7 @@ use crate::engine::rows::{RoomNameRow, StoredResult};
 use crate::engine::version::MODERATION_TOOLS;
 use crate::engine::view::View;
 use crate::entity::{Role, Room, Senders};
+use crate::lists::audit::Audit;
 use crate::matrix::{kinds, levels};
 use crate::moderation::refusal::ModerationRefusal;
 use crate::policy::enforce::Restriction;
@@ -39,10 +40,11 @@ impl UpdatePosting {
 }
 
 impl Rules for UpdatePosting {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: MODERATION_TOOLS,
-        ..UpdateRoom::PROPERTIES
-    };
+    const PROPERTIES: Properties = Properties::new(MODERATION_TOOLS, Guests::Refused).in_transactions();
+
+    fn audit(&self) -> Audit {
+        self.update.audit_with(self.send.is_some(), self.slow_ms.is_some())
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         if self.slow_ms.is_some_and(|slow_ms| slow_ms > SLOW_MS_MAX) {

@@ -8,7 +8,7 @@ use bincode::{Decode, Encode};
 use crate::accounts::blocks;
 use crate::accounts::erasure::{ERASED_NAME, is_erased};
 use crate::chat::history::StoredPage;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, RoomAccess, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::engine::read::Reader;
@@ -19,6 +19,7 @@ use crate::engine::version::{DIRECT_ROOM_RIGHTS, PINS_REACTIONS, REACTION_REMOVA
 use crate::engine::view::View;
 use crate::event::EventBody;
 use crate::ids::{RoomId, Seq, UserId};
+use crate::lists::audit::{Audit, AuditAction};
 use crate::matrix::{kinds, levels, mirror};
 use crate::moderation::bulk_redactions::Sender;
 use crate::names;
@@ -65,11 +66,11 @@ pub(crate) fn is_same(one: &str, other: &str) -> bool {
 }
 
 impl Rules for React {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: PINS_REACTIONS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(PINS_REACTIONS, Guests::Allowed).in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)?;
@@ -113,11 +114,16 @@ impl RemoveReaction {
 }
 
 impl Rules for RemoveReaction {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: REACTION_REMOVAL,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(REACTION_REMOVAL, Guests::Allowed)
+        .frees_space()
+        .in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::RemoveReaction)
+            .room(&self.room)
+            .message(self.seq)
+            .with(self.user.audit_detail())
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)?;

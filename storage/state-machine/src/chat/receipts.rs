@@ -8,7 +8,7 @@ use bincode::{Decode, Encode};
 
 use crate::chat::uncounted::Uncounted;
 use crate::chat::{mentions, threads};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
@@ -22,6 +22,7 @@ use crate::feeds::journal::Touched;
 use crate::feeds::overview::check_has_feed;
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::RECEIPT_ROOMS_MAX;
+use crate::lists::audit::Audit;
 use crate::matrix::mirror;
 use crate::moderation::bans;
 use crate::names;
@@ -212,11 +213,11 @@ pub struct Receipt {
 }
 
 impl Rules for PutReceipts {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: RECEIPTS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(RECEIPTS, Guests::Allowed);
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         check(&self.rooms)

@@ -8,7 +8,7 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::erasure::ERASED_NAME;
 use crate::chat::reactions::is_in_use;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
@@ -18,6 +18,7 @@ use crate::engine::view::{View, successor};
 use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, SpaceId};
+use crate::lists::audit::Audit;
 
 /// The number of events that the leader reads for one step, and the number that one step changes.
 const EVENTS_PER_STEP_MAX: usize = 256;
@@ -29,11 +30,11 @@ const CHANGES_PER_STEP_MAX: usize = 16;
 pub struct EraseReactionKeys(Vec<(RoomId, Revision, u32)>);
 
 impl Rules for EraseReactionKeys {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: DISK_ERASURE,
-        long: true,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(DISK_ERASURE, Guests::Refused).long().frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

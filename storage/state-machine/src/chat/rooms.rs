@@ -8,7 +8,7 @@ use crate::accounts::blocks;
 use crate::accounts::users::{patch, patch_attributes};
 use crate::chat::{direct, files, invitations, members};
 use crate::engine::apply::{
-    Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, RoomAccess, RoomFields, Rules,
+    Applied, Context, Deleted, Guests, Idempotent, Properties, ReplayContext, RoomAccess, RoomFields, Rules,
 };
 use crate::engine::codec::Since;
 use crate::engine::command::Patch;
@@ -29,11 +29,11 @@ use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::{MEMBERSHIPS_ENDED_MAX, NEW_ROOM_MEMBERS_MAX};
+use crate::lists::audit::{Audit, AuditAction, Field};
 use crate::matrix::mirror;
 use crate::matrix::visibility::Floor;
 use crate::moderation::refusal::ModerationRefusal;
-use crate::moderation::retention;
-use crate::moderation::retention::RetentionPatch;
+use crate::moderation::retention::{self, RetentionPatch};
 use crate::policy::enforce::{self, Restriction};
 use crate::policy::quota::{self, Quota};
 use crate::{fields, names, undo};
@@ -49,11 +49,11 @@ pub struct CreateRoom {
 }
 
 impl Rules for CreateRoom {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: VERSION_FIRST,
-        long: true,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Allowed).long().in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::CreateRoom).room(&self.room)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)?;
@@ -124,12 +124,25 @@ pub struct UpdateRoom {
     pub retention: Since<4, Patch<RetentionPatch>>,
 }
 
+impl UpdateRoom {
+    pub(super) fn audit_with(&self, sets_send: bool, sets_slow_ms: bool) -> Audit {
+        Audit::of(AuditAction::UpdateRoom).room(&self.room).fields(&[
+            (Field::Title, self.title != Patch::Keep),
+            (Field::Attributes, self.attributes != Patch::Keep),
+            (Field::Join, self.join.0 != Patch::Keep),
+            (Field::Retention, self.retention.0 != Patch::Keep),
+            (Field::Send, sets_send),
+            (Field::SlowMs, sets_slow_ms),
+        ])
+    }
+}
+
 impl Rules for UpdateRoom {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: VERSION_FIRST,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Refused).in_transactions();
+
+    fn audit(&self) -> Audit {
+        self.audit_with(false, false)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)?;
@@ -177,11 +190,11 @@ pub struct DeleteRoom {
 }
 
 impl Rules for DeleteRoom {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: VERSION_FIRST,
-        long: true,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Refused).long().frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::DeleteRoom).room(&self.room)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)

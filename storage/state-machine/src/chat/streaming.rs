@@ -11,7 +11,7 @@ use crate::chat::messages::{NewMessage, SendMessages};
 use crate::chat::posting;
 use crate::chat::refusal::ChatRefusal;
 use crate::engine::apply::{
-    Applied, Changed, CommandProperties, Context, Idempotent, ReplayContext, Rules, SendResponse, timers,
+    Applied, Changed, Context, Guests, Idempotent, Properties, ReplayContext, Rules, SendResponse, timers,
 };
 use crate::engine::keys::{Expiring, at};
 use crate::engine::query::{QueryContext, TypedQuery};
@@ -24,6 +24,7 @@ use crate::entity::Role;
 use crate::event::EventBody;
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::TEXT_BYTES_MAX;
+use crate::lists::audit::Audit;
 use crate::matrix::mirror;
 use crate::moderation::checks;
 use crate::policy::quota::{self, Quota};
@@ -33,12 +34,6 @@ use crate::{fields, names};
 pub const CHECKPOINT_INTERVAL_MS: u64 = 2000;
 /// A message is interrupted this long after its last checkpoint.
 pub const IDLE_MS_MAX: u64 = 60_000;
-
-const PROPERTIES: CommandProperties = CommandProperties {
-    since: STREAMING,
-    long: false,
-    frees_space: false,
-};
 
 /// Whether a message is or was a streaming one. Tags are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
@@ -100,7 +95,15 @@ impl StartStreaming {
 }
 
 impl Rules for StartStreaming {
-    const PROPERTIES: CommandProperties = PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(STREAMING, Guests::Allowed).in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
+
+    fn check_rights(&self, who: &AuthenticatedCaller) -> Result<(), Stop> {
+        self.send.check_rights(who)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         let is_import = |it: &NewMessage| it.sender.is_some() || it.sent_at_ms.is_some();
@@ -197,7 +200,11 @@ impl Checkpoint {
 }
 
 impl Rules for Checkpoint {
-    const PROPERTIES: CommandProperties = PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(STREAMING, Guests::Allowed);
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)?;
@@ -242,7 +249,11 @@ impl RequestStop {
 }
 
 impl Rules for RequestStop {
-    const PROPERTIES: CommandProperties = PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(STREAMING, Guests::Allowed);
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)

@@ -33,9 +33,8 @@ use crate::bus::txn::{Transact, Transacted};
 use crate::chat::calls::{Call, JoinCall, LeaveCall, StartCall};
 use crate::chat::direct::OpenDirect;
 use crate::chat::edits::{EditMessage, RedactMessage, UpdateMessage};
-use crate::chat::files::DeleteFile;
 use crate::chat::files::deleted::FreeFileSpace;
-use crate::chat::files::{AddFile, File, SweepFiles};
+use crate::chat::files::{AddFile, DeleteFile, File, SweepFiles};
 use crate::chat::invitations::Invite;
 use crate::chat::members::{MuteRoom, PutMember, RemoveMember};
 use crate::chat::messages::SendMessages;
@@ -54,10 +53,12 @@ use crate::disk_erasure::{EraseDisks, PrepareDiskErasure};
 use crate::enforcement::{NoteAccounts, WaiveAccounts};
 use crate::engine::apply::timers::Tick;
 use crate::engine::apply::{
-    Acquired, AppliedAny, Changed, CommandProperties, Context, Deleted, DirectRoom, Idempotent, Joined, Renewed,
-    ReplayContext, Response, Rules, SendResponse, SessionCreated, Swept, TypedCommand, VersionRaised,
+    Acquired, AppliedAny, Changed, CommandProperties, Context, Deleted, DirectRoom, Guests, Idempotent, Joined,
+    Properties, Renewed, ReplayContext, Response, Rules, SendResponse, SessionCreated, Swept, TypedCommand,
+    VersionRaised,
 };
 use crate::engine::codec::{self, DecodeError, Kind, Since};
+use crate::engine::read::AuthenticatedCaller;
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Rejection, Stop};
 use crate::engine::rows::StoredResult;
@@ -67,6 +68,7 @@ use crate::entity::{Message, Room, User};
 use crate::feeds::audit::{KeepAudit, NoteAudit};
 use crate::feeds::journal::{KeepPlace, TrimJournal};
 use crate::ids::{FencingToken, Revision, RunId, SpaceId, TokenHash};
+use crate::lists::audit::Audit;
 use crate::matrix::{
     AddServiceUser, AddSignatures, AdvanceAppService, ClaimKeys, ClaimedKeys, CreateMatrixRoom, EditDevices,
     EditKeyBackup, EditPushRule, EditPusher, EnableMatrix, EventId, ForgetRoom, KeepUpload, KeyBackupState, NoteSync,
@@ -76,10 +78,10 @@ use crate::matrix::{
 use crate::moderation::bans::BanUser;
 use crate::moderation::bulk_redactions::{AdvanceRedactions, RedactAllOf};
 use crate::moderation::checks::{Check, DeleteCheck, PutCheck};
-use crate::moderation::reports::DismissReport;
-use crate::moderation::reports::{CloseReport, ReportMessage};
+use crate::moderation::reports::{CloseReport, DismissReport, ReportMessage};
 use crate::moderation::retention::TrimRoom;
 use crate::moderation::suspensions::SuspendUser;
+use crate::policy::enforce::Restriction;
 use crate::policy::{Policy, UpdatePolicy};
 use crate::undo::{ExpireDeletions, SetUndo, Undelete};
 
@@ -294,8 +296,32 @@ macro_rules! commands {
             }
 
             pub fn traits(&self) -> CommandProperties {
+                self.properties().public
+            }
+
+            pub(crate) fn properties(&self) -> Properties {
                 match self {
                     $(Command::$command(_) => <$command as Rules>::PROPERTIES,)*
+                }
+            }
+
+            pub(crate) fn audit(&self) -> Audit {
+                match self {
+                    $(Command::$command(command) => Rules::audit(command),)*
+                }
+            }
+
+            pub(crate) fn may_be_in_transaction(&self) -> bool {
+                match self {
+                    $(Command::$command(command) => Rules::may_be_in_transaction(command),)*
+                }
+            }
+
+            /// Refuses a command that the caller's rights forbid whatever the state.
+            pub(crate) fn check_rights(&self, who: &AuthenticatedCaller) -> Result<(), Stop> {
+                Restriction::Guest.unless(!who.is_guest || self.properties().guests == Guests::Allowed)?;
+                match self {
+                    $(Command::$command(command) => Rules::check_rights(command, who),)*
                 }
             }
 

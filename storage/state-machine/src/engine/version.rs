@@ -24,7 +24,7 @@
 use bincode::{Decode, Encode};
 
 use crate::chat::push;
-use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules, VersionRaised};
+use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules, VersionRaised};
 use crate::engine::codec;
 use crate::engine::command::{Caller, Command, Envelope};
 use crate::engine::keys::at;
@@ -35,6 +35,7 @@ use crate::engine::rows::{JournalStartRow, StoredResult, VersionRow};
 use crate::engine::view::View;
 use crate::feeds::audit::Note;
 use crate::feeds::changes;
+use crate::lists::audit::Audit;
 use crate::moderation::former_accounts;
 use crate::policy::look_alikes;
 
@@ -252,11 +253,11 @@ pub struct RaiseVersion {
 }
 
 impl Rules for RaiseVersion {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: VERSION_FIRST,
-        long: true,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Refused).long();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     /// Accepts every command, because only the state shows whether `to` is higher.
     fn check(&mut self) -> Result<(), Rejection> {

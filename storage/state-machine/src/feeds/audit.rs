@@ -7,16 +7,14 @@
 //! - Each node that exports the records reports its progress with [`KeepAudit`]. While no node does, apply stores no
 //!   records.
 //! - [`crate::TrimJournal`] deletes old records together with the journal.
-//! - Records never contain passwords, tokens or message texts. The `actions` module selects the fields of each command.
+//! - Records never contain passwords, tokens or message texts. Each command selects its fields in `Rules::audit`.
 
-mod actions;
 mod origin;
 
 use bincode::{Decode, Encode};
 
-pub use self::actions::{AuditAction, AuditDetail, Field, of_command};
 pub use self::origin::{INTERNAL_REQUEST_ID, Origin};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Response, Rules, Swept};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Response, Rules, Swept};
 use crate::engine::command::{Caller, Command};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
@@ -29,6 +27,8 @@ use crate::entity::UserRole;
 use crate::feeds::journal::{self, Touched};
 use crate::ids::{Position, Revision, SpaceId, UserId};
 use crate::limits::AUDIT_NOTES_MAX;
+use crate::lists::audit::Audit;
+pub use crate::lists::audit::{AuditAction, AuditDetail, Field};
 use crate::undo;
 
 /// The audit records of one revision.
@@ -84,6 +84,11 @@ impl From<&AuthenticatedCaller> for Actor {
             role: who.role,
         }
     }
+}
+
+/// Returns the audit action of a command and its details, or `None` if the command is not audited.
+pub fn of_command(command: &Command) -> Option<(AuditAction, Vec<AuditDetail>)> {
+    command.audit().0
 }
 
 /// An audit record that is written only if its command changes something.
@@ -262,11 +267,11 @@ pub struct KeepAudit {
 }
 
 impl Rules for KeepAudit {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: AUDIT,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(AUDIT, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())
@@ -342,11 +347,11 @@ pub struct NoteAudit {
 }
 
 impl Rules for NoteAudit {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: AUDIT,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(AUDIT, Guests::Refused);
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         match self.notes.len() {

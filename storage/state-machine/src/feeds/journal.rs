@@ -14,7 +14,7 @@ use std::cmp::Ordering;
 
 use bincode::{Decode, Encode};
 
-use crate::engine::apply::{Applied, CommandProperties, Context, Outcome, Rules, Swept};
+use crate::engine::apply::{Applied, Context, Guests, Outcome, Properties, Rules, Swept};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::refusal::{PrivilegedAction, Refusal};
@@ -24,6 +24,7 @@ use crate::engine::version::{JOURNAL, KIND_INDEX};
 use crate::engine::view::{Overlay, View, successor};
 use crate::feeds::{audit, changes};
 use crate::ids::{Epoch, LockId, Position, Revision, RoomId, Seq, SpaceId, UserId};
+use crate::lists::audit::Audit;
 use crate::names;
 
 /// What a change touched. Tags are never reused.
@@ -378,11 +379,11 @@ pub struct TrimJournal {
 }
 
 impl Rules for TrimJournal {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: JOURNAL,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(JOURNAL, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())
@@ -419,11 +420,11 @@ pub struct KeepPlace {
 }
 
 impl Rules for KeepPlace {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: JOURNAL,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(JOURNAL, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("place", &self.place)

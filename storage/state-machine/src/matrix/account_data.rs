@@ -6,12 +6,14 @@ use super::content;
 use super::kinds::TAG;
 use super::refusal::MatrixRefusal;
 use super::rows::{AccountDataRow, MatrixMemberRow, Membership};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::at;
 use crate::engine::rejection::{Rejection, Stop};
+use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::RoomId;
+use crate::lists::audit::Audit;
 
 /// The maximum size of one item. The list of direct rooms is the largest that clients store.
 pub(super) const ITEM_BYTES_MAX: usize = 256 << 10;
@@ -51,7 +53,11 @@ impl PutAccountData {
 }
 
 impl Rules for PutAccountData {
-    const PROPERTIES: CommandProperties = super::PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).of_matrix();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         let (what, name, content) = match &self.edit {
@@ -121,7 +127,11 @@ impl ForgetRoom {
 }
 
 impl Rules for ForgetRoom {
-    const PROPERTIES: CommandProperties = super::PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).of_matrix();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

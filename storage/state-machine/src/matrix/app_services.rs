@@ -11,16 +11,18 @@ use super::refusal::MatrixRefusal;
 use super::{content, run_native, users};
 use crate::accounts::factors;
 use crate::accounts::users::CreateUser;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::{KeyGroup, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::entity::UserRole;
 use crate::feeds::journal::Touched;
 use crate::ids::{Epoch, Revision, RoomId, TokenHash, UserId};
 use crate::limits::NAME_BYTES_MAX;
+use crate::lists::audit::{Audit, AuditAction};
 use crate::names;
 
 /// The maximum number of services, and of the namespaces of one.
@@ -172,7 +174,15 @@ impl PutAppService {
 }
 
 impl Rules for PutAppService {
-    const PROPERTIES: CommandProperties = super::PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Refused);
+
+    fn audit(&self) -> Audit {
+        let action = match self.registration.is_some() {
+            true => AuditAction::PutAppService,
+            false => AuditAction::DeleteAppService,
+        };
+        Audit::of(action).name(&self.id)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("service", &self.id)?;
@@ -294,7 +304,11 @@ impl AddServiceUser {
 }
 
 impl Rules for AddServiceUser {
-    const PROPERTIES: CommandProperties = super::PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Refused);
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         check_localpart("username", &self.localpart)
@@ -326,10 +340,11 @@ impl AdvanceAppService {
 }
 
 impl Rules for AdvanceAppService {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        frees_space: true,
-        ..super::PROPERTIES
-    };
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

@@ -12,13 +12,15 @@ use super::timeline::Timeline;
 use super::{EVENT_BYTES_MAX, content, directory, levels, run_native, users};
 use crate::chat::members;
 use crate::chat::rooms::CreateRoom;
-use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
+use crate::engine::apply::{Api, Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
 use crate::engine::codec::Since;
 use crate::engine::keys::at;
 use crate::engine::rejection::{Code, Rejection, Stop};
 use crate::engine::rows::{RoomNameRow, StoredResult};
+use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::entity::RoomKind;
+use crate::lists::audit::Audit;
 use crate::policy::{enforce, quota};
 
 /// The maximum number of state events and invitations of a new room.
@@ -28,7 +30,7 @@ pub(super) const NAME_PREFIX: &str = "matrix:";
 
 /// Refuses a user's native room that would look like a Matrix room.
 pub(crate) fn check_native_name<V: View>(context: &Context<'_, V>, name: &str) -> Result<(), Stop> {
-    let is_reserved = name.starts_with(NAME_PREFIX) && context.mirrors_to_matrix && !context.caller.is_admin();
+    let is_reserved = name.starts_with(NAME_PREFIX) && context.api() == Api::Native && !context.caller.is_admin();
     MatrixRefusal::ReservedName.unless(!is_reserved || context.read().row(at::Matrix {})?.is_none())
 }
 
@@ -59,10 +61,11 @@ impl CreateMatrixRoom {
 }
 
 impl Rules for CreateMatrixRoom {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        long: true,
-        ..super::PROPERTIES
-    };
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long().of_matrix();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         if self.events.len() > FIRST_EVENTS_MAX {

@@ -16,16 +16,18 @@ use super::rows::scan_group;
 use super::{pushers, run_native};
 use crate::accounts::confirmation::CONFIRMED_MS;
 use crate::accounts::sessions::{self, EndOneSession};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::SessionRow;
+use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::fields;
 use crate::ids::{Revision, TokenHash, UserId};
 use crate::limits::USER_SESSIONS_MAX;
+use crate::lists::audit::Audit;
 use crate::policy::quota;
 
 /// The maximum number of a user's devices. A further one replaces the one that was used least recently. Devices
@@ -240,11 +242,14 @@ pub enum EditDevices {
 }
 
 impl Rules for EditDevices {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        long: true,
-        frees_space: true,
-        ..super::PROPERTIES
-    };
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed)
+        .long()
+        .frees_space()
+        .of_matrix();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         match self {
@@ -308,10 +313,11 @@ impl NoteSync {
 }
 
 impl Rules for NoteSync {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        frees_space: true,
-        ..super::PROPERTIES
-    };
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).frees_space().of_matrix();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

@@ -11,13 +11,15 @@ use super::refusal::MatrixRefusal;
 use super::rows::{AliasRow, PublishedRow, RoomAliasRow, scan_group};
 use super::timeline::{Timeline, state_content};
 use super::{NativeRoom, ids};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::RoomId;
+use crate::lists::audit::Audit;
 use crate::names;
 use crate::policy::enforce::Restriction;
 use crate::policy::quota;
@@ -42,7 +44,11 @@ impl PutAlias {
 }
 
 impl Rules for PutAlias {
-    const PROPERTIES: CommandProperties = super::PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Refused).of_matrix();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         check_alias(&self.alias)
@@ -182,7 +188,11 @@ impl PublishRoom {
 }
 
 impl Rules for PublishRoom {
-    const PROPERTIES: CommandProperties = super::PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Refused).of_matrix();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

@@ -13,16 +13,18 @@ use super::timeline::Timeline;
 use super::users;
 use crate::chat::reactions;
 use crate::chat::receipts::ReadState;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::codec::Since;
 use crate::engine::keys::{Key, KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, Row};
+use crate::engine::version::MATRIX;
 use crate::engine::view::{Pair, View, successor};
 use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, UserId};
+use crate::lists::audit::{Audit, AuditAction};
 use crate::moderation::refusal::ModerationRefusal;
 
 /// With this limit, every user id fits into the specification's 255 bytes.
@@ -47,10 +49,11 @@ impl EnableMatrix {
 }
 
 impl Rules for EnableMatrix {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        long: true,
-        ..super::PROPERTIES
-    };
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Refused).long();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::EnableMatrix).name(&self.server_name)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         let (host, port) = self.server_name.split_once(':').unwrap_or((&self.server_name, "1"));

@@ -10,7 +10,7 @@ use super::rows::{Deletion, MatrixUserRow, Membership, OriginalRow, PublishedRow
 use super::timeline::{Timeline, state_content};
 use super::{content, directory, levels, messages, users};
 use crate::chat::{pins, reactions};
-use crate::engine::apply::{Context, timers};
+use crate::engine::apply::{Api, Context, timers};
 use crate::engine::codec::Since;
 use crate::engine::keys::{Expiring, KeyGroup, at};
 use crate::engine::rejection::Fatal;
@@ -35,9 +35,9 @@ pub(super) fn open<'c, 'a, V: View>(
     context: &'c mut Context<'a, V>,
     room: RoomId,
 ) -> Result<Option<Timeline<'c, 'a, V>>, Fatal> {
-    match context.mirrors_to_matrix {
-        true => Timeline::open(context, room),
-        false => Ok(None),
+    match context.api() {
+        Api::Native => Timeline::open(context, room),
+        Api::Matrix => Ok(None),
     }
 }
 
@@ -46,7 +46,7 @@ pub(crate) fn room_created<V: View>(
     room: RoomId,
     mut members: impl Iterator<Item = UserId>,
 ) -> Result<(), Fatal> {
-    if !context.mirrors_to_matrix || context.read().row(at::Matrix {})?.is_none() {
+    if context.api() == Api::Matrix || context.read().row(at::Matrix {})?.is_none() {
         return Ok(());
     }
     let row = context.read().room(room)?;

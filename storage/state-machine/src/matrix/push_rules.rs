@@ -4,14 +4,15 @@
 use bincode::{Decode, Encode};
 use serde_json::Value;
 
-use super::content;
 use super::kinds::PUSH_RULES;
 use super::refusal::MatrixRefusal;
-use super::{PutAccountData, account_data};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use super::{PutAccountData, account_data, content};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::at;
 use crate::engine::rejection::{Code, Rejection, Stop};
+use crate::engine::version::MATRIX;
 use crate::engine::view::View;
+use crate::lists::audit::Audit;
 
 /// The kinds of rules, in the order in which they are tried.
 pub const KINDS: [&str; 5] = ["override", "content", "room", "sender", "underride"];
@@ -86,7 +87,11 @@ impl EditPushRule {
 }
 
 impl Rules for EditPushRule {
-    const PROPERTIES: CommandProperties = super::PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).of_matrix();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         if !KINDS.contains(&self.kind.as_str()) {

@@ -7,11 +7,13 @@ use bincode::{Decode, Encode};
 use super::devices::{self, key_changes};
 use super::refusal::MatrixRefusal;
 use super::{content, users};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::at;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::ids::{Revision, TokenHash, UserId};
+use crate::lists::audit::Audit;
 
 /// The maximum number of a user's pushers, and of the users who share one phone. A further pusher is refused.
 pub(super) const PUSHERS_MAX: usize = 20;
@@ -72,7 +74,11 @@ impl EditPusher {
 }
 
 impl Rules for EditPusher {
-    const PROPERTIES: CommandProperties = super::PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).of_matrix();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         content::check(self.json(), PUSHER_BYTES_MAX, true)

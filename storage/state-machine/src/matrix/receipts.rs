@@ -11,13 +11,15 @@ use super::timeline::Timeline;
 use super::{NativeRoom, account_data, content, messages, run_native};
 use crate::chat::receipts::{self, PutReceipts, RECEIPT_BROADCAST_MEMBERS_MAX};
 use crate::chat::threads::{ReadThread, last_reply_through};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::at;
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq, UserId};
+use crate::lists::audit::Audit;
 
 /// The maximum number of a member's receipts in a room: one for each thread and type. A new one replaces the oldest.
 const MEMBER_RECEIPTS_MAX: usize = 20;
@@ -37,7 +39,11 @@ pub struct PutReadMarkers {
 }
 
 impl Rules for PutReadMarkers {
-    const PROPERTIES: CommandProperties = super::PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).of_matrix();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         content::check_id("thread_id", self.thread.as_deref().unwrap_or_default())

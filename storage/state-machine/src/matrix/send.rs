@@ -15,15 +15,17 @@ use super::kinds::{CREATE, MEMBER, MESSAGE, REDACTION};
 use super::refusal::MatrixRefusal;
 use super::rows::{SentTransactionRow, Transaction};
 use super::{NativeRoom, devices, users};
-use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
+use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
 use crate::engine::keys::{KeyGroup, at};
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::rows::StoredResult;
+use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::fields;
 use crate::ids::{RoomId, TokenHash};
+use crate::lists::audit::Audit;
 
 /// A transaction id is remembered for the rest of its day and the next one, on the replicated clock.
 const DAY_MS: u64 = 24 * 3_600_000;
@@ -116,7 +118,11 @@ impl SendEvent {
 }
 
 impl Rules for SendEvent {
-    const PROPERTIES: CommandProperties = super::PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).of_matrix();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         content::check_id("a type", &self.kind)?;

@@ -4,9 +4,11 @@
 use bincode::{Decode, Encode};
 
 use crate::chat::files::{self, FileId};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::rejection::{Rejection, Stop};
+use crate::engine::version::MATRIX;
 use crate::engine::view::View;
+use crate::lists::audit::Audit;
 
 /// Keeps a file that the caller has just uploaded, although nothing refers to it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -22,7 +24,11 @@ impl KeepUpload {
 }
 
 impl Rules for KeepUpload {
-    const PROPERTIES: CommandProperties = super::PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).of_matrix();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

@@ -6,7 +6,7 @@
 use bincode::{Decode, Encode};
 
 use crate::chat::{invitations, members};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, RoomAccess, Rules};
 use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, list};
@@ -21,6 +21,7 @@ use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, RoomId, UserId};
+use crate::lists::audit::{Audit, AuditAction};
 use crate::matrix::mirror;
 use crate::moderation::former_accounts;
 use crate::{fields, names};
@@ -55,11 +56,15 @@ pub struct NewBan {
 }
 
 impl Rules for BanUser {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: MODERATION,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Refused).in_transactions();
+
+    fn audit(&self) -> Audit {
+        let action = match self.ban.is_some() {
+            true => AuditAction::PutBan,
+            false => AuditAction::RemoveBan,
+        };
+        Audit::of(action).room(&self.room).user(&self.user)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)?;

@@ -7,7 +7,7 @@ use bincode::{Decode, Encode};
 
 use crate::chat::history::visit_messages;
 use crate::chat::reactions::{RemoveReaction, keys_of};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, RoomAccess, Rules, Swept};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, RoomAccess, Rules, Swept};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
@@ -18,6 +18,7 @@ use crate::engine::version::{MODERATION, REACTION_REMOVAL};
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, SpaceId, UserId};
+use crate::lists::audit::{Audit, AuditAction, AuditDetail};
 use crate::names;
 use crate::policy::enforce;
 
@@ -48,6 +49,15 @@ pub enum Sender {
     Id(UserId),
 }
 
+impl Sender {
+    pub(crate) fn audit_detail(&self) -> AuditDetail {
+        match self {
+            Self::Name(name) => AuditDetail::User(name.clone()),
+            Self::Id(id) => AuditDetail::UserId(*id),
+        }
+    }
+}
+
 /// Starts redacting all messages that a user has sent to a room so far. Owners and moderators may do this for any user,
 /// others only for themselves.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -61,11 +71,15 @@ pub struct RedactAllOf {
 }
 
 impl Rules for RedactAllOf {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: MODERATION,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Allowed)
+        .frees_space()
+        .in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::RedactAllOf)
+            .room(&self.room)
+            .with(self.sender.audit_detail())
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)?;
@@ -212,11 +226,11 @@ pub struct AdvanceRedactions {
 }
 
 impl Rules for AdvanceRedactions {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: MODERATION,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

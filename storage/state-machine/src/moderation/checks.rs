@@ -9,7 +9,7 @@ use crate::accounts::blocks;
 use crate::bus::hooks::Endpoint;
 use crate::chat::{messages, posting};
 use crate::engine::apply::{
-    Applied, CommandProperties, Context, Deleted, Idempotent, ReplayContext, RoomAccess, Rules,
+    Applied, Context, Deleted, Guests, Idempotent, Properties, ReplayContext, RoomAccess, Rules,
 };
 use crate::engine::keys::{KeyGroup, at};
 use crate::engine::query::{QueryContext, TypedQuery};
@@ -22,6 +22,7 @@ use crate::engine::view::View;
 use crate::event::Topic;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, SpaceId, UserId};
+use crate::lists::audit::{Audit, AuditAction, AuditDetail};
 use crate::matrix::SendEvent;
 use crate::moderation::refusal::ModerationRefusal;
 use crate::names;
@@ -95,11 +96,12 @@ impl From<CheckRow> for Check {
 }
 
 impl Rules for PutCheck {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: MODERATION_TOOLS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(MODERATION_TOOLS, Guests::Refused);
+
+    fn audit(&self) -> Audit {
+        let room = self.room.clone().map(AuditDetail::Room);
+        Audit::of(AuditAction::PutCheck).with(room).name(&self.check)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("check", &self.check)?;
@@ -176,11 +178,11 @@ impl DeleteCheck {
 }
 
 impl Rules for DeleteCheck {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: MODERATION_TOOLS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(MODERATION_TOOLS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::DeleteCheck).name(&self.check)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("check", &self.check)

@@ -6,7 +6,7 @@
 use bincode::{Decode, Encode};
 
 use crate::accounts::erasure;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Deleted, RoomAccess, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Deleted, Guests, Properties, RoomAccess, Rules};
 use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
@@ -19,6 +19,7 @@ use crate::engine::view::View;
 use crate::entity::{Message, RoomKind};
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, UserId};
+use crate::lists::audit::{Audit, AuditAction, AuditDetail};
 use crate::policy::quota;
 use crate::{fields, names};
 
@@ -56,11 +57,11 @@ pub struct ReportMessage {
 }
 
 impl Rules for ReportMessage {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: MODERATION,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Allowed).in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::CreateReport).room(&self.room).message(self.seq)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)?;
@@ -116,11 +117,13 @@ pub struct CloseReport {
 }
 
 impl Rules for CloseReport {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: MODERATION,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Refused)
+        .frees_space()
+        .in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::CloseReport).with(AuditDetail::Report(self.report))
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())
@@ -164,11 +167,12 @@ impl DismissReport {
 }
 
 impl Rules for DismissReport {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: MODERATION_TOOLS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(MODERATION_TOOLS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        let report = AuditDetail::Report(self.report);
+        Audit::of(AuditAction::DismissReport).room(&self.room).with(report)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)

@@ -12,7 +12,7 @@ use crate::accounts::users::patch;
 use crate::chat::history::search;
 use crate::chat::uncounted::Uncounted;
 use crate::chat::{files, mentions, threads};
-use crate::engine::apply::{Applied, CommandProperties, Context, Rules, Swept};
+use crate::engine::apply::{Applied, Context, Guests, Properties, Rules, Swept};
 use crate::engine::command::Patch;
 use crate::engine::keys::{self, KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
@@ -25,6 +25,7 @@ use crate::entity::Retention;
 use crate::event::EventBody;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, SpaceId};
+use crate::lists::audit::Audit;
 use crate::matrix::mirror;
 use crate::undo;
 
@@ -191,11 +192,11 @@ pub struct TrimRoom {
 }
 
 impl Rules for TrimRoom {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: MODERATION,
-        long: true,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Refused).long().frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

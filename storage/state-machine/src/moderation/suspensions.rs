@@ -7,7 +7,7 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::{sessions, users};
 use crate::bus::{eviction, hooks};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::codec::Since;
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, list};
@@ -20,6 +20,7 @@ use crate::engine::view::View;
 use crate::entity::UserRole;
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, SpaceId, UserId};
+use crate::lists::audit::{Audit, AuditAction};
 use crate::moderation::former_accounts;
 use crate::moderation::refusal::ModerationRefusal;
 use crate::{fields, names};
@@ -73,12 +74,16 @@ impl SuspendUser {
 }
 
 impl Rules for SuspendUser {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: MODERATION_TOOLS,
-        long: true,
-        // An operator must be able to stop a user who is filling the disks.
-        frees_space: true,
-    };
+    // An operator must be able to stop a user who is filling the disks.
+    const PROPERTIES: Properties = Properties::new(MODERATION_TOOLS, Guests::Refused).long().frees_space();
+
+    fn audit(&self) -> Audit {
+        let action = match self.terms.is_some() {
+            true => AuditAction::Suspend,
+            false => AuditAction::LiftSuspension,
+        };
+        Audit::of(action).user(&self.user)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("user", &self.user)?;

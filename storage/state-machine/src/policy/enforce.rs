@@ -1,11 +1,8 @@
-//! Decides what a caller's rights allow. Every command passes [`check_command`], and every user or room that a request
-//! names passes [`may_find`] or [`may_find_room`].
+//! Decides what a caller's rights allow. Every user or room that a request names passes
+//! [`may_find`] or [`may_find_room`].
 
 use bincode::{Decode, Encode};
 
-use crate::chat::messages::KIND_SYSTEM;
-use crate::chat::streaming::StartStreaming;
-use crate::engine::command::{Command, Patch};
 use crate::engine::keys::{KeyGroup, at};
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::refusal::Refusal;
@@ -13,7 +10,8 @@ use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::rows::{Row, UserRoomRow, UserRow};
 use crate::engine::view::View;
 use crate::ids::{RoomId, UserId};
-use crate::policy::{self, UserSearch};
+use crate::policy;
+use crate::policy::UserSearch;
 
 /// The number of each user's rooms in which a shared room is looked for. Two users who are both in more rooms may
 /// wrongly count as sharing none.
@@ -65,89 +63,6 @@ impl Restriction {
             true => Ok(()),
             false => Err(Refusal::Restricted(self).into()),
         }
-    }
-}
-
-/// Refuses a command that the caller's rights forbid whatever the state. Guests may only use the commands that are
-/// listed here, so a new command is closed to them.
-pub(crate) fn check_command(who: &AuthenticatedCaller, command: &Command) -> Result<(), Stop> {
-    match command {
-        Command::SendMessages(send) | Command::StartStreaming(StartStreaming { send }) => {
-            let mut kinds = send.messages.iter().map(|message| message.kind.as_deref());
-            Restriction::SystemMessages
-                .unless(who.rights.system_messages || kinds.all(|kind| kind != Some(KIND_SYSTEM)))
-        }
-        Command::AcquireLock(_)
-        | Command::ShareLock(_)
-        | Command::RenewLock(_)
-        | Command::ReleaseLock(_)
-        | Command::PutCandidate(_)
-        | Command::DeleteCandidate(_) => check_locks(who),
-        Command::UpdateUser(update) => {
-            let fields = [
-                &update.display_name,
-                &update.email,
-                &update.attributes,
-                &update.avatar.0,
-            ];
-            let keeps_profile = update.name.0.is_none() && fields.iter().all(|field| **field == Patch::Keep);
-            Restriction::Profile.unless(who.rights.profile || keeps_profile)
-        }
-        // The rules of these commands limit a guest further, because a guest is never more than a plain member.
-        Command::CreateRoom(_)
-        | Command::OpenDirect(_)
-        | Command::PutMember(_)
-        | Command::RemoveMember(_)
-        | Command::Invite(_)
-        | Command::MuteRoom(_)
-        | Command::EditMessage(_)
-        | Command::UpdateMessage(_)
-        | Command::Checkpoint(_)
-        | Command::RequestStop(_)
-        | Command::StartCall(_)
-        | Command::JoinCall(_)
-        | Command::LeaveCall(_)
-        | Command::CreateMatrixRoom(_)
-        | Command::SendEvent(_)
-        | Command::PutReadMarkers(_)
-        | Command::PutAccountData(_)
-        | Command::ForgetRoom(_)
-        | Command::KeepUpload(_)
-        | Command::EditDevices(_)
-        | Command::NoteSync(_)
-        | Command::UploadKeys(_)
-        | Command::ClaimKeys(_)
-        | Command::PutSigningKeys(_)
-        | Command::AddSignatures(_)
-        | Command::SendToDevices(_)
-        | Command::EditKeyBackup(_)
-        | Command::EditPushRule(_)
-        | Command::EditPusher(_)
-        | Command::RedactMessage(_)
-        | Command::RedactAllOf(_)
-        | Command::React(_)
-        | Command::RemoveReaction(_)
-        | Command::AddFile(_)
-        | Command::DeleteFile(_)
-        | Command::PutReceipts(_)
-        | Command::ReadThread(_)
-        | Command::FollowThread(_)
-        | Command::ReportMessage(_)
-        | Command::BlockUser(_)
-        | Command::PutData(_)
-        | Command::PutDevice(_)
-        | Command::RegisterDevice(_)
-        | Command::PutNotifications(_)
-        | Command::AddFactor(_)
-        | Command::RemoveFactor(_)
-        | Command::ConfirmSession(_)
-        | Command::ChangePassword(_)
-        | Command::AddKey(_)
-        | Command::RevokeKey(_)
-        | Command::NoteKeyUse(_)
-        | Command::EndSession(_)
-        | Command::EndOneSession(_) => Ok(()),
-        _ => Restriction::Guest.unless(!who.is_guest),
     }
 }
 

@@ -7,7 +7,7 @@
 use bincode::{Decode, Encode};
 
 use super::traces::{self, Targets};
-use crate::engine::apply::{Applied, CommandProperties, Context, Rules, Swept};
+use crate::engine::apply::{Applied, Context, Guests, Properties, Rules, Swept};
 use crate::engine::keys::{self, Key, KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
@@ -15,6 +15,7 @@ use crate::engine::version::ERASURE;
 use crate::engine::view::{View, successor};
 use crate::feeds::audit;
 use crate::ids::{Revision, SpaceId, UserId};
+use crate::lists::audit::Audit;
 use crate::undo;
 
 /// The maximum number of users that one scan erases. Further ones wait for the next scan.
@@ -61,11 +62,11 @@ struct Step {
 }
 
 impl Rules for ContinueErasure {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: ERASURE,
-        long: true,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(ERASURE, Guests::Refused).long().frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

@@ -4,7 +4,7 @@ use bincode::{Decode, Encode};
 
 use super::window::{Pending, WindowRow};
 use super::{DELIVERIES_MAX, PENDING_MAX, Queue, QueueRefusal, check_range};
-use crate::engine::apply::{Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules};
+use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
 use crate::engine::keys::{KeyGroup, at};
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
@@ -12,6 +12,7 @@ use crate::engine::rows::{Row, StoredResult};
 use crate::engine::version::BUS;
 use crate::engine::view::View;
 use crate::ids::{Position, Revision};
+use crate::lists::audit::Audit;
 
 /// The maximum number of dead letters per queue. At the limit, the oldest one is dropped.
 pub const DEAD_MAX: u64 = 10_000;
@@ -80,11 +81,11 @@ pub struct Requeued {
 }
 
 impl Rules for Requeue {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: BUS,
-        long: true,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).long().frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         let count = self.positions.as_ref().map_or(0, Vec::len);

@@ -10,7 +10,7 @@ use bincode::{Decode, Encode};
 use super::window::{Delivery, DeliveryId, Lost, Nack, Runner, WindowRow};
 use super::{Queue, QueueKind, QueueRefusal, QueueRow, VISIBILITY_MS, check_range, dead};
 use crate::bus::hooks;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
@@ -18,9 +18,9 @@ use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::version::{BOTS, BUS};
 use crate::engine::view::View;
 use crate::feeds::changes::{self, ScanProgress, Start};
-use crate::fields;
 use crate::ids::{Position, Revision};
-use crate::undo;
+use crate::lists::audit::Audit;
+use crate::{fields, undo};
 
 /// The maximum number of deliveries that one `TakeDeliveries` command leases.
 pub const DELIVERIES_MAX: u32 = 1000;
@@ -62,13 +62,13 @@ pub struct Taken {
 }
 
 impl Rules for TakeDeliveries {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: BUS,
-        long: true,
-        // The command needs no extra disk space, because it overwrites the existing row with the queue's pending
-        // changes.
-        frees_space: true,
-    };
+    // The command needs no extra disk space, because it overwrites the existing row with the queue's pending
+    // changes.
+    const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).long().frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         check_range("max", self.max, 1..=DELIVERIES_MAX)?;
@@ -196,11 +196,11 @@ pub struct SettleDeliveries {
 }
 
 impl Rules for SettleDeliveries {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: BUS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         let longest = self.acks.len().max(self.nacks.len()).max(self.unsent.len());
@@ -256,10 +256,11 @@ impl AckDeliveries {
 }
 
 impl Rules for AckDeliveries {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: BOTS,
-        ..SettleDeliveries::PROPERTIES
-    };
+    const PROPERTIES: Properties = Properties::new(BOTS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         check_range("the number of ids", self.ids.len(), 0..=SETTLED_MAX)?;
@@ -294,7 +295,11 @@ impl ExtendDeliveries {
 }
 
 impl Rules for ExtendDeliveries {
-    const PROPERTIES: CommandProperties = AckDeliveries::PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(BOTS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         check_range("the number of ids", self.ids.len(), 0..=SETTLED_MAX)?;

@@ -3,17 +3,16 @@
 
 use bincode::{Decode, Encode};
 
-use super::{find, holders, remove_exclusive_holder, save, sharing};
-use super::{grant_to_waiters, must_lock};
-use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Rules};
+use super::{find, grant_to_waiters, holders, must_lock, remove_exclusive_holder, save, sharing};
+use crate::engine::apply::{Applied, Context, Deleted, Guests, Properties, Rules};
 use crate::engine::codec::Since;
 use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Rejection, Stop};
 use crate::engine::rows::LockRow;
 use crate::engine::version::BUS;
 use crate::engine::view::View;
-use crate::ids::FencingToken;
-use crate::ids::{LockId, UserId};
+use crate::ids::{FencingToken, LockId, UserId};
+use crate::lists::audit::{Audit, AuditAction, AuditDetail};
 use crate::{fields, names};
 
 pub const REASON_BYTES_MAX: usize = 256;
@@ -52,11 +51,14 @@ pub fn check_reason(reason: &str) -> Result<(), Rejection> {
 }
 
 impl Rules for BreakLock {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: BUS,
-        long: true,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused)
+        .long()
+        .frees_space()
+        .in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::BreakLock).with(AuditDetail::Lock(self.lock.clone()))
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("lock", &self.lock)?;

@@ -4,15 +4,17 @@
 use bincode::{Decode, Encode};
 
 use super::{AcquireLock, acquire, grant_to_waiters, must_lock, save};
-use crate::engine::apply::{Acquired, Applied, CommandProperties, Context, Idempotent, ReplayContext, Rules, timers};
+use crate::engine::apply::{Acquired, Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules, timers};
 use crate::engine::keys::{Expiring, KeyGroup, RowKey, at};
-use crate::engine::read::Reader;
+use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{HolderRow, LockRow, Row, StoredResult};
 use crate::engine::version::BUS;
 use crate::engine::view::View;
 use crate::event::Topic;
 use crate::ids::{FencingToken, LockId, Revision};
+use crate::lists::audit::Audit;
+use crate::policy::enforce;
 
 /// The maximum number of sharers of one lock. At the limit, further requests wait as for a held lock. One command may
 /// have to scan all sharers.
@@ -33,10 +35,19 @@ pub struct ShareLock {
 }
 
 impl Rules for ShareLock {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: BUS,
-        ..AcquireLock::PROPERTIES
-    };
+    const PROPERTIES: Properties = Properties::new(BUS, Guests::Allowed);
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
+
+    fn may_be_in_transaction(&self) -> bool {
+        self.asked.may_be_in_transaction()
+    }
+
+    fn check_rights(&self, who: &AuthenticatedCaller) -> Result<(), Stop> {
+        enforce::check_locks(who)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         self.asked.check()

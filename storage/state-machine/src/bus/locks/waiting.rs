@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use bincode::{Decode, Encode};
 
 use super::{AcquireLock, LockMode, find, grant_to_waiters, held_refusal, must_lock, release, save, sharing};
-use crate::engine::apply::{Applied, CommandProperties, Context, ReplayContext, Rules, Swept, dedup, timers};
+use crate::engine::apply::{Applied, Context, Guests, Properties, ReplayContext, Rules, Swept, dedup, timers};
 use crate::engine::command::WaiterNode;
 use crate::engine::keys::{Expiring, KeyGroup, RowKey, at};
 use crate::engine::refusal::PrivilegedAction;
@@ -16,6 +16,7 @@ use crate::engine::view::{Pair, View, successor};
 use crate::event::Topic;
 use crate::ids::{FencingToken, LockId, Revision, RunId, WaiterId};
 use crate::limits::{LOCK_WAITERS_MAX, TICK_SWEPT_MAX};
+use crate::lists::audit::Audit;
 use crate::names;
 
 /// Cancels the lock request with this waiter id because its client has disconnected. The request stops waiting, or
@@ -30,11 +31,11 @@ pub struct AbandonLock {
 }
 
 impl Rules for AbandonLock {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: LOCKS_SESSIONS_EDITS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("lock", &self.lock)
@@ -55,11 +56,13 @@ pub struct DropWaiters {
 }
 
 impl Rules for DropWaiters {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: LOCKS_SESSIONS_EDITS,
-        long: true,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Refused)
+        .long()
+        .frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

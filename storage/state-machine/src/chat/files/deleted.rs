@@ -7,7 +7,7 @@ use bincode::{Decode, Encode};
 use super::FileRow;
 use super::sweep::{SWEPT_MAX, remove_released};
 use crate::chat::contents::{Content, Digest};
-use crate::engine::apply::{Applied, CommandProperties, Context, Rules, Swept};
+use crate::engine::apply::{Applied, Context, Guests, Properties, Rules, Swept};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
@@ -16,6 +16,7 @@ use crate::engine::version::PROMPT_FILE_REMOVAL;
 use crate::engine::view::{View, successor};
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, SpaceId, UserId};
+use crate::lists::audit::Audit;
 
 /// How long a file stays in the queue at least, on the replicated clock.
 pub const QUEUED_MS: u64 = 60_000;
@@ -134,11 +135,13 @@ impl FreeFileSpace {
 }
 
 impl Rules for FreeFileSpace {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: PROMPT_FILE_REMOVAL,
-        long: true,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(PROMPT_FILE_REMOVAL, Guests::Refused)
+        .long()
+        .frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

@@ -10,7 +10,7 @@ use super::{File, FileId, FileRoomRow, FileRow, access, deleted, pack, reference
 use crate::accounts::blocks;
 use crate::chat::contents::{self, Content, Digest};
 use crate::chat::edits;
-use crate::engine::apply::{Applied, CommandProperties, Context, Deleted, Rules};
+use crate::engine::apply::{Applied, Context, Deleted, Guests, Properties, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::refusal::Refusal;
@@ -20,6 +20,7 @@ use crate::engine::version::ERASURE;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq};
+use crate::lists::audit::{Audit, AuditAction};
 use crate::matrix::mirror;
 use crate::moderation::refusal::ModerationRefusal;
 use crate::undo;
@@ -66,11 +67,11 @@ impl DeleteFile {
 }
 
 impl Rules for DeleteFile {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: ERASURE,
-        long: true,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(ERASURE, Guests::Allowed).long().frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::DeleteFile).name(self.file)
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

@@ -3,7 +3,7 @@
 use bincode::{Decode, Encode};
 
 use super::{references, removal};
-use crate::engine::apply::{Applied, CommandProperties, Context, Rules, Swept};
+use crate::engine::apply::{Applied, Context, Guests, Properties, Rules, Swept};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
@@ -11,6 +11,7 @@ use crate::engine::version::FILES;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::SpaceId;
+use crate::lists::audit::Audit;
 
 /// The maximum number of files that one command releases, and also the maximum that it removes.
 pub(super) const SWEPT_MAX: usize = 256;
@@ -20,11 +21,11 @@ pub(super) const SWEPT_MAX: usize = 256;
 pub struct SweepFiles;
 
 impl Rules for SweepFiles {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: FILES,
-        long: true,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(FILES, Guests::Refused).long().frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

@@ -4,7 +4,7 @@
 use bincode::{Decode, Encode};
 
 use super::check_root;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::at;
 use crate::engine::read::Reader;
 use crate::engine::refusal::Refusal;
@@ -12,6 +12,7 @@ use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::version::NOTIFICATIONS;
 use crate::engine::view::View;
 use crate::ids::{Revision, Seq, SpaceId, UserId};
+use crate::lists::audit::Audit;
 
 /// A position in the sequence of all push notifications. It is finer than a revision, because one revision can hold a
 /// batch of messages, and each message can notify every member of the room.
@@ -77,11 +78,11 @@ pub struct ClaimDue {
 }
 
 impl Rules for ClaimDue {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: NOTIFICATIONS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(NOTIFICATIONS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         match self.from < self.to {

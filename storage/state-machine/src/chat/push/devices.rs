@@ -6,7 +6,7 @@ use std::fmt;
 use bincode::{Decode, Encode};
 
 use super::{addresses, check_root, claims, outbox, settings};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Deleted, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Deleted, Guests, Properties, Rules};
 use crate::engine::codec::Since;
 use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
@@ -18,6 +18,7 @@ use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::feeds::overview::check_has_feed;
 use crate::ids::{Revision, UserId};
+use crate::lists::audit::Audit;
 use crate::names;
 
 /// The maximum number of devices per user. A further one is refused.
@@ -84,11 +85,11 @@ pub struct PutDevice {
 }
 
 impl Rules for PutDevice {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: NOTIFICATIONS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(NOTIFICATIONS, Guests::Allowed).in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         check(&self.device, self.target.as_ref())
@@ -136,11 +137,11 @@ impl RegisterDevice {
 }
 
 impl Rules for RegisterDevice {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: DEVICE_OPTIONS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(DEVICE_OPTIONS, Guests::Allowed).in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         check(&self.device, Some(&self.target))
@@ -198,11 +199,11 @@ pub struct ForgetDevice {
 }
 
 impl Rules for ForgetDevice {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: NOTIFICATIONS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(NOTIFICATIONS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

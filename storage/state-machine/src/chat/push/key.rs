@@ -6,12 +6,13 @@ use std::fmt;
 use bincode::{Decode, Encode};
 
 use super::check_root;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::rejection::{Code, Rejection, Stop};
 use crate::engine::version::NOTIFICATIONS;
 use crate::engine::view::View;
+use crate::lists::audit::Audit;
 
 /// The maximum size of the key. A P-256 key takes 138 bytes.
 const KEY_BYTES_MAX: usize = 512;
@@ -38,11 +39,11 @@ pub struct KeepPushKey {
 }
 
 impl Rules for KeepPushKey {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: NOTIFICATIONS,
-        long: false,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(NOTIFICATIONS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         if !(1..=KEY_BYTES_MAX).contains(&self.key.0.len()) {

@@ -6,7 +6,7 @@ use bincode::{Decode, Encode};
 
 use super::due::AGE_MS_MAX;
 use super::{ClaimDue, Due, PushCursor, check_root};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
@@ -14,6 +14,7 @@ use crate::engine::rows::Row;
 use crate::engine::version::DEVICE_OPTIONS;
 use crate::engine::view::{View, successor};
 use crate::ids::{RoomId, UserId};
+use crate::lists::audit::Audit;
 
 /// How long after its claim a notification in the outbox may still be sent.
 pub const OUTBOX_TTL_MS: u64 = AGE_MS_MAX;
@@ -21,12 +22,6 @@ pub const OUTBOX_TTL_MS: u64 = AGE_MS_MAX;
 pub const OUTBOX_BATCH_MAX: usize = 1280;
 /// The maximum number of entries of one user. A further notification is not stored, and so is lost with its leader.
 const USER_ENTRIES_MAX: u64 = 4096;
-
-const PROPERTIES: CommandProperties = CommandProperties {
-    since: DEVICE_OPTIONS,
-    long: false,
-    frees_space: true,
-};
 
 /// One notification for one device.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
@@ -80,7 +75,11 @@ impl ClaimIntoOutbox {
 }
 
 impl Rules for ClaimIntoOutbox {
-    const PROPERTIES: CommandProperties = PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(DEVICE_OPTIONS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         check_size(&self.entries)?;
@@ -118,7 +117,11 @@ impl SettleOutbox {
 }
 
 impl Rules for SettleOutbox {
-    const PROPERTIES: CommandProperties = PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(DEVICE_OPTIONS, Guests::Refused).frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         check_size(&self.entries)

@@ -2,7 +2,7 @@
 
 use bincode::{Decode, Encode};
 
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
@@ -11,6 +11,7 @@ use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::feeds::overview::check_has_feed;
 use crate::ids::{Revision, UserId};
+use crate::lists::audit::Audit;
 
 const DAY_MINUTES: u16 = 24 * 60;
 const TIME_ZONE_BYTES_MAX: usize = 64;
@@ -100,11 +101,11 @@ pub struct PutNotifications {
 }
 
 impl Rules for PutNotifications {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: NOTIFICATIONS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(NOTIFICATIONS, Guests::Allowed).in_transactions();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         self.wishes.quiet_hours.as_ref().map_or(Ok(()), QuietHours::check)

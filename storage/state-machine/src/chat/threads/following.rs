@@ -10,7 +10,7 @@ use bincode::{Decode, Encode};
 
 use super::mark_room;
 use crate::chat::mentions;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::refusal::Refusal;
@@ -21,6 +21,7 @@ use crate::engine::view::View;
 use crate::entity::RoomKind;
 use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq, UserId};
+use crate::lists::audit::Audit;
 use crate::moderation::bans;
 use crate::names;
 
@@ -60,11 +61,11 @@ impl FollowThread {
 }
 
 impl Rules for FollowThread {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: FOLLOWED_THREADS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(FOLLOWED_THREADS, Guests::Allowed);
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)

@@ -7,7 +7,7 @@ use bincode::{Decode, Encode};
 use super::{ReplyRow, ThreadRow, require_thread};
 use crate::chat::mentions::{self, MessageLocation};
 use crate::chat::receipts::ReadState;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::{RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::refusal::Refusal;
@@ -17,6 +17,7 @@ use crate::engine::version::RECEIPTS;
 use crate::engine::view::View;
 use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq, UserId};
+use crate::lists::audit::Audit;
 use crate::matrix::mirror;
 use crate::moderation::bans;
 use crate::names;
@@ -152,11 +153,11 @@ pub struct ReadThread {
 }
 
 impl Rules for ReadThread {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: RECEIPTS,
-        long: false,
-        frees_space: false,
-    };
+    const PROPERTIES: Properties = Properties::new(RECEIPTS, Guests::Allowed);
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("room", &self.room)

@@ -4,9 +4,9 @@
 use std::ops::Range;
 
 use super::outcome::Response;
+use super::rules::Api;
 use crate::bus::locks;
-use crate::engine::codec;
-use crate::engine::codec::Since;
+use crate::engine::codec::{self, Since};
 use crate::engine::command::{Command, Conditions};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::{AuthenticatedCaller, Reader};
@@ -18,7 +18,6 @@ use crate::engine::view::{Overlay, View};
 use crate::event::{Event, EventBody, Topic};
 use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, SpaceId};
-use crate::policy::enforce;
 
 pub(crate) struct Context<'a, V: View> {
     pub(crate) state: &'a mut Overlay<V>,
@@ -35,11 +34,10 @@ pub(crate) struct Context<'a, V: View> {
     pub(crate) key: Option<String>,
     /// The envelope's request id, for the audit.
     pub(crate) request_id: String,
-    /// Whether native commands add their Matrix events. It is false in a Matrix command, which writes its own.
-    pub(crate) mirrors_to_matrix: bool,
     /// The deleted room that the command is changing, of which no reader is told: see [`crate::undo::rooms::open`].
     pub(crate) retained_room: Option<RoomId>,
     conditions: Conditions,
+    api: Api,
     /// Whether the command has changed anything in its current revision, `rev`.
     changed: bool,
     /// Whether the command has changed anything in one of its earlier revisions.
@@ -54,6 +52,7 @@ pub(crate) struct RequestInfo {
     pub(crate) conditions: Conditions,
     pub(crate) key: Option<String>,
     pub(crate) request_id: String,
+    pub(crate) api: Api,
 }
 
 /// The effects of a successful command, which the function `apply` still has to store or pass on.
@@ -115,6 +114,7 @@ impl<'a, V: View> Context<'a, V> {
             conditions,
             key,
             request_id,
+            api,
         } = request;
         let StartState {
             rev,
@@ -132,7 +132,7 @@ impl<'a, V: View> Context<'a, V> {
             version,
             key,
             request_id,
-            mirrors_to_matrix: true,
+            api,
             retained_room: None,
             conditions,
             changed: false,
@@ -150,7 +150,7 @@ impl<'a, V: View> Context<'a, V> {
         if version < needed {
             return Err(Refusal::VersionTooLow { needed, version }.into());
         }
-        enforce::check_command(&self.caller, &command)?;
+        command.check_rights(&self.caller)?;
         command.apply(self, keep)
     }
 
@@ -180,6 +180,11 @@ impl<'a, V: View> Context<'a, V> {
             self.rev = Revision(self.rev.0 + 1);
             (self.changed, self.changed_before) = (false, true);
         }
+    }
+
+    /// Returns the API of the envelope's command, also while that runs other commands.
+    pub(crate) fn api(&self) -> Api {
+        self.api
     }
 
     /// Returns whether the command has changed anything in its current revision.

@@ -30,8 +30,8 @@ pub use outcome::{
     Acquired, Changed, Deleted, DirectRoom, Joined, LockHeld, LockWaiting, Outcome, Renewed, Response, SendResponse,
     Sent, SentBatch, SessionCreated, ShareRenewed, Swept, VersionRaised,
 };
+pub(crate) use rules::{Api, Guests, Idempotent, Properties, ReplayContext, Rules};
 pub use rules::{CommandProperties, TypedCommand};
-pub(crate) use rules::{Idempotent, ReplayContext, Rules};
 
 use crate::accounts::confirmation;
 use crate::engine::command::{Caller, Command, EntryMeta, Envelope};
@@ -130,6 +130,7 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
         conditions: envelope.conditions,
         key,
         request_id: envelope.request_id,
+        api: envelope.command.properties().api,
     };
     let mut context = Context::new(state, space, request, now);
     let mut result = split_fatal(context.run(envelope.command, ticket.is_some()))?;

@@ -1,5 +1,5 @@
-//! The traits that commands implement. They have no defaults, so a new command does not compile until its author has
-//! decided every part.
+//! The traits that commands implement. A new command does not compile until its author has decided its
+//! cluster version, its audit record, and whether guests may use it.
 
 use super::context::{Applied, Context};
 use super::outcome::{Changed, Deleted, Response};
@@ -10,6 +10,7 @@ use crate::engine::rejection::{Rejection, Stop};
 use crate::engine::rows::StoredResult;
 use crate::engine::view::{Overlay, View};
 use crate::ids::SpaceId;
+use crate::lists::audit::Audit;
 
 /// A command with the type of its response. [`crate::engine::command`] lists all commands.
 pub trait TypedCommand: Into<Command> {
@@ -28,8 +29,85 @@ pub struct CommandProperties {
     pub frees_space: bool,
 }
 
+/// Whether guests may use a command. Its rules limit them further, because a guest is never more than a plain member.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Guests {
+    Allowed,
+    Refused,
+}
+
+/// The API that a command belongs to. It decides who writes the Matrix events.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Api {
+    /// The events follow from the changes that the command announces.
+    Native,
+    /// The command writes its own events, also for the native commands that it runs.
+    Matrix,
+}
+
+/// What a command declares about itself.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Properties {
+    pub(crate) public: CommandProperties,
+    pub(crate) guests: Guests,
+    pub(crate) api: Api,
+    in_transactions: bool,
+}
+
+impl Properties {
+    /// `since` is the cluster version that introduced the command.
+    pub(crate) const fn new(since: u32, guests: Guests) -> Self {
+        Self {
+            public: CommandProperties {
+                since,
+                long: false,
+                frees_space: false,
+            },
+            guests,
+            api: Api::Native,
+            in_transactions: false,
+        }
+    }
+
+    /// See [`CommandProperties::long`].
+    pub(crate) const fn long(mut self) -> Self {
+        self.public.long = true;
+        self
+    }
+
+    /// See [`CommandProperties::frees_space`].
+    pub(crate) const fn frees_space(mut self) -> Self {
+        self.public.frees_space = true;
+        self
+    }
+
+    /// Lets the command be an operation of a transaction. It must accept an idempotency key.
+    pub(crate) const fn in_transactions(mut self) -> Self {
+        self.in_transactions = true;
+        self
+    }
+
+    /// See [`Api::Matrix`].
+    pub(crate) const fn of_matrix(mut self) -> Self {
+        self.api = Api::Matrix;
+        self
+    }
+}
+
 pub(crate) trait Rules: TypedCommand {
-    const PROPERTIES: CommandProperties;
+    const PROPERTIES: Properties;
+
+    fn audit(&self) -> Audit;
+
+    /// Override this if the answer depends on the command's values.
+    fn may_be_in_transaction(&self) -> bool {
+        Self::PROPERTIES.in_transactions
+    }
+
+    /// Refuses a command that the caller's rights forbid whatever the state.
+    fn check_rights(&self, _who: &AuthenticatedCaller) -> Result<(), Stop> {
+        Ok(())
+    }
 
     /// Validates the command without reading the state, and brings its fields into canonical form. The API runs the
     /// same check before it proposes. Apply repeats it because the command may come from another node or build.

@@ -8,7 +8,8 @@ use bincode::{Decode, Encode};
 
 use super::context::{Applied, Context};
 use super::outcome::Swept;
-use super::rules::{CommandProperties, Rules};
+use super::rules::Rules;
+use super::{Guests, Properties};
 use crate::accounts::sessions;
 use crate::bus::{elections, locks, records, services};
 use crate::chat::{calls, streaming};
@@ -18,6 +19,7 @@ use crate::engine::rows::{ExpiryRow, TimersRow};
 use crate::engine::version::{BUS, LOCKS_SESSIONS_EDITS};
 use crate::engine::view::View;
 use crate::limits::TICK_SWEPT_MAX;
+use crate::lists::audit::Audit;
 use crate::matrix::mirror;
 use crate::undo::rooms;
 
@@ -67,11 +69,13 @@ pub(crate) fn unset<V: View>(context: &mut Context<'_, V>, at_ms: u64, what: Exp
 pub struct Tick;
 
 impl Rules for Tick {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        since: LOCKS_SESSIONS_EDITS,
-        long: true,
-        frees_space: true,
-    };
+    const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Refused)
+        .long()
+        .frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())

@@ -5,11 +5,13 @@ use serde_json::Value;
 
 use super::key_changes;
 use super::keys::{SIGNED_BYTES_MAX, add_signatures, keep_signatures, signed_part};
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::at;
 use crate::engine::rejection::{Code, Rejection, Stop};
+use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::ids::{Revision, UserId};
+use crate::lists::audit::Audit;
 use crate::matrix::refusal::MatrixRefusal;
 use crate::matrix::{content, users};
 use crate::policy::quota;
@@ -43,10 +45,11 @@ pub struct PutSigningKeys {
 }
 
 impl Rules for PutSigningKeys {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        long: true,
-        ..crate::matrix::PROPERTIES
-    };
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long().of_matrix();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         let keys = [&self.keys.master, &self.keys.self_signing, &self.keys.user_signing];
@@ -114,7 +117,11 @@ impl AddSignatures {
 }
 
 impl Rules for AddSignatures {
-    const PROPERTIES: CommandProperties = PutSigningKeys::PROPERTIES;
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long().of_matrix();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         if self.signed.len() > SIGNED_KEYS_MAX {

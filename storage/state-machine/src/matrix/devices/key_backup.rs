@@ -4,11 +4,13 @@
 
 use bincode::{Decode, Encode};
 
-use crate::engine::apply::{Applied, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Context, Guests, Properties, Rules};
 use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::version::MATRIX;
 use crate::engine::view::{View, successor};
 use crate::ids::{SpaceId, UserId};
+use crate::lists::audit::Audit;
 use crate::matrix::content;
 use crate::matrix::refusal::MatrixRefusal;
 use crate::policy::quota;
@@ -138,10 +140,11 @@ pub struct KeyBackupState {
 }
 
 impl Rules for EditKeyBackup {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        long: true,
-        ..crate::matrix::PROPERTIES
-    };
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long().of_matrix();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         match self {

@@ -4,11 +4,13 @@ use bincode::{Decode, Encode};
 use serde_json::Value;
 
 use super::key_changes;
-use crate::engine::apply::{Applied, Changed, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::keys::at;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::ids::{Revision, UserId};
+use crate::lists::audit::Audit;
 use crate::matrix::refusal::MatrixRefusal;
 use crate::matrix::{content, devices, users};
 use crate::policy::quota;
@@ -88,10 +90,11 @@ pub struct UploadKeys {
 }
 
 impl Rules for UploadKeys {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        long: true,
-        ..crate::matrix::PROPERTIES
-    };
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long().of_matrix();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         self.one_time
@@ -246,11 +249,14 @@ pub struct ClaimedKeys {
 }
 
 impl Rules for ClaimKeys {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        long: true,
-        frees_space: true,
-        ..crate::matrix::PROPERTIES
-    };
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed)
+        .long()
+        .frees_space()
+        .of_matrix();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         if self.wanted.len() > Self::WANTED_MAX {

@@ -5,11 +5,13 @@ use std::collections::BTreeMap;
 use bincode::{Decode, Encode};
 
 use super::key_changes;
-use crate::engine::apply::{Applied, CommandProperties, Context, Rules};
+use crate::engine::apply::{Applied, Context, Guests, Properties, Rules};
 use crate::engine::keys::at;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::ids::{Revision, UserId};
+use crate::lists::audit::Audit;
 use crate::matrix::content::{self, EVENT_BYTES_MAX};
 use crate::matrix::ids::Point;
 use crate::matrix::refusal::MatrixRefusal;
@@ -78,10 +80,11 @@ pub struct SentToDevices {
 }
 
 impl Rules for SendToDevices {
-    const PROPERTIES: CommandProperties = CommandProperties {
-        long: true,
-        ..crate::matrix::PROPERTIES
-    };
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long().of_matrix();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
 
     fn check(&mut self) -> Result<(), Rejection> {
         content::check_id("a type", &self.kind)?;
