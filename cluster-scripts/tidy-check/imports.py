@@ -1,4 +1,4 @@
-"""Finds cycles of imports between the files of a Rust crate. It reads paths as text and does not follow re-exports."""
+"""Finds the imports between the files of a Rust crate, and their cycles. It reads paths as text and does not follow re-exports."""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -37,8 +37,8 @@ def paths_at(code: str, at: int) -> Iterator[Module]:
     yield path
 
 
-def imports_of(module: Module, code: str, modules: set[Module]) -> Iterator[Module]:
-    """Yields the modules that this one uses outside its tests, except its ancestors and descendants."""
+def paths_of(module: Module, code: str) -> Iterator[Module]:
+    """Yields the full paths of what this module uses from its crate, outside its tests."""
     code = COMMENT.sub("", TESTS.sub("", code))
     for start in PATH_START.finditer(code):
         if code[start.start() - 1] == ":":
@@ -47,10 +47,16 @@ def imports_of(module: Module, code: str, modules: set[Module]) -> Iterator[Modu
             used = module
             for name in path:
                 used = () if name == "crate" else used[:-1] if name == "super" else (*used, name)
-            while used and used not in modules:
-                used = used[:-1]
-            if used[: len(module)] != module and module[: len(used)] != used:
-                yield used
+            yield used
+
+
+def imports_of(module: Module, code: str, modules: set[Module]) -> Iterator[Module]:
+    """Yields the modules that this one uses outside its tests, except its ancestors and descendants."""
+    for used in paths_of(module, code):
+        while used and used not in modules:
+            used = used[:-1]
+        if used[: len(module)] != module and module[: len(used)] != used:
+            yield used
 
 
 def cycles(files: Mapping[str, str]) -> set[frozenset[Module]]:

@@ -7,11 +7,13 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
+from floors import floor_problems
 from imports import cycles
 
 FOLDER_FILES_MAX = 25
 CYCLE_FILES_MAX = 8
 SERVER_SOURCES = ("api/src/", "api/service/src/", "api/matrix/src/", "raft-node/src/")
+RULES = "storage/state-machine/src/"
 SOURCE = re.compile(r".*\.(?:rs|ts|js|mjs|py|sh)|cluster-scripts/[\w-]+")
 CODE_FOLDER = re.compile(r"/(?:src|tests?)/")
 # Released programs, aliases for them, generated files, and this list of words.
@@ -96,6 +98,8 @@ def main() -> int:
     files = {name: Path(name).read_text(encoding="utf-8") for name in names}
     problems = [problem for file, text in files.items() for problem in word_problems(file, text)]
     problems += [*folder_problems(files), *cycle_problems(files)]
+    rules = {file.removeprefix(RULES): text for file, text in files.items() if file.startswith(RULES)}
+    problems += floor_problems(rules, Path(RULES, "released.rs").read_text(encoding="utf-8"))
     for problem in problems:
         print(problem, file=sys.stderr)
     if not problems:

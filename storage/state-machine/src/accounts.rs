@@ -1,14 +1,15 @@
 //! Users and what belongs to each of them: sessions, keys, second factors, external identities, password resets,
-//! private data and blocked users.
+//! devices, suspensions, private data and blocked users.
 
+pub(crate) mod authentication;
 pub mod blocks;
 pub mod bot_keys;
-pub mod cleanup;
 pub mod confirmation;
-pub(crate) mod deletion;
-pub mod erasure;
-pub mod export;
+pub(crate) mod devices;
+pub(crate) mod erased;
 pub mod factors;
+#[doc(hidden)]
+pub mod former_accounts;
 pub mod grants;
 pub mod identities;
 pub mod issuers;
@@ -17,6 +18,11 @@ pub mod password_reset;
 pub mod presence;
 pub mod proofs;
 pub mod refusal;
+pub(crate) mod retained;
 pub mod sessions;
+#[doc(hidden)]
+pub mod suspensions;
 pub mod user_data;
 pub mod users;
+
+pub use crate::released::accounts_names::*;

@@ -3,10 +3,11 @@
 //! memory of the text.
 
 mod canonical;
+
 #[cfg(test)]
 mod tests;
 
-use crate::engine::command::Command;
+use crate::lists::commands::Command;
 
 impl Command {
     /// Converts JSON to the canonical form that commands carry: keys sorted, no white space. Returns `None` if the

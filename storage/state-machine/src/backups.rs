@@ -4,17 +4,17 @@
 use bincode::{Decode, Encode};
 
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::{RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
-use crate::engine::refusal::PrivilegedAction;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::rows::Row;
 use crate::engine::version::SCHEDULED_BACKUPS;
 use crate::engine::view::{Overlay, View};
-use crate::feeds::journal::Touched;
 use crate::ids::{Revision, SpaceId};
 use crate::lists::audit::{Audit, AuditAction};
+use crate::lists::keys::{RowKey, at};
+use crate::lists::refusals::PrivilegedAction;
+use crate::lists::touched::Touched;
 
 pub const PLACE_BYTES_MAX: usize = 1024;
 const EVERY_MS_MIN: u64 = 1000;

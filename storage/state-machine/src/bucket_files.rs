@@ -7,17 +7,17 @@ use bincode::{Decode, Encode};
 
 use crate::chat::contents::{self, Content, Digest};
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules, Swept};
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
-use crate::engine::refusal::{PrivilegedAction, Refusal};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::rows::Row;
 use crate::engine::version::BUCKET_FILES;
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
 use crate::ids::{Epoch, Revision, SpaceId};
 use crate::lists::audit::{Audit, AuditAction};
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::{PrivilegedAction, Refusal};
+use crate::lists::touched::Touched;
 
 const URL_BYTES_MAX: usize = 512;
 /// An upload that has not become a file after this time is given up.

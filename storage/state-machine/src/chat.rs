@@ -1,9 +1,11 @@
-//! Rooms, their members and their messages, with edits, threads, reactions, receipts, files, calls, search and push
+//! Rooms, their members and their messages, with edits, threads, reactions, receipts, files, calls, checks and push
 //! notifications.
 //!
 //! Start reading at [`rooms`], then [`messages`] (sending) and [`history`] (reading).
 
 pub mod calls;
+#[doc(hidden)]
+pub mod checks;
 pub mod contents;
 pub mod direct;
 pub mod directory;
@@ -23,8 +25,9 @@ pub mod receipts;
 pub mod refusal;
 pub mod removed_reactions;
 pub mod rooms;
-pub mod search;
 pub mod signals;
 pub mod streaming;
 pub mod threads;
 pub(crate) mod uncounted;
+
+pub use crate::released::chat_names::*;

@@ -5,20 +5,21 @@
 
 use bincode::{Decode, Encode};
 
-use crate::accounts::{cleanup, erasure};
 use crate::chat::files;
+use crate::deletion::erasure;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules, Swept};
 use crate::engine::codec::Since;
-use crate::engine::keys::{KeyGroup, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
-use crate::engine::refusal::PrivilegedAction;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::version::DISK_ERASURE;
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
 use crate::ids::{Revision, SpaceId};
 use crate::lists::audit::{Audit, AuditAction};
+use crate::lists::cleanup;
+use crate::lists::keys::{KeyGroup, at};
+use crate::lists::refusals::PrivilegedAction;
+use crate::lists::touched::Touched;
 use crate::undo;
 
 /// The latest request. All fields are zero until there is one.

@@ -3,17 +3,17 @@
 use bincode::{Decode, Encode};
 
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::{RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
-use crate::engine::refusal::PrivilegedAction;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::Row;
 use crate::engine::version::REQUIRED_ACCOUNTS;
 use crate::engine::view::{Overlay, View};
-use crate::feeds::journal::Touched;
 use crate::ids::SpaceId;
 use crate::lists::audit::{Audit, AuditAction};
+use crate::lists::keys::{RowKey, at};
+use crate::lists::refusals::PrivilegedAction;
+use crate::lists::touched::Touched;
 
 /// Which nodes may serve without accounts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]

@@ -6,16 +6,21 @@
 pub mod apply;
 pub mod codec;
 pub mod command;
-pub mod keys;
+pub(crate) mod file_id;
+pub(crate) mod journal;
 pub mod memory;
-pub mod new_epoch;
+#[doc(hidden)]
+pub mod private_events;
 pub mod query;
 pub(crate) mod read;
-pub(crate) mod refusal;
 pub mod rejection;
+pub(crate) mod rights;
 pub(crate) mod row_cache;
 pub(crate) mod rows;
 #[doc(hidden)]
 pub mod skipped;
+pub(crate) mod streaming;
 pub mod version;
 pub mod view;
+
+pub use crate::lists::{keys, new_epoch};

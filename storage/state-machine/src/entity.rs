@@ -3,8 +3,8 @@
 
 use bincode::{Decode, Encode};
 
-use crate::chat::streaming::Streaming;
 use crate::engine::codec::Since;
+use crate::engine::streaming::Streaming;
 use crate::ids::{FencingToken, Revision, RoomId, Seq, UserId};
 
 /// A user's role in the whole store. Tags are never reused.

@@ -7,6 +7,10 @@ pub mod audit;
 pub mod changes;
 pub mod journal;
 pub mod overview;
-pub mod private_events;
+#[doc(hidden)]
+pub mod search;
 pub mod stream;
 pub mod user_feed;
+
+#[doc(inline)]
+pub use crate::engine::private_events;

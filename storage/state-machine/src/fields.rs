@@ -4,8 +4,8 @@
 //! A malformed value is a `BadRequest`. A value that is too long is `TooLarge` for content (text, attributes) and
 //! `BadRequest` for a label.
 
-use crate::chat::files::FileId;
 use crate::engine::command::Patch;
+use crate::engine::file_id::FileId;
 use crate::engine::rejection::{Code, Rejection};
 use crate::limits::{
     ATTRIBUTES_BYTES_MAX, AVATAR_BYTES_MAX, DEVICE_BYTES_MAX, DISPLAY_NAME_BYTES_MAX, EMAIL_BYTES_MAX,

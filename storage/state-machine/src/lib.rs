@@ -2,11 +2,15 @@
 //!
 //! This crate uses no disk, network, clock, randomness or async. Every replica runs it over the same commands in the
 //! same order, so all replicas hold the same bytes. Start reading at [`engine`], which applies commands and answers
-//! queries. The rules themselves are in [`accounts`], [`chat`], [`moderation`], [`policy`], [`feeds`], [`bus`] and
-//! [`matrix`]. The other modules hold the types, limits and validation that all of them use.
+//! queries.
+//!
+//! The modules form floors, and each imports only its own floor and lower ones. From the bottom: [`engine`], [`accounts`],
+//! `access`, [`chat`], [`moderation`], [`feeds`] and [`bus`], `deletion`, [`matrix`]. Only `lists` names things of all
+//! floors (docs/adr/0038-floors.md).
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod access;
 pub mod accounts;
 mod attributes;
 #[doc(hidden)]
@@ -14,19 +18,17 @@ pub mod backups;
 pub mod bucket_files;
 pub mod bus;
 pub mod chat;
+mod deletion;
 pub mod disk_erasure;
 #[doc(hidden)]
 pub mod enforcement;
 pub mod engine;
 pub mod entity;
-pub mod event;
 pub mod feeds;
 pub mod fields;
 pub mod ids;
 pub mod limits;
 mod lists;
-#[doc(hidden)]
-pub mod low_disk;
 pub mod matrix;
 pub mod moderation;
 pub mod names;
@@ -75,6 +77,7 @@ pub use engine::command::{
     Caller, Command, Conditions, EntryMeta, Envelope, Idempotency, IfLock, IfMatchAny, PackedEntry, WaiterNode,
 };
 pub use engine::memory::{Memory, MemoryView, state_hash};
+#[doc(no_inline)]
 pub use engine::new_epoch::NewEpoch;
 pub use engine::query::{AnyQuery, GetPosition, ListPage, PendingQuery, Query, QueryResult, TypedQuery, query};
 pub use engine::rejection::{Code, Fatal, Rejection};
@@ -85,10 +88,12 @@ pub use entity::{
     Join, Lock, LockHolder, LockWait, LockWaiter, Member, Message, MessageRef, MessageRevision, Retention, Role, Room,
     RoomKind, User, UserRole,
 };
+#[doc(no_inline)]
 pub use event::{Event, EventBody, FieldValue, Topic};
 pub use feeds::audit::{KeepAudit, NoteAudit};
 pub use feeds::journal::{KeepPlace, TrimJournal};
 pub use feeds::overview::{Activity, GetSummaries, GetSummary, ListActivity, ListMemberships, Memberships, Summary};
+#[doc(no_inline)]
 pub use feeds::private_events::PrivateEvent;
 pub use feeds::stream::{
     GetChanges, GetSharedChanges, RoomChange, RoomChangeBody, RoomChanges, RoomCursor, SharedChanges,
@@ -99,6 +104,9 @@ pub use feeds::user_feed::{
 pub use ids::{
     Epoch, FencingToken, LockId, Position, Revision, RoomId, RunId, Seq, SpaceId, TokenHash, UserId, WaiterId,
 };
+pub use lists::events as event;
+#[doc(hidden)]
+pub use lists::low_disk;
 pub use moderation::bans::{BanUser, ListBans, NewBan};
 pub use moderation::bulk_redactions::{AdvanceRedactions, ListRedactions, RedactAllOf};
 pub use moderation::reports::{CloseReport, ListReports, ReportMessage};

@@ -1,3 +1,30 @@
-//! The lists, which name things of all floors. They are the only place that a lower floor may use to reach a higher one.
+//! The lists, which name things of all floors. They are the only way from a lower floor to a higher one.
+//!
+//! | file | lists |
+//! |---|---|
+//! | `commands`, `responses`, `refusals`, `keys` | all commands, their answers and refusals, and all rows |
+//! | `apply`, `query`, `conditions` | the steps that each command or query passes |
+//! | `changes` | what rules announce, and who follows it |
+//! | `events`, `touched`, `audit` | what streams, the journal and the audit can report |
+//! | `timers`, `cleanup`, `upgrades`, `new_epoch` | the work for a due timer, after a large command, for a new cluster version, and after a restore |
+//! | `retained`, `traces` | what a deletion keeps, and what an erasure removes |
+//! | `low_disk` | the commands that nearly full disks admit |
 
+pub(crate) mod apply;
 pub(crate) mod audit;
+pub(crate) mod changes;
+pub mod cleanup;
+pub(crate) mod commands;
+pub(crate) mod conditions;
+pub mod events;
+pub mod keys;
+pub mod low_disk;
+pub mod new_epoch;
+pub(crate) mod query;
+pub(crate) mod refusals;
+pub(crate) mod responses;
+pub(crate) mod retained;
+pub(crate) mod timers;
+pub(crate) mod touched;
+pub(crate) mod traces;
+pub(crate) mod upgrades;

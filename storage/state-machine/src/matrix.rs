@@ -7,26 +7,23 @@
 //! Nothing here is written before [`EnableMatrix`]. Start reading at `timeline`, then `send`, then `read`. For
 //! end-to-end encryption, start at `devices`.
 
-mod account_data;
+pub(crate) mod account_data;
 pub(crate) mod app_services;
+pub(crate) mod check_plan;
 mod content;
 mod create;
 pub(crate) mod devices;
-mod directory;
+pub(crate) mod directory;
 mod enable;
 pub(crate) mod erasure;
-pub mod ids;
-pub mod kinds;
-pub(crate) mod levels;
 mod messages;
 pub(crate) mod mirror;
 pub mod push_rules;
 pub(crate) mod pushers;
 mod read;
 mod receipts;
-pub(crate) mod refusal;
 pub(crate) mod rows;
-mod send;
+pub(crate) mod send;
 mod timeline;
 pub(crate) mod undo;
 mod uploads;
@@ -40,7 +37,6 @@ pub use self::app_services::{
 };
 pub use self::content::EVENT_BYTES_MAX;
 pub use self::create::CreateMatrixRoom;
-pub(crate) use self::create::check_native_name;
 pub use self::devices::cross_signing::{AddSignatures, PutSigningKeys, SIGNED_KEYS_MAX, SigningKeys};
 pub use self::devices::key_backup::{BackupKey, BackupScope, BackupVersion, EditKeyBackup, KeyBackupState};
 pub use self::devices::keys::{ClaimKeys, ClaimedKeys, PublicKey, UploadKeys, signed_part};
@@ -49,6 +45,7 @@ pub use self::devices::{EditDevices, NoteSync, session_label};
 pub use self::directory::{PublishRoom, PutAlias};
 pub(crate) use self::enable::continue_backfill;
 pub use self::enable::{EnableMatrix, GetMatrix, MatrixStatus};
+#[doc(no_inline)]
 pub use self::ids::{EventId, Point};
 pub use self::push_rules::EditPushRule;
 pub use self::pushers::{EditPusher, Pusher};
@@ -58,15 +55,14 @@ pub use self::read::{
     UnreadCount, UserKeys,
 };
 pub use self::receipts::PutReadMarkers;
-use self::refusal::MatrixRefusal;
 pub use self::rows::{Membership, Receipt};
 pub use self::send::SendEvent;
 pub use self::uploads::KeepUpload;
 #[doc(hidden)]
 pub use self::visibility::{Protection, protection_of};
+pub use crate::access::event_ids as ids;
+pub use crate::access::event_kinds as kinds;
 use crate::engine::apply::{Api, Context, Response};
-use crate::engine::command::Command;
-use crate::engine::keys::at;
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::rows::RoomNameRow;
@@ -74,10 +70,9 @@ use crate::engine::view::View;
 use crate::entity::UserRole;
 use crate::feeds::audit;
 use crate::ids::RoomId;
-
-fn server_name<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<String, Fatal> {
-    Ok(read.require(at::Matrix {})?.server_name)
-}
+use crate::lists::commands::Command;
+use crate::lists::keys::at;
+use crate::lists::refusals::matrix::MatrixRefusal;
 
 /// Returns whether the API is enabled, and its backfill has ended.
 fn is_ready<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<bool, Fatal> {

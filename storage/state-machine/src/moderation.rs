@@ -1,10 +1,14 @@
-//! Keeping order among strangers: bans, suspensions, reports, checks, bulk redactions and retention limits.
+//! Keeping order among strangers: bans, reports, bulk redactions, retention limits and the export of a user's data.
 
 pub mod bans;
 pub mod bulk_redactions;
-pub mod checks;
-pub mod former_accounts;
-pub mod refusal;
+#[doc(hidden)]
+pub mod export;
 pub mod reports;
 pub mod retention;
-pub mod suspensions;
+
+#[doc(inline)]
+pub use crate::accounts::{former_accounts, suspensions};
+#[doc(inline)]
+pub use crate::chat::checks;
+pub use crate::lists::refusals::moderation as refusal;

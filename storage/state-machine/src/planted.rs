@@ -21,7 +21,7 @@ mod checks;
 
 #[doc(hidden)]
 pub use self::checks::Check;
-use crate::engine::keys::{KeyGroup, at};
+use crate::lists::keys::{KeyGroup, at};
 
 /// A bug that tests can switch on deliberately, to check that they detect it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,7 +77,7 @@ pub use on::{clear, is_planted, plant};
 mod on {
     use std::sync::atomic::{AtomicU8, Ordering};
 
-    use super::Bug;
+    use crate::planted::Bug;
 
     /// The active bug, or 0 for none. It applies to the whole process, not to one node, as a real bug would.
     static PLANTED: AtomicU8 = AtomicU8::new(0);
@@ -99,9 +99,9 @@ mod on {
 }
 
 /// Returns the change that deletes all idempotency records, for [`Bug::DedupMissingFromSnapshot`].
-pub fn dedup_rows(space: crate::SpaceId) -> crate::Change {
+pub fn dedup_rows(space: crate::ids::SpaceId) -> crate::engine::view::Change {
     let std::ops::Range { start: from, end: to } = KeyGroup::all::<at::Dedup>().range(space);
-    crate::Change::DeleteRange { from, to }
+    crate::engine::view::Change::DeleteRange { from, to }
 }
 
 #[cfg(test)]

@@ -7,25 +7,24 @@
 pub(crate) mod enforce;
 pub mod look_alikes;
 pub mod quota;
-mod rights;
 
 use bincode::{Decode, Encode};
 
-pub use self::rights::{Rights, RightsPatch, UserSearch};
 use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::{PrivilegedAction, Refusal};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::StoredResult;
+pub use crate::engine::rights::{Rights, RightsPatch, UserSearch};
 use crate::engine::version::POLICY;
 use crate::engine::view::View;
 use crate::entity::UserRole;
-use crate::feeds::journal::Touched;
 use crate::fields;
 use crate::ids::{Revision, SpaceId};
 use crate::lists::audit::{Audit, AuditAction};
+use crate::lists::keys::at;
+use crate::lists::refusals::{PrivilegedAction, Refusal};
+use crate::lists::responses::StoredResult;
+use crate::lists::touched::Touched;
 
 /// The highest value of [`Policy::password_chars_min`].
 pub const PASSWORD_CHARS_MIN_MAX: u32 = 64;

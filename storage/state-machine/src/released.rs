@@ -136,7 +136,32 @@ pub mod threads {
     pub use crate::chat::threads::{LastReplyRow as LastAnswerRow, ReplyRow as AnswerRow, *};
 }
 
+pub(crate) mod accounts_names {
+    pub use crate::deletion::erasure;
+    pub use crate::lists::cleanup;
+    #[doc(inline)]
+    pub use crate::moderation::export;
+}
+
+pub(crate) mod chat_names {
+    #[doc(inline)]
+    pub use crate::feeds::search;
+}
+
+pub(crate) mod checks_names {
+    pub use crate::matrix::check_plan::{CheckPlan, PlanChecks};
+}
+
+pub(crate) mod rooms_names {
+    pub use crate::deletion::rooms::DeleteRoom;
+}
+
+pub(crate) mod users_names {
+    pub use crate::deletion::users::DeleteUser;
+}
+
 pub(crate) mod event_names {
+    #[doc(no_inline)]
     pub use crate::event::FieldValue as Fact;
 }
 

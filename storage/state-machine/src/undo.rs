@@ -4,7 +4,6 @@
 //! or user back. After that, the leader's cleanup *purges* the retained rows.
 
 pub(crate) mod members;
-pub(crate) mod names;
 mod queries;
 pub(crate) mod rooms;
 pub(crate) mod users;
@@ -14,16 +13,16 @@ use bincode::{Decode, Encode};
 pub(crate) use self::queries::audit_subject;
 pub use self::queries::{Deletion, GetUndo, IsUndoRunning, ListDeletions};
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::PrivilegedAction;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::version::UNDO;
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, SpaceId, UserId};
 use crate::lists::audit::{Audit, AuditAction, AuditDetail};
-use crate::moderation::refusal::ModerationRefusal;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::PrivilegedAction;
+use crate::lists::refusals::moderation::ModerationRefusal;
+use crate::lists::touched::Touched;
 
 const WITHIN_MS_DEFAULT: u64 = 24 * 3_600_000;
 /// The number of deletions whose age one [`ExpireDeletions`] checks. The next one goes on there.

@@ -3,22 +3,22 @@
 
 use bincode::{Decode, Encode};
 
-use crate::chat::invitations;
+use crate::accounts::former_accounts;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::private_events::{self, PrivateEvent};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, RoomNameRow, Row};
 use crate::engine::version::{MODERATION, MODERATION_TOOLS};
 use crate::engine::view::View;
 use crate::entity::RoomKind;
-use crate::feeds::journal::Touched;
-use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, UserId};
 use crate::lists::audit::Audit;
-use crate::moderation::former_accounts;
+use crate::lists::changes::Change;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::touched::Touched;
 use crate::names;
 use crate::policy::enforce;
 
@@ -76,7 +76,7 @@ impl Rules for BlockUser {
             context.put(at::Blocked { user, other }, &BlockedRow { at_ms, rev });
             context.put(at::Shunned { user: other }, &EverBlockedRow {});
             if context.version >= MODERATION_TOOLS {
-                invitations::delete_from(context, user, &name)?;
+                context.announce(Change::Blocked(user, &name))?;
             }
         }
         for (key, _) in now {

@@ -7,17 +7,17 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::confirmation;
 use crate::accounts::refusal::AccountRefusal;
+use crate::accounts::sessions::row::SessionRow;
 use crate::accounts::sessions::{self, NEVER, NewSession};
 use crate::engine::apply::{Applied, Changed, Context, Deleted, Guests, Properties, Rules, SessionCreated};
-use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{Reader, ResolvedUser};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::SessionRow;
 use crate::engine::version::SIGN_IN_METHODS;
 use crate::engine::view::View;
 use crate::ids::{Revision, TokenHash, UserId};
 use crate::lists::audit::{Audit, AuditAction, AuditDetail};
+use crate::lists::keys::at;
 use crate::{fields, names};
 
 pub const USER_KEYS_MAX: usize = 20;

@@ -7,21 +7,22 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::proofs::{self, Proof};
 use crate::accounts::refusal::AccountRefusal;
+use crate::accounts::sessions::row::SessionRow;
 use crate::accounts::users::{self, UpdateUser};
 use crate::accounts::{factors, identities, sessions};
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::command::{Caller, Patch};
-use crate::engine::keys::at;
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{SessionRow, UserRow};
+use crate::engine::rows::UserRow;
 use crate::engine::version::SIGN_IN_METHODS;
 use crate::engine::view::View;
 use crate::entity::UserRole;
 use crate::fields;
 use crate::ids::UserId;
 use crate::lists::audit::{Audit, AuditAction};
+use crate::lists::keys::at;
+use crate::lists::refusals::Refusal;
 use crate::policy::{self, enforce};
 
 /// How long a confirmation lasts, on the replicated clock.

@@ -10,17 +10,17 @@ use bincode::{Decode, Encode};
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::{confirmation, one_time, sessions, users};
 use crate::engine::apply::{Applied, Changed, Context, Deleted, Guests, Properties, Rules};
-use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::version::SIGN_IN_METHODS;
 use crate::engine::view::View;
-use crate::entity::UserRole;
-use crate::feeds::journal::Touched;
+use crate::entity::{User, UserRole};
 use crate::ids::{Revision, TokenHash, UserId};
 use crate::lists::audit::{Audit, AuditAction, AuditDetail};
+use crate::lists::keys::at;
+use crate::lists::refusals::Refusal;
+use crate::lists::touched::Touched;
 use crate::{fields, names, policy};
 
 pub const PASSKEYS_MAX: usize = 16;
@@ -288,7 +288,7 @@ impl TypedQuery for GetFactors {
 pub struct CheckNewFactor {}
 
 impl TypedQuery for CheckNewFactor {
-    type Answer = (crate::User, Factors);
+    type Answer = (User, Factors);
 
     fn may_take_long(&self) -> bool {
         false

@@ -11,12 +11,12 @@ use bincode::{Decode, Encode};
 use crate::accounts::sessions;
 use crate::engine::apply::Context;
 use crate::engine::codec::Since;
-use crate::engine::keys::{RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::rows::Row;
 use crate::engine::view::View;
 use crate::ids::{Revision, UserId};
+use crate::lists::keys::{RowKey, at};
 
 /// The maximum number of sessions that one command ends.
 const SESSIONS_PER_STEP_MAX: usize = 500;
@@ -47,7 +47,7 @@ pub(crate) fn is_valid<V: View + ?Sized>(read: &Reader<'_, V>, grantor: Grantor)
 
 /// Ends a bounded number of the sessions that `admin` opened for others within `revisions`. Returns the revision at
 /// which to continue, which is the end of the range if no session is left.
-pub(super) fn end_sessions<V: View>(
+pub(crate) fn end_sessions<V: View>(
     context: &mut Context<'_, V>,
     admin: UserId,
     revisions: Range<Revision>,

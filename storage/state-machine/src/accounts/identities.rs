@@ -6,22 +6,21 @@
 
 use bincode::{Decode, Encode};
 
-use crate::accounts::confirmation;
 use crate::accounts::sessions::{self, NewSession};
 use crate::accounts::users::{self, NewUser};
+use crate::accounts::{confirmation, former_accounts, suspensions};
 use crate::engine::apply::{Applied, Changed, Context, Deleted, Guests, Properties, Rules, SessionCreated};
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::ResolvedUser;
-use crate::engine::refusal::{PrivilegedAction, Refusal};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::version::IDENTITIES;
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
 use crate::ids::{TokenHash, UserId};
 use crate::limits::{NAME_BYTES_MAX, USER_IDENTITIES_MAX};
 use crate::lists::audit::{Audit, AuditAction, AuditDetail};
-use crate::moderation::{former_accounts, suspensions};
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::{PrivilegedAction, Refusal};
+use crate::lists::touched::Touched;
 use crate::policy::{self, look_alikes};
 use crate::{fields, names};
 
@@ -305,7 +304,7 @@ pub(super) fn owner<V: View>(context: &Context<'_, V>, identity: &Identity) -> R
     Ok(Some(ResolvedUser::of(id, row)))
 }
 
-pub(super) fn identities_of<V: View + ?Sized>(
+pub(crate) fn identities_of<V: View + ?Sized>(
     view: &V,
     space: crate::ids::SpaceId,
     user: UserId,

@@ -8,13 +8,12 @@ use bincode::{Decode, Encode};
 use crate::accounts::identities::{self, Identity};
 use crate::accounts::one_time::{self, check_root};
 use crate::accounts::sessions::{self, NewSession, SessionTerms};
+use crate::accounts::suspensions;
 use crate::accounts::users::{self, NewUser, UpdateUser};
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules, SessionCreated};
 use crate::engine::codec::Since;
 use crate::engine::command::Patch;
-use crate::engine::keys::at;
 use crate::engine::read::ResolvedUser;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Rejection, Stop, split_fatal};
 use crate::engine::version::SIGN_IN_METHODS;
 use crate::engine::view::View;
@@ -23,8 +22,9 @@ use crate::fields;
 use crate::ids::{Revision, TokenHash};
 use crate::limits::USER_IDENTITIES_MAX;
 use crate::lists::audit::{Audit, AuditAction, AuditDetail};
-use crate::matrix::devices;
-use crate::moderation::suspensions;
+use crate::lists::changes::PendingChange;
+use crate::lists::keys::at;
+use crate::lists::refusals::Refusal;
 use crate::policy::{self, look_alikes};
 
 /// The maximum number of [`SignInWithIssuer::earlier`] identities.
@@ -221,7 +221,8 @@ impl Rules for ConfirmWithIssuer {
             user,
             began: self.session,
         })?;
-        devices::confirm(context, user, session.ok_or(Refusal::OtherIdentity)?.token)?;
+        let token = session.ok_or(Refusal::OtherIdentity)?.token;
+        context.submit(PendingChange::IssuerConfirmed(user, token))?;
         Ok(Applied::new(Changed))
     }
 }

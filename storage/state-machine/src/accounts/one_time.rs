@@ -9,15 +9,15 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::refusal::AccountRefusal;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::AuthenticatedCaller;
-use crate::engine::refusal::PrivilegedAction;
 use crate::engine::rejection::{Rejection, Stop};
 use crate::engine::version::SIGN_IN_METHODS;
 use crate::engine::view::View;
 use crate::ids::TokenHash;
 use crate::lists::audit::Audit;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::PrivilegedAction;
 
 /// How long a used value is remembered, on the replicated clock. The nodes accept a value for a much shorter time by
 /// their own clocks, which may differ.

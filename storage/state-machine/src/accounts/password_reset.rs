@@ -5,19 +5,18 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::grants::{self, Grantor};
 use crate::accounts::sessions::{self, KeepSession};
-use crate::accounts::{confirmation, factors};
+use crate::accounts::{confirmation, factors, suspensions};
 use crate::engine::apply::{Applied, Context, Deleted, Guests, Properties, Rules, SessionCreated};
-use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{Reader, ResolvedUser};
-use crate::engine::refusal::{PrivilegedAction, Refusal};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::version::PASSWORD_TOKENS;
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
 use crate::ids::{TokenHash, UserId};
 use crate::lists::audit::{Audit, AuditAction};
-use crate::moderation::suspensions;
+use crate::lists::keys::at;
+use crate::lists::refusals::{PrivilegedAction, Refusal};
+use crate::lists::touched::Touched;
 use crate::policy::enforce;
 use crate::{fields, names};
 

@@ -4,11 +4,11 @@ use crate::accounts::blocks;
 use crate::accounts::users::FindUsers;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::PrivilegedAction;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::view::View;
 use crate::entity::User;
 use crate::ids::UserId;
+use crate::lists::refusals::PrivilegedAction;
 use crate::policy::enforce;
 
 /// Looks up users by name, and skips those whose presence the caller may not see.

@@ -10,13 +10,13 @@ use crate::accounts::one_time::{self, check_root};
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::sessions::{self, NewSession};
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules, SessionCreated};
-use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::rejection::{Rejection, Stop};
 use crate::engine::version::SIGN_IN_METHODS;
 use crate::engine::view::View;
 use crate::ids::{TokenHash, UserId};
 use crate::lists::audit::{Audit, AuditAction};
+use crate::lists::keys::at;
 use crate::{fields, names};
 
 /// The number of codes that may be tried without a wait.

@@ -2,9 +2,9 @@
 
 use bincode::{Decode, Encode};
 
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Cause, Code, Stop};
 use crate::ids::Revision;
+use crate::lists::refusals::Refusal;
 
 /// One kind of refusal. It is stored, so tags are never reused.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

@@ -9,6 +9,7 @@
 //! - Every session ends through `end`, which removes its rows and wakes its watchers, such as open streams.
 
 mod lifecycle;
+pub(crate) mod row;
 
 use bincode::{Decode, Encode};
 
@@ -17,20 +18,19 @@ pub(crate) use self::lifecycle::{
     KeepSession, NEVER, NewSession, SessionTerms, begin, change, end_all, expire, own_terms, prolong, renew,
     require_valid, rows_of, time_out, wake_all,
 };
+use self::row::UserSessionRow;
 use crate::accounts::refusal::AccountRefusal;
-use crate::accounts::{confirmation, factors};
-use crate::chat::push;
+use crate::accounts::{confirmation, devices, factors};
 use crate::engine::apply::{Applied, Context, Deleted, Guests, Properties, Rules, SessionCreated};
-use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
-use crate::engine::refusal::{PrivilegedAction, Refusal};
 use crate::engine::rejection::{Rejection, Stop};
-use crate::engine::rows::UserSessionRow;
 use crate::engine::version::{LOCKS_SESSIONS_EDITS, SESSION_MANAGEMENT};
 use crate::engine::view::View;
 use crate::ids::{Revision, TokenHash, UserId};
 use crate::lists::audit::{Audit, AuditAction, AuditDetail};
+use crate::lists::keys::at;
+use crate::lists::refusals::{PrivilegedAction, Refusal};
 use crate::{fields, names};
 
 /// Signs a user in. Root only: the node proposes it after verifying the password.
@@ -200,7 +200,7 @@ impl TypedQuery for ListSessions {
             // An expired session is listed while it has devices, so that the user can end their notifications.
             let now_ms = system.elapsed_ms;
             let is_listed = row.expires_ms > now_ms
-                || (row.ends_ms() > now_ms && push::has_device_of_session(read, user, row.began)?);
+                || (row.ends_ms() > now_ms && devices::has_device_of_session(read, user, row.began)?);
             if is_listed && !row.terms.0.is_key {
                 sessions.push(Session {
                     session: row.began,

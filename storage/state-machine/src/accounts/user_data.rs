@@ -4,16 +4,16 @@
 use bincode::{Decode, Encode};
 
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::at;
+use crate::engine::private_events::{self, PrivateEvent};
 use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::version::USER_DATA;
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
-use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::Revision;
 use crate::lists::audit::Audit;
+use crate::lists::keys::at;
+use crate::lists::refusals::Refusal;
+use crate::lists::touched::Touched;
 use crate::{attributes, names};
 
 /// The maximum number of keys per user.
@@ -192,9 +192,9 @@ impl TypedQuery for GetData {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::keys::RowKey;
     use crate::engine::rows::Row;
     use crate::ids::{SpaceId, UserId};
+    use crate::lists::keys::RowKey;
 
     /// The stored encoding must never change.
     #[test]

@@ -9,32 +9,30 @@
 
 use bincode::{Decode, Encode};
 
-pub use crate::accounts::deletion::DeleteUser;
 use crate::accounts::sessions::{self, KeepSession};
-use crate::accounts::{cleanup, confirmation, factors, password_reset};
-use crate::bus::consumers::bots;
-use crate::chat::{files, members};
+use crate::accounts::{confirmation, factors, former_accounts, password_reset};
 use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
 use crate::engine::codec::Since;
 use crate::engine::command::Patch;
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::engine::read::{AuthenticatedCaller, ResolvedUser};
-use crate::engine::refusal::{EntityKind, PrivilegedAction, Refusal};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::{AdminRow, FormerNameRow, RoomNameRow, Row, StoredResult, UserNameRow, UserRoomRow, UserRow};
+use crate::engine::rows::{AdminRow, FormerNameRow, RoomNameRow, Row, UserNameRow, UserRoomRow, UserRow};
 use crate::engine::version::{POLICY, ROLES_AND_RENAMES, STEPWISE_DELETION, VERSION_FIRST};
 use crate::engine::view::View;
 use crate::entity::{Role, RoomKind, User, UserRole};
-use crate::feeds::journal::Touched;
 use crate::ids::{Revision, UserId};
 use crate::limits::{ATTRIBUTES_BYTES_MAX, MEMBERSHIPS_ENDED_MAX, USER_LOOKUP_MAX};
 use crate::lists::audit::{Audit, AuditAction, AuditDetail, Field};
-use crate::matrix::{self, mirror};
-use crate::moderation::former_accounts;
-use crate::moderation::refusal::ModerationRefusal;
-use crate::policy::enforce::{self, Restriction};
-use crate::policy::{UserSearch, look_alikes, quota};
+use crate::lists::changes::{Change, PendingChange};
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::moderation::ModerationRefusal;
+use crate::lists::refusals::restrictions::Restriction;
+use crate::lists::refusals::{EntityKind, PrivilegedAction, Refusal};
+use crate::lists::responses::StoredResult;
+use crate::lists::touched::Touched;
+use crate::policy::{UserSearch, enforce, look_alikes, quota};
+pub use crate::released::users_names::*;
 use crate::{attributes, fields, names};
 
 /// The maximum number of former names per user. It is bounded because nobody else can take them.
@@ -483,7 +481,7 @@ fn add<V: View>(context: &mut Context<'_, V>, row: &UserRow) -> Result<UserId, F
     look_alikes::add(context, id, &row.name);
     context.put(at::User { user: id }, row);
     context.touch(Touched::User { user: id });
-    matrix::users::user_created(context, id)?;
+    context.announce(Change::UserCreated(id))?;
     Ok(id)
 }
 
@@ -581,7 +579,7 @@ pub(super) fn update<V: View>(
     row.is_guest.0 = guest.unwrap_or(row.is_guest.0);
     row.is_bot.0 = bot.unwrap_or(row.is_bot.0);
     if before.is_bot.0 && (!row.is_bot.0 || row.is_guest.0) {
-        bots::delete_group(context, id)?;
+        context.announce(Change::BotEnded(id))?;
     }
     if let Some(role) = role {
         set_role(context, id, &before, role)?;
@@ -606,7 +604,10 @@ pub(super) fn update<V: View>(
         look_alikes::check(&context.read(), Some(id), name, display_name)?;
     }
     patch_attributes(&mut row.attributes, attributes)?;
-    files::change_avatar(context, before.avatar.0.as_deref(), row.avatar.0.as_deref())?;
+    context.submit(PendingChange::Avatar {
+        from: before.avatar.0.as_deref(),
+        to: row.avatar.0.as_deref(),
+    })?;
     // Others are told of a change, so it counts like a message. A user who has reached the limit can still change the
     // password.
     let profile = UserRow {
@@ -625,7 +626,7 @@ pub(super) fn update<V: View>(
         context.touch(Touched::User { user: id });
     }
     if (&row.name, &row.display_name, &row.avatar) != (&before.name, &before.display_name, &before.avatar) {
-        mirror::profile_changed(context, id)?;
+        context.announce(Change::ProfileChanged(id))?;
     }
     if locked_out || row.password_hash != before.password_hash {
         password_reset::delete_token(context, id)?;
@@ -653,7 +654,7 @@ fn set_role<V: View>(context: &mut Context<'_, V>, user: UserId, now: &UserRow, 
         UserRole::User | UserRole::Service => context.delete(at::Admin { user }),
     }
     if now.role.0 == UserRole::Admin && context.version >= STEPWISE_DELETION {
-        cleanup::after_demotion(context, user)?;
+        context.submit(PendingChange::Demoted(user))?;
     }
     Ok(())
 }
@@ -692,7 +693,11 @@ fn rename<V: View>(context: &mut Context<'_, V>, user: UserId, from: &str, to: &
     put_former_name(context, user, from);
     look_alikes::add(context, user, to);
     for (_, room) in memberships(context, user, from)? {
-        members::rename(context, room.room, from, to)?;
+        context.submit(PendingChange::MemberRenamed {
+            room: room.room,
+            from,
+            to,
+        })?;
     }
     Ok(())
 }
@@ -744,11 +749,11 @@ pub(crate) fn reinstate<V: View>(
         context.put(at::Admin { user }, &AdminRow {});
     }
     context.touch(Touched::User { user });
-    Ok(matrix::users::user_created(context, user)?)
+    Ok(context.announce(Change::UserCreated(user))?)
 }
 
 /// Returns the rooms that the user is in. Refuses if there are more than one command may write to.
-pub(super) fn memberships<V: View>(
+pub(crate) fn memberships<V: View>(
     context: &Context<'_, V>,
     user: UserId,
     name: &str,
@@ -785,7 +790,7 @@ pub(crate) fn all_names<V: View>(context: &Context<'_, V>, user: UserId, row: &U
 }
 
 /// Refuses to remove the last admin. Root may do so, because it can appoint another one.
-pub(super) fn check_not_last_admin<V: View>(context: &Context<'_, V>, user: &UserRow) -> Result<(), Stop> {
+pub(crate) fn check_not_last_admin<V: View>(context: &Context<'_, V>, user: &UserRow) -> Result<(), Stop> {
     if context.caller.is_root() || user.role.0 != UserRole::Admin {
         return Ok(());
     }

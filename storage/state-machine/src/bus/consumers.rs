@@ -27,17 +27,19 @@ pub(crate) use self::retained::RetainedQueue;
 pub use self::window::{Counters, Delivery, DeliveryId, Lost, Nack, PENDING_MAX, Runner, WindowRow};
 use crate::bus::hooks::{self, Hook};
 use crate::engine::apply::{Applied, Context, Deleted, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::{Row, StoredResult};
+use crate::engine::rows::Row;
 use crate::engine::version::BUS;
 use crate::engine::view::{Overlay, View};
-use crate::event::Topic;
 use crate::feeds::changes::{ChangeSelector, Filter, Start};
-use crate::feeds::journal::{self, Touched};
+use crate::feeds::journal;
 use crate::ids::{Position, Revision, SpaceId};
 use crate::lists::audit::{Audit, AuditAction, AuditDetail};
+use crate::lists::events::Topic;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::responses::StoredResult;
+use crate::lists::touched::Touched;
 use crate::names;
 
 /// The maximum number of consumer groups in a store, and separately of hooks. Further ones are refused.

@@ -11,18 +11,19 @@ use bincode::{Decode, Encode};
 
 use crate::bus::ttl::Ttl;
 use crate::engine::apply::{Applied, Context, Deleted, Guests, Idempotent, Properties, ReplayContext, Rules, timers};
-use crate::engine::keys::{Expiring, KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{Row, StoredResult};
+use crate::engine::rows::Row;
 use crate::engine::version::BUS;
 use crate::engine::view::View;
-use crate::event::Topic;
 use crate::feeds::changes::{self, NamedObject};
 use crate::ids::{FencingToken, Revision, UserId};
 use crate::lists::audit::Audit;
+use crate::lists::events::Topic;
+use crate::lists::keys::{Expiring, KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::responses::StoredResult;
 use crate::policy::enforce;
 use crate::{fields, names};
 

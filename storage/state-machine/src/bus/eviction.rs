@@ -1,18 +1,19 @@
 //! Ends the locks, waits for locks and candidacies of a user who is suspended or erased.
 //!
 //! They have no index by user, so all locks and elections are searched, in bounded steps. The first step is usually the
-//! only one. The leader proposes the others ([`crate::accounts::cleanup`]).
+//! only one. The leader proposes the others (`lists/cleanup.rs`).
 
 use bincode::{Decode, Encode};
 
 use crate::bus::elections::{self, CandidateRow};
+use crate::bus::locks::rows::{LockRow, WaiterRow};
 use crate::bus::locks::{self, SharerRow};
 use crate::engine::apply::Context;
-use crate::engine::keys::{Key, KeyGroup, RowKey, at};
 use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::{LockRow, Row, WaiterRow};
+use crate::engine::rows::Row;
 use crate::engine::view::View;
 use crate::ids::UserId;
+use crate::lists::keys::{Key, KeyGroup, RowKey, at};
 
 /// The number of rows that one step reads.
 const ROWS_PER_STEP_MAX: usize = 1000;

@@ -1,25 +1,24 @@
 //! Outgoing hooks: a [queue](crate::bus::consumers) with a URL. The leader takes its deliveries and posts them.
 
-use std::fmt;
-
 use bincode::{Decode, Encode};
 
 use crate::accounts::blocks;
 use crate::bus::consumers::{self, Queue, QueueInfo, QueueKind, QueueRefusal, QueueRow};
-use crate::chat::push::URL_BYTES_MAX;
+pub use crate::chat::checks::endpoint::Endpoint;
+use crate::chat::rooms::retained;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::keys::{KeyGroup, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::StoredResult;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::version::{BUS, DIRECT_ROOM_RIGHTS};
 use crate::engine::view::View;
 use crate::entity::Role;
 use crate::feeds::changes::ChangeSelector;
 use crate::ids::{Revision, RoomId, SpaceId, UserId};
 use crate::lists::audit::{Audit, AuditAction, AuditDetail};
-use crate::{names, undo};
+use crate::lists::keys::{KeyGroup, at};
+use crate::lists::responses::StoredResult;
+use crate::names;
 
 /// The number of failures after which a delivery is given up. With five minutes between attempts, this is about a day.
 pub const FAILURES_MAX: u32 = 300;
@@ -27,30 +26,6 @@ pub const FAILURES_MAX: u32 = 300;
 pub const OWN_HOOKS_MAX: usize = 10;
 /// Once the store has this many hooks, only admins and services can create more.
 const TOTAL_HOOKS_FOR_OWNERS_MAX: usize = consumers::QUEUES_MAX - 100;
-
-/// Where a hook posts to. Both fields are secrets, so `Debug` does not show them.
-#[derive(Clone, PartialEq, Eq, Encode, Decode)]
-pub struct Endpoint {
-    pub url: String,
-    /// The key that signs the requests.
-    pub secret: [u8; 32],
-}
-
-impl Endpoint {
-    pub(crate) fn check(&self) -> Result<(), Rejection> {
-        if !(1..=URL_BYTES_MAX).contains(&self.url.len()) {
-            let detail = format!("the URL must be 1 to {URL_BYTES_MAX} bytes");
-            return Err(Rejection::new(Code::BadRequest, detail));
-        }
-        Ok(())
-    }
-}
-
-impl fmt::Debug for Endpoint {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Endpoint(..)")
-    }
-}
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Hook {
@@ -219,7 +194,7 @@ fn has_permission<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, room: Op
         Some(room) if !read.has_room(room)? => true,
         Some(room) => {
             read.role(&who, room)?
-                .or(undo::members::returning_member(read, room, user)?.map(|member| member.role))
+                .or(retained::returning_member(read, room, user)?.map(|member| member.role))
                 == Some(Role::Owner)
         }
         None => false,

@@ -8,17 +8,17 @@ use crate::bus::consumers::QueueRefusal;
 use crate::bus::hooks::allowed_room;
 use crate::engine::apply::{Applied, Context, Deleted, Guests, Properties, Rules};
 use crate::engine::command::Caller;
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
-use crate::engine::refusal::{PrivilegedAction, Refusal};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::Row;
 use crate::engine::version::BUS;
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, TokenHash, UserId};
 use crate::lists::audit::{Audit, AuditAction};
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::{PrivilegedAction, Refusal};
+use crate::lists::touched::Touched;
 use crate::{fields, names};
 
 /// The maximum number of incoming hooks per room. Further hooks are refused.

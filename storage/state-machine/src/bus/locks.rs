@@ -14,6 +14,7 @@
 mod breaking;
 mod holding;
 mod queries;
+pub(crate) mod rows;
 mod sharing;
 mod waiting;
 
@@ -26,6 +27,7 @@ use self::holding::{
     release, remove_exclusive_holder, save,
 };
 pub use self::queries::{FullLock, GetFullLock, GetLock, GetWait, ListFullLocks, ListLocks, nodes_with_waiters};
+use self::rows::{HolderRow, LockRow, WaiterRow};
 pub use self::sharing::{LockMode, SHARERS_LISTED_MAX, SHARERS_MAX, ShareLock};
 pub(crate) use self::sharing::{SharerRow, SharerSinceRow, Sharers, expire_sharer};
 pub(crate) use self::waiting::expire_waiter;
@@ -37,18 +39,19 @@ use crate::engine::apply::{
 };
 use crate::engine::codec::Since;
 use crate::engine::command::{IfLock, WaiterNode};
-use crate::engine::keys::{Expiring, at};
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{HolderRow, LockRow, StoredResult, TimersRow, WaiterRow};
+use crate::engine::rows::TimersRow;
 use crate::engine::version::LOCKS_SESSIONS_EDITS;
 use crate::engine::view::View;
-use crate::event::Topic;
-use crate::feeds::journal::Touched;
 use crate::ids::{FencingToken, LockId, Revision, WaiterId};
 use crate::limits::{FREE_LOCK_TTL_MS, LOCK_TTL_MS_MAX, LOCK_WAITERS_MAX};
 use crate::lists::audit::Audit;
+use crate::lists::events::Topic;
+use crate::lists::keys::{Expiring, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::responses::StoredResult;
+use crate::lists::touched::Touched;
 use crate::policy::enforce;
 use crate::{fields, names};
 

@@ -11,17 +11,18 @@ use bincode::{Decode, Encode};
 
 use crate::bus::ttl::Ttl;
 use crate::engine::apply::{Applied, Context, Deleted, Guests, Idempotent, Properties, ReplayContext, Rules, timers};
-use crate::engine::keys::{Expiring, KeyGroup, RowKey, at, joined, split_joined};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::{Row, StoredResult};
+use crate::engine::rows::Row;
 use crate::engine::version::BUS;
 use crate::engine::view::View;
-use crate::event::Topic;
 use crate::feeds::changes::{self, NamedObject};
 use crate::ids::Revision;
 use crate::lists::audit::Audit;
+use crate::lists::events::Topic;
+use crate::lists::keys::{Expiring, KeyGroup, RowKey, at, joined, split_joined};
+use crate::lists::refusals::Refusal;
+use crate::lists::responses::StoredResult;
 use crate::{fields, names};
 
 /// The maximum number of instances per service, so that one response holds them all. A further one is refused as rate

@@ -11,18 +11,19 @@ use bincode::{Decode, Encode};
 
 use crate::bus::{locks, records};
 use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Response, Rules};
-use crate::engine::command::{Caller, Command};
-use crate::engine::keys::at;
+use crate::engine::command::Caller;
 use crate::engine::read::Reader;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::StoredResult;
 use crate::engine::version::BUS;
 use crate::engine::view::View;
 use crate::feeds::audit;
 use crate::ids::{Revision, Seq};
 use crate::limits::BATCH_MESSAGES_MAX;
 use crate::lists::audit::{Audit, AuditAction};
+use crate::lists::commands::Command;
+use crate::lists::keys::at;
+use crate::lists::refusals::Refusal;
+use crate::lists::responses::StoredResult;
 use crate::names;
 
 pub const CONDITIONS_MAX: usize = 128;

@@ -13,16 +13,16 @@ use crate::chat::messages::{NewMessage, SendMessages};
 use crate::chat::posting;
 use crate::chat::refusal::ChatRefusal;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::rows::RoomNameRow;
 use crate::engine::version::CALLS;
 use crate::engine::view::View;
 use crate::ids::{RoomId, Seq, UserId};
 use crate::lists::audit::Audit;
+use crate::lists::keys::at;
+use crate::lists::refusals::Refusal;
 use crate::names;
 use crate::policy::quota;
 

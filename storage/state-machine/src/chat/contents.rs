@@ -8,12 +8,13 @@ use bincode::{Decode, Encode};
 
 use crate::bucket_files;
 use crate::engine::apply::Context;
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::file_id::from_hex;
 use crate::engine::read::Reader;
 use crate::engine::rejection::Fatal;
 use crate::engine::rows::Row;
 use crate::engine::view::View;
 use crate::ids::{Revision, SpaceId};
+use crate::lists::keys::{KeyGroup, RowKey, at};
 
 /// The SHA-256 of a file's content. Formatted as lower-case hex.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
@@ -116,13 +117,6 @@ impl FromStr for Digest {
     fn from_str(text: &str) -> Result<Self, InvalidDigest> {
         from_hex(text).map(Self).ok_or(InvalidDigest)
     }
-}
-
-/// Parses hex digits. Accepts only lower case, so that each value has one spelling.
-pub(crate) fn from_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
-    let mut bytes = [0; N];
-    hex::decode_to_slice(text, &mut bytes).ok()?;
-    (!text.bytes().any(|digit| digit.is_ascii_uppercase())).then_some(bytes)
 }
 
 #[cfg(test)]

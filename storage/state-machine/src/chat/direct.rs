@@ -4,21 +4,23 @@ use std::ops::Range;
 
 use bincode::{Decode, Encode};
 
+use crate::access::rooms::NAME_PREFIX;
 use crate::accounts::blocks;
 use crate::chat::hiding;
 use crate::chat::rooms::{self, NewRoom};
 use crate::engine::apply::{Applied, Context, DirectRoom, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::{Reader, ResolvedUser};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{Row, StoredResult, UserRoomRow};
+use crate::engine::rows::{Row, UserRoomRow};
 use crate::engine::version::MODERATION;
 use crate::engine::view::View;
 use crate::entity::{Role, Room, RoomKind};
 use crate::ids::{RoomId, UserId};
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
 use crate::lists::audit::{Audit, AuditAction};
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::responses::StoredResult;
 use crate::names;
 use crate::policy::quota::{self, Quota};
 
@@ -35,19 +37,8 @@ pub struct OpenDirect {
     pub user: String,
 }
 
-/// The prefix of the names that the server generates for direct rooms.
-const NAME_PREFIX: &str = "direct:";
 /// The range in which those names sort: the prefix, followed by a digit.
 pub(super) const GENERATED_NAMES: Range<&str> = "direct:0".."direct::";
-
-/// Returns whether a room name is reserved for the direct rooms that the server creates.
-pub(crate) fn is_reserved(name: &str) -> bool {
-    let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    let parts = name
-        .strip_prefix(NAME_PREFIX)
-        .map(|rest| rest.split(':').all(is_number));
-    parts == Some(true)
-}
 
 impl Rules for OpenDirect {
     const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Allowed).long().in_transactions();

@@ -1,13 +1,13 @@
 //! The directory of rooms that any user may join.
 
 use crate::chat::direct::GENERATED_NAMES;
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::rows::{RoomNameRow, Row};
 use crate::engine::view::successor;
 use crate::entity::Room;
-use crate::policy::enforce::Restriction;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::restrictions::Restriction;
 
 /// The maximum number of rooms that one query scans. A page that is not full may therefore have a next page.
 const SCAN_ROOMS_MAX: usize = 20_000;
@@ -17,7 +17,7 @@ const QUERY_BYTES_MAX: usize = 256;
 
 /// Searches the rooms that any user may join. Results are ordered by name. For all users.
 ///
-/// The API uses [`crate::chat::search::GetSuggestedRooms`] instead, because this query's cursor can name a private room.
+/// The API uses [`crate::feeds::search::GetSuggestedRooms`] instead, because this query's cursor can name a private room.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FindRooms {
     /// The text to find in a room's name or title, ignoring case.

@@ -7,30 +7,30 @@
 
 use bincode::{Decode, Encode};
 
+use crate::access::roles::RoomAccess;
 use crate::accounts::{blocks, users};
-use crate::chat::files::{self, FileId};
 use crate::chat::mentions::{self, Mentions, MessageLocation};
 use crate::chat::refusal::ChatRefusal;
-use crate::chat::streaming::{self, Streaming};
-use crate::chat::{calls, posting, receipts, threads};
-use crate::engine::apply::{
-    Applied, Context, Deleted, Guests, Idempotent, Properties, ReplayContext, RoomAccess, Rules,
-};
+use crate::chat::{calls, files, posting, receipts, streaming, threads};
+use crate::engine::apply::{Applied, Context, Deleted, Guests, Idempotent, Properties, ReplayContext, Rules};
 use crate::engine::codec::Since;
 use crate::engine::command::Patch;
-use crate::engine::keys::{self, KeyGroup, RowKey, at};
+use crate::engine::file_id::FileId;
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
-use crate::engine::refusal::{EntityKind, Refusal};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::{MessageRevisionRow, MessageRow, Row, StoredResult};
+use crate::engine::rows::{MessageRevisionRow, MessageRow, Row};
+use crate::engine::streaming::Streaming;
 use crate::engine::version::{LOCKS_SESSIONS_EDITS, MODERATION_TOOLS, RECEIPTS, STREAMING, UNCOUNTED_REDACTIONS};
 use crate::engine::view::View;
 use crate::entity::{Message, MessageRevision};
-use crate::event::EventBody;
 use crate::ids::{Revision, RoomId, Seq};
 use crate::limits::{MESSAGE_ATTRIBUTES_BYTES_MAX, MESSAGE_REVISIONS_MAX};
 use crate::lists::audit::{Audit, AuditAction};
-use crate::matrix::mirror;
+use crate::lists::changes::Change;
+use crate::lists::events::EventBody;
+use crate::lists::keys::{self, KeyGroup, RowKey, at};
+use crate::lists::refusals::{EntityKind, Refusal};
+use crate::lists::responses::StoredResult;
 use crate::policy::quota;
 use crate::{fields, names};
 
@@ -315,7 +315,7 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: UpdateMessage) -> Result
         row.rev = context.rev;
     } else {
         row.rev = context.rev;
-        mirror::before_edit(context, room, seq, &row)?;
+        context.announce(Change::BeforeEdit(room, seq, &row))?;
         context.put(at::Message { room, seq }, &row);
         context.emit_and_record(room, EventBody::Edited { seq })?;
     }
@@ -393,7 +393,7 @@ pub(crate) fn store_redacted<V: View>(
     seq: Seq,
     mut row: MessageRow,
 ) -> Result<(), Fatal> {
-    mirror::before_redaction(context, room, seq)?;
+    context.announce(Change::BeforeRedaction(room, seq))?;
     for group in keys::of_message(room, seq) {
         context.delete_if_any(&group)?;
     }
@@ -430,7 +430,7 @@ pub(crate) fn store_amended<V: View>(
 ) -> Result<(), Fatal> {
     context.next_revision();
     row.rev = context.rev;
-    mirror::before_edit(context, room, seq, &row)?;
+    context.announce(Change::BeforeEdit(room, seq, &row))?;
     context.put(at::Message { room, seq }, &row);
     context.emit_and_record(room, EventBody::Edited { seq })
 }

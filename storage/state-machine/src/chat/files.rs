@@ -11,7 +11,6 @@ mod removal;
 mod sweep;
 
 use std::fmt;
-use std::str::FromStr;
 
 use bincode::{Decode, Encode};
 
@@ -27,18 +26,19 @@ pub use self::sweep::{SweepFiles, is_sweep_due};
 use crate::chat::contents::{self, Content};
 use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
 use crate::engine::codec::Since;
-use crate::engine::keys::at;
+pub use crate::engine::file_id::FileId;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::StoredResult;
 use crate::engine::version::FILES;
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
 use crate::fields;
 use crate::ids::UserId;
 use crate::lists::audit::Audit;
+use crate::lists::keys::at;
+use crate::lists::refusals::Refusal;
+use crate::lists::responses::StoredResult;
+use crate::lists::touched::Touched;
 use crate::policy::quota::{self, Quota};
 
 pub const MESSAGE_FILES_MAX: usize = 10;
@@ -48,10 +48,6 @@ pub const UNREFERENCED_TTL_MS: u64 = 24 * 3_600_000;
 const USER_FILES_MAX: u64 = 1_000_000;
 /// The size limit for decoding the list of files in a message's row. It is well above the largest real size.
 const PACKED_BYTES_MAX: usize = 64 << 10;
-
-/// A file's random id. Formatted as lower-case hex.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
-pub struct FileId(pub [u8; 16]);
 
 /// A file's metadata. It changes only if the file is deleted, so messages store a copy, and reading a page needs no other rows.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -294,21 +290,6 @@ pub fn unpack(packed: &[u8]) -> Result<Vec<File>, Fatal> {
     match bincode::decode_from_slice(packed, bincode::config::standard().with_limit::<PACKED_BYTES_MAX>()) {
         Ok((files, _)) => Ok(files),
         Err(error) => Err(Fatal::Corrupt(format!("malformed file list in a message: {error}"))),
-    }
-}
-
-impl fmt::Display for FileId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:032x}", u128::from_be_bytes(self.0))
-    }
-}
-
-impl FromStr for FileId {
-    type Err = Rejection;
-
-    fn from_str(text: &str) -> Result<Self, Rejection> {
-        let malformed = || Rejection::new(Code::BadRequest, "a file id must be 32 lower-case hex digits");
-        contents::from_hex(text).map(Self).ok_or_else(malformed)
     }
 }
 

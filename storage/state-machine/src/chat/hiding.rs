@@ -7,12 +7,12 @@
 use crate::chat::receipts::ReadState;
 use crate::engine::apply::Context;
 use crate::engine::codec::Since;
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::private_events::{self, PrivateEvent};
 use crate::engine::rejection::Fatal;
 use crate::engine::rows::{MemberRow, RoomNameRow, Row, UserRoomRow};
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
-use crate::feeds::private_events::{self, PrivateEvent};
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::touched::Touched;
 
 /// Hides the room from the member `user_name`, or shows it again. To that member's feed, it is like leaving or joining.
 pub(super) fn set_hidden<V: View>(

@@ -2,10 +2,11 @@
 //! that starts at a given time needs a search.
 
 mod page;
+pub(crate) mod visibility;
 
 pub(crate) use self::page::visit_messages;
 pub use self::page::{PageBounds, PageSink, StoredPage};
-use crate::engine::keys::{RowKey, at};
+use crate::access::history::Floor;
 use crate::engine::query::{QueryContext, TypedQuery, check_limit, is_long};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
@@ -13,7 +14,7 @@ use crate::engine::rows::{MessageHead, RoomTailRow};
 use crate::engine::view::View;
 use crate::entity::Message;
 use crate::ids::{RoomId, Seq};
-use crate::matrix::visibility::Floor;
+use crate::lists::keys::{RowKey, at};
 use crate::names;
 
 #[derive(Debug, Clone, PartialEq, Eq)]

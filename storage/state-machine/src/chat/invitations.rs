@@ -4,27 +4,28 @@
 
 use bincode::{Decode, Encode};
 
+use crate::access::bans;
+use crate::access::roles::RoomAccess;
 use crate::accounts::blocks;
+use crate::accounts::retained::is_retained;
 use crate::chat::members;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, RoomAccess, Rules};
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
+use crate::engine::private_events::{self, PrivateEvent};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::Row;
 use crate::engine::version::{MODERATION, OPAQUE_REFUSALS};
 use crate::engine::view::View;
 use crate::entity::{Role, RoomKind};
-use crate::feeds::journal::Touched;
-use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, RoomId, UserId};
 use crate::lists::audit::{Audit, AuditAction};
-use crate::matrix::{self, mirror};
-use crate::moderation::bans;
+use crate::lists::changes::Change;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::touched::Touched;
 use crate::names;
 use crate::policy::quota::{self, Quota};
-use crate::undo::users::is_retained;
 
 /// The maximum number of invitations per room, and also per user. Each of these lists is read or deleted in one step.
 pub const INVITATIONS_MAX: usize = 1000;
@@ -128,7 +129,7 @@ pub(crate) fn create<V: View>(
     context.put(at::Invitation { room, user }, &row);
     context.put(at::UserInvitation { user, room }, &UserInvitationRow {});
     notify(context, user, room_name, true)?;
-    mirror::member_changed(context, room, user)?;
+    context.announce(Change::MemberChanged(room, user))?;
     quota::charge(context, Quota::Invitations, 1)
 }
 
@@ -150,7 +151,7 @@ pub(crate) fn delete<V: View>(
     } else {
         context.touch(Touched::Invitation { user });
     }
-    mirror::member_changed(context, room, user)?;
+    context.announce(Change::MemberChanged(room, user))?;
     Ok(true)
 }
 
@@ -177,7 +178,7 @@ pub(crate) fn end_for_room<V: View>(context: &mut Context<'_, V>, room: RoomId, 
         // The invitation of a retained user has ended already.
         if !is_retained(&context.read(), user)? {
             notify(context, user, room_name.to_owned(), false)?;
-            mirror::member_changed(context, room, user)?;
+            context.announce(Change::MemberChanged(room, user))?;
         }
     }
     Ok(())
@@ -199,9 +200,9 @@ pub(crate) fn restore_for_room<V: View>(
         }
         if is_kept && exists {
             notify(context, user, room_name.to_owned(), true)?;
-            matrix::undo::reinvite(context, room, user)?;
+            context.announce(Change::InvitationReturned(room, user))?;
         } else {
-            matrix::undo::leave(context, room, user)?;
+            context.announce(Change::NotReturned(room, user))?;
         }
     }
     Ok(())
@@ -237,7 +238,7 @@ pub(crate) fn end_for_user<V: View>(context: &mut Context<'_, V>, user: UserId) 
         if is_final {
             context.delete(at::Invitation { room, user });
         }
-        mirror::member_changed(context, room, user)?;
+        context.announce(Change::MemberChanged(room, user))?;
     }
     Ok(())
 }
@@ -245,7 +246,7 @@ pub(crate) fn end_for_user<V: View>(context: &mut Context<'_, V>, user: UserId) 
 /// Undoes [`end_for_user`].
 pub(crate) fn restore_for_user<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     for room in rooms_of(context, user)? {
-        matrix::undo::reinvite(context, room, user)?;
+        context.announce(Change::InvitationReturned(room, user))?;
     }
     Ok(())
 }

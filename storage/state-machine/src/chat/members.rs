@@ -3,32 +3,35 @@
 
 use bincode::{Decode, Encode};
 
+use crate::access::bans;
+use crate::access::roles::RoomAccess;
+use crate::access::rooms::may_join_restricted;
 use crate::accounts::blocks;
+use crate::accounts::retained::is_retained;
 use crate::chat::{hiding, invitations, posting};
 use crate::engine::apply::{
-    Applied, Changed, Context, Deleted, Guests, Idempotent, Joined, Properties, ReplayContext, RoomAccess, Rules,
+    Applied, Changed, Context, Deleted, Guests, Idempotent, Joined, Properties, ReplayContext, Rules,
 };
 use crate::engine::codec::Since;
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::private_events::{self, PrivateEvent};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::engine::read::ResolvedUser;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MemberRow, RoomNameRow, RoomTailRow, Row, StoredResult, UserRoomRow};
+use crate::engine::rows::{MemberRow, RoomNameRow, RoomTailRow, Row, UserRoomRow};
 use crate::engine::version::{DIRECT_ROOM_RIGHTS, MODERATION, VERSION_FIRST};
 use crate::engine::view::View;
 use crate::entity::{Member, Role, RoomKind};
-use crate::event::EventBody;
-use crate::feeds::journal::Touched;
-use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
 use crate::lists::audit::{Audit, AuditAction, AuditDetail};
-use crate::matrix::mirror;
-use crate::matrix::visibility::may_join_restricted;
-use crate::moderation::bans;
-use crate::policy::enforce::Restriction;
-use crate::{names, undo};
+use crate::lists::changes::Change;
+use crate::lists::events::EventBody;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::refusals::restrictions::Restriction;
+use crate::lists::responses::StoredResult;
+use crate::lists::touched::Touched;
+use crate::names;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PutMember {
@@ -269,7 +272,7 @@ pub(crate) fn find_target<V: View>(
 ) -> Result<(RoomNameRow, ResolvedUser), Stop> {
     let found = context.read().require_room(&context.caller, room)?;
     let named = context.read().require_user(&context.caller, user)?;
-    undo::members::restore_now(context, (found.room, room), named.id)?;
+    context.announce(Change::BeforeMemberRead((found.room, room), named.id))?;
     Ok((found, named))
 }
 
@@ -366,7 +369,7 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
     if is_invited {
         invitations::delete(context, (room, room_name), id)?;
     }
-    mirror::member_changed(context, room, id)?;
+    context.announce(Change::MemberChanged(room, id))?;
     Ok(Applied::new(Joined {
         member: member.entity(user),
         created: now.is_none(),
@@ -481,11 +484,11 @@ pub(crate) fn end_membership<V: View>(
     tail.rev = context.rev;
     context.put(at::RoomTail { room }, &tail);
     context.delete(at::Member { room, user });
-    if !undo::users::is_retained(&context.read(), member.user)? {
+    if !is_retained(&context.read(), member.user)? {
         delete_mentions(context, room, member.user)?;
         delete_thread_positions(context, room, member.user)?;
     }
-    Ok(mirror::member_changed(context, room, member.user)?)
+    Ok(context.announce(Change::MemberChanged(room, member.user))?)
 }
 
 pub(crate) fn delete_mentions<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
@@ -572,7 +575,7 @@ pub(crate) fn set_role<V: View>(
     context.put(at::RoomTail { room }, &tail);
     let (user, role) = (user.to_owned(), Some(role));
     context.emit_and_record(room, EventBody::Member { user, role })?;
-    mirror::member_changed(context, room, member.user)
+    context.announce(Change::MemberChanged(room, member.user))
 }
 
 /// Moves a membership to the user's new name and emits the event.

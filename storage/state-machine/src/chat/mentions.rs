@@ -3,19 +3,20 @@
 
 use bincode::{Decode, Encode};
 
-use crate::accounts::blocks;
-use crate::engine::apply::{Context, RoomAccess};
-use crate::engine::keys::{RowKey, at};
+use crate::access::roles::RoomAccess;
+use crate::accounts::{self, blocks};
+use crate::engine::apply::Context;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{Reader, ResolvedUser};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::rows::RoomNameRow;
 use crate::engine::version::THREAD_MENTIONS;
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq, UserId};
-use crate::{names, undo};
+use crate::lists::keys::{RowKey, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::touched::Touched;
+use crate::names;
 
 /// The maximum number of users that one message may mention.
 pub const MENTIONS_MAX: usize = 50;
@@ -283,7 +284,7 @@ pub(crate) fn delete_retained<V: View>(
 ) -> Result<(), Fatal> {
     if let Mentions::Users(names) = Mentions::of_text(kept) {
         for name in &names {
-            for holder in undo::names::holders(&context.read(), name)? {
+            for holder in accounts::retained::holders(&context.read(), name)? {
                 delete(context, site, holder.user);
             }
         }

@@ -4,32 +4,35 @@
 //! Conditions apply to the room: `If-Match` sends only if nothing in the room has changed since that revision, and
 //! `If-None-Match: *` never sends, because the room exists.
 
+pub(crate) mod sender;
+
 use std::collections::BTreeSet;
 
 use bincode::{Decode, Encode};
 
 use crate::accounts::blocks;
-use crate::chat::files::{self, FileId};
 use crate::chat::mentions::{self, Mentions, MessageLocation};
-use crate::chat::streaming::Streaming;
-use crate::chat::{hiding, posting, push, receipts, threads};
+use crate::chat::{files, hiding, posting, push, receipts, threads};
 use crate::engine::apply::{
     Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules, SendResponse, Sent, SentBatch,
 };
 use crate::engine::codec::Since;
-use crate::engine::keys::at;
+use crate::engine::file_id::FileId;
 use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
-use crate::engine::refusal::{PrivilegedAction, Refusal};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::{ClientIdRow, MessageHead, MessageRow, RoomNameRow, RoomTailRow, StoredResult};
+use crate::engine::rows::{ClientIdRow, MessageHead, MessageRow, RoomNameRow, RoomTailRow};
+use crate::engine::streaming::Streaming;
 use crate::engine::version::{RECEIPTS, VERSION_FIRST};
 use crate::engine::view::View;
-use crate::event::EventBody;
-use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::{ATTRIBUTES_BYTES_MAX, BATCH_MESSAGES_MAX, BODY_BYTES_MAX, MESSAGE_ATTRIBUTES_BYTES_MAX};
 use crate::lists::audit::{Audit, AuditAction, AuditDetail};
-use crate::policy::enforce::Restriction;
+use crate::lists::events::EventBody;
+use crate::lists::keys::at;
+use crate::lists::refusals::restrictions::Restriction;
+use crate::lists::refusals::{PrivilegedAction, Refusal};
+use crate::lists::responses::StoredResult;
+use crate::lists::touched::Touched;
 use crate::policy::quota;
 use crate::{fields, names};
 

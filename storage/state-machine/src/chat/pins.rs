@@ -2,21 +2,22 @@
 
 use bincode::{Decode, Encode};
 
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, RoomAccess, Rules};
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::access::history::Floor;
+use crate::access::roles::RoomAccess;
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::Row;
 use crate::engine::version::PINS_REACTIONS;
 use crate::engine::view::View;
 use crate::entity::Message;
-use crate::event::EventBody;
 use crate::ids::{RoomId, Seq};
 use crate::lists::audit::{Audit, AuditAction};
-use crate::matrix::mirror;
-use crate::matrix::visibility::Floor;
+use crate::lists::changes::Change;
+use crate::lists::events::EventBody;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
 use crate::names;
 use crate::policy::quota;
 
@@ -86,7 +87,7 @@ impl Rules for PinMessage {
         }
         let pinned = self.pinned;
         context.emit_and_record(room, EventBody::Pin { seq, pinned })?;
-        mirror::pins_changed(context, room)?;
+        context.announce(Change::PinsChanged(room))?;
         Ok(Applied::new(Changed))
     }
 }

@@ -2,19 +2,20 @@
 
 use bincode::{Decode, Encode};
 
+use crate::access::{event_kinds, levels};
 use crate::chat::rooms::{self, UpdateRoom};
 use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::keys::at;
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::rejection::{Code, Rejection, Stop};
-use crate::engine::rows::{RoomNameRow, StoredResult};
+use crate::engine::rows::RoomNameRow;
 use crate::engine::version::MODERATION_TOOLS;
 use crate::engine::view::View;
 use crate::entity::{Role, Room, Senders};
 use crate::lists::audit::Audit;
-use crate::matrix::{kinds, levels};
-use crate::moderation::refusal::ModerationRefusal;
-use crate::policy::enforce::Restriction;
+use crate::lists::keys::at;
+use crate::lists::refusals::moderation::ModerationRefusal;
+use crate::lists::refusals::restrictions::Restriction;
+use crate::lists::responses::StoredResult;
 
 /// The longest wait of slow mode: a day.
 pub const SLOW_MS_MAX: u64 = 24 * 3_600_000;
@@ -75,7 +76,7 @@ pub(crate) fn check_sender<V: View + ?Sized>(
     who: &AuthenticatedCaller,
     room: &RoomNameRow,
 ) -> Result<(), Stop> {
-    levels::check_send(read, who, room, kinds::MESSAGE)?;
+    levels::check_send(read, who, room, event_kinds::MESSAGE)?;
     let senders = room.posting.0.send;
     let needed = match senders {
         Senders::All => return Ok(()),

@@ -19,7 +19,7 @@ pub use self::devices::{
     DEVICES_MAX, Device, DevicesRow, ForgetDevice, ListDevices, PutDevice, RegisterDevice, Target, URL_BYTES_MAX,
     WebPushKeys,
 };
-pub(crate) use self::devices::{has_device_of_session, remove_of_session, remove_of_user};
+pub(crate) use self::devices::{remove_of_session, remove_of_user};
 pub use self::due::{Due, DueRange, FindDue, GetNotices, ImportedReplyRow, Notification, Reason};
 pub(crate) use self::due::{is_notifiable, mark_imported_reply};
 pub use self::key::{GetPushKey, KeepPushKey, PushKey, PushKeyRow};
@@ -30,8 +30,8 @@ pub use self::settings::{
     GetNotifications, NotifyAllRow, NotifyLevel, PushSettings, PushSettingsRow, PutNotifications, QuietHours,
 };
 use crate::engine::read::AuthenticatedCaller;
-use crate::engine::refusal::PrivilegedAction;
 use crate::engine::rejection::Stop;
+use crate::lists::refusals::PrivilegedAction;
 
 fn check_root(who: &AuthenticatedCaller) -> Result<(), Stop> {
     match who.is_root() {

@@ -5,23 +5,25 @@
 
 use bincode::{Decode, Encode};
 
+use super::messages::sender::Sender;
+use crate::access::roles::RoomAccess;
+use crate::access::{event_kinds, levels};
 use crate::accounts::blocks;
-use crate::accounts::erasure::{ERASED_NAME, is_erased};
+use crate::accounts::erased::{ERASED_NAME, is_erased};
 use crate::chat::history::StoredPage;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, RoomAccess, Rules};
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::engine::read::Reader;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::Row;
 use crate::engine::version::{DIRECT_ROOM_RIGHTS, PINS_REACTIONS, REACTION_REMOVAL};
 use crate::engine::view::View;
-use crate::event::EventBody;
 use crate::ids::{RoomId, Seq, UserId};
 use crate::lists::audit::{Audit, AuditAction};
-use crate::matrix::{kinds, levels, mirror};
-use crate::moderation::bulk_redactions::Sender;
+use crate::lists::changes::Change;
+use crate::lists::events::EventBody;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
 use crate::names;
 use crate::policy::quota;
 
@@ -82,7 +84,11 @@ impl Rules for React {
         let found = read.require_room(&context.caller, &self.room)?;
         let message = read.require_message(&context.caller, &found, &self.room, self.seq)?;
         read.check_room_access(&context.caller, &self.room, &found)?;
-        let kind = if self.there { kinds::REACTION } else { kinds::REDACTION };
+        let kind = if self.there {
+            event_kinds::REACTION
+        } else {
+            event_kinds::REDACTION
+        };
         levels::check_send(&read, &context.caller, &found, kind)?;
         if self.there || context.version >= DIRECT_ROOM_RIGHTS {
             blocks::check_direct(&read, &context.caller, &found)?;
@@ -208,7 +214,7 @@ pub(crate) fn set<V: View>(
         true => context.delete(own),
         false => context.put(own, &mine),
     }
-    mirror::reaction_changed(context, own, &key, there)?;
+    context.announce(Change::ReactionChanged { own, key: &key, there })?;
     // Use the current name, or the stored one if the user was deleted.
     let user = match user == context.caller.id {
         true => context.caller.name.clone(),

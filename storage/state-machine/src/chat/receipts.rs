@@ -6,25 +6,25 @@
 
 use bincode::{Decode, Encode};
 
+use crate::access::bans;
+use crate::accounts::authentication::check_has_feed;
 use crate::chat::uncounted::Uncounted;
 use crate::chat::{mentions, threads};
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::codec::Since;
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, MessageRow, RecentSender, RoomTailRow, Row, UserRoomRow};
 use crate::engine::version::RECEIPTS;
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
-use crate::feeds::overview::check_has_feed;
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::RECEIPT_ROOMS_MAX;
 use crate::lists::audit::Audit;
-use crate::matrix::mirror;
-use crate::moderation::bans;
+use crate::lists::changes::Change;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::touched::Touched;
 use crate::names;
 
 /// In rooms with more members than this, receipts are not sent to the other members' feeds. They can still be queried.
@@ -293,7 +293,7 @@ fn put<V: View>(context: &mut Context<'_, V>, receipt: Receipt, where_possible: 
     context.put(at::RoomTail { room }, &tail);
     context.touch(Touched::Receipt { room, user });
     if to > now.read {
-        mirror::message_read(context, room, None, to)?;
+        context.announce(Change::Read(room, None, to))?;
     }
     Ok(())
 }

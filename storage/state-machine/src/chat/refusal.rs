@@ -3,9 +3,9 @@
 use bincode::{Decode, Encode};
 
 use crate::chat::calls::PARTICIPANTS_MAX;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Cause, Code, Rejection, Stop};
 use crate::ids::Seq;
+use crate::lists::refusals::Refusal;
 
 /// One kind of refusal. It is stored, so tags are never reused.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

@@ -6,19 +6,19 @@
 
 use bincode::{Decode, Encode};
 
-use crate::accounts::erasure::ERASED_NAME;
+use crate::accounts::erased::ERASED_NAME;
 use crate::chat::reactions::is_in_use;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{FeedRow, Row};
 use crate::engine::version::DISK_ERASURE;
 use crate::engine::view::{View, successor};
-use crate::event::EventBody;
-use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, SpaceId};
 use crate::lists::audit::Audit;
+use crate::lists::events::EventBody;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::touched::Touched;
 
 /// The number of events that the leader reads for one step, and the number that one step changes.
 const EVENTS_PER_STEP_MAX: usize = 256;

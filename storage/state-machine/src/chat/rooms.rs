@@ -1,42 +1,45 @@
-//! Creating, changing, deleting and listing rooms. The creator of a room becomes its owner, unless the creator is root.
+//! Creating, changing and listing rooms. The creator of a room becomes its owner, unless the creator is root.
+
+pub(crate) mod retained;
+pub(crate) mod retention;
 
 use std::collections::BTreeSet;
 
 use bincode::{Decode, Encode};
 
+use self::retention::RetentionPatch;
+use crate::access::history::Floor;
+use crate::access::roles::{RoomAccess, RoomFields};
+use crate::access::rooms;
 use crate::accounts::blocks;
 use crate::accounts::users::{patch, patch_attributes};
-use crate::chat::{direct, files, invitations, members};
-use crate::engine::apply::{
-    Applied, Context, Deleted, Guests, Idempotent, Properties, ReplayContext, RoomAccess, RoomFields, Rules,
-};
+use crate::chat::{invitations, members};
+use crate::engine::apply::{Api, Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
 use crate::engine::codec::Since;
 use crate::engine::command::Patch;
-use crate::engine::keys::{self, KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, list};
 use crate::engine::read::ResolvedUser;
-use crate::engine::refusal::{EntityKind, PrivilegedAction, Refusal};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop, split_fatal};
-use crate::engine::rows::{
-    DeletedRoomRow, MemberRow, RoomNameRow, RoomRow, RoomTailRow, Row, StoredResult, UserRoomRow,
-};
-use crate::engine::version::{FEEDS, MODERATION, OPAQUE_REFUSALS, VERSION_FIRST};
+use crate::engine::rows::{RoomNameRow, RoomRow, RoomTailRow, Row, UserRoomRow};
+use crate::engine::version::{MODERATION, OPAQUE_REFUSALS, VERSION_FIRST};
 use crate::engine::view::View;
 use crate::entity::{Join, Role, Room, RoomKind, Senders};
-use crate::event::EventBody;
-use crate::feeds::changes;
-use crate::feeds::journal::Touched;
-use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, RoomId, Seq, UserId};
-use crate::limits::{MEMBERSHIPS_ENDED_MAX, NEW_ROOM_MEMBERS_MAX};
+use crate::limits::NEW_ROOM_MEMBERS_MAX;
 use crate::lists::audit::{Audit, AuditAction, Field};
-use crate::matrix::mirror;
-use crate::matrix::visibility::Floor;
-use crate::moderation::refusal::ModerationRefusal;
-use crate::moderation::retention::{self, RetentionPatch};
-use crate::policy::enforce::{self, Restriction};
+use crate::lists::changes::Change;
+use crate::lists::events::EventBody;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::lists::refusals::moderation::ModerationRefusal;
+use crate::lists::refusals::restrictions::Restriction;
+use crate::lists::refusals::{EntityKind, PrivilegedAction, Refusal};
+use crate::lists::responses::StoredResult;
+use crate::lists::touched::Touched;
+use crate::policy::enforce;
 use crate::policy::quota::{self, Quota};
-use crate::{fields, names, undo};
+pub use crate::released::rooms_names::*;
+use crate::{fields, names};
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct CreateRoom {
@@ -184,27 +187,6 @@ pub(super) fn current_room<V: View>(now: &ReplayContext<'_, V>, room: RoomId, re
     Ok(row.entity(room, &read.tail(room)?))
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct DeleteRoom {
-    pub room: String,
-}
-
-impl Rules for DeleteRoom {
-    const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Refused).long().frees_space();
-
-    fn audit(&self) -> Audit {
-        Audit::of(AuditAction::DeleteRoom).room(&self.room)
-    }
-
-    fn check(&mut self) -> Result<(), Rejection> {
-        names::check("room", &self.room)
-    }
-
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
-        delete(context, &self.room)
-    }
-}
-
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetRoom {
     pub room: String,
@@ -303,7 +285,7 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateRoom) -> Result<
     enforce::check_lookups(&context.caller, others.len())?;
     let is_opaque = context.version >= OPAQUE_REFUSALS;
     // Refuse a reserved name before looking it up, which would show whether two users have a direct room.
-    if is_opaque && direct::is_reserved(&name) {
+    if is_opaque && rooms::is_reserved(&name) {
         context.check_conditions(None)?;
         return Err(Refusal::ReservedName { name }.into());
     }
@@ -322,8 +304,8 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateRoom) -> Result<
     if existing.is_some() {
         return Err(Refusal::RoomExists { room: name }.into());
     }
-    crate::matrix::check_native_name(context, &name)?;
-    if context.version >= MODERATION && direct::is_reserved(&name) {
+    check_native_name(context, &name)?;
+    if context.version >= MODERATION && rooms::is_reserved(&name) {
         return Err(Refusal::ReservedName { name }.into());
     }
     let mut members = first_members(context, kind, others)?;
@@ -433,7 +415,8 @@ pub(crate) fn insert<V: View>(
         context.touch(Touched::Joined { room, user: *user });
     }
     context.emit_and_record(room, EventBody::Room)?;
-    mirror::room_created(context, room, members.iter().map(|(_, user, _)| *user))?;
+    let ids: Vec<UserId> = members.iter().map(|(_, user, _)| *user).collect();
+    context.announce(Change::RoomCreated(room, &ids))?;
     Ok(row.entity(room, &tail))
 }
 
@@ -526,86 +509,22 @@ pub(super) fn update<V: View>(
         context.put(at::Room { room }, &row);
         context.put(at::RoomTail { room }, &tail);
         context.emit_and_record(room, EventBody::Room)?;
-        mirror::room_changed(context, room, &before, &row)?;
+        context.announce(Change::RoomChanged {
+            room,
+            before: &before,
+            after: &row,
+        })?;
     }
     Ok(Applied::new(row.entity(room, &tail)))
 }
 
-fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Applied<Deleted>, Stop> {
-    let found = authorize(context, name, |caller| caller.check_delete())?;
-    check_may_delete(context, &found)?;
-    match undo::rooms::retain(context, found)? {
-        true => remove_retained(context, found.room, name)?,
-        false => remove(context, found.room, name)?,
-    }
-    Ok(Applied::new(Deleted))
-}
-
-/// Deletes the room and its rows with range deletions, so that the cost does not grow with the history.
-pub(crate) fn remove<V: View>(context: &mut Context<'_, V>, room: RoomId, name: &str) -> Result<(), Stop> {
-    // Clean up at most `MEMBERSHIPS_ENDED_MAX` members. Any further members keep this room in their index of rooms.
-    // Readers skip those index rows, because the room id no longer exists.
-    let members = KeyGroup::of::<at::Member>(room).range(context.space);
-    let members = context
-        .state
-        .scan(&members.start, &members.end, false, MEMBERSHIPS_ENDED_MAX + 1)?;
-    for (_, value) in members.iter().take(MEMBERSHIPS_ENDED_MAX) {
-        let MemberRow { user, .. } = MemberRow::from_bytes(value).map_err(Fatal::from)?;
-        unlist(context, room, name, user)?;
-    }
-    close(context, room, name, members.len() > MEMBERSHIPS_ENDED_MAX)?;
-    Ok(delete_contents(context, room)?)
-}
-
-/// Like [`remove`], for a room that can come back.
-fn remove_retained<V: View>(context: &mut Context<'_, V>, room: RoomId, name: &str) -> Result<(), Fatal> {
-    let has_more_members = undo::members::retain_of_room(context, room, MEMBERSHIPS_ENDED_MAX)?;
-    close(context, room, name, has_more_members)
-}
-
-/// Takes a deleted room off a member's list, and tells the member.
-pub(crate) fn unlist<V: View>(
-    context: &mut Context<'_, V>,
-    room: RoomId,
-    name: &str,
-    user: UserId,
-) -> Result<(), Fatal> {
-    context.delete(at::UserRoom { user, room: name });
-    context.touch(Touched::Left { room, user });
-    private_events::record(context, user, PrivateEvent::Left { room: name.to_owned() })
-}
-
-/// Deletes the rows through which a room is found, and tells its readers.
-fn close<V: View>(context: &mut Context<'_, V>, room: RoomId, name: &str, has_more_members: bool) -> Result<(), Fatal> {
-    if has_more_members && context.version >= FEEDS {
-        let (name, rev) = (name.to_owned(), context.rev);
-        context.put(at::GoneRoom { room }, &DeletedRoomRow { name, rev });
-    }
-    mirror::room_deleted(context, room)?;
-    invitations::end_for_room(context, room, name)?;
-    context.delete(at::RoomTail { room });
-    context.delete(at::Room { room });
-    context.delete(at::RoomName { name });
-    changes::record_deleted_room(context, name);
-    context.emit(room, EventBody::RoomDeleted);
-    Ok(())
-}
-
-pub(crate) fn delete_contents<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
-    files::drop_room(context, room)?;
-    for group in keys::of_room(room) {
-        context.delete_group(&group);
-    }
-    Ok(())
-}
-
 /// Refuses to delete the messages of a direct room if the policy forbids it.
-fn check_may_delete<V: View>(context: &Context<'_, V>, room: &RoomNameRow) -> Result<(), Stop> {
+pub(crate) fn check_may_delete<V: View>(context: &Context<'_, V>, room: &RoomNameRow) -> Result<(), Stop> {
     Restriction::DeleteDirectRoom.unless(room.kind != RoomKind::Direct || context.caller.rights.delete_direct_rooms)
 }
 
 /// Returns the named room, if the caller passes `check` and the request's conditions hold.
-fn authorize<V: View>(
+pub(crate) fn authorize<V: View>(
     context: &Context<'_, V>,
     name: &str,
     check: impl FnOnce(&RoomAccess<'_>) -> Result<(), Stop>,
@@ -615,4 +534,14 @@ fn authorize<V: View>(
     check(&RoomAccess::of(&read, &context.caller, name, &room)?)?;
     context.check_conditions(Some(read.tail(room.room)?.rev))?;
     Ok(room)
+}
+
+/// Begins the native name of a Matrix room. The room's number follows.
+pub(crate) const MATRIX_NAME_PREFIX: &str = "matrix:";
+
+/// Refuses a user's native room that would look like a Matrix room.
+fn check_native_name<V: View>(context: &Context<'_, V>, name: &str) -> Result<(), Stop> {
+    let is_reserved =
+        name.starts_with(MATRIX_NAME_PREFIX) && context.api() == Api::Native && !context.caller.is_admin();
+    MatrixRefusal::ReservedName.unless(!is_reserved || context.read().row(at::Matrix {})?.is_none())
 }

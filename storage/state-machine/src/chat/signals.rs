@@ -3,13 +3,13 @@
 use crate::accounts::blocks;
 use crate::chat::posting;
 use crate::chat::refusal::ChatRefusal;
-use crate::engine::keys::{KeyGroup, at};
 use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, Row};
 use crate::engine::version::STREAMING;
 use crate::ids::{RoomId, UserId};
+use crate::lists::keys::{KeyGroup, at};
+use crate::lists::refusals::Refusal;
 use crate::names;
 
 /// The maximum size of a signal's data, as canonical JSON.

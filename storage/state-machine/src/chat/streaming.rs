@@ -8,25 +8,26 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::blocks;
 use crate::chat::messages::{NewMessage, SendMessages};
-use crate::chat::posting;
 use crate::chat::refusal::ChatRefusal;
+use crate::chat::{checks, posting};
 use crate::engine::apply::{
     Applied, Changed, Context, Guests, Idempotent, Properties, ReplayContext, Rules, SendResponse, timers,
 };
-use crate::engine::keys::{Expiring, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::{MessageRow, StoredResult};
+use crate::engine::rows::MessageRow;
+pub use crate::engine::streaming::Streaming;
 use crate::engine::version::STREAMING;
 use crate::engine::view::View;
 use crate::entity::Role;
-use crate::event::EventBody;
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::TEXT_BYTES_MAX;
 use crate::lists::audit::Audit;
-use crate::matrix::mirror;
-use crate::moderation::checks;
+use crate::lists::changes::Change;
+use crate::lists::events::EventBody;
+use crate::lists::keys::{Expiring, at};
+use crate::lists::responses::StoredResult;
 use crate::policy::quota::{self, Quota};
 use crate::{fields, names};
 
@@ -34,37 +35,6 @@ use crate::{fields, names};
 pub const CHECKPOINT_INTERVAL_MS: u64 = 2000;
 /// A message is interrupted this long after its last checkpoint.
 pub const IDLE_MS_MAX: u64 = 60_000;
-
-/// Whether a message is or was a streaming one. Tags are never reused.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
-#[non_exhaustive]
-pub enum Streaming {
-    #[default]
-    Never,
-    Running,
-    /// The message ended in this revision, and has its final text.
-    Finished(Revision),
-    /// The message ended in this revision, because nothing was appended for too long.
-    Interrupted(Revision),
-}
-
-impl Streaming {
-    pub fn ended_rev(self) -> Option<Revision> {
-        match self {
-            Self::Never | Self::Running => None,
-            Self::Finished(rev) | Self::Interrupted(rev) => Some(rev),
-        }
-    }
-
-    pub fn is_interrupted(self) -> bool {
-        matches!(self, Self::Interrupted(_))
-    }
-
-    /// Returns whether the message is growing, or `None` if it never was.
-    pub fn flag(self) -> Option<bool> {
-        (self != Self::Never).then_some(self == Self::Running)
-    }
-}
 
 /// Exists while a message is [`Streaming::Running`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -399,7 +369,7 @@ pub(super) fn store<V: View>(
         let row = context.read().require(at::Streaming { room, seq })?;
         context.delete(at::Streaming { room, seq });
         timers::unset(context, row.expires_ms(), Expiring::Message(room, seq));
-        mirror::before_edit(context, room, seq, &message)?;
+        context.announce(Change::BeforeEdit(room, seq, &message))?;
     }
     context.put(at::Message { room, seq }, &message);
     context.emit_and_record(room, EventBody::Edited { seq })

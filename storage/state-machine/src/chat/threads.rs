@@ -20,22 +20,22 @@ pub(crate) use self::trimming::trim;
 pub use self::unread::ListUnreadThreads;
 use self::unread::{Progress, unread_mentions_in};
 pub(crate) use self::unread::{unread_mentions, unread_replies};
+use crate::access::history::Floor;
 use crate::chat::history::StoredPage;
 use crate::chat::uncounted::Uncounted;
 use crate::engine::apply::Context;
 use crate::engine::codec::Since;
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long};
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{RoomNameRow, RoomTailRow, Row};
 use crate::engine::version::FOLLOWED_THREADS;
 use crate::engine::view::View;
 use crate::entity::Message;
-use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq, UserId};
-use crate::matrix::visibility::Floor;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::touched::Touched;
 use crate::names;
 
 /// The summary of a thread, keyed by its root message.

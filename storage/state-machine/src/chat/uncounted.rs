@@ -8,12 +8,12 @@
 use bincode::{Decode, Encode};
 
 use crate::engine::apply::Context;
-use crate::engine::keys::{RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::Fatal;
 use crate::engine::rows::Row;
 use crate::engine::view::View;
 use crate::ids::{RoomId, Seq};
+use crate::lists::keys::{RowKey, at};
 
 /// The numbers that one row covers. A full row has about 600 bytes.
 const BLOCK_NUMBERS: u64 = 4096;

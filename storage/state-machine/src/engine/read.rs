@@ -3,24 +3,16 @@
 use std::cell::Cell;
 use std::ops::Range;
 
-use crate::accounts::confirmation;
-use crate::chat::direct;
-use crate::engine::command::Caller;
-use crate::engine::keys::{KeyGroup, RowKey, at};
-use crate::engine::refusal::Refusal;
+use super::rights::Rights;
 use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::{
-    LockRow, MemberRow, MessageRow, RoomNameRow, RoomRow, RoomTailRow, Row, SessionRow, SystemRow, UserRow, VersionRow,
-    WaiterRow,
-};
-use crate::engine::version::{OPAQUE_REFUSALS, VERSION_FIRST};
+use crate::engine::rows::{MemberRow, RoomNameRow, RoomRow, RoomTailRow, Row, SystemRow, UserRow, VersionRow};
+use crate::engine::version::VERSION_FIRST;
 use crate::engine::view::{Pair, View};
-use crate::entity::{Message, Role, RoomKind, UserRole};
-use crate::ids::{LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
-use crate::matrix::visibility::Floor;
-use crate::moderation::{bans, suspensions};
+use crate::entity::UserRole;
+use crate::ids::{Revision, RoomId, SpaceId, TokenHash, UserId};
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
 use crate::names;
-use crate::policy::{self, Rights, enforce};
 
 /// Reads the rows of one space.
 pub(crate) struct Reader<'a, V: View + ?Sized> {
@@ -240,225 +232,6 @@ impl<V: View + ?Sized> Reader<'_, V> {
     pub(crate) fn following_member(&self, room: RoomId, user: UserId, name: &str) -> Result<Option<MemberRow>, Fatal> {
         Ok(self.member(room, user, name)?.filter(|row| !row.is_hidden.0))
     }
-
-    /// Authenticates the caller at a time of the replicated clock. An unknown user is refused as unauthenticated.
-    pub(crate) fn authenticate(&self, caller: &Caller, now_ms: u64) -> Result<AuthenticatedCaller, Stop> {
-        match caller {
-            Caller::Root => Ok(AuthenticatedCaller {
-                now_ms,
-                ..AuthenticatedCaller::new(UserId::ROOT, names::ROOT.to_owned())
-            }),
-            Caller::Session(token) => self.authenticate_session(*token, now_ms, false),
-            Caller::User(name) => match self.active_user(name)? {
-                Some(user) => {
-                    suspensions::check(self, &user, now_ms)?;
-                    Ok(self.caller_of(user, now_ms)?)
-                }
-                None => Err(Refusal::UnknownCaller { user: name.clone() }.into()),
-            },
-        }
-    }
-
-    /// Authenticates a caller by session token. A caller who `signs_out` may be suspended, and may have an expired
-    /// session whose devices are still notified.
-    pub(crate) fn authenticate_session(
-        &self,
-        token: TokenHash,
-        now_ms: u64,
-        signs_out: bool,
-    ) -> Result<AuthenticatedCaller, Stop> {
-        let row: Option<SessionRow> = self.row(at::Session { token })?;
-        let Some(session) =
-            row.filter(|session| session.expires_ms > now_ms || (signs_out && session.ends_ms() > now_ms))
-        else {
-            return Err(Refusal::NoSession.into());
-        };
-        // The user exists, because deleting a user ends their sessions.
-        let mut user = ResolvedUser::of(session.user, self.user(session.user)?);
-        if confirmation::lacks_required_factor(self, &session, user.role)? {
-            user.role = UserRole::User;
-        }
-        if !signs_out {
-            suspensions::check(self, &user, now_ms)?;
-        }
-        Ok(AuthenticatedCaller {
-            session: Some((token, session.began)),
-            ..self.caller_of(user, now_ms)?
-        })
-    }
-
-    /// Returns a user as a caller without a session, with the rights that the policy gives them.
-    pub(crate) fn caller_of(&self, user: ResolvedUser, now_ms: u64) -> Result<AuthenticatedCaller, Fatal> {
-        let ResolvedUser {
-            id,
-            name,
-            role,
-            is_guest,
-            ..
-        } = user;
-        Ok(AuthenticatedCaller {
-            role,
-            is_guest,
-            rights: policy::rights_of(self, role, is_guest)?,
-            now_ms,
-            ..AuthenticatedCaller::new(id, name)
-        })
-    }
-
-    /// Like [`Self::caller_of`], by id. `None` if the user was deleted or is suspended.
-    pub(crate) fn caller_by_id(&self, user: UserId, now_ms: u64) -> Result<Option<AuthenticatedCaller>, Fatal> {
-        let row = self.row(at::User { user })?.filter(UserRow::may_act);
-        row.map(|row| self.caller_of(ResolvedUser::of(user, row), now_ms))
-            .transpose()
-    }
-
-    /// Returns the message that a request names, or refuses with 404.
-    pub(crate) fn require_message(
-        &self,
-        who: &AuthenticatedCaller,
-        room: &RoomNameRow,
-        name: &str,
-        seq: Seq,
-    ) -> Result<MessageRow, Stop> {
-        let row = self.row(at::Message { room: room.room, seq })?;
-        let floor = Floor::of(self, who, room)?;
-        row.filter(|_| seq >= floor.seq).ok_or_else(|| {
-            let missing = Refusal::NoMessage {
-                room: name.to_owned(),
-                seq,
-            };
-            self.refuse_about_contents(who, name, room, missing)
-        })
-    }
-
-    /// Returns `refusal`, which says something about the inside of a room. A caller who may not read the room gets the
-    /// refusal for that instead, and so cannot tell what is in the room from what is not.
-    pub(crate) fn refuse_about_contents(
-        &self,
-        who: &AuthenticatedCaller,
-        name: &str,
-        room: &RoomNameRow,
-        refusal: Refusal,
-    ) -> Stop {
-        match self.version() {
-            Ok(version) if version < OPAQUE_REFUSALS => refusal.into(),
-            Ok(_) => self.check_room_access(who, name, room).err().unwrap_or(refusal.into()),
-            Err(fatal) => fatal.into(),
-        }
-    }
-
-    /// Returns the current state of the message that had this room name and seq at revision `rev`, or `None` if it is
-    /// gone. A room that was created or undeleted later under the same name does not match.
-    pub(crate) fn message_named(
-        &self,
-        who: &AuthenticatedCaller,
-        room_name: &str,
-        seq: Seq,
-        rev: Revision,
-    ) -> Result<Option<Message>, Fatal> {
-        let found = self
-            .find_room(who, room_name)?
-            .filter(|room| room.created_rev.max(room.undeleted_rev.0) <= rev);
-        let Some(found) = found else {
-            return Ok(None);
-        };
-        let row: Option<MessageRow> = self.row(at::Message { room: found.room, seq })?;
-        Ok(row.map(|row| row.entity(room_name.to_owned(), seq)))
-    }
-
-    /// Returns up to `limit` waiters of the lock, oldest first.
-    pub(crate) fn waiters(
-        &self,
-        lock: LockId,
-        row: &LockRow,
-        limit: usize,
-    ) -> Result<Vec<(Revision, WaiterRow)>, Fatal> {
-        if row.waiters == 0 {
-            return Ok(Vec::new());
-        }
-        let from = at::Waiter {
-            lock,
-            since: row.served,
-        }
-        .encode(self.space);
-        let to = KeyGroup::of::<at::Waiter>(lock).range(self.space).end;
-        let queue = self.view.scan(&from, &to, false, limit)?;
-        let decoded = queue
-            .iter()
-            .map(|(key, value)| Ok((at::Waiter::decode(key)?.since, WaiterRow::from_bytes(value)?)));
-        decoded.collect()
-    }
-
-    /// Returns the user that a request names, or refuses with 404.
-    pub(crate) fn require_user(&self, who: &AuthenticatedCaller, name: &str) -> Result<ResolvedUser, Stop> {
-        Ok(self
-            .visible_user(who, name)?
-            .ok_or_else(|| Refusal::NoUser { user: name.to_owned() })?)
-    }
-
-    /// Finds the user that a request names, unless the policy hides that user from the caller.
-    pub(crate) fn visible_user(&self, who: &AuthenticatedCaller, name: &str) -> Result<Option<ResolvedUser>, Fatal> {
-        Ok(match self.active_user(name)? {
-            Some(user) if enforce::may_find(self, who, user.id)? => Some(user),
-            _ => None,
-        })
-    }
-
-    /// Returns the room that a request names, or refuses with 404.
-    pub(crate) fn require_room(&self, who: &AuthenticatedCaller, name: &str) -> Result<RoomNameRow, Stop> {
-        Ok(self
-            .find_room(who, name)?
-            .ok_or_else(|| Refusal::NoRoom { room: name.to_owned() })?)
-    }
-
-    /// Finds the room that a request names. A direct room with a generated name does not exist for outsiders, because
-    /// the name says whose room it is. Admins and services are no outsiders, since they can read every room.
-    pub(crate) fn find_room(&self, who: &AuthenticatedCaller, name: &str) -> Result<Option<RoomNameRow>, Fatal> {
-        let Some(room) = self.room_named(name)? else {
-            return Ok(None);
-        };
-        let is_secret = room.kind == RoomKind::Direct
-            && !who.may_use_bus()
-            && direct::is_reserved(name)
-            && self.member(room.room, who.id, &who.name)?.is_none()
-            && self.version()? >= OPAQUE_REFUSALS;
-        let is_open_to_all = room.kind == RoomKind::Public || room.is_open();
-        Ok((!is_secret && enforce::may_find_room(self, who, room.room, is_open_to_all)?).then_some(room))
-    }
-
-    /// Returns the caller's role in the room, or `None` for a non-member. Root and admins count as owners, so they pass
-    /// every check.
-    pub(crate) fn role(&self, who: &AuthenticatedCaller, room: RoomId) -> Result<Option<Role>, Fatal> {
-        if who.is_admin() {
-            return Ok(Some(Role::Owner));
-        }
-        let member = self.member(room, who.id, &who.name)?;
-        // A user who becomes a guest keeps the stored role in their direct rooms.
-        Ok(member.map(|member| if who.is_guest { Role::Member } else { member.role }))
-    }
-
-    /// Refuses a caller who may not read the room or write to it: a banned user, or a non-member unless the room is
-    /// public.
-    pub(crate) fn check_room_access(
-        &self,
-        who: &AuthenticatedCaller,
-        name: &str,
-        room: &RoomNameRow,
-    ) -> Result<(), Stop> {
-        bans::check(self, who, name, room)?;
-        if room.kind == RoomKind::Public && who.rights.public_rooms {
-            return Ok(());
-        }
-        if who.is_admin() {
-            let is_in = !who.is_root() && self.member(room.room, who.id, &who.name)?.is_some();
-            who.used_admin_access.set(who.used_admin_access.get() || !is_in);
-            return Ok(());
-        }
-        if self.role(who, room.room)?.is_some() {
-            return Ok(());
-        }
-        Err(Refusal::NotAMember { room: name.to_owned() }.into())
-    }
 }
 
 #[cfg(test)]
@@ -467,6 +240,7 @@ mod tests {
     use crate::engine::codec::Since;
     use crate::engine::memory::Memory;
     use crate::engine::view::Change;
+    use crate::entity::Role;
     use crate::ids::{Revision, Seq};
 
     /// A new user who takes a deleted user's name does not inherit a leftover membership row.

@@ -3,7 +3,7 @@
 use bincode::{Decode, Encode};
 
 use crate::engine::codec::Since;
-use crate::engine::refusal::{PrivilegedAction, Refusal};
+use crate::lists::refusals::{PrivilegedAction, Refusal};
 
 /// A refusal as the caller receives it. It depends only on the Raft log, so it is the same on every replica. A refused
 /// command changes nothing.

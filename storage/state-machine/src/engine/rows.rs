@@ -11,23 +11,13 @@ use std::ops::Range;
 use bincode::{Decode, Encode};
 
 pub(crate) use self::borrowed::MessageRowRef;
-use crate::accounts::grants::Grantor;
-use crate::accounts::sessions::SessionTerms;
-use crate::bus::consumers::Requeued;
-use crate::bus::locks::{Break, Sharers};
-use crate::bus::ttl::Ttl;
-use crate::chat::files::FileId;
-use crate::chat::streaming::Streaming;
 use crate::engine::codec::{self, DecodeError, Kind, Since};
-use crate::engine::command::WaiterNode;
-use crate::engine::refusal::Refusal;
-use crate::engine::rejection::Rejection;
-use crate::engine::version::REFUSALS_BY_KIND;
+use crate::engine::streaming::Streaming;
 use crate::entity::{Join, Member, Message, Posting, Retention, Role, Room, RoomKind, User, UserRole};
-use crate::event::EventBody;
-use crate::feeds::journal::Touched;
-use crate::ids::{Epoch, FencingToken, LockId, Position, Revision, RoomId, RunId, Seq, TokenHash, UserId, WaiterId};
-use crate::matrix::EventId;
+use crate::ids::{Epoch, Position, Revision, RoomId, Seq, UserId};
+use crate::lists::events::EventBody;
+use crate::lists::responses::StoredResult;
+use crate::lists::touched::Touched;
 
 /// A stored value.
 pub(crate) trait Row: Encode + Decode<()> {
@@ -425,105 +415,6 @@ pub(crate) struct DedupRow {
     pub(crate) decided: StoredResult,
 }
 
-/// The result stored under an idempotency key: only ids, seqs, revisions, times and codes. The answer's names and texts
-/// are taken from the retried command. Stored variant tags are never reused.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(crate) enum StoredResult {
-    UserCreated {
-        id: UserId,
-        rev: Revision,
-        at_ms: u64,
-    },
-    UserUpdated {
-        id: UserId,
-        rev: Revision,
-    },
-    RoomCreated {
-        id: RoomId,
-        rev: Revision,
-        at_ms: u64,
-        members: u64,
-    },
-    RoomUpdated {
-        id: RoomId,
-        rev: Revision,
-    },
-    Member {
-        role: Role,
-        joined_at_ms: u64,
-        joined_seq: Seq,
-        rev: Revision,
-        created: bool,
-    },
-    Deleted,
-    Sent {
-        seq: Seq,
-        rev: Revision,
-        sent_at_ms: u64,
-    },
-    /// The seqs as runs of (first, count). A batch without duplicates is a single run.
-    SentBatch {
-        runs: Vec<(Seq, u64)>,
-        rev: Revision,
-    },
-    Refused(Rejection),
-    VersionRaised,
-    MessageEdited {
-        rev: Revision,
-    },
-    /// The request is waiting for a lock. The result is replaced by `LockGranted` or `Refused` when the request stops
-    /// waiting.
-    LockWaiting {
-        lock: LockId,
-        since: Revision,
-    },
-    LockGranted {
-        token: FencingToken,
-        expires_ms: u64,
-    },
-    /// A lock was renewed. The owner is stored here because the retried command does not contain it.
-    LockRenewed {
-        owner: String,
-        token: FencingToken,
-        expires_ms: u64,
-    },
-    /// Replaces `Refused` from cluster version 4 on.
-    RefusedFor(Refusal),
-    Changed,
-    FileAdded {
-        id: FileId,
-    },
-    RecordPut {
-        rev: Revision,
-        ttl: Option<Ttl>,
-    },
-    InstancePut {
-        rev: Revision,
-    },
-    ShareRenewed {
-        owner: String,
-    },
-    Transacted {
-        succeeded: bool,
-        /// One result for each operation.
-        kept: Vec<StoredResult>,
-        rev: Revision,
-    },
-    Requeued(Requeued),
-    MatrixEvent(EventId),
-}
-
-impl StoredResult {
-    /// Converts a refusal to the form that this cluster version stores.
-    pub(crate) fn refused(refusal: Refusal, version: u32) -> Self {
-        if version >= REFUSALS_BY_KIND {
-            StoredResult::RefusedFor(refusal)
-        } else {
-            StoredResult::Refused(refusal.in_format_1())
-        }
-    }
-}
-
 /// An entry in the expiry queue of idempotency records. All of the data is in the key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct DedupExpiryRow {}
@@ -557,86 +448,6 @@ pub(crate) struct MessageRevisionRow {
     pub(crate) text: String,
     /// The time of the send or edit that produced this text.
     pub(crate) at_ms: u64,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct SessionRow {
-    pub(crate) user: UserId,
-    /// The revision that created the session.
-    pub(crate) began: Revision,
-    pub(crate) device: Option<String>,
-    pub(crate) created_at_ms: u64,
-    /// The expiry time, on the replicated clock.
-    pub(crate) expires_ms: u64,
-    pub(crate) grantor: Grantor,
-    pub(crate) terms: Since<5, SessionTerms>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct UserSessionRow {
-    pub(crate) token: TokenHash,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct LockRow {
-    pub(crate) name: String,
-    pub(crate) rev: Revision,
-    pub(crate) last_token: FencingToken,
-    pub(crate) holder: Option<HolderRow>,
-    pub(crate) waiters: u32,
-    /// No current waiter began before this revision, so the search for the next waiter can skip deleted rows.
-    pub(crate) served: Revision,
-    /// The lock's time in the expiry queue: when the holder's ttl ends, or when a free lock is deleted.
-    pub(crate) timer_ms: u64,
-    /// The holders of the lock in shared mode. Empty while the lock has an exclusive holder.
-    pub(crate) sharers: Since<4, Sharers>,
-    pub(crate) broken: Since<4, Option<Break>>,
-}
-
-/// An exclusive or shared holder of a lock. Part of the lock's row, or of a sharer's row.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct HolderRow {
-    pub(crate) owner: String,
-    pub(crate) caller: UserId,
-    pub(crate) token: FencingToken,
-    /// The revision of the holder's request.
-    pub(crate) since: Revision,
-    /// The id of the request that got the lock, so that the lock can be released if the client disconnects before it
-    /// receives the response. It is `NO_WAITER` after a retry under the same idempotency key.
-    pub(crate) waiter: WaiterId,
-    /// The ttl with which the lock was acquired.
-    pub(crate) ttl_ms: u64,
-    /// The expiry time, on the replicated clock.
-    pub(crate) expires_ms: u64,
-    pub(crate) data: Option<String>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct LockNameRow {
-    pub(crate) lock: LockId,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct WaiterRow {
-    pub(crate) owner: String,
-    pub(crate) caller: UserId,
-    /// The id of the waiting request. It is `NO_WAITER` after a retry under the same idempotency key.
-    pub(crate) waiter: WaiterId,
-    pub(crate) home: WaiterNode,
-    pub(crate) ttl_ms: u64,
-    /// The time of the request. Like `deadline_ms`, it is on the replicated clock.
-    pub(crate) asked_ms: u64,
-    pub(crate) deadline_ms: u64,
-    pub(crate) data: Option<String>,
-    /// The request's idempotency key. Its record says `LockWaiting` until the wait ends.
-    pub(crate) key: Option<String>,
-    /// Whether the request is for a shared lock.
-    pub(crate) shares: Since<4, bool>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct NodeWaiterRow {
-    pub(crate) run: RunId,
 }
 
 /// The changes that one log entry made (see [`crate::feeds::journal`]).

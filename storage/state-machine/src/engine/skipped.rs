@@ -3,12 +3,12 @@
 use bincode::{Decode, Encode};
 
 use crate::engine::apply::Outcome;
-use crate::engine::keys::{RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Code, Fatal, Rejection};
 use crate::engine::rows::Row;
 use crate::engine::view::{Overlay, View};
 use crate::ids::SpaceId;
+use crate::lists::keys::{RowKey, at};
 
 /// Older records are dropped. A node that would have needed one gets a refill.
 pub const KEPT_MAX: usize = 256;

@@ -15,21 +15,22 @@ use bincode::{Decode, Encode};
 
 pub use self::origin::{INTERNAL_REQUEST_ID, Origin};
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Response, Rules, Swept};
-use crate::engine::command::{Caller, Command};
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::command::Caller;
 use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
-use crate::engine::refusal::PrivilegedAction;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop, split_fatal};
 use crate::engine::rows::Row;
 use crate::engine::version::AUDIT;
 use crate::engine::view::{Overlay, View};
 use crate::entity::UserRole;
-use crate::feeds::journal::{self, Touched};
+use crate::feeds::journal;
 use crate::ids::{Position, Revision, SpaceId, UserId};
 use crate::limits::AUDIT_NOTES_MAX;
 use crate::lists::audit::Audit;
 pub use crate::lists::audit::{AuditAction, AuditDetail, Field};
-use crate::undo;
+use crate::lists::commands::Command;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::PrivilegedAction;
+use crate::lists::touched::Touched;
 
 /// The audit records of one revision.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -114,9 +115,7 @@ impl PendingRecord {
         if by_node || !is_enabled(read.view, read.space)? {
             return Ok(None);
         }
-        if let Command::Undelete(it) = command {
-            about.extend(undo::audit_subject(read, it.deletion)?);
-        }
+        about.extend(command.audit_subject(read)?);
         Ok(Some(Self {
             who: who.into(),
             origin: Origin::read(request_id),

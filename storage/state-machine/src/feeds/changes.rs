@@ -18,18 +18,19 @@ use crate::bus::consumers::{DELIVERIES_MAX, QueueRefusal, bots, check_range};
 use crate::chat::streaming;
 use crate::engine::apply::Context;
 use crate::engine::codec::Since;
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::journal;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::SystemRow;
 use crate::engine::version::BUS;
 use crate::engine::view::View;
-use crate::event::{EventBody, Topic};
-use crate::feeds::journal::{self, Touched};
 use crate::feeds::user_feed;
 use crate::ids::{Position, Revision, RoomId, Seq, UserId};
+use crate::lists::events::{EventBody, Topic};
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::touched::Touched;
 use crate::names;
 
 /// The maximum number of revisions that one query scans. At the limit, the response reports that there is more.

@@ -1,18 +1,18 @@
 //! The overview that a client shows first: the caller's rooms, each with its last message. The queried node decides the
 //! order of the rooms: see [`ListActivity`].
 
+use crate::access::history::Floor;
+use crate::accounts::authentication::check_has_feed;
 use crate::chat::receipts::{QUICK_COUNTS_MAX, Unread, unread};
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::{PrivilegedAction, Refusal};
+use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MessageHead, RoomTailRow, Row, UserRoomRow};
-use crate::engine::version::FEEDS;
 use crate::engine::view::View;
 use crate::entity::{Message, Role, Room};
 use crate::ids::{Revision, RoomId, Seq, UserId};
-use crate::matrix::visibility::Floor;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::{PrivilegedAction, Refusal};
 use crate::names;
 
 /// A room as seen by one of its members.
@@ -56,18 +56,6 @@ pub(crate) fn summary<V: View + ?Sized>(
         last_message,
         unread,
     }))
-}
-
-/// Refuses root, which is in no room and so has no feed, and cluster versions without feeds.
-pub(crate) fn check_has_feed<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<(), Stop> {
-    if who.is_root() {
-        return Err(Refusal::RootHasNoFeed.into());
-    }
-    let (needed, version) = (FEEDS, read.version()?);
-    if version < needed {
-        return Err(Refusal::VersionTooLow { needed, version }.into());
-    }
-    Ok(())
 }
 
 /// Reads the summaries of these rooms, in the given order. Skips rooms that the caller is not in.

@@ -4,18 +4,18 @@
 //! Within a room, one revision holds either messages (a batch is one revision) or feed events, never both. So the index
 //! in a position counts whichever of the two the revision has.
 
+use crate::access::history::Floor;
 use crate::chat::history::{messages, search};
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery, check_limit};
 use crate::engine::read::Reader;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{FeedRow, MessageRow, RoomNameRow, RoomTailRow, Row, SystemRow};
 use crate::engine::view::{View, successor};
 use crate::entity::{Message, Room};
-use crate::event::{Event, EventBody};
 use crate::ids::{Position, Revision, RoomId, Seq};
-use crate::matrix::visibility::Floor;
+use crate::lists::events::{Event, EventBody};
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
 use crate::names;
 use crate::planted::{Bug, is_planted};
 

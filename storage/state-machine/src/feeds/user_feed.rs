@@ -20,22 +20,24 @@ pub use self::departures::{Departure, WithDepartures};
 pub use self::floors::Floors;
 use self::recounts::Recounts;
 pub use self::selected::{GetFeedAt, may_concern};
+use crate::accounts::authentication::check_has_feed;
 use crate::chat::receipts::{
     MemberReceipts, QUICK_COUNTS_MAX, RECEIPT_BROADCAST_MEMBERS_MAX, ReadState, Unread, unread,
 };
-use crate::engine::keys::{KeyGroup, at};
+use crate::engine::journal;
+use crate::engine::private_events::{self, PrivateEvent};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::{PrivilegedAction, Refusal};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, RoomTailRow, Row, SystemRow, UserRoomRow};
 use crate::engine::view::View;
 use crate::entity::{Message, User};
-use crate::feeds::journal::{self, Touched};
-use crate::feeds::overview::{Summary, check_has_feed, summary};
-use crate::feeds::private_events::{self, PrivateEvent};
+use crate::feeds::overview::{Summary, summary};
 use crate::feeds::stream::{RoomChangeBody, feed_event_at};
 use crate::ids::{Position, Revision, RoomId, Seq, UserId};
+use crate::lists::keys::{KeyGroup, at};
+use crate::lists::refusals::{PrivilegedAction, Refusal};
+use crate::lists::touched::Touched;
 
 /// The maximum number of journal changes that one query reads.
 const CHANGES_MAX: usize = 4096;

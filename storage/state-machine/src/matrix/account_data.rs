@@ -3,22 +3,24 @@
 use bincode::{Decode, Encode};
 
 use super::content;
-use super::kinds::TAG;
-use super::refusal::MatrixRefusal;
-use super::rows::{AccountDataRow, MatrixMemberRow, Membership};
+use super::rows::AccountDataRow;
+use crate::access::event_kinds::TAG;
+use crate::access::history::{MatrixMemberRow, Membership};
+use crate::access::room_state;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::at;
 use crate::engine::rejection::{Rejection, Stop};
 use crate::engine::version::MATRIX;
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
 use crate::ids::RoomId;
 use crate::lists::audit::Audit;
+use crate::lists::keys::at;
+use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::lists::touched::Touched;
 
 /// The maximum size of one item. The list of direct rooms is the largest that clients store.
-pub(super) const ITEM_BYTES_MAX: usize = 256 << 10;
+pub(crate) const ITEM_BYTES_MAX: usize = 256 << 10;
 /// The maximum size of all items of a user, which an initial sync reads at once. A larger write is refused.
-pub(super) const USER_DATA_BYTES_MAX: u64 = 4 << 20;
+pub(crate) const USER_DATA_BYTES_MAX: u64 = 4 << 20;
 /// What an item counts for beside its type and content.
 const ITEM_OVERHEAD_BYTES: usize = 64;
 
@@ -75,10 +77,10 @@ impl Rules for PutAccountData {
             Edit::Item { kind, content } => put(context, room, &kind, content)?,
             Edit::Tag { tag, content } => {
                 let before = context.read().row(at::AccountData { user, room, kind: TAG })?;
-                let before = content::parse(before.as_ref().map_or("{}", |row| &row.content));
+                let before = room_state::parse(before.as_ref().map_or("{}", |row| &row.content));
                 let mut tags = before["tags"].as_object().cloned().unwrap_or_default();
                 match content {
-                    Some(content) => tags.insert(tag, content::parse(&content)),
+                    Some(content) => tags.insert(tag, room_state::parse(&content)),
                     None => tags.remove(&tag),
                 };
                 put(context, room, TAG, serde_json::json!({ "tags": tags }).to_string())?;

@@ -6,27 +6,28 @@ use std::fmt;
 
 use bincode::{Decode, Encode};
 
-use super::ids::{EventId, Point};
-use super::refusal::MatrixRefusal;
 use super::{content, run_native, users};
+use crate::access::event_ids::{EventId, Point};
+use crate::access::room_state;
 use crate::accounts::factors;
 use crate::accounts::users::CreateUser;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::{KeyGroup, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::entity::UserRole;
-use crate::feeds::journal::Touched;
 use crate::ids::{Epoch, Revision, RoomId, TokenHash, UserId};
 use crate::limits::NAME_BYTES_MAX;
 use crate::lists::audit::{Audit, AuditAction};
+use crate::lists::keys::{KeyGroup, at};
+use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::lists::touched::Touched;
 use crate::names;
 
 /// The maximum number of services, and of the namespaces of one.
-pub(super) const SERVICES_MAX: usize = 32;
+pub(crate) const SERVICES_MAX: usize = 32;
 const NAMESPACES_MAX: usize = 32;
 
 /// What a service's registration file says. `Debug` hides the tokens.
@@ -255,7 +256,7 @@ pub(super) fn is_person<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) ->
 fn check_localpart(field: &str, localpart: &str) -> Result<(), Rejection> {
     let is_allowed = |byte: u8| byte.is_ascii_graphic() && !b":@".contains(&byte);
     let is_valid = (1..=NAME_BYTES_MAX).contains(&localpart.len()) && localpart.bytes().all(is_allowed);
-    if is_valid && !localpart.starts_with(users::DELETED) {
+    if is_valid && !localpart.starts_with(room_state::DELETED) {
         return Ok(());
     }
     let detail = format!("{field}: must have 1 to {NAME_BYTES_MAX} visible ASCII characters, without `@` and `:`");

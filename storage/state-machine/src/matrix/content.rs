@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use crate::access::room_state::parse;
 use crate::engine::rejection::{Code, Rejection};
 
 /// The specification's limit for a whole event, less the space for the fields around the content.
@@ -12,11 +13,6 @@ pub(super) const ID_BYTES_MAX: usize = 255;
 const DEPTH_MAX: usize = 64;
 /// The largest integer that every client reads exactly.
 const INTEGER_MAX: u64 = (1 << 53) - 1;
-
-/// Parses a content that [`check`] has accepted. The result is always an object.
-pub(super) fn parse(text: &str) -> Value {
-    Value::Object(serde_json::from_str(text).unwrap_or_default())
-}
 
 pub(super) fn remove(content: &mut Value, keys: &[&str]) {
     if let Some(fields) = content.as_object_mut() {

@@ -3,37 +3,30 @@
 use bincode::{Decode, Encode};
 use serde_json::Value;
 
-use super::ids::EventId;
-use super::kinds::{CREATE, MEMBER, POWER_LEVELS, ROOM_VERSION};
-use super::refusal::MatrixRefusal;
-use super::rows::Membership;
 use super::send::{self, SendEvent};
 use super::timeline::Timeline;
-use super::{EVENT_BYTES_MAX, content, directory, levels, run_native, users};
+use super::{EVENT_BYTES_MAX, content, directory, run_native, users};
+use crate::access::event_ids::EventId;
+use crate::access::event_kinds::{CREATE, MEMBER, POWER_LEVELS, ROOM_VERSION};
+use crate::access::history::Membership;
+use crate::access::{levels, room_state};
 use crate::chat::members;
-use crate::chat::rooms::CreateRoom;
-use crate::engine::apply::{Api, Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
+use crate::chat::rooms::{CreateRoom, MATRIX_NAME_PREFIX};
+use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
 use crate::engine::codec::Since;
-use crate::engine::keys::at;
 use crate::engine::rejection::{Code, Rejection, Stop};
-use crate::engine::rows::{RoomNameRow, StoredResult};
+use crate::engine::rows::RoomNameRow;
 use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::entity::RoomKind;
 use crate::lists::audit::Audit;
+use crate::lists::keys::at;
+use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::lists::responses::StoredResult;
 use crate::policy::{enforce, quota};
 
 /// The maximum number of state events and invitations of a new room.
 const FIRST_EVENTS_MAX: usize = 200;
-/// Begins the native name of a Matrix room. The room's number follows.
-pub(super) const NAME_PREFIX: &str = "matrix:";
-
-/// Refuses a user's native room that would look like a Matrix room.
-pub(crate) fn check_native_name<V: View>(context: &Context<'_, V>, name: &str) -> Result<(), Stop> {
-    let is_reserved = name.starts_with(NAME_PREFIX) && context.api() == Api::Native && !context.caller.is_admin();
-    MatrixRefusal::ReservedName.unless(!is_reserved || context.read().row(at::Matrix {})?.is_none())
-}
-
 /// Creates a room with the caller as its member. The answer is the room's create event.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
@@ -81,7 +74,7 @@ impl Rules for CreateMatrixRoom {
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<EventId>, Stop> {
         super::begin(context)?;
         let (user, room) = (context.caller.id, context.system.next_room);
-        let (mut create, power_levels) = (content::parse(&self.create), content::parse(&self.power_levels));
+        let (mut create, power_levels) = (room_state::parse(&self.create), room_state::parse(&self.power_levels));
         levels::check_form(&power_levels)?;
         MatrixRefusal::InvalidValue.unless(self.events.iter().all(|event| event.state_key.is_some()))?;
         let invitations = self.events.iter().filter(|event| event.kind == MEMBER);
@@ -89,12 +82,12 @@ impl Rules for CreateMatrixRoom {
 
         quota::charge_messages(context, 0, self.create.len() + self.power_levels.len())?;
 
-        let mut name = format!("{NAME_PREFIX}{room}");
+        let mut name = format!("{MATRIX_NAME_PREFIX}{room}");
         for number in 2.. {
             if context.read().room_named(&name)?.is_none() {
                 break;
             }
-            name = format!("{NAME_PREFIX}{room}:{number}");
+            name = format!("{MATRIX_NAME_PREFIX}{room}:{number}");
         }
         let native = CreateRoom {
             room: name.clone(),
@@ -108,7 +101,7 @@ impl Rules for CreateMatrixRoom {
         context.put(at::RoomName { name: &name }, &RoomNameRow { is_matrix, ..found });
 
         let (creator, profile) = (
-            users::id_of(&context.read(), user)?,
+            room_state::id_of(&context.read(), user)?,
             users::profile(&context.read(), user)?,
         );
         let role = levels::role_of(&power_levels["users"][&creator]);

@@ -11,23 +11,23 @@ pub(crate) mod to_device;
 
 use bincode::{Decode, Encode};
 
-use super::refusal::MatrixRefusal;
 use super::rows::scan_group;
 use super::{pushers, run_native};
 use crate::accounts::confirmation::CONFIRMED_MS;
+use crate::accounts::sessions::row::SessionRow;
 use crate::accounts::sessions::{self, EndOneSession};
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::SessionRow;
 use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::fields;
 use crate::ids::{Revision, TokenHash, UserId};
 use crate::limits::USER_SESSIONS_MAX;
 use crate::lists::audit::Audit;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::policy::quota;
 
 /// The maximum number of a user's devices. A further one replaces the one that was used least recently. Devices

@@ -4,28 +4,30 @@
 use bincode::{Decode, Encode};
 use serde_json::Value;
 
+use super::NativeRoom;
 use super::content::{self, ID_BYTES_MAX};
-use super::kinds::CANONICAL_ALIAS;
-use super::levels::Power;
-use super::refusal::MatrixRefusal;
 use super::rows::{AliasRow, PublishedRow, RoomAliasRow, scan_group};
-use super::timeline::{Timeline, state_content};
-use super::{NativeRoom, ids};
+use super::timeline::Timeline;
+use crate::access::event_ids;
+use crate::access::event_kinds::CANONICAL_ALIAS;
+use crate::access::levels::Power;
+use crate::access::room_state::{self, state_content};
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::version::MATRIX;
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
 use crate::ids::RoomId;
 use crate::lists::audit::Audit;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::lists::refusals::restrictions::Restriction;
+use crate::lists::touched::Touched;
 use crate::names;
-use crate::policy::enforce::Restriction;
 use crate::policy::quota;
 
 /// The maximum number of a room's aliases, which are deleted with it in one step. Further ones are refused.
-pub(super) const ROOM_ALIASES_MAX: usize = 100;
+pub(crate) const ROOM_ALIASES_MAX: usize = 100;
 
 /// Creates an alias for a room that the caller is in, or deletes one. In a native room, only moderators create one.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -109,7 +111,7 @@ fn delete_alias<V: View>(context: &mut Context<'_, V>, alias: &str) -> Result<()
     let has_power = read.member(room, who.id, &who.name)?.is_some()
         && Power::of(&read, who, &NativeRoom::find(&read, room)?.found)?.may_set_state(CANONICAL_ALIAS);
     MatrixRefusal::LevelTooLow.unless(has_power || creator == who.id)?;
-    let id = format!("#{alias}:{}", super::server_name(&read)?);
+    let id = format!("#{alias}:{}", room_state::server_name(&read)?);
     context.delete(at::Alias { alias });
     context.delete(at::RoomAlias { room, alias });
     context.touch(Touched::Timeline { room });
@@ -119,10 +121,13 @@ fn delete_alias<V: View>(context: &mut Context<'_, V>, alias: &str) -> Result<()
 /// Makes a room stop advertising the aliases that lead to another room, or to none.
 pub(super) fn remove_lost_aliases<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Stop> {
     let read = context.read();
-    let (canonical, server_name) = (state_content(&read, room, CANONICAL_ALIAS)?, super::server_name(&read)?);
+    let (canonical, server_name) = (
+        state_content(&read, room, CANONICAL_ALIAS)?,
+        room_state::server_name(&read)?,
+    );
     let mut lost = Vec::new();
     for id in listed(&canonical) {
-        if let Some(alias) = id.as_str().and_then(|id| ids::local_part('#', id, &server_name))
+        if let Some(alias) = id.as_str().and_then(|id| event_ids::local_part('#', id, &server_name))
             && resolve(&read, alias)? != Some(room)
         {
             lost.push(id.clone());
@@ -161,12 +166,15 @@ pub(super) fn delete_aliases<V: View>(context: &mut Context<'_, V>, room: RoomId
 
 /// Checks that the aliases which a `m.room.canonical_alias` event adds point to the room.
 pub(super) fn check_canonical<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, after: &Value) -> Result<(), Stop> {
-    let (before, server_name) = (state_content(read, room, CANONICAL_ALIAS)?, super::server_name(read)?);
+    let (before, server_name) = (
+        state_content(read, room, CANONICAL_ALIAS)?,
+        room_state::server_name(read)?,
+    );
     MatrixRefusal::InvalidValue.unless(after["alt_aliases"].is_null() || after["alt_aliases"].is_array())?;
     MatrixRefusal::TooManyAliases.unless(listed(after).count() <= ROOM_ALIASES_MAX)?;
     for id in listed(after).filter(|id| !listed(&before).any(|known| known == *id)) {
         let id = id.as_str().filter(|id| id.starts_with('#') && id.contains(':'));
-        let alias = ids::local_part('#', id.ok_or(MatrixRefusal::InvalidValue)?, &server_name);
+        let alias = event_ids::local_part('#', id.ok_or(MatrixRefusal::InvalidValue)?, &server_name);
         let target = alias.map(|alias| resolve(read, alias)).transpose()?.flatten();
         MatrixRefusal::AliasOfOtherRoom.unless(target == Some(room))?;
     }

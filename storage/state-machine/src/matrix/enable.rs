@@ -7,25 +7,26 @@ use std::ops::Range;
 
 use bincode::{Decode, Encode};
 
-use super::refusal::MatrixRefusal;
-use super::rows::{MatrixBackfillRow, MatrixRow};
+use super::rows::MatrixBackfillRow;
 use super::timeline::Timeline;
 use super::users;
+use crate::access::room_state::MatrixRow;
 use crate::chat::reactions;
 use crate::chat::receipts::ReadState;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::codec::Since;
-use crate::engine::keys::{Key, KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, Row};
 use crate::engine::version::MATRIX;
 use crate::engine::view::{Pair, View, successor};
-use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, UserId};
 use crate::lists::audit::{Audit, AuditAction};
-use crate::moderation::refusal::ModerationRefusal;
+use crate::lists::keys::{Key, KeyGroup, RowKey, at};
+use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::lists::refusals::moderation::ModerationRefusal;
+use crate::lists::touched::Touched;
 
 /// With this limit, every user id fits into the specification's 255 bytes.
 pub(super) const SERVER_NAME_BYTES_MAX: usize = 100;

@@ -4,18 +4,18 @@
 use serde_json::json;
 
 use super::devices::to_device::{self, ToDeviceRow};
-use super::kinds::{AVATAR, NAME, REDACTION, TOPIC};
-use super::rows::{AccountDataRow, OriginalRow, RelatedRow, StoredContent, TimelineRow};
+use super::rows::{AccountDataRow, OriginalRow, RelatedRow};
 use super::timeline::{Timeline, redacted_content};
-use super::users;
+use crate::access::event_kinds::{AVATAR, NAME, REDACTION, TOPIC};
+use crate::access::room_state::{self, StoredContent, TimelineRow};
 use crate::engine::apply::Context;
-use crate::engine::keys::{Key, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::Fatal;
 use crate::engine::rows::Row;
 use crate::engine::view::View;
 use crate::entity::RoomKind;
 use crate::ids::UserId;
+use crate::lists::keys::{Key, at};
 
 /// The erased users who have a Matrix id, each with that id and the one that replaces it.
 pub(crate) struct ErasedIds(Vec<(UserId, String, String)>);
@@ -28,7 +28,11 @@ impl ErasedIds {
         let mut ids = Vec::new();
         if read.row(at::Matrix {})?.is_some() {
             for user in erased {
-                ids.push((user, users::id_of(read, user)?, users::anonymous_id(read, user)?));
+                ids.push((
+                    user,
+                    room_state::id_of(read, user)?,
+                    room_state::anonymous_id(read, user)?,
+                ));
             }
         }
         Ok(Self(ids))

@@ -2,22 +2,23 @@
 
 use serde_json::{Value, json};
 
-use super::ids::{EventId, Point, media_uri};
+use super::content;
 use super::rows::OriginalRow;
-use super::{content, users};
-use crate::chat::files::{self, File};
-use crate::chat::history::search;
+use crate::access::event_ids::{EventId, PARTS, Point, media_uri};
+use crate::access::room_state;
+use crate::chat::files::{self, File, MESSAGE_FILES_MAX};
 use crate::chat::mentions::{self, Mentions};
 use crate::chat::messages::KIND_SYSTEM;
-use crate::engine::keys::{RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::Fatal;
-use crate::engine::rows::{MessageHead, MessageRow, RoomTailRow};
+use crate::engine::rows::{MessageHead, MessageRow};
 use crate::engine::view::View;
 use crate::ids::{RoomId, Seq};
+use crate::lists::keys::{RowKey, at};
 
 /// The length of an edit's `body`, which only clients that do not know edits show.
 const EDIT_FALLBACK_BYTES_MAX: usize = 200;
+const _: () = assert!(MESSAGE_FILES_MAX as u64 <= PARTS);
 
 /// Returns the point of a message's first event, or `None` if retention has removed the message.
 pub(super) fn point_of<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, seq: Seq) -> Result<Option<Point>, Fatal> {
@@ -43,28 +44,6 @@ pub(super) fn at_point<V: View + ?Sized>(
         .map(|row| (seq, row)))
 }
 
-/// Returns the first message that does not end before the point, or the seq after the last message.
-pub(super) fn first_seq_from<V: View + ?Sized>(
-    read: &Reader<'_, V>,
-    room: RoomId,
-    tail: &RoomTailRow,
-    point: Point,
-) -> Result<Seq, Fatal> {
-    if point == Point::START {
-        return Ok(tail.first_seq);
-    }
-    if point.rev > tail.rev {
-        return Ok(Seq(tail.last_seq.0 + 1));
-    }
-    let first = || search(read, room, tail, |head| head.created_rev >= point.rev);
-    let end = || search(read, room, tail, |head| head.created_rev > point.rev);
-    match point.seq() {
-        Some(Seq(0)) => first(),
-        Some(seq) => Ok(seq.clamp(first()?, end()?)),
-        None => end(),
-    }
-}
-
 /// Returns the number of a message's events.
 pub(super) fn part_count(row: &MessageRow, original: Option<&OriginalRow>) -> Result<usize, Fatal> {
     match original {
@@ -82,7 +61,7 @@ pub(super) fn native_contents<V: View + ?Sized>(
 ) -> Result<Vec<Value>, Fatal> {
     let mut contents = Vec::new();
     for file in files::unpack(&row.files.0)? {
-        contents.push(file_content(&file, &super::server_name(read)?));
+        contents.push(file_content(&file, &room_state::server_name(read)?));
     }
     if contents.is_empty() {
         let is_notice = row.kind == KIND_SYSTEM || row.kind == "call";
@@ -95,7 +74,7 @@ pub(super) fn native_contents<V: View + ?Sized>(
         Mentions::Room => json!({ "room": true }),
         Mentions::Users(_) => {
             let mentioned = mentions::mentioned_users(read, row.mentions.0.as_deref())?;
-            let ids = mentioned.into_iter().map(|user| users::id_of(read, user));
+            let ids = mentioned.into_iter().map(|user| room_state::id_of(read, user));
             json!({ "user_ids": ids.collect::<Result<Vec<_>, _>>()? })
         }
     };

@@ -2,25 +2,29 @@
 
 use serde_json::{Value, json};
 
-use super::ids::{EventId, Point};
-use super::kinds::{
+use super::rows::{OriginalRow, PublishedRow, scan_group};
+use super::timeline::Timeline;
+use super::{devices, directory, enable, erasure, messages, undo, users};
+use crate::access::event_ids::{EventId, Point};
+use crate::access::event_kinds::{
     CREATE, HISTORY_VISIBILITY, JOIN_RULES, MESSAGE, NAME, PINNED_EVENTS, POWER_LEVELS, REACTION, ROOM_VERSION,
 };
-use super::rows::{Deletion, MatrixUserRow, Membership, OriginalRow, PublishedRow, Relation, scan_group};
-use super::timeline::{Timeline, state_content};
-use super::{content, directory, levels, messages, users};
+use crate::access::history::{Deletion, Membership};
+use crate::access::levels;
+use crate::access::room_state::{self, MatrixUserRow, Relation, state_content};
+use crate::accounts::retained::is_retained;
 use crate::chat::{pins, reactions};
 use crate::engine::apply::{Api, Context, timers};
 use crate::engine::codec::Since;
-use crate::engine::keys::{Expiring, KeyGroup, at};
 use crate::engine::rejection::Fatal;
 use crate::engine::rows::{MessageRow, RoomRow, UserRoomRow};
 use crate::engine::version::UNDO;
 use crate::engine::view::View;
 use crate::entity::{Role, RoomKind};
-use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, UserId};
-use crate::undo::users::is_retained;
+use crate::lists::changes::Change;
+use crate::lists::keys::{Expiring, KeyGroup, at};
+use crate::lists::touched::Touched;
 
 /// The maximum number of rooms that are told of a new profile. The user's other rooms keep the earlier one.
 const PROFILE_ROOMS_MAX: usize = 1000;
@@ -29,6 +33,41 @@ const LISTED_USERS_MAX: usize = 1000;
 /// One step of retention reads this many bytes of events, each counted as at least 1 KiB. The next step goes on there.
 const TRIMMED_BYTES_MAX: usize = 16 << 20;
 const TRIMMED_AT_ONCE: usize = 64;
+
+/// Writes the events and rows of the Matrix API that follow from a change.
+pub(crate) fn follow<V: View>(context: &mut Context<'_, V>, change: Change<'_>) -> Result<(), Fatal> {
+    let caller = context.caller.id;
+    match change {
+        Change::UserCreated(user) => users::user_created(context, user),
+        Change::ProfileChanged(user) => profile_changed(context, user),
+        Change::UserDeleted(user) => devices::user_deleted(context, user),
+        Change::UserErased(user) => erasure::forget_id(context, user),
+        Change::SessionEnded(_, token, session) => devices::session_ended(context, token, session),
+        Change::RoomCreated(room, members) => room_created(context, room, members),
+        Change::RoomChanged { room, before, after } => room_changed(context, room, before, after),
+        Change::BeforeRoomDeletion(room) => room_deleted(context, room),
+        Change::MemberChanged(room, user) => member_changed(context, room, user),
+        Change::BeforeEdit(room, seq, after) => before_edit(context, room, seq, after),
+        Change::BeforeRedaction(room, seq) => before_redaction(context, room, seq),
+        Change::ReactionChanged { own, key, there } => {
+            open(context, own.room)?.map_or(Ok(()), |mut timeline| timeline.mirror_reaction(own, key, there))
+        }
+        Change::PinsChanged(room) => open(context, room)?.map_or(Ok(()), |mut timeline| timeline.mirror_pins()),
+        Change::Read(room, thread, seq) => {
+            open(context, room)?.map_or(Ok(()), |mut timeline| timeline.mirror_receipt(caller, thread, seq))
+        }
+        Change::Trimmed(room, before) => trim(context, room, before),
+        Change::RoomRetained(room) => undo::retain_room(context, room),
+        Change::MemberReturned(room, user, retained) => undo::rejoin(context, room, user, retained),
+        Change::InvitationReturned(room, user) => undo::reinvite(context, room, user),
+        Change::ReceiptsReturned(room, user, receipts) => undo::restore_receipts(context, room, user, receipts.clone()),
+        Change::NotReturned(room, user) => undo::leave(context, room, user),
+        Change::MembersReturned => enable::continue_backfill(context),
+        Change::BotEnded(_) | Change::Blocked(..) | Change::SuspensionChanged(..) | Change::BeforeMemberRead(..) => {
+            Ok(())
+        }
+    }
+}
 
 /// Returns the room's timeline, unless a Matrix command is running or the room has none.
 pub(super) fn open<'c, 'a, V: View>(
@@ -41,22 +80,17 @@ pub(super) fn open<'c, 'a, V: View>(
     }
 }
 
-pub(crate) fn room_created<V: View>(
-    context: &mut Context<'_, V>,
-    room: RoomId,
-    mut members: impl Iterator<Item = UserId>,
-) -> Result<(), Fatal> {
+fn room_created<V: View>(context: &mut Context<'_, V>, room: RoomId, members: &[UserId]) -> Result<(), Fatal> {
     if context.api() == Api::Matrix || context.read().row(at::Matrix {})?.is_none() {
         return Ok(());
     }
     let row = context.read().room(room)?;
     let mut timeline = Timeline::create(context, room);
     timeline.begin_native_room(&row)?;
-    members.try_for_each(|user| timeline.mirror_member(user))
+    members.iter().try_for_each(|user| timeline.mirror_member(*user))
 }
 
-/// Call it after the room's row has changed from `before` to `after`.
-pub(crate) fn room_changed<V: View>(
+pub(super) fn room_changed<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
     before: &RoomRow,
@@ -82,8 +116,8 @@ pub(crate) fn room_changed<V: View>(
     Ok(())
 }
 
-/// Call it before the room's rows are deleted. The mark stays, so that `/sync` can show the deletion as a leave.
-pub(crate) fn room_deleted<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
+/// The mark stays, so that `/sync` can show the deletion as a leave.
+fn room_deleted<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
     let Some(mut timeline) = Timeline::open(context, room)? else {
         return Ok(());
     };
@@ -93,8 +127,7 @@ pub(crate) fn room_deleted<V: View>(context: &mut Context<'_, V>, room: RoomId) 
     directory::delete_aliases(context, room)
 }
 
-/// Call it after a change of the user's membership, role, invitation or ban.
-pub(crate) fn member_changed<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
+pub(super) fn member_changed<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
     match context.read().row(at::MatrixRoom { room })? {
         Some(row) if row.deleted.is_some() && context.retained_room.is_none() => {
             context.touch(Touched::MatrixMember {
@@ -120,8 +153,7 @@ pub(crate) fn ban_expired<V: View>(
     open(context, room)?.map_or(Ok(()), |mut timeline| timeline.mirror_member(user))
 }
 
-/// Call it after a change of the user's name, display name or avatar.
-pub(crate) fn profile_changed<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+fn profile_changed<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     let read = context.read();
     if read.row(at::Matrix {})?.is_none() {
         return Ok(());
@@ -141,13 +173,8 @@ pub(crate) fn profile_changed<V: View>(context: &mut Context<'_, V>, user: UserI
     Ok(())
 }
 
-/// Call it before `after` replaces a message's row. The edit has the author as its sender, or clients would ignore it.
-pub(crate) fn before_edit<V: View>(
-    context: &mut Context<'_, V>,
-    room: RoomId,
-    seq: Seq,
-    after: &MessageRow,
-) -> Result<(), Fatal> {
+/// The edit has the author as its sender, or clients would ignore it.
+fn before_edit<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq, after: &MessageRow) -> Result<(), Fatal> {
     let (Some(mut timeline), Some(text)) = (open(context, room)?, &after.text) else {
         return Ok(());
     };
@@ -160,7 +187,7 @@ pub(crate) fn before_edit<V: View>(
     let original = read.row(at::Original { room, seq })?;
     let new_content = match &original {
         Some(OriginalRow::Event(event)) => {
-            let mut content = content::parse(&event.content);
+            let mut content = room_state::parse(&event.content);
             messages::set_text(&mut content, text);
             content
         }
@@ -188,8 +215,7 @@ pub(super) fn keep_original_text<V: View>(context: &mut Context<'_, V>, room: Ro
     );
 }
 
-/// Call it before a message's content is removed.
-pub(crate) fn before_redaction<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq) -> Result<(), Fatal> {
+fn before_redaction<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq) -> Result<(), Fatal> {
     let Some(mut timeline) = open(context, room)? else {
         return Ok(());
     };
@@ -203,32 +229,8 @@ pub(crate) fn before_redaction<V: View>(context: &mut Context<'_, V>, room: Room
     Ok(())
 }
 
-pub(crate) fn reaction_changed<V: View>(
-    context: &mut Context<'_, V>,
-    own: at::Reacted,
-    key: &str,
-    there: bool,
-) -> Result<(), Fatal> {
-    open(context, own.room)?.map_or(Ok(()), |mut timeline| timeline.mirror_reaction(own, key, there))
-}
-
-pub(crate) fn pins_changed<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
-    open(context, room)?.map_or(Ok(()), |mut timeline| timeline.mirror_pins())
-}
-
-/// Call it after the caller has read the room, or one of its threads, up to `seq`.
-pub(crate) fn message_read<V: View>(
-    context: &mut Context<'_, V>,
-    room: RoomId,
-    thread: Option<Seq>,
-    seq: Seq,
-) -> Result<(), Fatal> {
-    let user = context.caller.id;
-    open(context, room)?.map_or(Ok(()), |mut timeline| timeline.mirror_receipt(user, thread, seq))
-}
-
 /// Removes the events before the revision, except the state. Retention calls it.
-pub(crate) fn trim<V: View>(context: &mut Context<'_, V>, room: RoomId, before: Revision) -> Result<(), Fatal> {
+fn trim<V: View>(context: &mut Context<'_, V>, room: RoomId, before: Revision) -> Result<(), Fatal> {
     let Some(mut timeline) = Timeline::open(context, room)? else {
         return Ok(());
     };
@@ -278,7 +280,7 @@ impl<V: View> Timeline<'_, '_, V> {
     pub(super) fn begin_native_room(&mut self, row: &RoomRow) -> Result<(), Fatal> {
         self.row.is_native = true;
         users::assign(self.context, self.sender)?;
-        let creator = users::id_of(&self.context.read(), self.sender)?;
+        let creator = room_state::id_of(&self.context.read(), self.sender)?;
         self.put_state(CREATE, "", &json!({ "creator": creator, "room_version": ROOM_VERSION }))?;
         self.put_state(POWER_LEVELS, "", &levels::of_native_room(row, &json!({})))?;
         self.put_state(JOIN_RULES, "", &join_rules(row))?;
@@ -346,7 +348,7 @@ impl<V: View> Timeline<'_, '_, V> {
     pub(super) fn mirror_role(&mut self, user: UserId, role: Role, is_matrix: bool) -> Result<(), Fatal> {
         let read = self.context.read();
         let (id, mut content) = (
-            users::id_of(&read, user)?,
+            room_state::id_of(&read, user)?,
             state_content(&read, self.room, POWER_LEVELS)?,
         );
         if levels::role_of(&content["users"][&id]) == role {

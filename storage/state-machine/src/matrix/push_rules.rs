@@ -4,15 +4,16 @@
 use bincode::{Decode, Encode};
 use serde_json::Value;
 
-use super::kinds::PUSH_RULES;
-use super::refusal::MatrixRefusal;
 use super::{PutAccountData, account_data, content};
+use crate::access::event_kinds::PUSH_RULES;
+use crate::access::room_state;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::at;
 use crate::engine::rejection::{Code, Rejection, Stop};
 use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::lists::audit::Audit;
+use crate::lists::keys::at;
+use crate::lists::refusals::matrix::MatrixRefusal;
 
 /// The kinds of rules, in the order in which they are tried.
 pub const KINDS: [&str; 5] = ["override", "content", "room", "sender", "underride"];
@@ -50,7 +51,7 @@ impl EditPushRule {
     fn change(self, all: &mut Value) -> Result<(), Stop> {
         let Self { kind, id, edit } = self;
         let patch = |rule: &mut Value, json: &str| {
-            for (name, value) in content::parse(json).as_object().into_iter().flatten() {
+            for (name, value) in room_state::parse(json).as_object().into_iter().flatten() {
                 rule[name] = value.clone();
             }
         };
@@ -75,7 +76,7 @@ impl EditPushRule {
                     (None, Some(other)) => find(&rules, &other)? + 1,
                     (None, None) => known.unwrap_or(0),
                 };
-                let mut rule = content::parse(&json);
+                let mut rule = room_state::parse(&json);
                 rule["enabled"] = earlier.is_none_or(|rule| rule["enabled"] == true).into();
                 (rule["rule_id"], rule["default"]) = (id.into(), false.into());
                 rules.insert(index, rule);
@@ -108,7 +109,7 @@ impl Rules for EditPushRule {
         super::begin(context)?;
         let (user, room, kind) = (context.caller.id, PutAccountData::GLOBAL, PUSH_RULES);
         let stored = context.read().row(at::AccountData { user, room, kind })?;
-        let mut all = content::parse(stored.as_ref().map_or("{}", |row| &row.content));
+        let mut all = room_state::parse(stored.as_ref().map_or("{}", |row| &row.content));
         self.change(&mut all)?;
         account_data::put(context, room, kind, all.to_string())?;
         Ok(Applied::new(Changed))

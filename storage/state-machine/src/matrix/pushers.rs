@@ -5,18 +5,19 @@ use std::fmt;
 use bincode::{Decode, Encode};
 
 use super::devices::{self, key_changes};
-use super::refusal::MatrixRefusal;
 use super::{content, users};
+use crate::access::room_state;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::at;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::ids::{Revision, TokenHash, UserId};
 use crate::lists::audit::Audit;
+use crate::lists::keys::at;
+use crate::lists::refusals::matrix::MatrixRefusal;
 
 /// The maximum number of a user's pushers, and of the users who share one phone. A further pusher is refused.
-pub(super) const PUSHERS_MAX: usize = 20;
+pub(crate) const PUSHERS_MAX: usize = 20;
 const PUSHER_BYTES_MAX: usize = 8 << 10;
 
 /// A push key is enough to notify the phone, so `Debug` hides the fields.
@@ -85,7 +86,7 @@ impl Rules for EditPusher {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
-        let fields = content::parse(self.json());
+        let fields = room_state::parse(self.json());
         let hash = users::hash(&format!("{}{}", fields["app_id"], fields["pushkey"]));
         let is_same = |pusher: &Pusher| pusher.address == hash;
         if let Self::Reject { user, .. } = self {

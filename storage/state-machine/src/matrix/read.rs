@@ -26,19 +26,21 @@ pub use self::events::{Event, EventPage};
 pub use self::room::{OwnMembership, RoomView};
 pub use self::state::StateScope;
 pub use self::unread::UnreadCount;
-use super::kinds::{AVATAR, CANONICAL_ALIAS, CREATE, ENCRYPTION, GUEST_ACCESS, JOIN_RULES, NAME, TOPIC};
-use super::refusal::MatrixRefusal;
-use super::rows::{AccountDataRow, MatrixMemberRow, Membership, PublishedRow, scan_group};
-use super::timeline::state_content;
+use super::rows::{AccountDataRow, PublishedRow, scan_group};
 use super::{directory, users};
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::access::event_kinds::{AVATAR, CANONICAL_ALIAS, CREATE, ENCRYPTION, GUEST_ACCESS, JOIN_RULES, NAME, TOPIC};
+use crate::access::history::{MatrixMemberRow, Membership};
+use crate::access::room_state::{self, state_content};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::MemberRow;
 use crate::engine::view::View;
 use crate::ids::{Position, Revision, RoomId, UserId};
-use crate::policy::enforce::{self, Restriction};
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::lists::refusals::restrictions::Restriction;
+use crate::policy::enforce;
 
 /// The maximum number of rooms in the directory. Rooms that were created later are left out.
 const PUBLISHED_ROOMS_MAX: usize = 10_000;
@@ -130,7 +132,7 @@ impl Snapshot<'_> {
         if let Some(id) = self.user_ids.borrow().get(&user) {
             return Ok(id.clone());
         }
-        let id = users::id_of(&self.read, user)?;
+        let id = room_state::id_of(&self.read, user)?;
         self.user_ids.borrow_mut().insert(user, id.clone());
         Ok(id)
     }

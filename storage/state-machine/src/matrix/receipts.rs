@@ -3,23 +3,24 @@
 use bincode::{Decode, Encode};
 use serde_json::json;
 
-use super::ids::{EventId, Point};
-use super::kinds::FULLY_READ;
-use super::refusal::MatrixRefusal;
 use super::rows::Receipt;
 use super::timeline::Timeline;
 use super::{NativeRoom, account_data, content, messages, run_native};
+use crate::access::event_ids::{EventId, Point};
+use crate::access::event_kinds::FULLY_READ;
+use crate::chat::history::visibility;
 use crate::chat::receipts::{self, PutReceipts, RECEIPT_BROADCAST_MEMBERS_MAX};
 use crate::chat::threads::{ReadThread, last_reply_through};
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::at;
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::version::MATRIX;
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq, UserId};
 use crate::lists::audit::Audit;
+use crate::lists::keys::at;
+use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::lists::touched::Touched;
 
 /// The maximum number of a member's receipts in a room: one for each thread and type. A new one replaces the oldest.
 const MEMBER_RECEIPTS_MAX: usize = 20;
@@ -123,7 +124,7 @@ pub(super) fn last_seq_through<V: View + ?Sized>(
     match point.seq() {
         Some(seq) => Ok(seq),
         None => Ok(Seq(
-            messages::first_seq_from(read, room, &read.tail(room)?, point)?.0 - 1
+            visibility::first_seq_from(read, room, &read.tail(room)?, point)?.0 - 1
         )),
     }
 }

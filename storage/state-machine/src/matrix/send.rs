@@ -8,24 +8,25 @@ mod state;
 use bincode::{Decode, Encode};
 use serde_json::Value;
 
-pub(super) use self::state::STATE_BYTES_MAX;
+pub(crate) use self::state::STATE_BYTES_MAX;
 use super::content::{self, EVENT_BYTES_MAX};
-use super::ids::{EventId, Point};
-use super::kinds::{CREATE, MEMBER, MESSAGE, REDACTION};
-use super::refusal::MatrixRefusal;
-use super::rows::{SentTransactionRow, Transaction};
+use super::rows::SentTransactionRow;
 use super::{NativeRoom, devices, users};
+use crate::access::event_ids::{EventId, Point};
+use crate::access::event_kinds::{CREATE, MEMBER, MESSAGE, REDACTION};
+use crate::access::room_state::{self, Transaction};
 use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::keys::{KeyGroup, at};
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::StoredResult;
 use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::fields;
 use crate::ids::{RoomId, TokenHash};
 use crate::lists::audit::Audit;
+use crate::lists::keys::{KeyGroup, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::lists::responses::StoredResult;
 
 /// A transaction id is remembered for the rest of its day and the next one, on the replicated clock.
 const DAY_MS: u64 = 24 * 3_600_000;
@@ -82,7 +83,7 @@ impl SendEvent {
 
     /// Returns whether the event redacts another one or ends a membership.
     pub(crate) fn is_removal(&self) -> bool {
-        self.redacts.is_some() || self.kind == MEMBER && content::parse(&self.content)["membership"] == "leave"
+        self.redacts.is_some() || self.kind == MEMBER && room_state::parse(&self.content)["membership"] == "leave"
     }
 
     /// Returns the native name of the room, or `None` if the event was sent before and so needs no check.
@@ -131,7 +132,7 @@ impl Rules for SendEvent {
         content::check(&self.content, EVENT_BYTES_MAX, false)?;
         fields::optional(&self.text, fields::text)?;
         if self.kind == MESSAGE && self.state_key.is_none() {
-            let content = content::parse(&self.content);
+            let content = room_state::parse(&self.content);
             if !content["msgtype"].is_string() || !content["body"].is_string() {
                 return Err(Rejection::new(
                     Code::BadRequest,
@@ -183,7 +184,7 @@ pub(super) fn store<V: View>(
     event: SendEvent,
     transaction: Option<Transaction>,
 ) -> Result<Point, Stop> {
-    let content = content::parse(&event.content);
+    let content = room_state::parse(&event.content);
     if let (MEMBER, Some(user_id)) = (event.kind.as_str(), &event.state_key) {
         return member::put(context, event.room, user_id, content, event.expects_ban);
     }

@@ -2,23 +2,23 @@
 
 use serde_json::{Value, json};
 
-use super::content;
-use super::ids::Point;
-use super::kinds::{HISTORY_VISIBILITY, MEMBER, POWER_LEVELS, REACTION, REDACTION};
-use super::rows::{
-    MatrixMemberRow, MatrixRoomRow, Membership, RelatedRow, Relation, RoomStateRow, StateLogRow, Stay, StoredContent,
-    TimelineRow, Transaction,
+use super::rows::{RelatedRow, StateLogRow};
+use super::visibility;
+use crate::access::event_ids::Point;
+use crate::access::event_kinds::{HISTORY_VISIBILITY, MEMBER, POWER_LEVELS, REACTION, REDACTION};
+use crate::access::history::{MatrixMemberRow, MatrixRoomRow, Membership, Stay};
+use crate::access::room_state::{
+    self, Relation, RoomStateRow, StoredContent, TimelineRow, Transaction, state_event, state_name,
 };
-use super::{messages, visibility};
+use crate::chat::history::visibility::first_seq_from;
 use crate::engine::apply::Context;
 use crate::engine::codec::Since;
-use crate::engine::keys::at;
-use crate::engine::read::Reader;
 use crate::engine::rejection::Fatal;
 use crate::engine::view::View;
 use crate::entity::RoomKind;
-use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, UserId};
+use crate::lists::keys::at;
+use crate::lists::touched::Touched;
 
 /// What a state event counts for beside its type, key and content.
 const STATE_OVERHEAD_BYTES: usize = 256;
@@ -256,7 +256,7 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
                 left: None,
                 began: Since(None),
                 first,
-                first_seq: messages::first_seq_from(&read, room, &read.tail(room)?, first)?,
+                first_seq: first_seq_from(&read, room, &read.tail(room)?, first)?,
             });
         }
         let row = MatrixMemberRow {
@@ -285,31 +285,10 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
     }
 }
 
-impl TimelineRow {
-    /// Returns the user whom the state key names: by number for a member event, and by `@` and number for others.
-    pub(super) fn subject(&self) -> Option<UserId> {
-        let key = self.state_key.as_deref()?;
-        let number = if self.kind == MEMBER {
-            key
-        } else {
-            key.strip_prefix('@')?
-        };
-        number.parse().ok().map(UserId)
-    }
-
-    /// Returns the content, unless it is in a `Related` row.
-    pub(super) fn inline_content(&self) -> &str {
-        match &self.content {
-            StoredContent::Inline(text) => text,
-            StoredContent::Related(..) => "{}",
-        }
-    }
-}
-
 /// Returns what a redaction leaves of an event. The other events of which something would stay cannot be redacted.
 pub(super) fn redacted_content(event: &TimelineRow) -> Value {
     match event.kind == MEMBER && event.state_key.is_some() {
-        true => json!({ "membership": content::parse(event.inline_content())["membership"] }),
+        true => json!({ "membership": room_state::parse(event.inline_content())["membership"] }),
         false => json!({}),
     }
 }
@@ -322,31 +301,4 @@ pub(super) fn related_key(room: RoomId, seq: Seq, relation: Relation, point: Poi
         relation,
         point,
     }
-}
-
-/// Joins a type and a state key. Neither contains NUL.
-pub(super) fn state_name(kind: &str, key: &str) -> String {
-    format!("{kind}\0{key}")
-}
-
-/// Returns a current state event.
-pub(super) fn state_event<V: View + ?Sized>(
-    read: &Reader<'_, V>,
-    room: RoomId,
-    kind: &str,
-    key: &str,
-) -> Result<Option<(Point, TimelineRow)>, Fatal> {
-    let name = &state_name(kind, key);
-    let Some(RoomStateRow { event: point }) = read.row(at::RoomState { room, name })? else {
-        return Ok(None);
-    };
-    Ok(Some((point, read.require(at::Timeline { room, point })?)))
-}
-
-/// Returns the content of the current state event with an empty key, or an empty object.
-pub(super) fn state_content<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, kind: &str) -> Result<Value, Fatal> {
-    let event = state_event(read, room, kind, "")?;
-    Ok(content::parse(
-        event.as_ref().map_or("{}", |(_, event)| event.inline_content()),
-    ))
 }

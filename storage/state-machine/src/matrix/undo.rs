@@ -5,24 +5,26 @@ use bincode::{Decode, Encode};
 use serde_json::{Value, json};
 
 use super::devices::key_changes;
-use super::ids::Point;
-use super::kinds::{MEMBER, POWER_LEVELS};
-use super::rows::{AliasRow, MatrixMemberRow, MatrixReceiptsRow, Membership, PublishedRow, Stay};
-use super::timeline::{Timeline, state_event};
-use super::{content, directory, enable, levels, mirror, users};
+use super::rows::{AliasRow, MatrixReceiptsRow, PublishedRow};
+use super::timeline::Timeline;
+use super::{directory, enable, mirror, users};
+use crate::access::event_ids::Point;
+use crate::access::event_kinds::MEMBER;
+use crate::access::history::{MatrixMemberRow, Membership, Stay};
+use crate::access::room_state::{self, state_event};
 use crate::engine::apply::Context;
 use crate::engine::codec::Since;
-use crate::engine::keys::at;
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::rows::RoomRow;
 use crate::engine::view::View;
 use crate::entity::Role;
-use crate::feeds::journal::Touched;
-use crate::ids::{Revision, RoomId, UserId};
+use crate::ids::{RoomId, UserId};
+use crate::lists::keys::at;
+use crate::lists::touched::Touched;
 
 /// How Matrix clients found a room before it was deleted.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub(crate) struct RetainedListing {
     aliases: Vec<(String, AliasRow)>,
     is_published: bool,
@@ -30,13 +32,15 @@ pub(crate) struct RetainedListing {
     was_in_backfill: bool,
 }
 
-pub(crate) fn retain_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<RetainedListing, Fatal> {
+/// Adds the listing to the row of a room that has just been retained.
+pub(super) fn retain_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
     let read = context.read();
     let with_row = |alias: String| {
         read.require(at::Alias { alias: &alias })
             .map(|row| (alias.clone(), row))
     };
-    let listing = RetainedListing {
+    let mut retained = read.require(at::RetainedRoom { room })?;
+    retained.matrix = RetainedListing {
         aliases: directory::aliases_of(&read, room)?
             .into_iter()
             .map(with_row)
@@ -45,7 +49,8 @@ pub(crate) fn retain_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -
         was_in_backfill: read.row(at::MatrixBackfill {})?.is_some_and(|task| task.room == room),
     };
     context.delete(at::Published { room });
-    Ok(listing)
+    context.put(at::RetainedRoom { room }, &retained);
+    Ok(())
 }
 
 /// Call it when the room's native rows are back. `before` is its row at the time of the deletion.
@@ -82,20 +87,8 @@ pub(crate) fn restore_room<V: View>(
     Ok(mirror::room_changed(context, room, before, &after)?)
 }
 
-/// Returns the role that the room's power levels give a user, if they have changed after the revision.
-pub(crate) fn role_set_since<V: View>(
-    read: &Reader<'_, V>,
-    room: RoomId,
-    user: UserId,
-    rev: Revision,
-) -> Result<Option<Role>, Fatal> {
-    let (id, event) = (users::id_of(read, user)?, state_event(read, room, POWER_LEVELS, "")?);
-    let changed = event.filter(|(point, _)| point.rev > rev);
-    Ok(changed.map(|(_, event)| levels::role_of(&content::parse(event.inline_content())["users"][&id])))
-}
-
 /// Call it when a membership is back. `retained` is the member's row at the time of the deletion.
-pub(crate) fn rejoin<V: View>(
+pub(super) fn rejoin<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
     user: UserId,
@@ -172,7 +165,7 @@ fn profile_since<V: View>(read: &Reader<'_, V>, user: UserId, event: Point) -> R
 }
 
 /// Call it when an invitation is back.
-pub(crate) fn reinvite<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
+pub(super) fn reinvite<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
     let row = context.read().row(at::MatrixMember { user, room })?;
     if let Some(row) = row.filter(|row| row.membership == Membership::Invite) {
         Timeline::require(context, room)?.mark_returned(user, row);
@@ -202,7 +195,7 @@ fn add_first_event<V: View>(context: &mut Context<'_, V>, room: RoomId, user: Us
 }
 
 /// Gives a user the receipts back that they had in the room before they were deleted.
-pub(crate) fn restore_receipts<V: View>(
+pub(super) fn restore_receipts<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
     user: UserId,
@@ -224,17 +217,17 @@ fn last_invitation<V: View>(read: &Reader<'_, V>, room: RoomId, user: UserId) ->
         return Ok(None);
     };
     let event = read.require(at::Timeline { room, point })?;
-    Ok((content::parse(event.inline_content())["membership"] == Membership::Invite.word()).then_some(point))
+    Ok((room_state::parse(event.inline_content())["membership"] == Membership::Invite.word()).then_some(point))
 }
 
 /// Ends a membership or an invitation that does not come back with its room.
-pub(crate) fn leave<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
+pub(super) fn leave<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
     let (read, key) = (context.read(), at::MatrixMember { user, room });
     let Some((_, event)) = state_event(&read, room, MEMBER, &user.to_string())? else {
         return Ok(());
     };
     let is_purged = read.row(key)?.is_none();
-    let was_invited = content::parse(event.inline_content())["membership"] == Membership::Invite.word();
+    let was_invited = room_state::parse(event.inline_content())["membership"] == Membership::Invite.word();
     let mut timeline = Timeline::require(context, room)?;
     timeline.sender = user;
     timeline.row.invited -= u64::from(is_purged && was_invited);
@@ -264,7 +257,7 @@ impl<V: View> Timeline<'_, '_, V> {
         let (read, room) = (self.context.read(), self.room);
         let event = read.require(at::Timeline { room, point })?;
         let profile = profile_since(&read, user, point)?.filter(|_| membership == Membership::Join);
-        let content = profile.unwrap_or_else(|| content::parse(event.inline_content()));
+        let content = profile.unwrap_or_else(|| room_state::parse(event.inline_content()));
         self.sender = event.sender;
         self.put_member(user, membership, content).map(drop)
     }

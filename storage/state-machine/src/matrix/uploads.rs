@@ -3,8 +3,9 @@
 
 use bincode::{Decode, Encode};
 
-use crate::chat::files::{self, FileId};
+use crate::chat::files;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
+use crate::engine::file_id::FileId;
 use crate::engine::rejection::{Rejection, Stop};
 use crate::engine::version::MATRIX;
 use crate::engine::view::View;

@@ -4,18 +4,16 @@ use blake2::{Blake2b256, Digest};
 use serde_json::{Value, json};
 
 use super::app_services;
-use super::ids::{self, is_user_id_byte, local_part, media_uri};
-use super::rows::{LocalpartRow, MatrixUserRow};
+use super::rows::LocalpartRow;
+use crate::access::event_ids::{self, is_user_id_byte, local_part, media_uri};
+use crate::access::room_state::{self, DELETED, MatrixUserRow};
 use crate::engine::apply::Context;
-use crate::engine::keys::at;
 use crate::engine::read::Reader;
 use crate::engine::rejection::Fatal;
 use crate::engine::view::View;
 use crate::ids::{TokenHash, UserId};
 use crate::limits::NAME_BYTES_MAX;
-
-/// Begins the local part of a user who was erased, or was deleted before Matrix was enabled. No name has a slash.
-pub(super) const DELETED: &str = "deleted/";
+use crate::lists::keys::at;
 
 pub(super) fn hash(text: &str) -> TokenHash {
     TokenHash(Blake2b256::digest(text).into())
@@ -81,25 +79,13 @@ fn escape(name: &str) -> String {
     escaped
 }
 
-pub(super) fn id_of<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<String, Fatal> {
-    match read.row(at::MatrixUser { user })? {
-        Some(row) => Ok(format!("@{}:{}", row.localpart, super::server_name(read)?)),
-        None => anonymous_id(read, user),
-    }
-}
-
-/// Returns the id that the user has after an erasure.
-pub(super) fn anonymous_id<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<String, Fatal> {
-    Ok(format!("@{DELETED}{user}:{}", super::server_name(read)?))
-}
-
 /// Returns the user who has or had this id.
 pub(super) fn find<V: View + ?Sized>(read: &Reader<'_, V>, id: &str) -> Result<Option<UserId>, Fatal> {
-    let Some(localpart) = local_part('@', id, &super::server_name(read)?) else {
+    let Some(localpart) = local_part('@', id, &room_state::server_name(read)?) else {
         return Ok(None);
     };
     if let Some(number) = localpart.strip_prefix(DELETED) {
-        let Some(user) = ids::number(number).map(UserId) else {
+        let Some(user) = event_ids::number(number).map(UserId) else {
             return Ok(None);
         };
         // Numbers must not be a way to find users.
@@ -121,7 +107,7 @@ pub(super) fn profile<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> R
     };
     let mut profile = json!({ "displayname": row.display_name });
     if let Some(Ok(file)) = row.avatar.0.as_deref().map(str::parse) {
-        profile["avatar_url"] = media_uri(file, &super::server_name(read)?).into();
+        profile["avatar_url"] = media_uri(file, &room_state::server_name(read)?).into();
     }
     Ok(profile)
 }

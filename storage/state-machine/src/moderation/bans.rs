@@ -5,38 +5,29 @@
 
 use bincode::{Decode, Encode};
 
+pub use crate::access::bans::BanRow;
+use crate::access::bans::bans_of;
+use crate::access::roles::RoomAccess;
+use crate::accounts::former_accounts;
 use crate::chat::{invitations, members};
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, RoomAccess, Rules};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::codec::Since;
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::private_events::{self, PrivateEvent};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, list};
-use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
-use crate::engine::refusal::Refusal;
+use crate::engine::read::ResolvedUser;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{RoomNameRow, Row};
 use crate::engine::version::MODERATION;
 use crate::engine::view::View;
 use crate::entity::RoomKind;
-use crate::event::EventBody;
-use crate::feeds::journal::Touched;
-use crate::feeds::private_events::{self, PrivateEvent};
-use crate::ids::{Revision, RoomId, UserId};
+use crate::ids::UserId;
 use crate::lists::audit::{Audit, AuditAction};
-use crate::matrix::mirror;
-use crate::moderation::former_accounts;
+use crate::lists::changes::Change;
+use crate::lists::events::EventBody;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::touched::Touched;
 use crate::{fields, names};
-
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct BanRow {
-    pub(crate) by: String,
-    pub(crate) reason: Option<String>,
-    at_ms: u64,
-    /// The end of the ban on the wall clock, for display only.
-    until_ms: Option<u64>,
-    /// The end of the ban on the replicated clock.
-    pub(crate) expires_ms: Option<u64>,
-    pub(crate) rev: Revision,
-}
 
 /// Bans a user from a room, or lifts the ban. Owners and moderators may ban non-members and plain members. A banned
 /// member is removed from the room.
@@ -135,62 +126,8 @@ impl Rules for BanUser {
         }
         let banned = is_banned;
         context.emit_and_record(room, EventBody::Banned { user: name, banned })?;
-        mirror::member_changed(context, room, user)?;
+        context.announce(Change::MemberChanged(room, user))?;
         Ok(Applied::new(Changed))
-    }
-}
-
-/// Refuses the caller if they are banned from the room at `who.now_ms` on the replicated clock.
-pub(crate) fn check<V: View + ?Sized>(
-    read: &Reader<'_, V>,
-    who: &AuthenticatedCaller,
-    name: &str,
-    room: &RoomNameRow,
-) -> Result<(), Stop> {
-    if !room.has_bans.0 || who.is_admin() {
-        return Ok(());
-    }
-    let mut bans = bans_of(read, room.room, who.id)?.into_iter();
-    match bans.find(|(_, ban)| ban.expires_ms.is_none_or(|at| at > who.now_ms)) {
-        Some((_, BanRow { reason, .. })) => {
-            let room = name.to_owned();
-            Err(Refusal::Banned { room, reason }.into())
-        }
-        None => Ok(()),
-    }
-}
-
-/// Returns the room's bans of the user and of the user's earlier accounts, including those that have expired.
-fn bans_of<V: View + ?Sized>(
-    read: &Reader<'_, V>,
-    room: RoomId,
-    user: UserId,
-) -> Result<Vec<(at::Ban, BanRow)>, Fatal> {
-    let mut bans = Vec::new();
-    for user in [user].into_iter().chain(former_accounts::predecessors(read, user)?) {
-        let key = at::Ban { room, user };
-        bans.extend(read.row(key)?.map(|row| (key, row)));
-    }
-    Ok(bans)
-}
-
-/// Refuses to add or invite `user` if they are banned from the room.
-pub(crate) fn check_target<V: View>(
-    context: &Context<'_, V>,
-    room_name: &str,
-    room: &RoomNameRow,
-    user: &ResolvedUser,
-) -> Result<(), Stop> {
-    let who = AuthenticatedCaller {
-        now_ms: context.now_ms(),
-        ..AuthenticatedCaller::new(user.id, user.name.clone())
-    };
-    match check(&context.read(), &who, room_name, room) {
-        Err(Stop::Refused(Refusal::Banned { room, .. })) => {
-            let user = user.name.clone();
-            Err(Refusal::IsBanned { user, room }.into())
-        }
-        other => other,
     }
 }
 

@@ -5,20 +5,22 @@
 
 use bincode::{Decode, Encode};
 
+use crate::access::roles::RoomAccess;
 use crate::chat::history::visit_messages;
+pub use crate::chat::messages::sender::Sender;
 use crate::chat::reactions::{RemoveReaction, keys_of};
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, RoomAccess, Rules, Swept};
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules, Swept};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
-use crate::engine::refusal::{PrivilegedAction, Refusal};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::Row;
 use crate::engine::version::{MODERATION, REACTION_REMOVAL};
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, SpaceId, UserId};
-use crate::lists::audit::{Audit, AuditAction, AuditDetail};
+use crate::lists::audit::{Audit, AuditAction};
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::{PrivilegedAction, Refusal};
+use crate::lists::touched::Touched;
 use crate::names;
 use crate::policy::enforce;
 
@@ -40,23 +42,6 @@ pub struct PurgeRow {
 /// Marks an unfinished bulk redaction, so that the leader can find it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct PendingPurgeRow {}
-
-/// The user whose messages are redacted.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub enum Sender {
-    Name(String),
-    /// A user id, which also works for a deleted user.
-    Id(UserId),
-}
-
-impl Sender {
-    pub(crate) fn audit_detail(&self) -> AuditDetail {
-        match self {
-            Self::Name(name) => AuditDetail::User(name.clone()),
-            Self::Id(id) => AuditDetail::UserId(*id),
-        }
-    }
-}
 
 /// Starts redacting all messages that a user has sent to a room so far. Owners and moderators may do this for any user,
 /// others only for themselves.
@@ -326,7 +311,7 @@ impl TypedQuery for ListRedactions {
             });
         }
         if shown.is_empty() && !moderates {
-            let (rule, room) = (crate::engine::refusal::RoomAction::ListRedactions, self.room.clone());
+            let (rule, room) = (crate::lists::refusals::RoomAction::ListRedactions, self.room.clone());
             return Err(Refusal::NotAllowed { rule, room }.into());
         }
         Ok(shown)

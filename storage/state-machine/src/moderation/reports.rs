@@ -5,21 +5,22 @@
 
 use bincode::{Decode, Encode};
 
-use crate::accounts::erasure;
-use crate::engine::apply::{Applied, Changed, Context, Deleted, Guests, Properties, RoomAccess, Rules};
+use crate::access::roles::RoomAccess;
+use crate::accounts::erased;
+use crate::engine::apply::{Applied, Changed, Context, Deleted, Guests, Properties, Rules};
 use crate::engine::codec::Since;
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::{PrivilegedAction, Refusal};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MessageRow, Row};
 use crate::engine::version::{MODERATION, MODERATION_TOOLS};
 use crate::engine::view::View;
 use crate::entity::{Message, RoomKind};
-use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::lists::audit::{Audit, AuditAction, AuditDetail};
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::{PrivilegedAction, Refusal};
+use crate::lists::touched::Touched;
 use crate::policy::quota;
 use crate::{fields, names};
 
@@ -258,7 +259,7 @@ impl ReportRow {
     /// The copy of an erased user's message is only for admins.
     fn is_shown_to<V: View + ?Sized>(&self, read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<bool, Fatal> {
         Ok(match &self.copy.0 {
-            Some(copy) if !who.is_admin() => copy.sender != who.id && !erasure::is_erased(read, copy.sender)?,
+            Some(copy) if !who.is_admin() => copy.sender != who.id && !erased::is_erased(read, copy.sender)?,
             _ => who.is_admin(),
         })
     }

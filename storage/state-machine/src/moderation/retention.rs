@@ -8,83 +8,37 @@ use std::collections::BTreeMap;
 
 use bincode::{Decode, Encode};
 
-use crate::accounts::users::patch;
 use crate::chat::history::search;
+use crate::chat::rooms::retained;
+use crate::chat::rooms::retention::HOUR_MS;
+pub use crate::chat::rooms::retention::{RetentionIndexRow, RetentionPatch, check};
 use crate::chat::uncounted::Uncounted;
 use crate::chat::{files, mentions, threads};
 use crate::engine::apply::{Applied, Context, Guests, Properties, Rules, Swept};
-use crate::engine::command::Patch;
-use crate::engine::keys::{self, KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
-use crate::engine::refusal::PrivilegedAction;
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{FeedRow, MessageRow, RoomTailRow, Row};
 use crate::engine::version::MODERATION;
 use crate::engine::view::View;
 use crate::entity::Retention;
-use crate::event::EventBody;
-use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, SpaceId};
 use crate::lists::audit::Audit;
-use crate::matrix::mirror;
-use crate::undo;
+use crate::lists::changes::Change;
+use crate::lists::events::EventBody;
+use crate::lists::keys::{self, KeyGroup, RowKey, at};
+use crate::lists::refusals::PrivilegedAction;
+use crate::lists::touched::Touched;
 
-const HOUR_MS: u64 = 3_600_000;
-/// The largest age limit that a room may have: a hundred years.
-const AGE_MS_MAX: u64 = 100 * 366 * 24 * HOUR_MS;
 /// The maximum number of messages that one command removes.
 const TRIMMED_MAX: u64 = 1000;
 /// The maximum number of feed events that one command checks for removal. Further events about removed messages stay
 /// stored, but are not delivered.
 const EVENTS_REMOVED_MAX: usize = 10_000;
 
-/// Marks a room that has a retention limit, so that the leader need not check all rooms.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub struct RetentionIndexRow {}
-
 /// For one hour of the replicated clock, stores the last revision before the first change in that hour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct HourRow {
     after: Revision,
-}
-
-/// A change to a room's retention settings.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
-pub struct RetentionPatch {
-    pub age_ms: Patch<u64>,
-    pub messages: Patch<u64>,
-}
-
-impl RetentionPatch {
-    /// Applies the patch to `before`. Returns `None` if no limit remains.
-    pub(crate) fn apply_to(self, before: Option<Retention>) -> Option<Retention> {
-        let mut retention = before.unwrap_or_default();
-        patch(&mut retention.age_ms, self.age_ms);
-        patch(&mut retention.messages, self.messages);
-        Some(retention).filter(|retention| *retention != Retention::default())
-    }
-}
-
-pub fn check(retention: &RetentionPatch) -> Result<(), Rejection> {
-    let bad = |detail: String| Err(Rejection::new(Code::BadRequest, detail));
-    match (&retention.age_ms, &retention.messages) {
-        (Patch::Keep, Patch::Keep) => {
-            bad("`retention` must set `age_ms`, `messages` or both; set it to null to remove the limit".to_owned())
-        }
-        (Patch::Set(age), _) if !(HOUR_MS..=AGE_MS_MAX).contains(age) => bad(format!(
-            "retention: age_ms must be between {HOUR_MS} (an hour) and {AGE_MS_MAX}"
-        )),
-        (_, Patch::Set(0)) => bad("retention: messages must be at least 1".to_owned()),
-        _ => Ok(()),
-    }
-}
-
-/// Adds the room to the index of rooms with a retention limit, or removes it.
-pub(crate) fn update_index<V: View>(context: &mut Context<'_, V>, room: RoomId, retention: Option<Retention>) {
-    match retention {
-        Some(_) => context.put(at::Forgetful { room }, &RetentionIndexRow {}),
-        None => context.delete(at::Forgetful { room }),
-    }
 }
 
 /// Writes an `HourRow` if this change is the first in its hour. `was_ms` is the time of the previous change.
@@ -175,7 +129,7 @@ pub fn rooms_to_trim<V: View + ?Sized>(
     for (key, _) in &rows {
         let room = at::Forgetful::decode(key)?.room;
         last = Some(room);
-        if let Some((row, tail)) = undo::rooms::find(&read, room)?
+        if let Some((row, tail)) = retained::find(&read, room)?
             && let Some(retention) = row.retention.0
             && first_kept(&read, room, &tail, retention, now_ms)? > tail.first_seq
         {
@@ -207,7 +161,7 @@ impl Rules for TrimRoom {
             return Err(PrivilegedAction::TrimRoom.into());
         }
         context.check_conditions(None)?;
-        undo::rooms::open(context, self.room, |context| self.trim(context))
+        retained::open(context, self.room, |context| self.trim(context))
     }
 }
 
@@ -304,7 +258,7 @@ fn remove_messages<V: View>(
     let next = context.read().row(at::Message { room, seq: to })?;
     let next_rev = next.map_or(context.rev, |next| next.head.created_rev);
     remove_events(context, room, first_rev, next_rev)?;
-    mirror::trim(context, room, next_rev)?;
+    context.announce(Change::Trimmed(room, next_rev))?;
     Ok((last, !replies.is_empty()))
 }
 

@@ -1,15 +1,14 @@
 //! Decides what a caller's rights allow. Every user or room that a request names passes
 //! [`may_find`] or [`may_find_room`].
 
-use bincode::{Decode, Encode};
-
-use crate::engine::keys::{KeyGroup, at};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::Refusal;
+use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::rows::{Row, UserRoomRow, UserRow};
 use crate::engine::view::View;
 use crate::ids::{RoomId, UserId};
+use crate::lists::keys::{KeyGroup, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::refusals::restrictions::Restriction;
 use crate::policy;
 use crate::policy::UserSearch;
 
@@ -18,53 +17,6 @@ use crate::policy::UserSearch;
 pub(crate) const SHARED_ROOMS_SEARCHED_MAX: usize = 1000;
 /// The number of users that one command may name if each needs such a search.
 const SEARCHES_MAX: usize = 10;
-
-/// Something that the policy can forbid. Tags are never reused.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-#[non_exhaustive]
-pub enum Restriction {
-    Guest,
-    GuestRole,
-    ListUsers,
-    PublicRooms,
-    DeleteDirectRoom,
-    SystemMessages,
-    Locks,
-    Profile,
-    Password,
-    ManyUsers,
-    SlowModeBatch,
-}
-
-impl Restriction {
-    pub(crate) fn text(self) -> &'static str {
-        match self {
-            Restriction::Guest => "guests may not do this",
-            Restriction::GuestRole => "a guest can only be a plain member, and only a plain user can be a guest",
-            Restriction::ListUsers => "the policy does not let you list all users: look a user up by name",
-            Restriction::PublicRooms => "the policy does not let you look for public rooms",
-            Restriction::DeleteDirectRoom => {
-                "the policy does not let you delete a direct room or its old messages: leave it to hide it"
-            }
-            Restriction::SystemMessages => "the policy does not let you send messages of the kind \"system\"",
-            Restriction::Locks => "the policy does not let you use locks and elections",
-            Restriction::Profile => "the policy does not let you change your name and profile",
-            Restriction::ManyUsers => {
-                "the policy lets you name at most 10 members for a new room: add the others later"
-            }
-            Restriction::SlowModeBatch => "the room is in slow mode: send one message at a time",
-            Restriction::Password => "the policy does not let this user have a new password, second factor or key",
-        }
-    }
-
-    /// Refuses unless `allowed`.
-    pub(crate) fn unless(self, allowed: bool) -> Result<(), Stop> {
-        match allowed {
-            true => Ok(()),
-            false => Err(Refusal::Restricted(self).into()),
-        }
-    }
-}
 
 /// Refuses to look up `count` users in one command if that would take too long.
 pub(crate) fn check_lookups(who: &AuthenticatedCaller, count: usize) -> Result<(), Stop> {
@@ -139,4 +91,21 @@ fn shares_a_room<V: View + ?Sized>(
         }
     }
     Ok(false)
+}
+
+impl<V: View + ?Sized> Reader<'_, V> {
+    /// Returns the user that a request names, or refuses with 404.
+    pub(crate) fn require_user(&self, who: &AuthenticatedCaller, name: &str) -> Result<ResolvedUser, Stop> {
+        Ok(self
+            .visible_user(who, name)?
+            .ok_or_else(|| Refusal::NoUser { user: name.to_owned() })?)
+    }
+
+    /// Finds the user that a request names, unless the policy hides that user from the caller.
+    pub(crate) fn visible_user(&self, who: &AuthenticatedCaller, name: &str) -> Result<Option<ResolvedUser>, Fatal> {
+        Ok(match self.active_user(name)? {
+            Some(user) if may_find(self, who, user.id)? => Some(user),
+            _ => None,
+        })
+    }
 }

@@ -9,16 +9,16 @@ use blake2::{Blake2b256, Digest};
 use unicode_normalization::UnicodeNormalization;
 
 use crate::engine::apply::Context;
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
-use crate::engine::refusal::PrivilegedAction;
 use crate::engine::rejection::{Fatal, Rejection, Stop, split_fatal};
 use crate::engine::rows::{Row, UserNameRow};
 use crate::engine::version::POLICY;
 use crate::engine::view::View;
 use crate::ids::{TokenHash, UserId};
-use crate::moderation::refusal::ModerationRefusal;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::PrivilegedAction;
+use crate::lists::refusals::moderation::ModerationRefusal;
 use crate::policy;
 
 /// The reserved names. They decide how entries are applied, so a change needs a new cluster version.

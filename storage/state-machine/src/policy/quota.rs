@@ -4,12 +4,12 @@
 use bincode::{Decode, Encode};
 
 use crate::engine::apply::Context;
-use crate::engine::keys::at;
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::Stop;
+use crate::engine::rights::Rights;
 use crate::engine::view::View;
-use crate::policy::Rights;
+use crate::lists::keys::at;
+use crate::lists::refusals::Refusal;
 
 const MINUTE_MS: u64 = 60_000;
 const DAY_MS: u64 = 24 * 60 * MINUTE_MS;

@@ -3,38 +3,25 @@
 
 use bincode::{Decode, Encode};
 
+use crate::access::levels;
+use crate::chat::members;
 use crate::chat::receipts::ReadState;
-use crate::chat::{members, rooms};
+use crate::deletion::rooms;
 use crate::engine::apply::Context;
 use crate::engine::codec::Since;
-use crate::engine::keys::{KeyGroup, RowKey, at};
-use crate::engine::read::Reader;
 use crate::engine::rejection::Fatal;
 use crate::engine::rows::{MemberRow, RoomTailRow, Row, UserRoomRow, UserRow};
 use crate::engine::view::{View, successor};
 use crate::entity::{Role, RoomKind};
-use crate::event::EventBody;
-use crate::feeds::journal::Touched;
-use crate::ids::{Revision, RoomId, Seq, UserId};
-use crate::matrix::rows::{MatrixMemberRow, MatrixReceiptsRow};
-use crate::matrix::undo as matrix;
+use crate::ids::{RoomId, Seq, UserId};
+use crate::lists::changes::Change;
+use crate::lists::events::EventBody;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::retained::{RetainedMemberRow, RetainedUserRoomRow};
+use crate::lists::touched::Touched;
 
 /// The number of memberships in one step. It is small, so that other writes do not wait long.
 const STEP_MEMBERSHIPS_MAX: usize = 500;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct RetainedMemberRow {
-    member: MemberRow,
-    /// A copy, because the deletion of a user ends their stay in the room.
-    in_matrix: Option<MatrixMemberRow>,
-    pub(crate) since: Revision,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct RetainedUserRoomRow {
-    /// A copy of the user's Matrix receipts, which the user's leave deletes from the room.
-    receipts: Option<MatrixReceiptsRow>,
-}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub(crate) struct RoomTaskRow {
@@ -181,7 +168,7 @@ pub(super) fn continue_user<V: View>(context: &mut Context<'_, V>, user: UserId)
             continue;
         };
         if let Some(receipts) = RetainedUserRoomRow::from_bytes(value)?.receipts {
-            matrix::restore_receipts(context, room, user, receipts)?;
+            context.announce(Change::ReceiptsReturned(room, user, &receipts))?;
         }
         if let Some(row) = context.read().row(at::Room { room })? {
             let role = restore(context, (room, &row.name), account, retained)?;
@@ -215,15 +202,6 @@ pub(crate) fn restore_now<V: View>(
     Ok(())
 }
 
-/// Returns a member whom the steps have yet to bring back.
-pub(crate) fn returning_member<V: View + ?Sized>(
-    read: &Reader<'_, V>,
-    room: RoomId,
-    user: UserId,
-) -> Result<Option<MemberRow>, Fatal> {
-    Ok(read.row(at::RetainedMember { room, user })?.map(|row| row.member))
-}
-
 fn active_account<V: View>(context: &Context<'_, V>, user: UserId) -> Result<Option<UserRow>, Fatal> {
     Ok(context.read().row(at::User { user })?.filter(|row| !row.is_deleting.0))
 }
@@ -255,12 +233,12 @@ fn restore<V: View>(
         .row(at::RetainedUserRoom { user, room })?
         .and_then(|row| row.receipts)
     {
-        matrix::restore_receipts(context, room, user, receipts)?;
+        context.announce(Change::ReceiptsReturned(room, user, &receipts))?;
     }
     let read = context.read();
     let (found, mut tail) = (read.require(at::RoomName { name })?, read.tail(room)?);
     if found.is_matrix.0 {
-        member.role = matrix::role_set_since(&read, room, user, since)?.unwrap_or(member.role);
+        member.role = levels::role_set_since(&read, room, user, since)?.unwrap_or(member.role);
     }
     if account.is_guest.0 && found.kind != RoomKind::Direct {
         member.role = Role::Member;
@@ -287,7 +265,7 @@ fn restore<V: View>(
         true => Touched::Retained { room, seq: Seq(0) },
         false => Touched::Joined { room, user },
     });
-    matrix::rejoin(context, room, user, in_matrix)?;
+    context.announce(Change::MemberReturned(room, user, in_matrix))?;
     Ok(member.role)
 }
 
@@ -302,7 +280,7 @@ fn leave<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> R
         Some(_) => list_for_user(context, room, user)?,
         None => discard(context, room, user)?,
     }
-    matrix::leave(context, room, user)
+    context.announce(Change::NotReturned(room, user))
 }
 
 fn discard<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {

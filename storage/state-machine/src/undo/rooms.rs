@@ -1,45 +1,30 @@
 //! Retained rooms. The messages and other contents stay under their keys. The rows through which readers find a room
 //! move into one [`RetainedRoomRow`].
 
-use bincode::{Decode, Encode};
-
 use super::{Subject, members};
-use crate::accounts::erasure;
-use crate::bus::consumers::{self, Queue, QueueKind, QueueRow, RetainedQueue};
+use crate::access::rooms::is_reserved;
+use crate::bus::consumers::{self, QueueKind, RetainedQueue};
 use crate::bus::hooks::Paused;
-use crate::chat::{direct, invitations, rooms};
+use crate::chat::{checks, invitations};
+use crate::deletion::erasure;
+use crate::deletion::rooms::delete_contents;
 use crate::engine::apply::Context;
 use crate::engine::codec::Since;
-use crate::engine::keys::{KeyGroup, at};
-use crate::engine::read::Reader;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::{RoomNameRow, RoomRow, RoomTailRow};
-use crate::engine::view::{Pair, View};
-use crate::event::EventBody;
-use crate::feeds::journal::Touched;
+use crate::engine::rows::RoomNameRow;
+use crate::engine::view::View;
 use crate::ids::{Epoch, Revision, RoomId, Seq};
-use crate::matrix::undo::{self as matrix, RetainedListing};
+use crate::lists::changes::{Change, PendingChange};
+use crate::lists::events::EventBody;
+use crate::lists::keys::{KeyGroup, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::refusals::moderation::ModerationRefusal;
+use crate::lists::retained::RetainedRoomRow;
+use crate::lists::touched::Touched;
 use crate::moderation::bulk_redactions::PURGES_MAX;
-use crate::moderation::checks;
-use crate::moderation::refusal::ModerationRefusal;
 
 /// The number of deletions that a room lists. At the limit, the two oldest count as one.
 const ABSENCES_MAX: usize = 16;
-
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct RetainedRoomRow {
-    pub(crate) deletion: Revision,
-    epoch: Epoch,
-    pub(crate) room: RoomRow,
-    named: RoomNameRow,
-    pub(crate) tail: RoomTailRow,
-    /// The marks of unfinished bulk redactions, which go on if the room comes back.
-    redactions: Vec<Pair>,
-    /// The hooks that have delivered the deletion.
-    pub(crate) hooks: Vec<RetainedQueue>,
-    matrix: RetainedListing,
-}
 
 /// Retains a room that is about to be deleted. Returns false if undo is off.
 pub(crate) fn retain<V: View>(context: &mut Context<'_, V>, named: RoomNameRow) -> Result<bool, Fatal> {
@@ -56,56 +41,12 @@ pub(crate) fn retain<V: View>(context: &mut Context<'_, V>, named: RoomNameRow) 
         tail: context.read().tail(room)?,
         redactions: context.state.scan(&marks.start, &marks.end, false, PURGES_MAX)?,
         hooks: Vec::new(),
-        matrix: matrix::retain_room(context, room)?,
+        matrix: Default::default(),
     };
     context.delete_rows(marks)?;
     context.put(at::RetainedRoom { room }, &row);
+    context.announce(Change::RoomRetained(room))?;
     Ok(true)
-}
-
-/// Ends a hook that has delivered the deletion of its room. It is retained if the room is.
-pub(crate) fn end_hook<V: View>(context: &mut Context<'_, V>, queue: Queue, hook: QueueRow) -> Result<(), Fatal> {
-    if let Some(room) = hook.filter.room
-        && let Some(mut row) = context.read().row(at::RetainedRoom { room })?
-    {
-        row.hooks.push(RetainedQueue::take(context, queue, hook));
-        context.put_invisible(at::RetainedRoom { room }, &row);
-        return Ok(());
-    }
-    consumers::delete(context, &queue, &hook)
-}
-
-/// Returns the rows of a room that exists or is retained.
-pub(crate) fn find<V: View + ?Sized>(
-    read: &Reader<'_, V>,
-    room: RoomId,
-) -> Result<Option<(RoomRow, RoomTailRow)>, Fatal> {
-    Ok(match read.row(at::Room { room })? {
-        Some(row) => Some((row, read.tail(room)?)),
-        None => read.row(at::RetainedRoom { room })?.map(|row| (row.room, row.tail)),
-    })
-}
-
-/// Runs work that must also reach a retained room, such as retention or an erasure. To `work`, such a room exists,
-/// without its name and its members. No reader is told of its changes.
-pub(crate) fn open<'a, V: View, T, E: From<Fatal>>(
-    context: &mut Context<'a, V>,
-    room: RoomId,
-    work: impl FnOnce(&mut Context<'a, V>) -> Result<T, E>,
-) -> Result<T, E> {
-    let Some(mut row) = context.read().row(at::RetainedRoom { room })? else {
-        return work(context);
-    };
-    context.put_invisible(at::Room { room }, &row.room);
-    context.put_invisible(at::RoomTail { room }, &row.tail);
-    context.retained_room = Some(room);
-    let result = work(context);
-    context.retained_room = None;
-    row.tail = context.read().tail(room)?;
-    context.delete_invisible(at::Room { room });
-    context.delete_invisible(at::RoomTail { room });
-    context.put_invisible(at::RetainedRoom { room }, &row);
-    result
 }
 
 pub(super) fn restore<V: View>(context: &mut Context<'_, V>, room: RoomId, name: Option<String>) -> Result<(), Stop> {
@@ -120,7 +61,7 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, room: RoomId, name:
         return Err(ModerationRefusal::DeletionRunning.into());
     }
     if name != before.name {
-        if direct::is_reserved(&name) {
+        if is_reserved(&name) {
             return Err(Refusal::ReservedName { name }.into());
         }
         (row.room.name, row.tail.rev) = (name.clone(), context.rev);
@@ -146,7 +87,7 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, room: RoomId, name:
         context.state.put(key, value);
     }
     context.emit_and_record(room, EventBody::Room)?;
-    matrix::restore_room(context, room, row.matrix, &before)?;
+    context.submit(PendingChange::RoomReturned(room, row.matrix, &before))?;
     invitations::restore_for_room(context, room, &name)?;
     restore_hooks(context, row.hooks, row.epoch)?;
     if name != before.name {
@@ -154,7 +95,7 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, room: RoomId, name:
         checks::rename_room(context, room, &name)?;
     }
     members::continue_room(context, room)?;
-    Ok(crate::matrix::continue_backfill(context)?)
+    Ok(context.announce(Change::MembersReturned)?)
 }
 
 fn restore_hooks<V: View>(context: &mut Context<'_, V>, hooks: Vec<RetainedQueue>, epoch: Epoch) -> Result<(), Fatal> {
@@ -183,7 +124,7 @@ fn rename_in_queues<V: View>(context: &mut Context<'_, V>, room: RoomId, name: &
 pub(crate) fn purge<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
     let RetainedRoomRow { deletion, hooks, .. } = context.read().require(at::RetainedRoom { room })?;
     hooks.iter().try_for_each(|hook| hook.purge(context))?;
-    rooms::delete_contents(context, room)?;
+    delete_contents(context, room)?;
     context.touch(Touched::Retained { room, seq: Seq(0) });
     super::record_purge(context, deletion)
 }

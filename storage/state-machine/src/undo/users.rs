@@ -1,40 +1,22 @@
 //! Retained users. Private data stays under its keys, because only its user can read it. The rows that others read by
 //! the user's id move into one [`RetainedUserRow`]. Sessions, keys and devices are not retained.
 
-use bincode::{Decode, Encode};
-
-use super::{Subject, members, names};
-use crate::accounts::{deletion, identities, users};
-use crate::bus::consumers::{RetainedQueue, bots};
+use super::{Subject, members};
+use crate::accounts::{former_accounts, identities, retained, users};
+use crate::bus::consumers::bots;
 use crate::bus::hooks;
 use crate::chat::files::{self, RetainedAvatar};
 use crate::chat::invitations;
+use crate::deletion::users::delete_private_rows;
 use crate::engine::apply::Context;
-use crate::engine::keys::{KeyGroup, RowKey, at};
-use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::rows::UserRow;
-use crate::engine::view::{Pair, View};
-use crate::ids::{Revision, UserId};
-use crate::matrix::mirror;
-use crate::moderation::former_accounts;
-use crate::moderation::refusal::ModerationRefusal;
-use crate::moderation::suspensions::SuspensionRow;
-
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct RetainedUserRow {
-    deletion: Revision,
-    pub(crate) account: UserRow,
-    /// A suspension outlives the account, but loses its reason.
-    suspension: Option<SuspensionRow>,
-    moved: Vec<Pair>,
-    bot_group: Option<RetainedQueue>,
-}
-
-/// Returns whether the user's deletion has begun and can be undone.
-pub(crate) fn is_retained<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<bool, Fatal> {
-    Ok(read.row(at::RetainedUser { user })?.is_some())
-}
+use crate::engine::view::View;
+use crate::ids::UserId;
+use crate::lists::changes::Change;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::moderation::ModerationRefusal;
+use crate::lists::retained::RetainedUserRow;
 
 /// Retains a user who is about to be deleted, unless undo is off.
 pub(crate) fn retain<V: View>(context: &mut Context<'_, V>, user: UserId, account: &UserRow) -> Result<(), Fatal> {
@@ -69,7 +51,7 @@ pub(crate) fn retain_rows<V: View>(context: &mut Context<'_, V>, user: UserId) -
         context.state.delete(key);
     }
     for name in &users::all_names(context, user, &row.account)? {
-        names::add(context, user, name)?;
+        retained::add(context, user, name)?;
     }
     if row.account.is_bot.0 {
         row.bot_group = bots::retain_group(context, user)?;
@@ -108,7 +90,7 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, user: UserId, name:
     let earlier_names = users::all_names(context, user, &account)?;
     users::reinstate(context, user, account, name)?;
     if context.read().user(user)?.rev == context.rev {
-        mirror::profile_changed(context, user)?;
+        context.announce(Change::ProfileChanged(user))?;
     }
     note_lost_names(context, user, &earlier_names)?;
     identities::restore_for_user(context, user)?;
@@ -123,7 +105,7 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, user: UserId, name:
 fn note_lost_names<V: View>(context: &mut Context<'_, V>, user: UserId, earlier: &[String]) -> Result<(), Fatal> {
     let mut has_all = true;
     for name in earlier {
-        has_all &= names::remove(context, user, name)?;
+        has_all &= retained::remove(context, user, name)?;
         has_all &= context.read().user_named(name)?.is_some_and(|named| named.id == user);
     }
     if !has_all {
@@ -145,10 +127,10 @@ pub(crate) fn purge<V: View>(context: &mut Context<'_, V>, user: UserId) -> Resu
     // A deletion that is still running does this at its end.
     if context.read().row(at::User { user })?.is_none() {
         for name in &users::all_names(context, user, &row.account)? {
-            names::remove(context, user, name)?;
+            retained::remove(context, user, name)?;
         }
         invitations::purge_for_user(context, user)?;
-        deletion::delete_private_rows(context, user)?;
+        delete_private_rows(context, user)?;
     }
     members::continue_user(context, user)?;
     super::record_purge(context, row.deletion)

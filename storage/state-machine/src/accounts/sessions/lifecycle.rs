@@ -5,22 +5,22 @@ use bincode::{Decode, Encode};
 use crate::accounts::bot_keys::USER_KEYS_MAX;
 use crate::accounts::grants::{self, GrantedSessionRow};
 use crate::accounts::refusal::AccountRefusal;
-use crate::chat::push;
+use crate::accounts::sessions::row::{SessionRow, UserSessionRow};
+use crate::accounts::{devices, suspensions};
 use crate::engine::apply::{Applied, Context, SessionCreated, timers};
 use crate::engine::codec::Since;
-use crate::engine::keys::{Expiring, KeyGroup, RowKey, at};
+use crate::engine::private_events::{self, PrivateEvent};
 use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::{Row, SessionRow, TimersRow, UserSessionRow};
+use crate::engine::rows::{Row, TimersRow};
 use crate::engine::view::View;
-use crate::event::Topic;
-use crate::feeds::journal::Touched;
-use crate::feeds::private_events::{self, PrivateEvent};
 use crate::ids::{Revision, TokenHash, UserId};
 use crate::limits::USER_SESSIONS_MAX;
-use crate::matrix::devices;
-use crate::moderation::suspensions;
+use crate::lists::changes::{Change, PendingChange};
+use crate::lists::events::Topic;
+use crate::lists::keys::{Expiring, KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::touched::Touched;
 
 /// The expiry time of a key that does not expire. It has no timer.
 pub(crate) const NEVER: u64 = u64::MAX;
@@ -132,7 +132,11 @@ pub(crate) fn begin<V: View>(
     let timers = context.timers()?;
     let sessions = timers.sessions + 1;
     context.put(at::Timers {}, &TimersRow { sessions, ..timers });
-    devices::session_began(context, token, &session, is_renewable.then_some(ttl_ms))?;
+    context.submit(PendingChange::SessionBegan(
+        token,
+        &session,
+        is_renewable.then_some(ttl_ms),
+    ))?;
     Ok(Applied::new(SessionCreated {
         user: name,
         expires_at_ms: context.wall_ms.saturating_add(ttl_ms),
@@ -163,7 +167,7 @@ fn make_room<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), 
     }
     let mut ended = &sessions[0];
     for session in sessions.iter().filter(|(_, row)| row.terms.0.is_kept_for_push) {
-        if !push::has_device_of_session(&read, user, session.1.began)? {
+        if !devices::has_device_of_session(&read, user, session.1.began)? {
             ended = session;
             break;
         }
@@ -276,7 +280,7 @@ pub(crate) fn time_out<V: View>(context: &mut Context<'_, V>, user: UserId, bega
     let read = context.read();
     let UserSessionRow { token } = read.require(at::UserSession { user, began })?;
     let mut session: SessionRow = read.require(at::Session { token })?;
-    if session.ends_ms() <= context.now_ms() || !push::has_device_of_session(&read, user, began)? {
+    if session.ends_ms() <= context.now_ms() || !devices::has_device_of_session(&read, user, began)? {
         return end(context, user, began, token);
     }
     let what = Expiring::Session(user, began);
@@ -331,8 +335,7 @@ pub(super) fn end<V: View>(
     if let Some(admin) = session.grantor.0 {
         context.delete(at::GrantedSession { admin, began });
     }
-    push::remove_of_session(context, user, began)?;
-    devices::session_ended(context, token, &session)?;
+    context.announce(Change::SessionEnded(at::UserSession { user, began }, token, &session))?;
     private_events::record(context, user, PrivateEvent::SessionEnded { session: began })?;
     context.touch(Touched::Session { user });
     let timers = context.timers()?;

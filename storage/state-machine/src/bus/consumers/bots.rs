@@ -1,17 +1,17 @@
 //! The consumer group of a bot. It has the bot's name, and delivers only what the bot may read as a member.
 
 use super::{Queue, QueueKind, QueueRefusal, QueueRow, RetainedQueue, all, delete};
+use crate::chat::rooms::retained::returning_member;
 use crate::engine::apply::Context;
-use crate::engine::keys::at;
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::version::BOTS;
 use crate::engine::view::View;
 use crate::feeds::changes::{ChangeKind, ChangeSelector};
-use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, UserId};
-use crate::undo::members::returning_member;
+use crate::lists::keys::at;
+use crate::lists::refusals::Refusal;
+use crate::lists::touched::Touched;
 
 /// The kinds of change that a bot's group can deliver.
 pub(crate) const KINDS: [ChangeKind; 7] = [

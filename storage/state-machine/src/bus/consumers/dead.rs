@@ -5,14 +5,15 @@ use bincode::{Decode, Encode};
 use super::window::{Pending, WindowRow};
 use super::{DELIVERIES_MAX, PENDING_MAX, Queue, QueueRefusal, check_range};
 use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::keys::{KeyGroup, at};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{Row, StoredResult};
+use crate::engine::rows::Row;
 use crate::engine::version::BUS;
 use crate::engine::view::View;
 use crate::ids::{Position, Revision};
 use crate::lists::audit::Audit;
+use crate::lists::keys::{KeyGroup, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::responses::StoredResult;
 
 /// The maximum number of dead letters per queue. At the limit, the oldest one is dropped.
 pub const DEAD_MAX: u64 = 10_000;

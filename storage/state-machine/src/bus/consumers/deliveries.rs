@@ -8,19 +8,19 @@ use std::collections::BTreeSet;
 use bincode::{Decode, Encode};
 
 use super::window::{Delivery, DeliveryId, Lost, Nack, Runner, WindowRow};
-use super::{Queue, QueueKind, QueueRefusal, QueueRow, VISIBILITY_MS, check_range, dead};
+use super::{Queue, QueueKind, QueueRefusal, QueueRow, VISIBILITY_MS, check_range, dead, retained};
 use crate::bus::hooks;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::version::{BOTS, BUS};
 use crate::engine::view::View;
 use crate::feeds::changes::{self, ScanProgress, Start};
+use crate::fields;
 use crate::ids::{Position, Revision};
 use crate::lists::audit::Audit;
-use crate::{fields, undo};
+use crate::lists::keys::at;
 
 /// The maximum number of deliveries that one `TakeDeliveries` command leases.
 pub const DELIVERIES_MAX: u32 = 1000;
@@ -110,7 +110,7 @@ impl Rules for TakeDeliveries {
         let lost = lost_of(&window, self.taker);
         if is_finished_hook(&context.read(), context.system.revision, &row, &window)? {
             context.put_invisible(at::Window { queue: row.id }, &window);
-            undo::rooms::end_hook(context, self.queue, row)?;
+            retained::end_hook(context, self.queue, row)?;
         } else if window != before {
             super::save_window(context, &self.queue, &row, &window);
         }

@@ -5,7 +5,6 @@ use bincode::{Decode, Encode};
 use super::window::{Counters, Lost, Pending};
 use super::{DeadRow, Queue, QueueKind, QueueRow, dead};
 use crate::bus::hooks::Hook;
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
@@ -14,6 +13,7 @@ use crate::engine::view::View;
 use crate::feeds::changes::{ChangeSelector, Item};
 use crate::feeds::journal::sort_key;
 use crate::ids::{Position, Revision};
+use crate::lists::keys::{KeyGroup, RowKey, at};
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct QueueInfo {

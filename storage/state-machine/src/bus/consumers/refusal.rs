@@ -3,9 +3,9 @@
 use bincode::{Decode, Encode};
 
 use super::{Queue, QueueKind};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Stop};
 use crate::ids::Position;
+use crate::lists::refusals::Refusal;
 
 /// The reason why a request about a consumer group, a hook or an incoming hook was refused. The value is stored, so
 /// variant tags are never reused, and a variant's fields never change.

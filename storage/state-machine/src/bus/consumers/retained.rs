@@ -3,12 +3,12 @@
 
 use bincode::{Decode, Encode};
 
-use super::{QUEUES_MAX, Queue, QueueKind, QueueRow, all, notify_changed, save};
+use super::{QUEUES_MAX, Queue, QueueKind, QueueRow, all, delete, notify_changed, save};
 use crate::engine::apply::Context;
-use crate::engine::keys::{KeyGroup, at};
 use crate::engine::rejection::Fatal;
 use crate::engine::view::View;
 use crate::ids::Position;
+use crate::lists::keys::{KeyGroup, at};
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct RetainedQueue {
@@ -56,4 +56,16 @@ impl RetainedQueue {
         context.delete_invisible(at::Window { queue: self.row.id });
         context.delete_rows_invisible(KeyGroup::of::<at::Dead>(self.row.id).range(context.space))
     }
+}
+
+/// Ends a hook that has delivered the deletion of its room. It is retained if the room is.
+pub(crate) fn end_hook<V: View>(context: &mut Context<'_, V>, queue: Queue, hook: QueueRow) -> Result<(), Fatal> {
+    if let Some(room) = hook.filter.room
+        && let Some(mut row) = context.read().row(at::RetainedRoom { room })?
+    {
+        row.hooks.push(RetainedQueue::take(context, queue, hook));
+        context.put_invisible(at::RetainedRoom { room }, &row);
+        return Ok(());
+    }
+    delete(context, &queue, &hook)
 }

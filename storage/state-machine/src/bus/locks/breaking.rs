@@ -3,16 +3,16 @@
 
 use bincode::{Decode, Encode};
 
+use super::rows::LockRow;
 use super::{find, grant_to_waiters, holders, must_lock, remove_exclusive_holder, save, sharing};
 use crate::engine::apply::{Applied, Context, Deleted, Guests, Properties, Rules};
 use crate::engine::codec::Since;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Rejection, Stop};
-use crate::engine::rows::LockRow;
 use crate::engine::version::BUS;
 use crate::engine::view::View;
 use crate::ids::{FencingToken, LockId, UserId};
 use crate::lists::audit::{Audit, AuditAction, AuditDetail};
+use crate::lists::refusals::Refusal;
 use crate::{fields, names};
 
 pub const REASON_BYTES_MAX: usize = 256;

@@ -1,18 +1,20 @@
 //! Tracks the holders of a lock, and passes the lock from one holder to the next.
 
+use super::rows::{HolderRow, LockNameRow, LockRow};
 use super::{LockMode, SHARERS_MAX, sharing, waiting};
 use crate::engine::apply::{Context, timers};
 use crate::engine::codec::Since;
-use crate::engine::keys::{Expiring, at};
 use crate::engine::read::Reader;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::{HolderRow, LockNameRow, LockRow, StoredResult, TimersRow};
+use crate::engine::rows::TimersRow;
 use crate::engine::view::View;
-use crate::event::Topic;
-use crate::feeds::journal::Touched;
 use crate::ids::{FencingToken, LockId, Revision, UserId};
 use crate::limits::{FREE_LOCK_TTL_MS, LOCKS_MAX};
+use crate::lists::events::Topic;
+use crate::lists::keys::{Expiring, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::responses::StoredResult;
+use crate::lists::touched::Touched;
 use crate::planted::{Bug, is_planted};
 
 pub(super) fn find<V: View + ?Sized>(read: &Reader<'_, V>, name: &str) -> Result<Option<(LockId, LockRow)>, Fatal> {

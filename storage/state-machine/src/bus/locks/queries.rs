@@ -1,17 +1,18 @@
 //! Queries about a lock's holders and waiters. A holder that has expired by the state's clock is omitted, even before
 //! it is swept.
 
+use super::rows::{HolderRow, LockNameRow, LockRow};
 use super::{LockBroken, LockMode, SHARERS_LISTED_MAX, sharing};
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, list};
 use crate::engine::read::Reader;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{HolderRow, LockNameRow, LockRow, Row, SystemRow};
+use crate::engine::rows::{Row, SystemRow};
 use crate::engine::view::View;
 use crate::entity::{Lock, LockHolder, LockWait, LockWaiter};
 use crate::ids::{LockId, Revision, SpaceId};
 use crate::limits::LOCK_WAITERS_LISTED_MAX;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
 use crate::names;
 use crate::policy::enforce;
 

@@ -3,17 +3,19 @@
 
 use bincode::{Decode, Encode};
 
+use super::rows::{HolderRow, LockRow};
 use super::{AcquireLock, acquire, grant_to_waiters, must_lock, save};
 use crate::engine::apply::{Acquired, Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules, timers};
-use crate::engine::keys::{Expiring, KeyGroup, RowKey, at};
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{HolderRow, LockRow, Row, StoredResult};
+use crate::engine::rows::Row;
 use crate::engine::version::BUS;
 use crate::engine::view::View;
-use crate::event::Topic;
 use crate::ids::{FencingToken, LockId, Revision};
 use crate::lists::audit::Audit;
+use crate::lists::events::Topic;
+use crate::lists::keys::{Expiring, KeyGroup, RowKey, at};
+use crate::lists::responses::StoredResult;
 use crate::policy::enforce;
 
 /// The maximum number of sharers of one lock. At the limit, further requests wait as for a held lock. One command may

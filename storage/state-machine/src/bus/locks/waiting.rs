@@ -4,19 +4,21 @@ use std::collections::BTreeSet;
 
 use bincode::{Decode, Encode};
 
+use super::rows::{HolderRow, LockRow, NodeWaiterRow, WaiterRow};
 use super::{AcquireLock, LockMode, find, grant_to_waiters, held_refusal, must_lock, release, save, sharing};
 use crate::engine::apply::{Applied, Context, Guests, Properties, ReplayContext, Rules, Swept, dedup, timers};
 use crate::engine::command::WaiterNode;
-use crate::engine::keys::{Expiring, KeyGroup, RowKey, at};
-use crate::engine::refusal::PrivilegedAction;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{HolderRow, LockRow, NodeWaiterRow, Row, StoredResult, WaiterRow};
+use crate::engine::rows::Row;
 use crate::engine::version::LOCKS_SESSIONS_EDITS;
 use crate::engine::view::{Pair, View, successor};
-use crate::event::Topic;
 use crate::ids::{FencingToken, LockId, Revision, RunId, WaiterId};
 use crate::limits::{LOCK_WAITERS_MAX, TICK_SWEPT_MAX};
 use crate::lists::audit::Audit;
+use crate::lists::events::Topic;
+use crate::lists::keys::{Expiring, KeyGroup, RowKey, at};
+use crate::lists::refusals::PrivilegedAction;
+use crate::lists::responses::StoredResult;
 use crate::names;
 
 /// Cancels the lock request with this waiter id because its client has disconnected. The request stops waiting, or

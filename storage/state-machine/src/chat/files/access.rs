@@ -2,17 +2,18 @@
 //! users if it is an avatar or a Matrix upload that its sender has put into no message.
 
 use super::references::{FILE_ROOMS_MAX, FileRoomRow};
-use super::{File, FileId, FileRow, LinkKey};
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use super::{File, FileRow, LinkKey};
+use crate::access::history::Floor;
+use crate::engine::file_id::FileId;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop, split_fatal};
 use crate::engine::rows::Row;
 use crate::engine::view::View;
 use crate::entity::UserRole;
 use crate::ids::{RoomId, UserId};
-use crate::matrix::visibility::Floor;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetFile {

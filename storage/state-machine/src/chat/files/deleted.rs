@@ -8,15 +8,15 @@ use super::FileRow;
 use super::sweep::{SWEPT_MAX, remove_released};
 use crate::chat::contents::{Content, Digest};
 use crate::engine::apply::{Applied, Context, Guests, Properties, Rules, Swept};
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::Row;
 use crate::engine::version::PROMPT_FILE_REMOVAL;
 use crate::engine::view::{View, successor};
-use crate::feeds::journal::Touched;
 use crate::ids::{Revision, SpaceId, UserId};
 use crate::lists::audit::Audit;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::touched::Touched;
 
 /// How long a file stays in the queue at least, on the replicated clock.
 pub const QUEUED_MS: u64 = 60_000;

@@ -4,17 +4,18 @@
 use bincode::{Decode, Encode};
 
 use super::access::{may_read, may_read_as_user};
-use super::{FileId, FileRow, UNREFERENCED_TTL_MS, pack, unpack};
+use super::{FileRow, UNREFERENCED_TTL_MS, pack, unpack};
+use crate::access::history::Floor;
 use crate::engine::apply::Context;
 use crate::engine::codec::Since;
-use crate::engine::keys::{KeyGroup, at};
-use crate::engine::refusal::Refusal;
+use crate::engine::file_id::FileId;
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::version::{AVATAR_ACCESS, DISK_ERASURE, FILES};
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq};
-use crate::matrix::visibility::Floor;
+use crate::lists::keys::{KeyGroup, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::touched::Touched;
 
 /// The maximum number of rooms that may refer to one file. It bounds the cost of an access check. Further rooms are
 /// refused.

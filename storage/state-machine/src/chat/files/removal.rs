@@ -2,28 +2,29 @@
 //!
 //! The file and its content go at once. Each message holds a copy of the file's name and digest, so the rooms that refer
 //! to the file are then searched, backwards from the last message that named it. The first step is usually the only one. The leader proposes the
-//! others ([`crate::accounts::cleanup`]).
+//! others (`lists/cleanup.rs`).
 
 use bincode::{Decode, Encode};
 
-use super::{File, FileId, FileRoomRow, FileRow, access, deleted, pack, references, unpack};
+use super::{File, FileRoomRow, FileRow, access, deleted, pack, references, unpack};
 use crate::accounts::blocks;
 use crate::chat::contents::{self, Content, Digest};
 use crate::chat::edits;
+use crate::chat::rooms::retained;
 use crate::engine::apply::{Applied, Context, Deleted, Guests, Properties, Rules};
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::file_id::FileId;
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MessageRow, MessageRowRef, Row};
 use crate::engine::version::ERASURE;
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq};
 use crate::lists::audit::{Audit, AuditAction};
-use crate::matrix::mirror;
-use crate::moderation::refusal::ModerationRefusal;
-use crate::undo;
+use crate::lists::changes::Change;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::refusals::moderation::ModerationRefusal;
+use crate::lists::touched::Touched;
 
 /// The number of messages that one step reads. Each may have 80 KiB.
 const MESSAGES_PER_STEP_MAX: usize = 200;
@@ -129,7 +130,7 @@ pub(crate) fn remove_now<V: View>(context: &mut Context<'_, V>, row: &FileRow) -
         (sender.avatar.0, sender.rev) = (None, context.rev);
         context.put(at::User { user }, &sender);
         context.touch(Touched::User { user });
-        mirror::profile_changed(context, user)?;
+        context.announce(Change::ProfileChanged(user))?;
     }
     Ok(())
 }
@@ -169,8 +170,8 @@ fn step<V: View>(
         let before = cursor
             .filter(|(searched, _)| *searched == room)
             .map_or(end, |(_, seq)| seq);
-        next = undo::rooms::open(context, room, |context| search_room(context, file, room, before))?
-            .map(|seq| (room, seq));
+        next =
+            retained::open(context, room, |context| search_room(context, file, room, before))?.map(|seq| (room, seq));
     }
     match context.read().first(&rooms)? {
         Some(_) => context.put_invisible(at::RemovedFile { file }, &RemovedFileRow(next)),

@@ -4,14 +4,14 @@ use bincode::{Decode, Encode};
 
 use super::{references, removal};
 use crate::engine::apply::{Applied, Context, Guests, Properties, Rules, Swept};
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::version::FILES;
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
 use crate::ids::SpaceId;
 use crate::lists::audit::Audit;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::touched::Touched;
 
 /// The maximum number of files that one command releases, and also the maximum that it removes.
 pub(super) const SWEPT_MAX: usize = 256;

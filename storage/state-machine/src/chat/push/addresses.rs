@@ -7,15 +7,15 @@
 use bincode::{Decode, Encode};
 use blake2::{Blake2b256, Digest};
 
-use super::devices::{self, Device};
-use super::has_devices;
+use super::{devices, has_devices};
+use crate::accounts::devices::{Device, of_user};
 use crate::engine::apply::Context;
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::rejection::Fatal;
 use crate::engine::version::DEVICE_OPTIONS;
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
 use crate::ids::{Revision, TokenHash, UserId};
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::touched::Touched;
 
 /// The number of users whose existing devices one step adds to the index.
 const USERS_PER_STEP_MAX: usize = 200;
@@ -94,7 +94,7 @@ pub(crate) fn continue_backfill<V: View>(context: &mut Context<'_, V>) -> Result
 }
 
 fn index_existing<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
-    let mut devices = devices::of_user(&context.read(), user)?;
+    let mut devices = of_user(&context.read(), user)?;
     // The newest registration of an address speaks for all of the user's devices with that address.
     devices.sort_by_key(|device| std::cmp::Reverse(device.rev));
     for device in devices.iter().filter(|device| device.is_exclusive()) {

@@ -5,14 +5,14 @@ use bincode::{Decode, Encode};
 
 use super::check_root;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::at;
 use crate::engine::read::Reader;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::version::NOTIFICATIONS;
 use crate::engine::view::View;
 use crate::ids::{Revision, Seq, SpaceId, UserId};
 use crate::lists::audit::Audit;
+use crate::lists::keys::at;
+use crate::lists::refusals::Refusal;
 
 /// A position in the sequence of all push notifications. It is finer than a revision, because one revision can hold a
 /// batch of messages, and each message can notify every member of the room.

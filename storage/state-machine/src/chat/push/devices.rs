@@ -1,80 +1,29 @@
 //! The devices on which a user is notified. A device is deleted with the session that registered it, so a lost phone
 //! that is signed out from elsewhere shows no more messages.
 
-use std::fmt;
-
 use bincode::{Decode, Encode};
 
 use super::{addresses, check_root, claims, outbox, settings};
+use crate::accounts::authentication::check_has_feed;
+use crate::accounts::devices::of_user;
+pub use crate::accounts::devices::{Device, DevicesRow, Target, WebPushKeys};
 use crate::engine::apply::{Applied, Changed, Context, Deleted, Guests, Properties, Rules};
 use crate::engine::codec::Since;
-use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::version::{DEVICE_OPTIONS, NOTIFICATIONS};
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
-use crate::feeds::overview::check_has_feed;
 use crate::ids::{Revision, UserId};
 use crate::lists::audit::Audit;
+use crate::lists::keys::at;
+use crate::lists::refusals::Refusal;
+use crate::lists::touched::Touched;
 use crate::names;
 
 /// The maximum number of devices per user. A further one is refused.
 pub const DEVICES_MAX: usize = 20;
 pub const URL_BYTES_MAX: usize = 2048;
-
-/// The endpoint that receives a device's notifications. Anyone who knows it can send to it, so `Debug` hides it.
-#[derive(Clone, PartialEq, Eq, Encode, Decode)]
-pub struct Target {
-    pub url: String,
-    /// `None` for a web hook, which gets plain JSON.
-    pub keys: Option<WebPushKeys>,
-}
-
-impl fmt::Debug for Target {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Target(..)")
-    }
-}
-
-/// The browser's keys for encrypting its notifications (RFC 8291).
-#[derive(Clone, PartialEq, Eq, Encode, Decode)]
-pub struct WebPushKeys {
-    /// A point of P-256, uncompressed.
-    pub p256dh: [u8; 65],
-    pub auth: [u8; 16],
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct Device {
-    pub device: String,
-    pub target: Target,
-    /// The session that last registered the device, identified by the revision that created the session. `None` if the
-    /// caller had no session.
-    pub session: Option<Revision>,
-    pub created_at_ms: u64,
-    /// The revision that created the device. Earlier messages do not notify it.
-    pub created_rev: Revision,
-    pub rev: Revision,
-    /// Whether a web hook is removed when another user registers its URL. A browser always is, without this flag.
-    pub exclusive: Since<5, bool>,
-    /// Whether a notification is sent again if it may not have arrived. Otherwise it is never sent twice.
-    pub at_least_once: Since<5, bool>,
-}
-
-impl Device {
-    pub(super) fn is_exclusive(&self) -> bool {
-        self.exclusive.0 || self.target.keys.is_some()
-    }
-}
-
-/// A user's devices, sorted by name. Never empty.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct DevicesRow {
-    devices: Vec<Device>,
-}
 
 /// Registers a device of the caller, or removes it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -244,16 +193,6 @@ pub(crate) fn remove_of_user<V: View>(context: &mut Context<'_, V>, user: UserId
     remove_where(context, user, |_| true).map(drop)
 }
 
-pub(crate) fn has_device_of_session<V: View + ?Sized>(
-    read: &Reader<'_, V>,
-    user: UserId,
-    session: Revision,
-) -> Result<bool, Fatal> {
-    Ok(of_user(read, user)?
-        .iter()
-        .any(|device| device.session == Some(session)))
-}
-
 /// Removes the devices of a session that has ended.
 pub(crate) fn remove_of_session<V: View>(
     context: &mut Context<'_, V>,
@@ -287,10 +226,6 @@ impl Endpoints {
         }
         Ok(found)
     }
-}
-
-pub(super) fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<Device>, Fatal> {
-    Ok(read.row(at::Devices { user })?.map_or(Vec::new(), |row| row.devices))
 }
 
 /// Removes the user's devices that match `should_remove`. Returns whether there were any.

@@ -10,21 +10,21 @@ use super::devices::Endpoints;
 use super::{NotifyLevel, PushCursor, QuietHours, Target, check_root, has_devices};
 use crate::accounts::blocks;
 use crate::chat::calls::{self, CallRow, KIND_CALL};
-use crate::chat::files;
 use crate::chat::messages::KIND_SYSTEM;
 use crate::chat::receipts::{ReadState, is_counted};
-use crate::chat::streaming::Streaming;
-use crate::chat::{mentions, threads};
+use crate::chat::{files, mentions, threads};
 use crate::engine::apply::Context;
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::journal;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, MessageRow, RoomRow, RoomTailRow, Row};
+use crate::engine::streaming::Streaming;
 use crate::engine::view::View;
 use crate::entity::RoomKind;
-use crate::feeds::journal::{self, Touched};
 use crate::ids::{Position, Revision, RoomId, Seq, UserId};
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::touched::Touched;
 
 /// The maximum number of journal changes that one query reads.
 const CHANGES_MAX: usize = 8192;

@@ -7,12 +7,12 @@ use bincode::{Decode, Encode};
 
 use super::check_root;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::rejection::{Code, Rejection, Stop};
 use crate::engine::version::NOTIFICATIONS;
 use crate::engine::view::View;
 use crate::lists::audit::Audit;
+use crate::lists::keys::at;
 
 /// The maximum size of the key. A P-256 key takes 138 bytes.
 const KEY_BYTES_MAX: usize = 512;

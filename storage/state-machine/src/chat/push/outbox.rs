@@ -7,7 +7,6 @@ use bincode::{Decode, Encode};
 use super::due::AGE_MS_MAX;
 use super::{ClaimDue, Due, PushCursor, check_root};
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::rows::Row;
@@ -15,6 +14,7 @@ use crate::engine::version::DEVICE_OPTIONS;
 use crate::engine::view::{View, successor};
 use crate::ids::{RoomId, UserId};
 use crate::lists::audit::Audit;
+use crate::lists::keys::{KeyGroup, RowKey, at};
 
 /// How long after its claim a notification in the outbox may still be sent.
 pub const OUTBOX_TTL_MS: u64 = AGE_MS_MAX;

@@ -2,16 +2,16 @@
 
 use bincode::{Decode, Encode};
 
+use crate::accounts::authentication::check_has_feed;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::at;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::version::NOTIFICATIONS;
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
-use crate::feeds::overview::check_has_feed;
 use crate::ids::{Revision, UserId};
 use crate::lists::audit::Audit;
+use crate::lists::keys::at;
+use crate::lists::touched::Touched;
 
 const DAY_MINUTES: u16 = 24 * 60;
 const TIME_ZONE_BYTES_MAX: usize = 64;

@@ -9,20 +9,20 @@ use std::collections::BTreeSet;
 use bincode::{Decode, Encode};
 
 use super::mark_room;
+use crate::access::bans;
 use crate::chat::mentions;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, MessageRow, RoomNameRow, Row};
 use crate::engine::version::FOLLOWED_THREADS;
 use crate::engine::view::View;
 use crate::entity::RoomKind;
-use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq, UserId};
 use crate::lists::audit::Audit;
-use crate::moderation::bans;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::touched::Touched;
 use crate::names;
 
 /// A thread from before cluster version 5 gets its followers from this many of its newest replies. The search also

@@ -5,21 +5,21 @@ use std::ops::Range;
 use bincode::{Decode, Encode};
 
 use super::{ReplyRow, ThreadRow, require_thread};
+use crate::access::bans;
 use crate::chat::mentions::{self, MessageLocation};
 use crate::chat::receipts::ReadState;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::{RowKey, at};
 use crate::engine::read::Reader;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, RoomTailRow, Row};
 use crate::engine::version::RECEIPTS;
 use crate::engine::view::View;
-use crate::feeds::journal::Touched;
 use crate::ids::{RoomId, Seq, UserId};
 use crate::lists::audit::Audit;
-use crate::matrix::mirror;
-use crate::moderation::bans;
+use crate::lists::changes::Change;
+use crate::lists::keys::{RowKey, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::touched::Touched;
 use crate::names;
 
 /// Each time a member reads a thread, this many of the member's oldest receipts and followed threads are checked. Those
@@ -186,7 +186,7 @@ impl Rules for ReadThread {
             tail.feed_rev.0 = context.rev;
             context.put(at::RoomTail { room }, &tail);
             context.touch(Touched::Receipt { room, user });
-            mirror::message_read(context, room, Some(thread), receipt.seq)?;
+            context.announce(Change::Read(room, Some(thread), receipt.seq))?;
         }
         Ok(Applied::new(Changed))
     }

@@ -8,13 +8,13 @@ use super::reading::last_reply_through;
 use super::{LastReplyRow, ListThreads, Thread, ThreadReadRow, ThreadRow, render};
 use crate::chat::mentions::MENTIONS_COUNTED_MAX;
 use crate::chat::uncounted::Uncounted;
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::query::{ListPage, QueryContext, TypedQuery};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, Row};
 use crate::engine::view::View;
 use crate::ids::{RoomId, Seq, UserId};
+use crate::lists::keys::{KeyGroup, RowKey, at};
 
 /// A member's unread replies in a room are counted in this many of the newest threads that the member follows. Older
 /// ones count only while they are among this many threads of the room with the latest replies.

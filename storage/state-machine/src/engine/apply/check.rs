@@ -1,13 +1,14 @@
 //! Validation of an envelope that does not depend on the state.
 
-use crate::engine::command::{Caller, Command, Envelope};
+use crate::engine::command::{Caller, Envelope};
 use crate::engine::rejection::{Code, Rejection};
 use crate::engine::version::RECEIPTS;
 use crate::ids::SpaceId;
+use crate::lists::commands::Command;
 use crate::{fields, names};
 
 /// Checks the envelope and its command, and brings the command into canonical form.
-pub(super) fn envelope(envelope: &mut Envelope, version: u32) -> Result<(), Rejection> {
+pub(crate) fn envelope(envelope: &mut Envelope, version: u32) -> Result<(), Rejection> {
     let bad = |detail: String| Err(Rejection::new(Code::BadRequest, detail));
     if envelope.space != SpaceId::MAIN {
         return bad(format!("there is no space {}", envelope.space));

@@ -3,21 +3,21 @@
 
 use std::ops::Range;
 
-use super::outcome::Response;
 use super::rules::Api;
-use crate::bus::locks;
 use crate::engine::codec::{self, Since};
-use crate::engine::command::{Command, Conditions};
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::command::Conditions;
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::{PrivilegedAction, Refusal};
 use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::{FeedRow, Row, StoredResult, SystemRow, TimersRow};
+use crate::engine::rows::{FeedRow, Row, SystemRow, TimersRow};
 use crate::engine::version::FEEDS;
 use crate::engine::view::{Overlay, View};
-use crate::event::{Event, EventBody, Topic};
-use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, Seq, SpaceId};
+use crate::lists::commands::Command;
+use crate::lists::events::{Event, EventBody, Topic};
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::responses::{Response, StoredResult};
+use crate::lists::touched::Touched;
 
 pub(crate) struct Context<'a, V: View> {
     pub(crate) state: &'a mut Overlay<V>,
@@ -34,9 +34,9 @@ pub(crate) struct Context<'a, V: View> {
     pub(crate) key: Option<String>,
     /// The envelope's request id, for the audit.
     pub(crate) request_id: String,
-    /// The deleted room that the command is changing, of which no reader is told: see [`crate::undo::rooms::open`].
+    /// The deleted room that the command is changing, of which no reader is told: see [`crate::chat::rooms::retained::open`].
     pub(crate) retained_room: Option<RoomId>,
-    conditions: Conditions,
+    pub(crate) conditions: Conditions,
     api: Api,
     /// Whether the command has changed anything in its current revision, `rev`.
     changed: bool,
@@ -366,38 +366,6 @@ impl<'a, V: View> Context<'a, V> {
             self.put(at::RoomTail { room }, &tail);
         }
         self.emit(room, body);
-        Ok(())
-    }
-
-    /// Checks the caller and the conditions of a command that the leader proposes by itself, as root.
-    pub(crate) fn check_sweep(&self) -> Result<(), Stop> {
-        if !self.caller.is_root() {
-            return Err(PrivilegedAction::Sweep.into());
-        }
-        self.check_conditions(None)
-    }
-
-    /// Checks the request's conditions (412). `entity` is the entity's current revision, or `None` if it does not
-    /// exist. Call this after the checks for 404 and 403, and before those for 409 and 422.
-    pub(crate) fn check_conditions(&self, entity: Option<Revision>) -> Result<(), Stop> {
-        if let Some(lock) = &self.conditions.if_lock {
-            locks::check_held(self, lock)?;
-        }
-        if let Some(wanted) = self.conditions.if_match
-            && entity != Some(wanted)
-        {
-            return Err(Refusal::IfMatch { wanted, found: entity }.into());
-        }
-        if let Some(any) = &self.conditions.if_match_any.0
-            && !any.holds(entity)
-        {
-            return Err(Refusal::IfMatchAny { found: entity }.into());
-        }
-        if let Some(found) = entity
-            && self.conditions.if_none_match
-        {
-            return Err(Refusal::IfNoneMatch { found }.into());
-        }
         Ok(())
     }
 }

@@ -5,20 +5,21 @@
 //! Some failures are not recorded: invalid requests, unknown callers, and this module's own refusals.
 
 use super::Context;
-use super::outcome::Response;
 use super::rules::ReplayContext;
-use crate::engine::command::{Command, Idempotency};
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::command::Idempotency;
 use crate::engine::read::AuthenticatedCaller;
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Code, Fatal, Rejection, split_fatal};
-use crate::engine::rows::{DedupExpiryRow, DedupRow, Row, StoredResult, SystemRow};
+use crate::engine::rows::{DedupExpiryRow, DedupRow, Row, SystemRow};
 use crate::engine::view::{Overlay, View};
 use crate::ids::{SpaceId, UserId};
 use crate::limits::{DEDUP_RECORDS_MAX, DEDUP_SWEPT_MAX, DEDUP_TTL_MS};
+use crate::lists::commands::Command;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::responses::{Response, StoredResult};
 
 /// The result of looking up an idempotency key.
-pub(super) enum Lookup {
+pub(crate) enum Lookup {
     /// The key is new. Run the command and record its result.
     New(NewKey),
     /// The key was used before, with this result.
@@ -28,7 +29,7 @@ pub(super) enum Lookup {
 }
 
 /// The data needed to record a result under a new key.
-pub(super) struct NewKey {
+pub(crate) struct NewKey {
     caller: UserId,
     key: String,
     fingerprint: u128,
@@ -37,7 +38,7 @@ pub(super) struct NewKey {
 }
 
 /// Looks up the caller's key at the time in `system`.
-pub(super) fn look_up<V: View>(
+pub(crate) fn look_up<V: View>(
     state: &Overlay<V>,
     space: SpaceId,
     system: &SystemRow,
@@ -75,7 +76,7 @@ pub(super) fn look_up<V: View>(
 }
 
 /// Rebuilds the response for a command that is repeated with the same key.
-pub(super) fn replay<V: View>(
+pub(crate) fn replay<V: View>(
     command: &Command,
     decided: StoredResult,
     now: &mut ReplayContext<'_, V>,
@@ -122,7 +123,7 @@ pub(crate) fn forget<V: View>(context: &mut Context<'_, V>, record: at::Dedup<'_
 }
 
 /// Deletes a bounded number of expired records. Skips the scan if none has expired.
-pub(super) fn sweep<V: View>(state: &mut Overlay<V>, space: SpaceId, system: &mut SystemRow) -> Result<(), Fatal> {
+pub(crate) fn sweep<V: View>(state: &mut Overlay<V>, space: SpaceId, system: &mut SystemRow) -> Result<(), Fatal> {
     let Some(oldest_ms) = system.dedup_oldest_ms.filter(|oldest| *oldest <= system.elapsed_ms) else {
         return Ok(());
     };
@@ -154,7 +155,7 @@ pub(super) fn sweep<V: View>(state: &mut Overlay<V>, space: SpaceId, system: &mu
 }
 
 /// Writes the record and adds it to the end of the expiry queue. It sorts last because the clock never goes back.
-pub(super) fn store<V: View>(
+pub(crate) fn store<V: View>(
     state: &mut Overlay<V>,
     space: SpaceId,
     system: &mut SystemRow,
@@ -209,11 +210,11 @@ pub(super) fn store<V: View>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::accounts::users::DeleteUser;
+    use crate::deletion::users::DeleteUser;
     use crate::engine::command::{Caller, Conditions, EntryMeta, Envelope};
-    use crate::engine::keys::Key;
     use crate::engine::memory::Memory;
     use crate::engine::read::Reader;
+    use crate::lists::keys::Key;
 
     fn keyed(key: &str) -> Envelope {
         Envelope {

@@ -15,178 +15,24 @@
 //!   The policy's 403 for a whole kind of command comes before 404. Quotas and slow mode are checked last, except
 //!   the quota of new rooms.
 
-mod access;
-mod check;
-mod context;
+pub(crate) mod check;
+pub(crate) mod context;
 pub(crate) mod dedup;
-mod outcome;
 mod rules;
 pub(crate) mod timers;
 
-pub(crate) use access::{RoomAccess, RoomFields};
-pub(crate) use context::{Applied, AppliedAny, Context};
-use context::{EventBatch, RequestInfo, StartState};
-pub use outcome::{
+use crate::engine::read::Reader;
+use crate::engine::rejection::Fatal;
+use crate::engine::view::View;
+use crate::ids::SpaceId;
+pub use crate::lists::apply::apply;
+pub use crate::lists::responses::{
     Acquired, Changed, Deleted, DirectRoom, Joined, LockHeld, LockWaiting, Outcome, Renewed, Response, SendResponse,
     Sent, SentBatch, SessionCreated, ShareRenewed, Swept, VersionRaised,
 };
+pub(crate) use context::{Applied, AppliedAny, Context};
 pub(crate) use rules::{Api, Guests, Idempotent, Properties, ReplayContext, Rules};
 pub use rules::{CommandProperties, TypedCommand};
-
-use crate::accounts::confirmation;
-use crate::engine::command::{Caller, Command, EntryMeta, Envelope};
-use crate::engine::keys::{RowKey, at};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, split_fatal};
-use crate::engine::rows::{Row, StoredResult, SystemRow};
-use crate::engine::version::{AUDIT, MODERATION};
-use crate::engine::view::{Overlay, View};
-use crate::feeds::audit;
-use crate::ids::{Revision, SpaceId};
-use crate::moderation::retention;
-use crate::planted::{Bug, is_planted};
-
-/// Applies one command. A refused command writes nothing except the record of its idempotency key.
-///
-/// An error means that the state is damaged or cannot be read. The caller must then discard the overlay.
-pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Envelope) -> Result<Outcome, Fatal> {
-    let space = envelope.space;
-    let mut system = Reader { view: &*state, space }.system()?;
-    let (was_ms, was_at) = (system.elapsed_ms, system.revision);
-    let stamped_ms = match is_planted(Bug::ExpiryByLocalClock) {
-        true => meta.wall_ms,
-        false => meta.elapsed_ms,
-    };
-    // The replicated clock never goes back, even if a leader stamped an earlier time.
-    system.elapsed_ms = system.elapsed_ms.max(stamped_ms);
-    let version = Reader { view: &*state, space }.version()?;
-    let outcome =
-        |response: Result<Response, Rejection>, replayed: bool, system: &SystemRow, batch: EventBatch| Outcome {
-            response,
-            replayed,
-            epoch: system.epoch,
-            revision: system.revision,
-            events: batch.events,
-            touched: batch.touched,
-            topics: batch.topics,
-        };
-
-    if let Err(rejection) = check::envelope(&mut envelope, version) {
-        return Ok(outcome(Err(rejection), false, &system, EventBatch::default()));
-    }
-    let read = Reader { view: &*state, space };
-    let who = match (&envelope.caller, &envelope.command) {
-        (Caller::Session(token), Command::EndSession(_)) => read.authenticate_session(*token, system.elapsed_ms, true),
-        (caller, _) => read.authenticate(caller, system.elapsed_ms),
-    };
-    let who = match split_fatal(who)? {
-        Ok(who) => who,
-        Err(refusal) => return Ok(outcome(Err(refusal.into()), false, &system, EventBatch::default())),
-    };
-    let ticket = match &envelope.idempotency {
-        None => None,
-        Some(idempotency) => match dedup::look_up(state, space, &system, &who, idempotency)? {
-            dedup::Lookup::New(ticket) => Some(ticket),
-            dedup::Lookup::Refused(rejection) => {
-                return Ok(outcome(Err(rejection), false, &system, EventBatch::default()));
-            }
-            dedup::Lookup::Replay(decided) => {
-                let mut now = ReplayContext {
-                    state,
-                    space,
-                    who: &who,
-                    now_ms: system.elapsed_ms,
-                };
-                let again = dedup::replay(&envelope.command, decided, &mut now)?;
-                return Ok(outcome(again, true, &system, EventBatch::default()));
-            }
-        },
-    };
-
-    // A transaction writes its own audit records, one for each operation.
-    let audit = match version >= AUDIT && !matches!(envelope.command, Command::Transact(_)) {
-        true => audit::PendingRecord::of(
-            &Reader { view: &*state, space },
-            &who,
-            &envelope.request_id,
-            &envelope.command,
-        )?,
-        false => None,
-    };
-    let is_receipt = matches!(envelope.command, Command::PutReceipts(_) | Command::PutReadMarkers(_));
-    let shared = state
-        .shared_revision()
-        .filter(|shared| is_receipt && *shared == system.revision);
-    let savepoint = state.savepoint();
-    let key = envelope.idempotency.map(|idempotency| idempotency.key);
-    let now = StartState {
-        rev: shared.unwrap_or(Revision(system.revision.0 + 1)),
-        system: system.clone(),
-        version,
-        wall_ms: meta.wall_ms,
-    };
-    let request = RequestInfo {
-        who,
-        conditions: envelope.conditions,
-        key,
-        request_id: envelope.request_id,
-        api: envelope.command.properties().api,
-    };
-    let mut context = Context::new(state, space, request, now);
-    let mut result = split_fatal(context.run(envelope.command, ticket.is_some()))?;
-    let (changed, keeps_clock, batch) = match &result {
-        Ok(_) => {
-            let finished = context.finish();
-            state.release(savepoint);
-            system = finished.system;
-            if finished.changed && is_receipt {
-                state.share_revision(system.revision);
-            }
-            (finished.changed, finished.persists_clock, finished.emitted)
-        }
-        Err(_) => {
-            state.rollback(savepoint);
-            (false, false, EventBatch::default())
-        }
-    };
-
-    if let Err(refusal) = result {
-        result = Err(confirmation::explain(
-            &Reader { view: &*state, space },
-            &envelope.caller,
-            refusal,
-        )?);
-    }
-
-    if let (true, Ok(ran), Some(audit)) = (changed, &result, audit) {
-        audit.write(state, space, (system.revision, meta.wall_ms), &ran.response)?;
-    }
-
-    let ticket = ticket.filter(|_| !result.as_ref().is_err_and(|refusal| refusal.is_temporary(version)));
-    let keyed = ticket.is_some();
-    if changed || keyed {
-        dedup::sweep(state, space, &mut system)?;
-    }
-    if let Some(ticket) = ticket {
-        let decided = match &mut result {
-            Ok(ran) => ran
-                .dedup_result
-                .take()
-                .expect("only commands that accept an idempotency key get here with one"),
-            Err(refusal) => StoredResult::refused(refusal.clone(), version),
-        };
-        dedup::store(state, space, &mut system, ticket, decided)?;
-    }
-    if changed || keyed || keeps_clock {
-        if version >= MODERATION {
-            retention::record_hour(state, space, was_ms, system.elapsed_ms, was_at);
-        }
-        state.put(at::System {}.encode(space), system.to_bytes());
-    }
-    let replayed = result.as_ref().is_ok_and(|ran| ran.replayed);
-    let response = result.map(|ran| ran.response).map_err(Rejection::from);
-    Ok(outcome(response, replayed, &system, batch))
-}
 
 /// Returns the space's replicated clock. A new leader adds its own monotonic time to this value.
 pub fn elapsed_ms<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<u64, Fatal> {

@@ -2,15 +2,14 @@
 //! cluster version, its audit record, and whether guests may use it.
 
 use super::context::{Applied, Context};
-use super::outcome::{Changed, Deleted, Response};
-use crate::engine::command::Command;
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Rejection, Stop};
-use crate::engine::rows::StoredResult;
 use crate::engine::view::{Overlay, View};
 use crate::ids::SpaceId;
 use crate::lists::audit::Audit;
+use crate::lists::commands::Command;
+use crate::lists::refusals::Refusal;
+use crate::lists::responses::{Changed, Deleted, Response, StoredResult};
 
 /// A command with the type of its response. [`crate::engine::command`] lists all commands.
 pub trait TypedCommand: Into<Command> {

@@ -3,11 +3,11 @@
 
 use std::ops::Range;
 
-use crate::engine::keys::KeyGroup;
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Code, Fatal, Rejection};
 use crate::engine::view::{Pair, View, successor};
 use crate::limits::LIMIT_MAX;
+use crate::lists::keys::KeyGroup;
 
 /// A page with more rows than this counts as a long query.
 const QUICK_ROWS_MAX: u32 = 100;

@@ -3,8 +3,8 @@
 use bincode::BorrowDecode;
 
 use super::{MessageHead, MessageRow, Row};
-use crate::chat::streaming::Streaming;
 use crate::engine::codec::{self, DecodeError, Since};
+use crate::engine::streaming::Streaming;
 use crate::entity::MessageRef;
 use crate::ids::{Revision, Seq, UserId};
 

@@ -2,16 +2,19 @@
 //! do not change the bytes. Add a new field as a [`Since`] instead.
 
 use super::*;
+use crate::accounts::sessions::row::{SessionRow, UserSessionRow};
+use crate::bus::locks::rows::{HolderRow, LockNameRow, LockRow, NodeWaiterRow, WaiterRow};
 use crate::engine::apply::{
     Deleted, Joined, LockHeld, LockWaiting, Outcome, Response, Sent, SentBatch, SessionCreated, Swept, VersionRaised,
 };
 use crate::engine::command::{
-    Caller, Command, Conditions, EntryMeta, Envelope, Idempotency, IfLock, PackedEntry, Patch,
+    Caller, Conditions, EntryMeta, Envelope, Idempotency, IfLock, PackedEntry, Patch, WaiterNode,
 };
-use crate::engine::refusal::{PrivilegedAction, RoomAction};
-use crate::engine::rejection::Code;
+use crate::engine::rejection::{Code, Rejection};
 use crate::engine::version::{VERSION_FIRST, VERSION_MAX};
-use crate::ids::{FencingToken, SpaceId};
+use crate::ids::{FencingToken, LockId, RunId, SpaceId, TokenHash, WaiterId};
+use crate::lists::commands::Command;
+use crate::lists::refusals::{PrivilegedAction, Refusal, RoomAction};
 use crate::{
     AbandonLock, AcquireLock, CreateRoom, CreateSession, CreateUser, DeleteRoom, DeleteUser, DropWaiters, EditMessage,
     EndSession, KeepPlace, NewMessage, PutMember, RaiseVersion, RedactMessage, ReleaseLock, RemoveMember, RenewLock,

@@ -6,7 +6,7 @@ use crate::bus::consumers::{Queue, TAKE_SCAN_MAX};
 use crate::engine::apply::Outcome;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::event::Topic;
+use crate::lists::events::Topic;
 
 /// The interval, in revisions, at which a follower of one room is woken even if that room has not changed. The follower
 /// then moves its position past the changes of other rooms. Otherwise it would have to scan a long stretch of the

@@ -6,19 +6,19 @@ use super::{
     BYTES_MAX, EVENTS_MAX, FeedEvent, FeedEventBody, FeedPage, ReadRange, Recipients, SingleUser, check,
     events_of_caller, steps,
 };
+use crate::access::history::Floor;
 use crate::chat::receipts::{MemberReceipts, RECEIPT_BROADCAST_MEMBERS_MAX, unread};
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::journal;
+use crate::engine::private_events::{self, PrivateEvent};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::refusal::Refusal;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{MemberRow, RoomTailRow, Row};
 use crate::engine::view::View;
-use crate::feeds::journal;
-use crate::feeds::private_events::{self, PrivateEvent};
 use crate::feeds::stream::{Item, feed_items, first_message, message_items};
 use crate::ids::{Position, Revision, RoomId, UserId};
-use crate::matrix::visibility::Floor;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
 
 /// The number of items read from a room at a time. Most rooms have few new ones.
 const ITEMS_PER_READ: usize = 16;

@@ -7,12 +7,12 @@
 use std::collections::BTreeMap;
 
 use super::{FeedEventBody, FeedPage};
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::private_events::{PrivateEvent, PrivateEventRow};
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::{DeletedRoomRow, Row};
-use crate::feeds::private_events::{PrivateEvent, PrivateEventRow};
 use crate::ids::{Position, Revision, RoomId};
+use crate::lists::keys::{KeyGroup, RowKey, at};
 
 /// The number of the newest private events, and of the newest deleted large rooms, that are searched for departures.
 /// An older departure is only reported in its place.

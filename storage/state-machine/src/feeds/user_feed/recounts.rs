@@ -6,11 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Audience;
 use crate::chat::receipts::QUICK_COUNTS_MAX;
 use crate::chat::threads;
+use crate::engine::journal::Change;
 use crate::engine::read::Reader;
 use crate::engine::rejection::Fatal;
 use crate::engine::view::View;
-use crate::feeds::journal::{Change, Touched};
 use crate::ids::{Revision, UserId};
+use crate::lists::touched::Touched;
 
 /// A journal item, named by its revision and its index in that revision.
 pub(super) type Item = (Revision, usize);

@@ -4,8 +4,8 @@ use super::{FeedPage, GetFeed};
 use crate::chat::receipts::QUICK_COUNTS_MAX;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::rejection::{Rejection, Stop};
-use crate::feeds::journal::Touched;
 use crate::ids::{Revision, RoomId, UserId};
+use crate::lists::touched::Touched;
 
 /// Returns whether a journal item can give an event to a user who is in these rooms, sorted by id.
 pub fn may_concern(touched: Touched, user: UserId, rooms: &[RoomId]) -> bool {

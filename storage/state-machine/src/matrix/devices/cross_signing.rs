@@ -5,15 +5,16 @@ use serde_json::Value;
 
 use super::key_changes;
 use super::keys::{SIGNED_BYTES_MAX, add_signatures, keep_signatures, signed_part};
+use crate::access::room_state;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::at;
 use crate::engine::rejection::{Code, Rejection, Stop};
 use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::ids::{Revision, UserId};
 use crate::lists::audit::Audit;
-use crate::matrix::refusal::MatrixRefusal;
-use crate::matrix::{content, users};
+use crate::lists::keys::at;
+use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::matrix::content;
 use crate::policy::quota;
 
 /// The maximum number of keys that one request signs.
@@ -60,7 +61,7 @@ impl Rules for PutSigningKeys {
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         crate::matrix::begin(context)?;
         let (read, user) = (context.read(), context.caller.id);
-        let (before, own_id) = (read.row(at::SigningKeys { user })?, users::id_of(&read, user)?);
+        let (before, own_id) = (read.row(at::SigningKeys { user })?, room_state::id_of(&read, user)?);
         let mut after = before.clone().unwrap_or_default();
         let mut is_replaced = false;
         for (usage, given) in [
@@ -68,7 +69,7 @@ impl Rules for PutSigningKeys {
             ("self_signing", self.keys.self_signing),
             ("user_signing", self.keys.user_signing),
         ] {
-            let Some(given) = given.as_deref().map(content::parse) else {
+            let Some(given) = given.as_deref().map(room_state::parse) else {
                 continue;
             };
             let has_one_key = given["keys"].as_object().is_some_and(|keys| keys.len() == 1);
@@ -99,7 +100,7 @@ impl Rules for PutSigningKeys {
 }
 
 pub(crate) fn is_same_key(stored: Option<&str>, given: &Value) -> bool {
-    stored.is_some_and(|stored| signed_part(&content::parse(stored)) == signed_part(given))
+    stored.is_some_and(|stored| signed_part(&room_state::parse(stored)) == signed_part(given))
 }
 
 /// Stores signatures of the caller, which the node has verified. It ignores those of keys that were replaced since.
@@ -136,7 +137,7 @@ impl Rules for AddSignatures {
         crate::matrix::begin(context)?;
         for (user, json) in self.signed {
             match user == context.caller.id {
-                true => sign_own_key(context, content::parse(&json))?,
+                true => sign_own_key(context, room_state::parse(&json))?,
                 false => sign_user(context, user, json)?,
             }
         }
@@ -172,7 +173,7 @@ fn sign_user<V: View>(context: &mut Context<'_, V>, other: UserId, signed: Strin
     let (read, user, rev) = (context.read(), context.caller.id, context.rev);
     let master = read.row(at::SigningKeys { user: other })?.and_then(|keys| keys.master);
     let known = read.row(at::UserSignature { user, other })?;
-    if is_same_key(master.as_deref(), &content::parse(&signed)) && known.is_none_or(|row| row.signed != signed) {
+    if is_same_key(master.as_deref(), &room_state::parse(&signed)) && known.is_none_or(|row| row.signed != signed) {
         let mut account = read.require(at::MatrixUser { user })?;
         account.signed_rev = rev;
         quota::charge_messages(context, 0, signed.len())?;
@@ -185,9 +186,9 @@ fn sign_user<V: View>(context: &mut Context<'_, V>, other: UserId, signed: Strin
 
 /// Returns a master key with the signature of the row, unless that belongs to an earlier key.
 pub(crate) fn with_signature(master: String, row: Option<UserSignatureRow>) -> String {
-    match row.map(|row| content::parse(&row.signed)) {
+    match row.map(|row| room_state::parse(&row.signed)) {
         Some(signed) if is_same_key(Some(&master), &signed) => {
-            let mut master = content::parse(&master);
+            let mut master = room_state::parse(&master);
             add_signatures(&mut master, &signed);
             master.to_string()
         }

@@ -4,15 +4,16 @@
 
 use bincode::{Decode, Encode};
 
+use crate::access::room_state;
 use crate::engine::apply::{Applied, Context, Guests, Properties, Rules};
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::version::MATRIX;
 use crate::engine::view::{View, successor};
 use crate::ids::{SpaceId, UserId};
 use crate::lists::audit::Audit;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::content;
-use crate::matrix::refusal::MatrixRefusal;
 use crate::policy::quota;
 
 /// The maximum size of all keys of a user, in all versions. A key takes about 830 bytes. Further keys are refused.
@@ -184,7 +185,7 @@ impl Rules for EditKeyBackup {
         match self {
             Self::Create { .. } => {}
             Self::Describe { description, .. } => {
-                let algorithm = |description: &str| content::parse(description)["algorithm"].take();
+                let algorithm = |description: &str| room_state::parse(description)["algorithm"].take();
                 MatrixRefusal::InvalidValue.unless(algorithm(&description) == algorithm(&backup.description))?;
                 backup.description = description;
             }
@@ -247,7 +248,7 @@ fn put<V: View>(context: &mut Context<'_, V>, backup: &mut BackupVersion, key: B
     let (user, version, name) = (context.caller.id, backup.version, &key.name());
     // The lower rank is the better key.
     let rank = |json: &str| {
-        let key = content::parse(json);
+        let key = room_state::parse(json);
         let number = |field| key[field].as_u64().unwrap_or(u64::MAX);
         (
             key["is_verified"] != true,

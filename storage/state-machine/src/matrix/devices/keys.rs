@@ -4,14 +4,15 @@ use bincode::{Decode, Encode};
 use serde_json::Value;
 
 use super::key_changes;
+use crate::access::room_state;
 use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::keys::at;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::ids::{Revision, UserId};
 use crate::lists::audit::Audit;
-use crate::matrix::refusal::MatrixRefusal;
+use crate::lists::keys::at;
+use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::{content, devices, users};
 use crate::policy::quota;
 
@@ -109,10 +110,10 @@ impl Rules for UploadKeys {
         crate::matrix::begin(context)?;
         let (user, (id, mut device)) = (context.caller.id, devices::of_caller(context)?);
         let before = device.clone();
-        if let Some(identity) = self.identity.as_deref().map(content::parse) {
-            let own_id = users::id_of(&context.read(), user)?;
+        if let Some(identity) = self.identity.as_deref().map(room_state::parse) {
+            let own_id = room_state::id_of(&context.read(), user)?;
             MatrixRefusal::KeyOfOther.unless(identity["user_id"] == own_id && identity["device_id"] == id)?;
-            let stored = device.keys.as_deref().map(content::parse);
+            let stored = device.keys.as_deref().map(room_state::parse);
             if stored.is_some_and(|stored| stored["keys"] != identity["keys"]) {
                 // The client has lost its private keys, so the keys that they had signed are useless.
                 devices::delete_one_time_keys(context, user, device.number)?;
@@ -215,7 +216,7 @@ pub(crate) fn add_signatures(object: &mut Value, from: &Value) {
 pub(crate) fn keep_signatures(stored: Option<&str>, mut uploaded: Value) -> Result<String, Stop> {
     content::remove(&mut uploaded, &["unsigned"]);
     if let Some(stored) = stored
-        .map(content::parse)
+        .map(room_state::parse)
         .filter(|it| signed_part(it) == signed_part(&uploaded))
     {
         add_signatures(&mut uploaded, &stored);

@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 use bincode::{Decode, Encode};
 
 use super::key_changes;
+use crate::access::event_ids::Point;
 use crate::engine::apply::{Applied, Context, Guests, Properties, Rules};
-use crate::engine::keys::at;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::version::MATRIX;
 use crate::engine::view::View;
 use crate::ids::{Revision, UserId};
 use crate::lists::audit::Audit;
+use crate::lists::keys::at;
+use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::content::{self, EVENT_BYTES_MAX};
-use crate::matrix::ids::Point;
-use crate::matrix::refusal::MatrixRefusal;
 use crate::matrix::{devices, send, users};
 use crate::policy::quota;
 

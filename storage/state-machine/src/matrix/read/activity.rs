@@ -4,22 +4,22 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Event, RoomView, Snapshot};
+use crate::access::event_ids::Point;
+use crate::access::event_kinds::MEMBER;
+use crate::access::room_state::{self, RoomStateRow, state_name};
 use crate::accounts::blocks;
 use crate::chat::push;
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::rows::MemberRow;
 use crate::engine::view::successor;
-use crate::feeds::journal::{self, Touched};
+use crate::feeds::journal;
 use crate::ids::{Position, Revision, RoomId, UserId};
-use crate::matrix::ids::Point;
-use crate::matrix::kinds::MEMBER;
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::lists::touched::Touched;
 use crate::matrix::pushers::PushersRow;
-use crate::matrix::refusal::MatrixRefusal;
-use crate::matrix::rows::{RoomStateRow, scan_group};
-use crate::matrix::timeline::state_name;
-use crate::matrix::{content, users};
+use crate::matrix::rows::scan_group;
 
 /// The number of revisions that one query reads from the journal.
 const REVISIONS_MAX: usize = 200;
@@ -168,9 +168,9 @@ impl RoomView<'_> {
                 let user = number
                     .map(UserId)
                     .map_err(|_| Fatal::Corrupt(format!("malformed key: {key:02x?}")))?;
-                if is_wanted(&users::id_of(read, user)?)
+                if is_wanted(&room_state::id_of(read, user)?)
                     && let Some(event) = self.member_event(user, before)?
-                    && content::parse(&event.content)["membership"] == "join"
+                    && room_state::parse(&event.content)["membership"] == "join"
                 {
                     return Ok(true);
                 }

@@ -4,15 +4,16 @@
 use std::collections::BTreeSet;
 
 use super::Snapshot;
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::engine::journal;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::view::View;
-use crate::feeds::journal::{self, Touched};
 use crate::ids::{Position, Revision, RoomId, UserId};
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::lists::touched::Touched;
 use crate::matrix::PutAccountData;
-use crate::matrix::refusal::MatrixRefusal;
 use crate::matrix::rows::{AccountDataRow, scan_group};
 
 /// The number of revisions that one query reads from the journal.

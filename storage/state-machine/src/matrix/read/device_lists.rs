@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 
 use super::{Snapshot, StateScope};
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::access::event_ids::Point;
+use crate::access::event_kinds::{ENCRYPTION, MEMBER};
+use crate::access::history::Membership;
+use crate::access::room_state;
 use crate::engine::rejection::Fatal;
 use crate::ids::{Revision, RoomId, UserId};
-use crate::matrix::PutAccountData;
-use crate::matrix::content;
+use crate::lists::keys::{KeyGroup, RowKey, at};
 use crate::matrix::devices::cross_signing::UserSignatureRow;
-use crate::matrix::ids::Point;
-use crate::matrix::kinds::{ENCRYPTION, MEMBER};
-use crate::matrix::rows::{Membership, scan_group};
-use crate::matrix::users;
+use crate::matrix::rows::scan_group;
+use crate::matrix::{PutAccountData, users};
 
 /// A user who joins an unencrypted room is told of its members only if it has at most this many.
 const PLAIN_ROOM_MEMBERS_MAX: u64 = 100;
@@ -114,7 +114,7 @@ impl Snapshot<'_> {
         {
             let user = users::find(read, event.state_key.as_deref().unwrap_or_default())?;
             let is_present = matches!(
-                content::parse(&event.content)["membership"].as_str(),
+                room_state::parse(&event.content)["membership"].as_str(),
                 Some("join" | "invite")
             );
             if is_present && is_joined {

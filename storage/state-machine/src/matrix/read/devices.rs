@@ -1,18 +1,18 @@
 //! Reads devices, their inboxes and their keys, and the caller's key backup.
 
 use super::Snapshot;
+use crate::access::event_ids::Point;
 use crate::accounts::factors;
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::view::successor;
 use crate::ids::{Revision, TokenHash, UserId};
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::devices::cross_signing::{self, SigningKeys};
 use crate::matrix::devices::key_backup::{BackupKey, BackupKeyRow, BackupScope, BackupVersion};
 use crate::matrix::devices::to_device::ALL_SENDERS;
 use crate::matrix::devices::{self, DeviceRow};
-use crate::matrix::ids::Point;
 use crate::matrix::pushers::Pusher;
-use crate::matrix::refusal::MatrixRefusal;
 use crate::matrix::{app_services, users};
 use crate::policy::enforce;
 

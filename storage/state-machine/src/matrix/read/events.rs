@@ -3,14 +3,16 @@
 use std::ops::Range;
 
 use super::{RoomView, Snapshot};
-use crate::engine::keys::at;
+use crate::access::event_ids::{EventId, Point};
+use crate::access::event_kinds::{MESSAGE, MESSAGES, REDACTION};
+use crate::access::room_state::{StoredContent, TimelineRow, Transaction};
+use crate::chat::history::visibility;
 use crate::engine::rejection::Fatal;
 use crate::engine::rows::MessageRow;
 use crate::ids::{RoomId, Seq, UserId};
-use crate::matrix::ids::{EventId, Point};
-use crate::matrix::kinds::{MESSAGE, MESSAGES, REDACTION};
+use crate::lists::keys::at;
 use crate::matrix::messages;
-use crate::matrix::rows::{OriginalRow, StoredContent, TimelineRow, Transaction};
+use crate::matrix::rows::OriginalRow;
 use crate::matrix::timeline::related_key;
 
 /// The maximum number of rows that a page skips because of a filter. The page then ends early.
@@ -168,10 +170,10 @@ impl RoomView<'_> {
         if range.is_empty() {
             return Ok(rows);
         }
-        let first = messages::first_seq_from(read, room, &self.tail, range.start)?;
+        let first = visibility::first_seq_from(read, room, &self.tail, range.start)?;
         if first <= self.tail.last_seq {
             // The range may end among the parts of a message.
-            let end = Seq(messages::first_seq_from(read, room, &self.tail, range.end)?.0 + 1);
+            let end = Seq(visibility::first_seq_from(read, room, &self.tail, range.end)?.0 + 1);
             for (key, row) in read.rows(
                 at::Message { room, seq: first }..at::Message { room, seq: end },
                 backwards,

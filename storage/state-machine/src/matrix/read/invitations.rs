@@ -4,14 +4,13 @@
 //! A sync cannot withdraw an event or add an earlier one. So a later role in the room must not change which events show.
 
 use super::RoomView;
-use crate::engine::keys::at;
+use crate::access::event_ids::Point;
+use crate::access::event_kinds::{MEMBER, POWER_LEVELS};
+use crate::access::levels;
+use crate::access::room_state::{self, TimelineRow, state_event};
 use crate::engine::rejection::Fatal;
 use crate::entity::Role;
-use crate::matrix::ids::Point;
-use crate::matrix::kinds::{MEMBER, POWER_LEVELS};
-use crate::matrix::rows::TimelineRow;
-use crate::matrix::timeline::state_event;
-use crate::matrix::{content, levels};
+use crate::lists::keys::at;
 
 /// The caller's role according to one event of the power levels.
 pub(super) struct RoleSince {
@@ -28,7 +27,7 @@ impl RoomView<'_> {
         if !self.row.is_native || !is_about_other || self.snapshot.who.is_admin() {
             return Ok(false);
         }
-        let has = |event: &TimelineRow, word: &str| content::parse(event.inline_content())["membership"] == word;
+        let has = |event: &TimelineRow, word: &str| room_state::parse(event.inline_content())["membership"] == word;
         let hides_invitation =
             |point, event: &TimelineRow| Ok(has(event, "invite") && self.role_at(point)? == Role::Member);
         match event.previous {
@@ -55,7 +54,7 @@ impl RoomView<'_> {
             roles.push(RoleSince {
                 since,
                 previous: event.previous,
-                role: levels::role_of(&content::parse(event.inline_content())["users"][own_id]),
+                role: levels::role_of(&room_state::parse(event.inline_content())["users"][own_id]),
             });
         }
         Ok(roles[roles.partition_point(|it| it.since > wanted)].role)

@@ -1,14 +1,15 @@
 //! What the caller may learn of rooms and of users without being in a room with them.
 
 use super::{Event, PublicRoom, Snapshot};
+use crate::access::bans;
+use crate::access::event_kinds::SPACE_CHILD;
+use crate::access::history::Membership;
+use crate::access::room_state::RoomStateRow;
+use crate::access::rooms::may_join_restricted;
 use crate::accounts::blocks;
-use crate::engine::keys::{RowKey, at};
 use crate::engine::rejection::{Fatal, split_fatal};
 use crate::ids::{RoomId, UserId};
-use crate::matrix::kinds::SPACE_CHILD;
-use crate::matrix::rows::{Membership, RoomStateRow};
-use crate::matrix::visibility::may_join_restricted;
-use crate::moderation::bans;
+use crate::lists::keys::{RowKey, at};
 
 impl Snapshot<'_> {
     /// Returns a room that the caller is in, is invited to, may join or may read.

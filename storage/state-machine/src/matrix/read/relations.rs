@@ -3,13 +3,14 @@
 use std::ops::Range;
 
 use super::{Event, EventPage, RoomView};
+use crate::access::event_ids::Point;
+use crate::access::room_state::Relation;
+use crate::chat::history::visibility;
 use crate::chat::threads::LastReplyRow;
-use crate::engine::keys::at;
 use crate::engine::rejection::Fatal;
 use crate::ids::Seq;
-use crate::matrix::ids::Point;
+use crate::lists::keys::at;
 use crate::matrix::messages;
-use crate::matrix::rows::Relation;
 use crate::matrix::timeline::related_key;
 
 /// A thread whose newest replies are all redacted, more than this many, has no summary.
@@ -72,7 +73,7 @@ impl RoomView<'_> {
             Ok::<_, Fatal>(at::Answer {
                 room,
                 thread,
-                seq: messages::first_seq_from(read, room, &self.tail, point)?,
+                seq: visibility::first_seq_from(read, room, &self.tail, point)?,
             })
         };
         let mut points = Vec::new();
@@ -131,7 +132,7 @@ impl RoomView<'_> {
         let key_of = |point| {
             Ok::<_, Fatal>(at::LastAnswer {
                 room,
-                seq: messages::first_seq_from(read, room, &self.tail, point)?,
+                seq: visibility::first_seq_from(read, room, &self.tail, point)?,
             })
         };
         let rows = read.rows(

@@ -14,18 +14,18 @@ use serde_json::json;
 
 use super::invitations::RoleSince;
 use super::{Event, Snapshot};
-use crate::engine::keys::at;
+use crate::access::bans;
+use crate::access::event_ids::{EventId, Point};
+use crate::access::event_kinds::{AVATAR, CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, MEMBER, NAME, TOPIC};
+use crate::access::history::{MatrixRoomRow, Membership};
+use crate::access::room_state::state_event;
 use crate::engine::rejection::{Fatal, Stop, split_fatal};
 use crate::engine::rows::RoomTailRow;
 use crate::entity::Role;
 use crate::ids::{Revision, RoomId, Seq};
-use crate::matrix::ids::{EventId, Point};
-use crate::matrix::kinds::{AVATAR, CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, MEMBER, NAME, TOPIC};
-use crate::matrix::refusal::MatrixRefusal;
-use crate::matrix::rows::{MatrixRoomRow, Membership};
-use crate::matrix::timeline::state_event;
+use crate::lists::keys::at;
+use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::{NativeRoom, directory, messages};
-use crate::moderation::bans;
 
 /// A room, as far as the caller may read it.
 pub struct RoomView<'a> {

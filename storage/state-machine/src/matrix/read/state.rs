@@ -3,13 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::{Event, RoomView};
-use crate::engine::keys::{KeyGroup, RowKey, at};
+use crate::access::event_ids::Point;
+use crate::access::event_kinds::MEMBER;
+use crate::access::room_state::{RoomStateRow, state_name};
 use crate::engine::rejection::Fatal;
 use crate::ids::UserId;
-use crate::matrix::ids::Point;
-use crate::matrix::kinds::MEMBER;
-use crate::matrix::rows::RoomStateRow;
-use crate::matrix::timeline::state_name;
+use crate::lists::keys::{KeyGroup, RowKey, at};
 use crate::matrix::users;
 
 /// A part of a room's state.

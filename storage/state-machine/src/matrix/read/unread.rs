@@ -1,13 +1,13 @@
 //! Reads receipts and unread counts.
 
 use super::RoomView;
+use crate::access::event_ids::{EventId, Point};
 use crate::chat::receipts::{self, RECEIPT_BROADCAST_MEMBERS_MAX};
 use crate::chat::threads;
 use crate::engine::codec::Since;
-use crate::engine::keys::{KeyGroup, RowKey, at};
 use crate::engine::rejection::Fatal;
 use crate::ids::Revision;
-use crate::matrix::ids::{EventId, Point};
+use crate::lists::keys::{KeyGroup, RowKey, at};
 use crate::matrix::messages;
 use crate::matrix::receipts::{MAIN, last_seq_through};
 use crate::matrix::rows::{MatrixReceiptsRow, Receipt, scan_group};

@@ -2,23 +2,22 @@
 
 use serde_json::{Value, json};
 
+use crate::access::event_ids::Point;
+use crate::access::history::Membership::{self, Ban, Join, Leave};
 use crate::chat::invitations::Invite;
 use crate::chat::members::{PutMember, RemoveMember};
 use crate::engine::apply::Context;
-use crate::engine::keys::at;
 use crate::engine::rejection::{Code, Fatal, Stop, split_fatal};
 use crate::engine::view::View;
 use crate::entity::RoomKind;
-use crate::fields;
 use crate::ids::{RoomId, UserId};
-use crate::matrix::ids::Point;
-use crate::matrix::refusal::MatrixRefusal;
-use crate::matrix::rows::Membership::{self, Ban, Join, Leave};
+use crate::lists::keys::at;
+use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::timeline::Timeline;
 use crate::matrix::{NativeRoom, content, run_native, users};
 use crate::moderation::bans::{BanUser, NewBan};
 use crate::policy::{look_alikes, quota};
-use crate::undo;
+use crate::{fields, undo};
 
 /// The maximum size of a member event's content. A list of members reads one for each member.
 const CONTENT_BYTES_MAX: usize = 4 << 10;

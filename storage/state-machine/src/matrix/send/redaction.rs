@@ -3,19 +3,20 @@
 use serde_json::{Value, json};
 
 use super::state;
+use crate::access::event_ids::Point;
+use crate::access::event_kinds::{CREATE, ENCRYPTION, HISTORY_VISIBILITY, JOIN_RULES, NAME, POWER_LEVELS};
+use crate::access::history::Floor;
+use crate::access::roles::RoomAccess;
+use crate::access::room_state::{Relation, StoredContent, Transaction, state_event};
 use crate::chat::edits::{self, RedactMessage};
 use crate::chat::reactions;
-use crate::engine::apply::{Context, RoomAccess};
-use crate::engine::keys::at;
+use crate::engine::apply::Context;
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::view::View;
 use crate::ids::{Revision, RoomId, Seq};
-use crate::matrix::ids::Point;
-use crate::matrix::kinds::{CREATE, ENCRYPTION, HISTORY_VISIBILITY, JOIN_RULES, NAME, POWER_LEVELS};
-use crate::matrix::refusal::MatrixRefusal;
-use crate::matrix::rows::{Relation, StoredContent, Transaction};
-use crate::matrix::timeline::{Timeline, related_key, state_event};
-use crate::matrix::visibility::Floor;
+use crate::lists::keys::at;
+use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::matrix::timeline::{Timeline, related_key};
 use crate::matrix::{NativeRoom, messages, run_native};
 use crate::policy::quota;
 

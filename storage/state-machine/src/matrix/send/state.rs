@@ -4,6 +4,11 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use crate::access::event_ids::{EventId, Point};
+use crate::access::event_kinds::{CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, NAME, PINNED_EVENTS, POWER_LEVELS};
+use crate::access::history::Floor;
+use crate::access::levels::{self, Power};
+use crate::access::room_state::{self, state_event};
 use crate::accounts::blocks;
 use crate::chat::members::{self, PutMember};
 use crate::chat::pins::{self, PinMessage};
@@ -16,17 +21,13 @@ use crate::engine::view::View;
 use crate::entity::{Join, Role};
 use crate::fields;
 use crate::ids::Seq;
-use crate::matrix::ids::{EventId, Point};
-use crate::matrix::kinds::{CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, NAME, PINNED_EVENTS, POWER_LEVELS};
-use crate::matrix::levels::{self, Power};
-use crate::matrix::refusal::MatrixRefusal;
-use crate::matrix::timeline::{Timeline, state_event};
-use crate::matrix::visibility::Floor;
+use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::matrix::timeline::Timeline;
 use crate::matrix::{NativeRoom, audited, content, directory, messages, run_native, users};
 use crate::policy::quota;
 
 /// The maximum size of a room's current state without its members, which every new member's sync reads at once.
-pub(in crate::matrix) const STATE_BYTES_MAX: u64 = 2 << 20;
+pub(crate) const STATE_BYTES_MAX: u64 = 2 << 20;
 
 pub(super) fn put<V: View>(
     context: &mut Context<'_, V>,
@@ -36,7 +37,7 @@ pub(super) fn put<V: View>(
     content: &Value,
 ) -> Result<Point, Stop> {
     let (read, who, id) = (context.read(), &context.caller, room.found.room);
-    let (power, own_id) = (Power::of(&read, who, &room.found)?, users::id_of(&read, who.id)?);
+    let (power, own_id) = (Power::of(&read, who, &room.found)?, room_state::id_of(&read, who.id)?);
     MatrixRefusal::FixedState.unless(kind != CREATE)?;
     MatrixRefusal::FixedInNativeRoom.unless(room.found.is_matrix.0 || kind != ENCRYPTION)?;
     MatrixRefusal::LevelTooLow.unless(power.may_set_state(kind))?;

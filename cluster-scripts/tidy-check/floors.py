@@ -1,0 +1,56 @@
+"""Checks that the imports of the rules go only down, or from or to the lists (docs/adr/0038-floors.md)."""
+
+import re
+from collections.abc import Iterator, Mapping
+
+from imports import Module, module_of, paths_of
+
+# The top-level modules of each floor, from the bottom up.
+FLOORS = [
+    "engine attributes entity fields ids limits names planted",
+    "accounts policy enforcement backups",
+    "access",
+    "chat bucket_files",
+    "moderation",
+    "feeds bus",
+    "deletion undo disk_erasure",
+    "matrix",
+]
+FLOOR_OF = {name: floor for floor, names in enumerate(FLOORS) for name in names.split()}
+LISTS = ("lists", "released")
+# A module of `released.rs` that another one re-exports, and what each of its lines names.
+ALIASES = re.compile(r"^pub\(crate\) mod (\w+) \{(.*?)^\}", re.MULTILINE | re.DOTALL)
+USES_ALIASES = re.compile(r"\breleased::(\w+)::\*")
+
+
+def aliases(code: Mapping[Module, str], released: str) -> set[Module]:
+    """Returns the old paths of moved items. An import through one of them would hide its floor."""
+    paths = {name: list(paths_of((), body)) for name, body in ALIASES.findall(released)}
+    return {
+        (*module, path[-1])
+        for module, text in code.items()
+        for used in USES_ALIASES.findall(text)
+        for path in paths[used]
+        if path[:-1] != module
+    }
+
+
+def floor_problems(files: Mapping[str, str], released: str) -> Iterator[str]:
+    """The keys of `files` are relative to `src`. `released` is the text of `released.rs`."""
+    code = {module_of(file): text for file, text in files.items() if "tests" not in module_of(file)}
+    old_paths = aliases(code, released)
+    for module, text in code.items():
+        if not module or module[0] in LISTS:
+            continue
+        name = "::".join(module)
+        if module[0] not in FLOOR_OF:
+            yield f"{name} has no floor: add it to floors.py"
+            continue
+        for path in sorted(set(paths_of(module, text))):
+            used = "::".join(path)
+            if not path or path[0] in LISTS:
+                continue
+            if path[0] not in FLOOR_OF or any(path[: len(old)] == old for old in old_paths):
+                yield f"{name} imports the alias {used}: name the module that defines it"
+            elif FLOOR_OF[path[0]] > FLOOR_OF[module[0]]:
+                yield f"{name} imports {used} from a higher floor: move it down, or announce a change"

@@ -1,0 +1,11 @@
+//! Who may read a room and write to it, through either API. A room that a Matrix client has created has power levels and
+//! a history visibility, so this floor can read a room's state events.
+
+pub(crate) mod bans;
+pub mod event_ids;
+pub mod event_kinds;
+pub(crate) mod history;
+pub(crate) mod levels;
+pub(crate) mod roles;
+pub(crate) mod room_state;
+pub(crate) mod rooms;

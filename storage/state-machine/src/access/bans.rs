@@ -1,0 +1,79 @@
+//! Refuses banned users. [`crate::moderation::bans`] has the commands.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::former_accounts;
+use crate::engine::apply::Context;
+use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::rows::RoomNameRow;
+use crate::engine::view::View;
+use crate::ids::{Revision, RoomId, UserId};
+use crate::lists::keys::at;
+use crate::lists::refusals::Refusal;
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct BanRow {
+    pub(crate) by: String,
+    pub(crate) reason: Option<String>,
+    pub(crate) at_ms: u64,
+    /// The end of the ban on the wall clock, for display only.
+    pub(crate) until_ms: Option<u64>,
+    /// The end of the ban on the replicated clock.
+    pub(crate) expires_ms: Option<u64>,
+    pub(crate) rev: Revision,
+}
+
+/// Refuses the caller if they are banned from the room at `who.now_ms` on the replicated clock.
+pub(crate) fn check<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    name: &str,
+    room: &RoomNameRow,
+) -> Result<(), Stop> {
+    if !room.has_bans.0 || who.is_admin() {
+        return Ok(());
+    }
+    let mut bans = bans_of(read, room.room, who.id)?.into_iter();
+    match bans.find(|(_, ban)| ban.expires_ms.is_none_or(|at| at > who.now_ms)) {
+        Some((_, BanRow { reason, .. })) => {
+            let room = name.to_owned();
+            Err(Refusal::Banned { room, reason }.into())
+        }
+        None => Ok(()),
+    }
+}
+
+/// Refuses to add or invite `user` if they are banned from the room.
+pub(crate) fn check_target<V: View>(
+    context: &Context<'_, V>,
+    room_name: &str,
+    room: &RoomNameRow,
+    user: &ResolvedUser,
+) -> Result<(), Stop> {
+    let who = AuthenticatedCaller {
+        now_ms: context.now_ms(),
+        ..AuthenticatedCaller::new(user.id, user.name.clone())
+    };
+    match check(&context.read(), &who, room_name, room) {
+        Err(Stop::Refused(Refusal::Banned { room, .. })) => {
+            let user = user.name.clone();
+            Err(Refusal::IsBanned { user, room }.into())
+        }
+        other => other,
+    }
+}
+
+/// Returns the room's bans of the user and of the user's earlier accounts, including those that have expired.
+pub(crate) fn bans_of<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    user: UserId,
+) -> Result<Vec<(at::Ban, BanRow)>, Fatal> {
+    let mut bans = Vec::new();
+    for user in [user].into_iter().chain(former_accounts::predecessors(read, user)?) {
+        let key = at::Ban { room, user };
+        bans.extend(read.row(key)?.map(|row| (key, row)));
+    }
+    Ok(bans)
+}

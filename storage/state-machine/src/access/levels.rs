@@ -1,0 +1,236 @@
+//! Power levels. The API that created a room decides its rules for both APIs, so that nobody can choose the laxer one.
+//!
+//! In a Matrix room the levels decide, and roles follow from them. In a native room the roles decide, and are shown as
+//! the levels 100, 50 and 0.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use crate::access::event_kinds::{
+    ENCRYPTION, GUEST_ACCESS, HISTORY_VISIBILITY, JOIN_RULES, POWER_LEVELS, REACTION, REDACTION, SERVER_ACL, TOMBSTONE,
+};
+use crate::access::room_state::{self, state_content, state_event};
+use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::rows::{RoomNameRow, RoomRow};
+use crate::engine::view::View;
+use crate::entity::{Role, RoomKind, Senders};
+use crate::ids::{Revision, RoomId, UserId};
+use crate::lists::refusals::matrix::MatrixRefusal;
+
+const MODERATOR: i64 = 50;
+const OWNER: i64 = 100;
+/// The level that a native room shows for what nobody may do, so that clients disable those controls.
+const NOBODY: i64 = 101;
+
+/// The fields of the content that hold one level, and those that hold a map of levels.
+const LEVELS: [&str; 7] = [
+    "ban",
+    "events_default",
+    "invite",
+    "kick",
+    "redact",
+    "state_default",
+    "users_default",
+];
+const MAPS: [&str; 3] = ["events", "notifications", "users"];
+
+pub(crate) fn level_of(role: Role) -> i64 {
+    match role {
+        Role::Member => 0,
+        Role::Moderator => MODERATOR,
+        Role::Owner => OWNER,
+    }
+}
+
+/// Returns the role of a user with this entry in `users`. `users_default` gives no role, because a change of it would
+/// have to rewrite every member.
+pub(crate) fn role_of(entry: &Value) -> Role {
+    match entry.as_i64().unwrap_or(0) {
+        OWNER.. => Role::Owner,
+        MODERATOR.. => Role::Moderator,
+        _ => Role::Member,
+    }
+}
+
+/// Returns the power levels that a native room shows.
+pub(crate) fn of_native_room(room: &RoomRow, users: &Value) -> Value {
+    let unless_direct = |level| if room.kind == RoomKind::Direct { NOBODY } else { level };
+    let (moderator, owner) = (unless_direct(MODERATOR), unless_direct(OWNER));
+    json!({
+        "ban": moderator,
+        "invite": moderator,
+        "kick": moderator,
+        "redact": moderator,
+        "events_default": if room.posting.0.send == Senders::Moderators { MODERATOR } else { 0 },
+        "state_default": MODERATOR,
+        "users_default": 0,
+        "notifications": { "room": MODERATOR },
+        "users": users,
+        "events": {
+            ENCRYPTION: NOBODY,
+            GUEST_ACCESS: NOBODY,
+            HISTORY_VISIBILITY: NOBODY,
+            SERVER_ACL: NOBODY,
+            TOMBSTONE: NOBODY,
+            JOIN_RULES: owner,
+            POWER_LEVELS: owner,
+            REACTION: 0,
+            REDACTION: 0,
+        },
+    })
+}
+
+pub(crate) fn check_form(content: &Value) -> Result<(), Stop> {
+    let is_map = |map: &Value| map.as_object().is_some_and(|map| map.values().all(Value::is_i64));
+    let is_user_id = |id: &str| id.starts_with('@') && id.contains(':');
+    MatrixRefusal::InvalidLevels.unless(
+        LEVELS.iter().all(|name| content.get(name).is_none_or(Value::is_i64))
+            && MAPS.iter().all(|name| content.get(name).is_none_or(is_map))
+            && keys(&content["users"]).all(is_user_id),
+    )
+}
+
+fn keys(map: &Value) -> impl Iterator<Item = &str> {
+    map.as_object()
+        .into_iter()
+        .flat_map(|map| map.keys())
+        .map(String::as_str)
+}
+
+/// Returns the keys whose values differ between two maps.
+pub(crate) fn changed_keys<'a>(before: &'a Value, after: &'a Value) -> BTreeSet<&'a str> {
+    let all = keys(before).chain(keys(after));
+    all.filter(|key| before[key] != after[key]).collect()
+}
+
+/// A caller's power in a room.
+pub(crate) struct Power {
+    pub(crate) levels: Value,
+    own: i64,
+    /// The level and the role of the user whom the caller acts on.
+    target: i64,
+    pub(crate) target_role: Role,
+}
+
+impl Power {
+    pub(crate) fn of<V: View + ?Sized>(
+        read: &Reader<'_, V>,
+        who: &AuthenticatedCaller,
+        room: &RoomNameRow,
+    ) -> Result<Self, Fatal> {
+        let levels = state_content(read, room.room, POWER_LEVELS)?;
+        let own = match room.is_matrix.0 {
+            _ if who.is_admin() => i64::MAX,
+            true => level_of_user(&levels, &room_state::id_of(read, who.id)?, who.is_guest),
+            false => read.role(who, room.room)?.map_or(0, level_of),
+        };
+        Ok(Self {
+            levels,
+            own,
+            target: i64::MIN,
+            target_role: Role::Member,
+        })
+    }
+
+    pub(crate) fn set_target<V: View + ?Sized>(
+        &mut self,
+        read: &Reader<'_, V>,
+        user: &ResolvedUser,
+    ) -> Result<(), Fatal> {
+        let id = room_state::id_of(read, user.id)?;
+        self.target = level_of_user(&self.levels, &id, user.is_guest);
+        if !user.is_guest {
+            self.target_role = role_of(&self.levels["users"][&id]);
+        }
+        Ok(())
+    }
+
+    fn reaches(&self, level: &Value, default: i64) -> bool {
+        self.own >= level.as_i64().unwrap_or(default)
+    }
+
+    pub(crate) fn may_send(&self, kind: &str) -> bool {
+        self.reaches(
+            &self.levels["events"][kind],
+            self.levels["events_default"].as_i64().unwrap_or(0),
+        )
+    }
+
+    pub(crate) fn may_set_state(&self, kind: &str) -> bool {
+        let default = self.levels["state_default"].as_i64().unwrap_or(MODERATOR);
+        self.reaches(&self.levels["events"][kind], default)
+    }
+
+    pub(crate) fn may_invite(&self) -> bool {
+        self.reaches(&self.levels["invite"], 0)
+    }
+
+    pub(crate) fn may_kick(&self) -> bool {
+        self.reaches(&self.levels["kick"], MODERATOR) && self.target < self.own
+    }
+
+    pub(crate) fn may_ban(&self) -> bool {
+        self.reaches(&self.levels["ban"], MODERATOR) && self.target < self.own
+    }
+
+    pub(crate) fn may_redact(&self, is_own: bool) -> bool {
+        self.may_send(REDACTION) && (is_own || self.reaches(&self.levels["redact"], MODERATOR))
+    }
+
+    pub(crate) fn may_mention_room(&self) -> bool {
+        self.reaches(&self.levels["notifications"]["room"], MODERATOR)
+    }
+
+    pub(crate) fn may_give(&self, role: Role, is_self: bool) -> bool {
+        self.may_set_state(POWER_LEVELS) && level_of(role) <= self.own && (is_self || self.target < self.own)
+    }
+
+    /// Returns whether the caller, who has the id `own_id`, may replace the levels. Nobody changes a level from or to
+    /// one above their own, or the level of another user who has the same.
+    pub(crate) fn may_replace_levels(&self, own_id: &str, after: &Value) -> bool {
+        let before = &self.levels;
+        let may_change =
+            |from: &Value, to: &Value| from == to || [from, to].iter().all(|it| self.reaches(it, i64::MIN));
+        let may_change_map = |name: &&str| {
+            let (before, after) = (&before[name], &after[name]);
+            changed_keys(before, after).into_iter().all(|key| {
+                let is_peer = *name == "users" && key != own_id && before[key] == self.own;
+                !is_peer && may_change(&before[key], &after[key])
+            })
+        };
+        LEVELS.iter().all(|name| may_change(&before[name], &after[name])) && MAPS.iter().all(may_change_map)
+    }
+}
+
+/// A guest is never more than a plain member.
+fn level_of_user(levels: &Value, id: &str, is_guest: bool) -> i64 {
+    let level = levels["users"][id].as_i64().or(levels["users_default"].as_i64());
+    level.unwrap_or(0).min(if is_guest { 0 } else { i64::MAX })
+}
+
+/// Refuses a caller whose level in a Matrix room is too low for events of this type.
+pub(crate) fn check_send<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    room: &RoomNameRow,
+    kind: &str,
+) -> Result<(), Stop> {
+    MatrixRefusal::LevelTooLow.unless(!room.is_matrix.0 || Power::of(read, who, room)?.may_send(kind))
+}
+
+/// Returns the role that the room's power levels give a user, if they have changed after the revision.
+pub(crate) fn role_set_since<V: View>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    user: UserId,
+    rev: Revision,
+) -> Result<Option<Role>, Fatal> {
+    let (id, event) = (
+        room_state::id_of(read, user)?,
+        state_event(read, room, POWER_LEVELS, "")?,
+    );
+    let changed = event.filter(|(point, _)| point.rev > rev);
+    Ok(changed.map(|(_, event)| role_of(&room_state::parse(event.inline_content())["users"][&id])))
+}

@@ -1,0 +1,170 @@
+//! Finds the rooms and messages that a request names, if the caller may read them.
+
+use crate::access::bans;
+use crate::access::event_ids::parse_room_id;
+use crate::access::event_kinds::JOIN_RULES;
+use crate::access::history::Floor;
+use crate::access::room_state::{self, state_content};
+use crate::engine::read::{AuthenticatedCaller, Reader};
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::rows::{MessageRow, RoomNameRow};
+use crate::engine::version::OPAQUE_REFUSALS;
+use crate::engine::view::View;
+use crate::entity::{Message, Role, RoomKind};
+use crate::ids::{Revision, RoomId, Seq};
+use crate::lists::keys::at;
+use crate::lists::refusals::Refusal;
+use crate::policy::enforce;
+
+impl<V: View + ?Sized> Reader<'_, V> {
+    /// Returns the room that a request names, or refuses with 404.
+    pub(crate) fn require_room(&self, who: &AuthenticatedCaller, name: &str) -> Result<RoomNameRow, Stop> {
+        Ok(self
+            .find_room(who, name)?
+            .ok_or_else(|| Refusal::NoRoom { room: name.to_owned() })?)
+    }
+
+    /// Finds the room that a request names. A direct room with a generated name does not exist for outsiders, because
+    /// the name says whose room it is. Admins and services are no outsiders, since they can read every room.
+    pub(crate) fn find_room(&self, who: &AuthenticatedCaller, name: &str) -> Result<Option<RoomNameRow>, Fatal> {
+        let Some(room) = self.room_named(name)? else {
+            return Ok(None);
+        };
+        let is_secret = room.kind == RoomKind::Direct
+            && !who.may_use_bus()
+            && is_reserved(name)
+            && self.member(room.room, who.id, &who.name)?.is_none()
+            && self.version()? >= OPAQUE_REFUSALS;
+        let is_open_to_all = room.kind == RoomKind::Public || room.is_open();
+        Ok((!is_secret && enforce::may_find_room(self, who, room.room, is_open_to_all)?).then_some(room))
+    }
+
+    /// Returns the caller's role in the room, or `None` for a non-member. Root and admins count as owners, so they pass
+    /// every check.
+    pub(crate) fn role(&self, who: &AuthenticatedCaller, room: RoomId) -> Result<Option<Role>, Fatal> {
+        if who.is_admin() {
+            return Ok(Some(Role::Owner));
+        }
+        let member = self.member(room, who.id, &who.name)?;
+        // A user who becomes a guest keeps the stored role in their direct rooms.
+        Ok(member.map(|member| if who.is_guest { Role::Member } else { member.role }))
+    }
+
+    /// Refuses a caller who may not read the room or write to it: a banned user, or a non-member unless the room is
+    /// public.
+    pub(crate) fn check_room_access(
+        &self,
+        who: &AuthenticatedCaller,
+        name: &str,
+        room: &RoomNameRow,
+    ) -> Result<(), Stop> {
+        bans::check(self, who, name, room)?;
+        if room.kind == RoomKind::Public && who.rights.public_rooms {
+            return Ok(());
+        }
+        if who.is_admin() {
+            let is_in = !who.is_root() && self.member(room.room, who.id, &who.name)?.is_some();
+            who.used_admin_access.set(who.used_admin_access.get() || !is_in);
+            return Ok(());
+        }
+        if self.role(who, room.room)?.is_some() {
+            return Ok(());
+        }
+        Err(Refusal::NotAMember { room: name.to_owned() }.into())
+    }
+
+    /// Returns the message that a request names, or refuses with 404.
+    pub(crate) fn require_message(
+        &self,
+        who: &AuthenticatedCaller,
+        room: &RoomNameRow,
+        name: &str,
+        seq: Seq,
+    ) -> Result<MessageRow, Stop> {
+        let row = self.row(at::Message { room: room.room, seq })?;
+        let floor = Floor::of(self, who, room)?;
+        row.filter(|_| seq >= floor.seq).ok_or_else(|| {
+            let missing = Refusal::NoMessage {
+                room: name.to_owned(),
+                seq,
+            };
+            self.refuse_about_contents(who, name, room, missing)
+        })
+    }
+
+    /// Returns `refusal`, which says something about the inside of a room. A caller who may not read the room gets the
+    /// refusal for that instead, and so cannot tell what is in the room from what is not.
+    pub(crate) fn refuse_about_contents(
+        &self,
+        who: &AuthenticatedCaller,
+        name: &str,
+        room: &RoomNameRow,
+        refusal: Refusal,
+    ) -> Stop {
+        match self.version() {
+            Ok(version) if version < OPAQUE_REFUSALS => refusal.into(),
+            Ok(_) => self.check_room_access(who, name, room).err().unwrap_or(refusal.into()),
+            Err(fatal) => fatal.into(),
+        }
+    }
+
+    /// Returns the current state of the message that had this room name and seq at revision `rev`, or `None` if it is
+    /// gone. A room that was created or undeleted later under the same name does not match.
+    pub(crate) fn message_named(
+        &self,
+        who: &AuthenticatedCaller,
+        room_name: &str,
+        seq: Seq,
+        rev: Revision,
+    ) -> Result<Option<Message>, Fatal> {
+        let found = self
+            .find_room(who, room_name)?
+            .filter(|room| room.created_rev.max(room.undeleted_rev.0) <= rev);
+        let Some(found) = found else {
+            return Ok(None);
+        };
+        let row: Option<MessageRow> = self.row(at::Message { room: found.room, seq })?;
+        Ok(row.map(|row| row.entity(room_name.to_owned(), seq)))
+    }
+}
+
+/// The prefix of the names that the server generates for direct rooms.
+pub(crate) const NAME_PREFIX: &str = "direct:";
+
+/// Returns whether a room name is reserved for the direct rooms that the server creates.
+pub(crate) fn is_reserved(name: &str) -> bool {
+    let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    let parts = name
+        .strip_prefix(NAME_PREFIX)
+        .map(|rest| rest.split(':').all(is_number));
+    parts == Some(true)
+}
+
+/// The maximum number of rooms in a restricted join rule that are searched for the user.
+const ALLOWING_ROOMS_MAX: usize = 100;
+
+/// Returns whether the room's join rule is restricted to the members of other rooms, and the caller is one of them.
+pub(crate) fn may_join_restricted<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    room: &RoomNameRow,
+) -> Result<bool, Fatal> {
+    let rules = match room.is_matrix.0 {
+        true => state_content(read, room.room, JOIN_RULES)?,
+        false => room_state::parse("{}"),
+    };
+    if !matches!(rules["join_rule"].as_str(), Some("restricted" | "knock_restricted")) {
+        return Ok(false);
+    }
+    let server_name = room_state::server_name(read)?;
+    for rule in rules["allow"].as_array().into_iter().flatten().take(ALLOWING_ROOMS_MAX) {
+        if rule["type"] == "m.room_membership"
+            && let Some(other) = rule["room_id"].as_str().and_then(|id| parse_room_id(id, &server_name))
+            && read.member(other, who.id, &who.name)?.is_some()
+            && read.has_room(other)?
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}

@@ -1,0 +1,77 @@
+//! The devices on which users are notified. They keep their sessions alive, and end with them.
+
+use std::fmt;
+
+use bincode::{Decode, Encode};
+
+use crate::engine::codec::Since;
+use crate::engine::read::Reader;
+use crate::engine::rejection::Fatal;
+use crate::engine::view::View;
+use crate::ids::{Revision, UserId};
+use crate::lists::keys::at;
+
+/// The endpoint that receives a device's notifications. Anyone who knows it can send to it, so `Debug` hides it.
+#[derive(Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Target {
+    pub url: String,
+    /// `None` for a web hook, which gets plain JSON.
+    pub keys: Option<WebPushKeys>,
+}
+
+impl fmt::Debug for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Target(..)")
+    }
+}
+
+/// The browser's keys for encrypting its notifications (RFC 8291).
+#[derive(Clone, PartialEq, Eq, Encode, Decode)]
+pub struct WebPushKeys {
+    /// A point of P-256, uncompressed.
+    pub p256dh: [u8; 65],
+    pub auth: [u8; 16],
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Device {
+    pub device: String,
+    pub target: Target,
+    /// The session that last registered the device, identified by the revision that created the session. `None` if the
+    /// caller had no session.
+    pub session: Option<Revision>,
+    pub created_at_ms: u64,
+    /// The revision that created the device. Earlier messages do not notify it.
+    pub created_rev: Revision,
+    pub rev: Revision,
+    /// Whether a web hook is removed when another user registers its URL. A browser always is, without this flag.
+    pub exclusive: Since<5, bool>,
+    /// Whether a notification is sent again if it may not have arrived. Otherwise it is never sent twice.
+    pub at_least_once: Since<5, bool>,
+}
+
+impl Device {
+    pub(crate) fn is_exclusive(&self) -> bool {
+        self.exclusive.0 || self.target.keys.is_some()
+    }
+}
+
+/// A user's devices, sorted by name. Never empty.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct DevicesRow {
+    pub(crate) devices: Vec<Device>,
+}
+
+pub(crate) fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<Device>, Fatal> {
+    Ok(read.row(at::Devices { user })?.map_or(Vec::new(), |row| row.devices))
+}
+
+pub(crate) fn has_device_of_session<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    user: UserId,
+    session: Revision,
+) -> Result<bool, Fatal> {
+    Ok(of_user(read, user)?
+        .iter()
+        .any(|device| device.session == Some(session)))
+}

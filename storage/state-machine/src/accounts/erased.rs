@@ -1,0 +1,52 @@
+//! The records of erased users. [`crate::deletion::erasure`] does the work.
+
+use bincode::{Decode, Encode};
+
+use crate::engine::read::Reader;
+use crate::engine::rejection::Fatal;
+use crate::engine::view::View;
+use crate::ids::UserId;
+use crate::lists::keys::at;
+
+/// The name that replaces that of an erased user.
+pub const ERASED_NAME: &str = "(erased)";
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct ErasureRow {
+    /// The user's current and former names, and the subjects of their identities. Both are emptied at the end.
+    pub(crate) names: Vec<String>,
+    pub(crate) subjects: Vec<String>,
+    pub(crate) by: UserId,
+    pub(crate) at_ms: u64,
+    pub(crate) done_at_ms: Option<u64>,
+    pub(crate) counts: ErasedCounts,
+    pub(crate) proof: Proof,
+}
+
+/// Whether the name is known to belong to the id. If the account is deleted for good, only a message shows that, and a
+/// mistyped id must not erase somebody else.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) enum Proof {
+    Missing,
+    /// The running scan has found such a message. Another scan must follow for the rows before it.
+    JustFound,
+    Found,
+}
+
+/// What an erasure has removed so far.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+#[non_exhaustive]
+pub struct ErasedCounts {
+    pub messages: u64,
+    pub reactions: u64,
+    pub files: u64,
+    pub rooms: u64,
+}
+
+/// Returns whether the user is erased, or is being erased.
+pub(crate) fn is_erased<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<bool, Fatal> {
+    Ok(read
+        .row(at::Erasure { user })?
+        .is_some_and(|row| row.proof != Proof::Missing))
+}

@@ -1,0 +1,166 @@
+//! Makes bans, blocks and suspensions outlive the account that they were aimed at.
+//!
+//! Bans and blocks are stored by user id. When a user who was ever banned or blocked is deleted, a keyed hash of each of
+//! their names and identities remains, with that id. A new account with such a name or identity gets the id as a
+//! predecessor, and the bans and blocks of its predecessors apply to it. The same holds for a user who is suspended
+//! when they are deleted. Nothing remains of other users.
+
+use bincode::{Decode, Encode};
+use blake2::{Blake2b256, Digest};
+
+use crate::accounts::suspensions;
+use crate::engine::apply::Context;
+use crate::engine::read::Reader;
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::version::FORMER_ACCOUNTS;
+use crate::engine::view::View;
+use crate::ids::{TokenHash, UserId};
+use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
+
+/// The maximum number of predecessors of an account, since each adds a lookup to checks of bans and blocks. A name or
+/// identity that has more cannot get a new account.
+const PREDECESSORS_MAX: usize = 16;
+/// The maximum number of existing bans whose users are marked when the cluster version is raised.
+const EXISTING_BANS_MAX: usize = 100_000;
+
+/// Marks a user who has ever been banned from a room.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct EverBannedRow {}
+
+/// The key of the hashes. It differs between stores, so that a table of hashes fits only one of them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct FormerAccountKeyRow([u8; 32]);
+
+/// The banned or blocked accounts that had a name or an identity.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[non_exhaustive]
+pub struct FormerAccountsRow(Vec<UserId>);
+
+/// The earlier accounts whose bans and blocks apply to a user.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[non_exhaustive]
+pub struct PredecessorsRow(Vec<UserId>);
+
+/// The latest account that has a user as its predecessor.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct SuccessorRow(UserId);
+
+/// Returns the earlier accounts whose bans and blocks apply to the user.
+pub(crate) fn predecessors<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<UserId>, Fatal> {
+    Ok(read.row(at::Predecessors { user })?.unwrap_or_default().0)
+}
+
+/// Returns the name under which a ban or block of `user` is listed: their own, or else that of their successor. `None`
+/// if neither exists.
+pub(crate) fn listed_name<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Option<String>, Fatal> {
+    let mut row = read.row(at::User { user })?;
+    if row.is_none()
+        && let Some(SuccessorRow(user)) = read.row(at::Successor { user })?
+    {
+        row = read.row(at::User { user })?;
+    }
+    Ok(row.map(|row| row.name))
+}
+
+/// Records that the user has been banned from a room.
+pub(crate) fn mark_banned<V: View>(context: &mut Context<'_, V>, user: UserId) {
+    if context.version >= FORMER_ACCOUNTS {
+        context.put_invisible(at::EverBanned { user }, &EverBannedRow {});
+    }
+}
+
+/// Marks the users who were banned before cluster version [`FORMER_ACCOUNTS`].
+pub(crate) fn mark_existing_bans<V: View>(context: &mut Context<'_, V>) -> Result<(), Fatal> {
+    let range = KeyGroup::all::<at::Ban>().range(context.space);
+    for (key, _) in context.state.scan(&range.start, &range.end, false, EXISTING_BANS_MAX)? {
+        let user = at::Ban::decode(&key)?.user;
+        if context.read().row(at::User { user })?.is_some() {
+            context.put_invisible(at::EverBanned { user }, &EverBannedRow {});
+        }
+    }
+    Ok(())
+}
+
+/// Remembers a name or an identity that the user gives up, if the user or a predecessor was ever banned or blocked.
+/// Names and identities cannot be confused, because only identities contain a line break.
+pub(crate) fn remember<V: View>(context: &mut Context<'_, V>, user: UserId, name: &str) -> Result<(), Fatal> {
+    if context.version < FORMER_ACCOUNTS {
+        return Ok(());
+    }
+    let read = context.read();
+    let mut users = predecessors(&read, user)?;
+    if read.row(at::EverBanned { user })?.is_some()
+        || read.row(at::Shunned { user })?.is_some()
+        || read.row(at::Suspension { user })?.is_some()
+    {
+        users.push(user);
+    }
+    if users.is_empty() {
+        return Ok(());
+    }
+    let secret = match read.row(at::FormerAccountKey {})? {
+        Some(secret) => secret,
+        None => create_key(context),
+    };
+    let key = key_of(secret, name);
+    users.extend(context.read().row(key)?.unwrap_or_default().0);
+    users.sort_unstable();
+    users.dedup();
+    // One more than the maximum is enough for `inherit` to refuse.
+    users.truncate(PREDECESSORS_MAX + 1);
+    context.put(key, &FormerAccountsRow(users));
+    Ok(())
+}
+
+/// Returns the banned or blocked accounts that had this name or identity.
+pub(crate) fn find<V: View + ?Sized>(read: &Reader<'_, V>, name: &str) -> Result<Vec<UserId>, Fatal> {
+    let Some(secret) = read.row(at::FormerAccountKey {})? else {
+        return Ok(Vec::new());
+    };
+    Ok(read.row(key_of(secret, name))?.unwrap_or_default().0)
+}
+
+/// Makes the bans and blocks of the accounts that had this name or identity apply to a new user.
+pub(crate) fn inherit<V: View>(context: &mut Context<'_, V>, user: UserId, name: &str) -> Result<(), Stop> {
+    let users = find(&context.read(), name)?;
+    if users.len() > PREDECESSORS_MAX {
+        return Err(Refusal::TooManyFormerAccounts.into());
+    }
+    for former in &users {
+        context.put(at::Successor { user: *former }, &SuccessorRow(user));
+        suspensions::inherit(context, *former, user)?;
+    }
+    if !users.is_empty() {
+        context.put(at::Predecessors { user }, &PredecessorsRow(users));
+    }
+    Ok(())
+}
+
+/// Makes the bans and blocks of an undeleted user apply to that user alone again.
+pub(crate) fn end_succession<V: View>(context: &mut Context<'_, V>, former: UserId) -> Result<(), Fatal> {
+    if let Some(SuccessorRow(user)) = context.read().row(at::Successor { user: former })?
+        && let Some(mut row) = context.read().row(at::Predecessors { user })?
+    {
+        row.0.retain(|other| *other != former);
+        context.put(at::Predecessors { user }, &row);
+        context.delete(at::Successor { user: former });
+    }
+    Ok(())
+}
+
+/// Derives the key from the current request's id and time, because the rules have no other source of randomness.
+fn create_key<V: View>(context: &mut Context<'_, V>) -> FormerAccountKeyRow {
+    let seed = format!("{} {} {}", context.request_id, context.wall_ms, context.rev);
+    let secret = FormerAccountKeyRow(Blake2b256::digest(seed).into());
+    context.put(at::FormerAccountKey {}, &secret);
+    secret
+}
+
+fn key_of(FormerAccountKeyRow(secret): FormerAccountKeyRow, name: &str) -> at::FormerAccounts {
+    let hash = TokenHash(Blake2b256::new_with_prefix(secret).chain_update(name).finalize().into());
+    at::FormerAccounts { hash }
+}

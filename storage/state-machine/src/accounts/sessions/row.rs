@@ -1,0 +1,26 @@
+//! The rows of sessions.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::grants::Grantor;
+use crate::accounts::sessions::SessionTerms;
+use crate::engine::codec::Since;
+use crate::ids::{Revision, TokenHash, UserId};
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct SessionRow {
+    pub(crate) user: UserId,
+    /// The revision that created the session.
+    pub(crate) began: Revision,
+    pub(crate) device: Option<String>,
+    pub(crate) created_at_ms: u64,
+    /// The expiry time, on the replicated clock.
+    pub(crate) expires_ms: u64,
+    pub(crate) grantor: Grantor,
+    pub(crate) terms: Since<5, SessionTerms>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct UserSessionRow {
+    pub(crate) token: TokenHash,
+}

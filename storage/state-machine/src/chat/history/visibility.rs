@@ -1,0 +1,42 @@
+//! Relates the points of history visibility to messages.
+
+use crate::access::event_ids::Point;
+use crate::chat::history::search;
+use crate::engine::read::Reader;
+use crate::engine::rejection::Fatal;
+use crate::engine::rows::RoomTailRow;
+use crate::engine::view::View;
+use crate::ids::{RoomId, Seq};
+use crate::lists::keys::at;
+
+/// Returns the first message that does not end before the point, or the seq after the last message.
+pub(crate) fn first_seq_from<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    tail: &RoomTailRow,
+    point: Point,
+) -> Result<Seq, Fatal> {
+    if point == Point::START {
+        return Ok(tail.first_seq);
+    }
+    if point.rev > tail.rev {
+        return Ok(Seq(tail.last_seq.0 + 1));
+    }
+    let first = || search(read, room, tail, |head| head.created_rev >= point.rev);
+    let end = || search(read, room, tail, |head| head.created_rev > point.rev);
+    match point.seq() {
+        Some(Seq(0)) => first(),
+        Some(seq) => Ok(seq.clamp(first()?, end()?)),
+        None => end(),
+    }
+}
+
+/// Returns whether some member may have a floor above this message. It reads no member.
+pub(crate) fn may_hide<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, seq: Seq) -> Result<bool, Fatal> {
+    let row = read.row(at::MatrixRoom { room })?.filter(|row| !row.is_native);
+    Ok(match row.map(|row| row.shared_from) {
+        None => false,
+        Some(None) => true,
+        Some(Some(point)) => seq < first_seq_from(read, room, &read.tail(room)?, point)?,
+    })
+}

@@ -1,0 +1,187 @@
+//! Deleting a user. Other users cannot prevent it, whatever rooms they have put the user in.
+//!
+//! Usually one command deletes the user. If that would be too much work, the command locks the user out and leaves the
+//! rest to the leader, which finishes it in steps (`lists/cleanup.rs`). The user's own rows are deleted last,
+//! so no membership ever refers to a user who does not exist.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::retained::is_retained;
+use crate::accounts::sessions::{self, KeepSession};
+use crate::accounts::{former_accounts, identities, suspensions, users};
+use crate::bus::consumers::bots;
+use crate::chat::{files, invitations, members, push};
+use crate::deletion::steps;
+use crate::engine::apply::{Applied, Context, Deleted, Guests, Properties, Rules};
+use crate::engine::codec::Since;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::{RoomNameRow, Row, UserRoomRow, UserRow};
+use crate::engine::version::{LAST_OWNER_LISTS_ROOMS, STEPWISE_DELETION, VERSION_FIRST};
+use crate::engine::view::{View, successor};
+use crate::entity::{RoomKind, UserRole};
+use crate::ids::UserId;
+use crate::limits::MEMBERSHIPS_ENDED_MAX;
+use crate::lists::audit::{Audit, AuditAction};
+use crate::lists::changes::Change;
+use crate::lists::events::EventBody;
+use crate::lists::keys::{self, KeyGroup, RowKey, at};
+use crate::lists::refusals::Refusal;
+use crate::lists::touched::Touched;
+use crate::policy::look_alikes;
+use crate::{names, undo};
+
+/// The maximum number of rooms that a refusal names. It is bounded because an idempotency record stores the refusal for
+/// a day.
+const ROOMS_NAMED_MAX: usize = 20;
+
+/// Deletes a user, with their memberships and sessions. For that user and for admins.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct DeleteUser {
+    pub user: String,
+}
+
+impl Rules for DeleteUser {
+    const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Refused).long().frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::DeleteUser).user(&self.user)
+    }
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("user", &self.user)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
+        let (user, row) = users::authorize(context, &self.user)?;
+        context.check_conditions(Some(row.rev))?;
+        users::check_not_last_admin(context, &row)?;
+        if context.version < STEPWISE_DELETION {
+            leave_rooms_at_once(context, user, &row.name)?;
+            remove_account(context, user, &row)?;
+            return Ok(Applied::new(Deleted));
+        }
+        undo::users::retain(context, user, &row)?;
+        // With Matrix, each departure also writes an event, which takes several times as long.
+        let rooms_max = match context.read().row(at::Matrix {})? {
+            Some(_) => steps::ROOMS_PER_STEP_MAX,
+            None => MEMBERSHIPS_ENDED_MAX,
+        };
+        if !steps::after_deletion(context, user, rooms_max)? {
+            lock_out(context, user, row)?;
+        }
+        Ok(Applied::new(Deleted))
+    }
+}
+
+/// Keeps a user from acting while the leader finishes the deletion.
+pub(crate) fn lock_out<V: View>(context: &mut Context<'_, V>, user: UserId, mut row: UserRow) -> Result<(), Stop> {
+    (row.is_deleting, row.role, row.rev) = (Since(true), Since(UserRole::User), context.rev);
+    context.delete(at::Admin { user });
+    context.put(at::User { user }, &row);
+    users::put_name(context, user, &row);
+    context.touch(Touched::User { user });
+    push::remove_of_user(context, user)?;
+    sessions::end_all(context, user, KeepSession::None)
+}
+
+/// Ends up to `rooms_max` memberships of a user who is being deleted, and returns whether none is left. A room whose
+/// last owner leaves gets a new one.
+pub(crate) fn leave_rooms<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    name: &str,
+    rooms_max: usize,
+) -> Result<bool, Stop> {
+    let range = KeyGroup::of::<at::UserRoom>(user).range(context.space);
+    let index = context.state.scan(&range.start, &range.end, false, rooms_max + 1)?;
+    let (mut rooms, mut taken, mut members_read) = (Vec::new(), 0, 0);
+    for (key, value) in index.iter().take(rooms_max) {
+        if members_read >= MEMBERSHIPS_ENDED_MAX {
+            break;
+        }
+        taken += 1;
+        let at::UserRoom { room: room_name, .. } = RowKey::decode(key)?;
+        let UserRoomRow { room, .. } = UserRoomRow::from_bytes(value).map_err(Fatal::from)?;
+        // A very large room that was deleted may have left this row behind.
+        let Some(found) = context.read().room_named(room_name)?.filter(|found| found.room == room) else {
+            continue;
+        };
+        if found.kind != RoomKind::Direct && !found.is_matrix.0 {
+            members_read += members::replace_last_owner(context, room, name)?;
+        }
+        rooms.push((room_name, room));
+    }
+    // A revision has at most one event per room, so new owners and departures cannot share one.
+    if members_read > 0 {
+        context.next_revision();
+    }
+    let is_retained = is_retained(&context.read(), user)?;
+    for (room_name, room) in rooms {
+        if is_retained {
+            undo::members::retain_of_user(context, room, name)?;
+        }
+        members::end_membership(context, room, room_name, name, true)?;
+        let (user, role) = (name.to_owned(), None);
+        context.emit_and_record(room, EventBody::Member { user, role })?;
+    }
+    if let Some((last, _)) = index[..taken].last() {
+        context.state.delete_range(range.start, successor(last));
+    }
+    Ok(taken == index.len())
+}
+
+/// Ends all memberships by the rule of cluster versions before [`STEPWISE_DELETION`]. Refuses (409) if the user is the
+/// last owner of a room that is not direct, or is in more rooms than one command may write to.
+fn leave_rooms_at_once<V: View>(context: &mut Context<'_, V>, user: UserId, name: &str) -> Result<(), Stop> {
+    let mut owned = Vec::new();
+    for (room_name, RoomNameRow { room, kind, .. }) in users::memberships(context, user, name)? {
+        // A direct room remains with one member, even if the deleted user was its only owner.
+        let may_be_last = kind == RoomKind::Direct;
+        match members::end_membership(context, room, &room_name, name, may_be_last) {
+            Err(Stop::Refused(Refusal::LastOwner { room, .. })) if context.version >= LAST_OWNER_LISTS_ROOMS => {
+                owned.push(room);
+                continue;
+            }
+            ended => ended?,
+        }
+        let (user, role) = (name.to_owned(), None);
+        context.emit_and_record(room, EventBody::Member { user, role })?;
+    }
+    if !owned.is_empty() {
+        let more = owned.len().saturating_sub(ROOMS_NAMED_MAX) as u64;
+        owned.truncate(ROOMS_NAMED_MAX);
+        let (user, rooms) = (name.to_owned(), owned);
+        return Err(Refusal::LastOwnerOf { user, rooms, more }.into());
+    }
+    context.delete_group(&KeyGroup::of::<at::UserRoom>(user));
+    Ok(())
+}
+
+/// Deletes the rows of a user who is no longer in any room.
+pub(crate) fn remove_account<V: View>(context: &mut Context<'_, V>, user: UserId, row: &UserRow) -> Result<(), Stop> {
+    for name in &users::all_names(context, user, row)? {
+        look_alikes::remove(context, user, name);
+        former_accounts::remember(context, user, name)?;
+        context.delete(at::UserName { name });
+    }
+    push::remove_of_user(context, user)?;
+    sessions::end_all(context, user, KeepSession::None)?;
+    context.announce(Change::UserDeleted(user))?;
+    files::change_avatar(context, row.avatar.0.as_deref(), None)?;
+    invitations::end_for_user(context, user)?;
+    identities::delete_for_user(context, user)?;
+    suspensions::forget_reason(context, user)?;
+    if !undo::users::retain_rows(context, user)? {
+        if row.is_bot.0 {
+            bots::delete_group(context, user)?;
+        }
+        delete_private_rows(context, user)?;
+    }
+    context.delete(at::User { user });
+    context.touch(Touched::User { user });
+    Ok(())
+}
+
+pub(crate) fn delete_private_rows<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    keys::of_user(user).try_for_each(|group| context.delete_if_any(&group))
+}

@@ -1,0 +1,103 @@
+//! Private events in a user's feed, such as leaving a room, the end of a session, or a change of the user's data. An
+//! event is kept for as long as the journal reaches back. Older ones are deleted when the user's next event is written.
+
+use bincode::{Decode, Encode};
+
+use crate::engine::apply::Context;
+use crate::engine::journal;
+use crate::engine::read::Reader;
+use crate::engine::rejection::Fatal;
+use crate::engine::rows::Row;
+use crate::engine::version::FEEDS;
+use crate::engine::view::View;
+use crate::ids::{Revision, UserId};
+use crate::lists::keys::{KeyGroup, RowKey, at};
+
+/// A private event. Stored variant tags are never reused.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub enum PrivateEvent {
+    /// The user left the room or was removed from it, or the room was deleted.
+    Left {
+        room: String,
+    },
+    /// The user's data under this key was changed or deleted.
+    Data {
+        key: String,
+    },
+    SessionEnded {
+        session: Revision,
+    },
+    /// The user was invited to the room, or the invitation has ended.
+    Invitation {
+        room: String,
+        invited: bool,
+    },
+    /// The user has blocked or unblocked somebody.
+    Blocked {
+        user: String,
+        blocked: bool,
+    },
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct PrivateEventRow {
+    pub(crate) what: PrivateEvent,
+}
+
+/// The maximum number of old events that a new one deletes. It is more than one, so that a backlog shrinks.
+const SWEPT_MAX: usize = 4;
+
+/// Stores a private event. Events of the same change keep the order of the calls.
+pub(crate) fn record<V: View>(context: &mut Context<'_, V>, user: UserId, what: PrivateEvent) -> Result<(), Fatal> {
+    if context.version < FEEDS || user == UserId::ROOT {
+        return Ok(());
+    }
+    let range = KeyGroup::of::<at::Own>(user).range(context.space);
+    let newest = context.state.scan(&range.start, &range.end, true, 1)?;
+    let newest = newest.first().map(|(key, _)| at::Own::decode(key)).transpose()?;
+    let index = match newest {
+        Some(newest) if newest.rev == context.rev => newest.index + 1,
+        _ => 0,
+    };
+    if newest.is_some() && index == 0 {
+        let start = journal::start(context.state, context.space)?.unwrap_or(Revision(0));
+        for (key, _) in context.state.scan(&range.start, &range.end, false, SWEPT_MAX)? {
+            let mark = at::Own::decode(&key)?;
+            if mark.rev <= start {
+                context.delete(mark);
+            }
+        }
+    }
+    let rev = context.rev;
+    context.put(at::Own { user, rev, index }, &PrivateEventRow { what });
+    Ok(())
+}
+
+/// Returns up to `limit` private events of the user, starting at revision `rev`.
+pub(crate) fn since<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    user: UserId,
+    rev: Revision,
+    limit: usize,
+) -> Result<Vec<(at::Own, PrivateEvent)>, Fatal> {
+    let from = at::Own { user, rev, index: 0 }.encode(read.space);
+    let to = KeyGroup::of::<at::Own>(user).range(read.space).end;
+    let rows = read.view.scan(&from, &to, false, limit)?;
+    rows.iter()
+        .map(|(key, value)| Ok((at::Own::decode(key)?, PrivateEventRow::from_bytes(value)?.what)))
+        .collect()
+}
+
+/// Returns the user's private events of one revision.
+pub(crate) fn at_revision<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    user: UserId,
+    rev: Revision,
+) -> Result<Vec<PrivateEvent>, Fatal> {
+    let key_of = |rev| at::Own { user, rev, index: 0 }.encode(read.space);
+    let (from, to) = (key_of(rev), key_of(Revision(rev.0 + 1)));
+    let rows = read.view.scan(&from, &to, false, usize::MAX)?;
+    rows.iter()
+        .map(|(_, value)| Ok(PrivateEventRow::from_bytes(value)?.what))
+        .collect()
+}

@@ -1,0 +1,231 @@
+//! The queries behind full-text search. The search index only suggests messages. These queries check that the caller
+//! may read them, and match their current text. `users` and `rooms` do the same for searches of names.
+
+mod name_changes;
+mod rooms;
+mod texts;
+mod users;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+pub use self::name_changes::{GetNameChanges, NameChanges, NameList, NameProgress, Names};
+pub use self::rooms::{FilterRooms, GetSuggestedRooms};
+pub use self::texts::{MessageId, RoomTextChanges, Text, TextChanges, first_kept, texts};
+pub use self::users::{GetSuggestedUsers, NameMatch};
+use crate::access::history::Floor;
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::rejection::{Rejection, Stop, split_fatal};
+use crate::engine::version::JOURNAL;
+use crate::entity::Message;
+use crate::feeds::overview::ListMemberships;
+use crate::ids::{RoomId, Seq, UserId};
+use crate::lists::keys::at;
+use crate::lists::refusals::Refusal;
+use crate::lists::refusals::restrictions::Restriction;
+use crate::names;
+
+/// A page of results ends after this many bytes of text have been read.
+const READ_BYTES_MAX: usize = 1 << 20;
+
+/// Refuses a caller who may not search the list, before a node reads its index of names. Returns the caller's id.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CheckNameSearch(pub NameList);
+
+impl TypedQuery for CheckNameSearch {
+    type Answer = UserId;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { who, .. }: &QueryContext<'_>) -> Result<UserId, Stop> {
+        Restriction::PublicRooms.unless(self.0 != NameList::OpenRooms || who.rights.public_rooms)?;
+        Ok(who.id)
+    }
+}
+
+/// Resolves the rooms and the sender to which a search is limited.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetScope {
+    /// If `None`, the search covers the caller's rooms, or all rooms for root.
+    pub room: Option<String>,
+    pub sender: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Scope {
+    pub caller: UserId,
+    /// `None` means all rooms.
+    pub rooms: Option<BTreeSet<RoomId>>,
+    pub sender: Option<UserId>,
+}
+
+impl TypedQuery for GetScope {
+    type Answer = Scope;
+
+    fn may_take_long(&self) -> bool {
+        self.room.is_none()
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        self.room.iter().try_for_each(|room| names::check("room", room))?;
+        self.sender.iter().try_for_each(|user| names::check("sender", user))
+    }
+
+    fn answer(&mut self, state: &QueryContext<'_>) -> Result<Scope, Stop> {
+        let QueryContext { read, who, .. } = state;
+        let (needed, version) = (JOURNAL, read.version()?);
+        if version < needed {
+            return Err(Refusal::VersionTooLow { needed, version }.into());
+        }
+        let sender = match self.sender.as_deref() {
+            None => None,
+            Some(names::ROOT) => Some(UserId::ROOT),
+            Some(name) => Some(read.require_user(who, name)?.id),
+        };
+        let rooms = match &self.room {
+            Some(name) => {
+                let found = read.require_room(who, name)?;
+                read.check_room_access(who, name, &found)?;
+                Some(BTreeSet::from([found.room]))
+            }
+            None if who.is_root() => None,
+            None => Some(ListMemberships.answer(state)?.rooms.into_iter().collect()),
+        };
+        Ok(Scope {
+            caller: who.id,
+            rooms,
+            sender,
+        })
+    }
+}
+
+/// The number of retained rooms that the index leaves out. [`GetHits`] drops the messages of further ones.
+const RETAINED_ROOMS_MAX: usize = 1000;
+
+/// The first message that the caller may read, in those rooms of a [`Scope`] that hide earlier ones.
+pub type FirstSeqs = BTreeMap<RoomId, Seq>;
+
+/// Like [`GetScope`], and also returns the [`FirstSeqs`]. Without them, hidden messages could use up the index's suggestions.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct GetReadableScope(GetScope);
+
+impl From<GetScope> for GetReadableScope {
+    fn from(question: GetScope) -> Self {
+        Self(question)
+    }
+}
+
+impl TypedQuery for GetReadableScope {
+    type Answer = (Scope, FirstSeqs);
+
+    fn may_take_long(&self) -> bool {
+        self.0.may_take_long()
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        self.0.check()
+    }
+
+    fn answer(&mut self, state @ QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        let (scope, mut first_seqs) = (self.0.answer(state)?, FirstSeqs::new());
+        if read.row(at::Matrix {})?.is_some() {
+            for &room in scope.rooms.iter().flatten() {
+                let first = Floor::seq_of(read, who.id, room)?;
+                if first > Seq(1) {
+                    first_seqs.insert(room, first);
+                }
+            }
+        }
+        // The index keeps the messages of the deleted rooms that can come back.
+        if scope.rooms.is_none() {
+            let [from, to] = [0, u64::MAX].map(|room| at::RetainedRoom { room: RoomId(room) });
+            let retained = read.rows(from..to, false, RETAINED_ROOMS_MAX)?;
+            first_seqs.extend(retained.into_iter().map(|(key, _)| (key.room, Seq(u64::MAX))));
+        }
+        Ok((scope, first_seqs))
+    }
+}
+
+/// Returns the first `limit` suggested messages that the caller may read and whose current text matches `find`.
+/// If the text alone does not match, `find` gets it again, followed by the names of the message's files.
+pub struct GetHits<F> {
+    pub suggested: Vec<MessageId>,
+    pub limit: usize,
+    pub find: F,
+}
+
+#[derive(Debug)]
+pub struct Hits<T> {
+    pub hits: Vec<Hit<T>>,
+    /// Whether the remaining suggestions may contain more hits.
+    pub more: bool,
+}
+
+#[derive(Debug)]
+pub struct Hit<T> {
+    /// The index of the message in `suggested`.
+    pub place: usize,
+    pub message: Message,
+    pub found: T,
+    /// Whether the caller may read the message only as an admin. The audit records this.
+    pub as_admin: bool,
+}
+
+impl<T: Send, F: Fn(&str) -> Option<T> + Send> TypedQuery for GetHits<F> {
+    type Answer = Hits<T>;
+
+    fn may_take_long(&self) -> bool {
+        !self.suggested.is_empty()
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Hits<T>, Stop> {
+        let (mut hits, mut bytes) = (Vec::new(), 0);
+        for (index, &(room, seq)) in self.suggested.iter().enumerate() {
+            if bytes >= READ_BYTES_MAX {
+                return Ok(Hits { hits, more: true });
+            }
+            let Some(name) = read.row(at::Room { room })?.map(|row| row.name) else {
+                continue;
+            };
+            let named = read.require(at::RoomName { name: &name })?;
+            if split_fatal(read.check_room_access(who, &name, &named))?.is_err() {
+                continue;
+            }
+            let as_admin = who.used_admin_access.take();
+            let floor = Floor::of(read, who, &named)?;
+            let Some(row) = read.row(at::Message { room, seq })?.filter(|_| seq >= floor.seq) else {
+                continue;
+            };
+            bytes += row.text.iter().chain(&row.attributes).map(String::len).sum::<usize>();
+            let Some(text) = &row.text else { continue };
+            let with_files = match (texts::file_names(&row.files.0)?, text.is_empty()) {
+                (names, _) if names.is_empty() => None,
+                (names, true) => Some(names),
+                (names, false) => Some(format!("{text}\n{names}")),
+            };
+            let Some(found) = (self.find)(text).or_else(|| (self.find)(&with_files?)) else {
+                continue;
+            };
+            if hits.len() == self.limit {
+                return Ok(Hits { hits, more: true });
+            }
+            hits.push(Hit {
+                place: index,
+                message: row.entity(name, seq),
+                found,
+                as_admin,
+            });
+        }
+        Ok(Hits { hits, more: false })
+    }
+}

@@ -1,0 +1,130 @@
+//! The changes that rules announce, so that higher floors can follow them. Rules do not know who follows.
+//!
+//! A change is followed at once, in the command's revision. A new one does not compile until [`mirror::follow`] says what
+//! Matrix clients see of it.
+
+use crate::access::history::MatrixMemberRow;
+use crate::accounts::sessions::row::SessionRow;
+use crate::bus::consumers::bots;
+use crate::bus::{eviction, hooks};
+use crate::chat::{files, invitations, members, push};
+use crate::deletion::steps;
+use crate::engine::apply::Context;
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::rows::{MessageRow, RoomRow};
+use crate::engine::view::View;
+use crate::ids::{Revision, RoomId, Seq, TokenHash, UserId};
+use crate::lists::keys::at;
+use crate::matrix::rows::MatrixReceiptsRow;
+use crate::matrix::undo::RetainedListing;
+use crate::matrix::{self, devices, mirror};
+use crate::undo;
+
+/// Announce a change after its rows are written, unless its name begins with `Before`.
+#[derive(Clone, Copy)]
+pub(crate) enum Change<'a> {
+    /// A user was created, or has come back.
+    UserCreated(UserId),
+    /// The user's name, display name or avatar has changed.
+    ProfileChanged(UserId),
+    /// The user can no longer act as a bot.
+    BotEnded(UserId),
+    /// The user has blocked the user of this name.
+    Blocked(UserId, &'a str),
+    /// The user is suspended from now on, or is no longer.
+    SuspensionChanged(UserId, bool),
+    /// The sessions of a deleted user have ended.
+    UserDeleted(UserId),
+    UserErased(UserId),
+    SessionEnded(at::UserSession, TokenHash, &'a SessionRow),
+
+    /// A room was created with these members.
+    RoomCreated(RoomId, &'a [UserId]),
+    RoomChanged {
+        room: RoomId,
+        before: &'a RoomRow,
+        after: &'a RoomRow,
+    },
+    BeforeRoomDeletion(RoomId),
+    /// A command has named a room and a user, and will read their membership.
+    BeforeMemberRead((RoomId, &'a str), UserId),
+    /// The user's membership, role, invitation or ban has changed.
+    MemberChanged(RoomId, UserId),
+
+    /// This row will replace that of the message.
+    BeforeEdit(RoomId, Seq, &'a MessageRow),
+    BeforeRedaction(RoomId, Seq),
+    ReactionChanged {
+        own: at::Reacted,
+        key: &'a str,
+        there: bool,
+    },
+    PinsChanged(RoomId),
+    /// The caller has read the room, or this thread of it, up to the message.
+    Read(RoomId, Option<Seq>, Seq),
+    /// Retention has removed the messages before the revision.
+    Trimmed(RoomId, Revision),
+
+    /// A room that is about to be deleted has got its `RetainedRoom` row.
+    RoomRetained(RoomId),
+    /// A membership has come back. It has this retained row, if Matrix was enabled at its deletion.
+    MemberReturned(RoomId, UserId, Option<MatrixMemberRow>),
+    InvitationReturned(RoomId, UserId),
+    ReceiptsReturned(RoomId, UserId, &'a MatrixReceiptsRow),
+    /// A membership or an invitation does not come back with its room.
+    NotReturned(RoomId, UserId),
+    /// The first members of a room that has come back are in it again.
+    MembersReturned,
+}
+
+/// A change that a higher floor may still refuse.
+pub(crate) enum PendingChange<'a> {
+    /// A session has begun. If it has an idle time, each use prolongs it by that.
+    SessionBegan(TokenHash, &'a SessionRow, Option<u64>),
+    /// The user of this session has signed in at an issuer again.
+    IssuerConfirmed(UserId, TokenHash),
+    Avatar {
+        from: Option<&'a str>,
+        to: Option<&'a str>,
+    },
+    MemberRenamed {
+        room: RoomId,
+        from: &'a str,
+        to: &'a str,
+    },
+    /// The user is no longer an admin.
+    Demoted(UserId),
+    Suspended(UserId),
+    /// A room's own rows are back. The last field is its row at the time of the deletion.
+    RoomReturned(RoomId, RetainedListing, &'a RoomRow),
+}
+
+impl<V: View> Context<'_, V> {
+    pub(crate) fn announce(&mut self, change: Change<'_>) -> Result<(), Fatal> {
+        match change {
+            Change::BotEnded(user) => bots::delete_group(self, user)?,
+            Change::Blocked(user, name) => invitations::delete_from(self, user, name)?,
+            Change::SuspensionChanged(user, is_suspended) => hooks::set_suspended(self, user, is_suspended)?,
+            Change::SessionEnded(key, ..) => push::remove_of_session(self, key.user, key.began)?,
+            Change::BeforeMemberRead(room, user) => undo::members::restore_now(self, room, user)?,
+            _ => {}
+        }
+        mirror::follow(self, change)
+    }
+
+    pub(crate) fn submit(&mut self, change: PendingChange<'_>) -> Result<(), Stop> {
+        match change {
+            PendingChange::SessionBegan(token, session, idle_ttl_ms) => {
+                devices::session_began(self, token, session, idle_ttl_ms)
+            }
+            PendingChange::IssuerConfirmed(user, token) => devices::confirm(self, user, token),
+            PendingChange::Avatar { from, to } => files::change_avatar(self, from, to),
+            PendingChange::MemberRenamed { room, from, to } => members::rename(self, room, from, to),
+            PendingChange::Demoted(user) => steps::after_demotion(self, user),
+            PendingChange::Suspended(user) => eviction::begin(self, user),
+            PendingChange::RoomReturned(room, listing, before) => {
+                matrix::undo::restore_room(self, room, listing, before)
+            }
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! The work that follows a command if it is too much for that command, as when a user is deleted, is suspended or
+//! stops being an admin, or a file is deleted.
+//!
+//! The command that causes the work does the first step, which is usually the only one. Otherwise it stores a task, and
+//! the leader proposes [`ContinueCleanup`] until no task is left. A new leader continues where the previous one stopped.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::suspensions;
+use crate::bus::eviction;
+use crate::chat::{files, push};
+pub use crate::deletion::steps::CleanupRow;
+use crate::deletion::steps::{ROOMS_PER_STEP_MAX, next_task, step};
+use crate::engine::apply::{Applied, Context, Guests, Properties, Rules, Swept};
+use crate::engine::read::Reader;
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::version::STEPWISE_DELETION;
+use crate::engine::view::View;
+use crate::ids::SpaceId;
+use crate::lists::audit::Audit;
+use crate::lists::keys::{KeyGroup, at};
+use crate::policy::look_alikes;
+use crate::{matrix, undo};
+
+/// Does the next step of an unfinished cleanup. Root only: the leader proposes it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+#[non_exhaustive]
+pub struct ContinueCleanup {}
+
+impl Rules for ContinueCleanup {
+    const PROPERTIES: Properties = Properties::new(STEPWISE_DELETION, Guests::Refused).long().frees_space();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
+        context.check_sweep()?;
+        suspensions::lift_expired(context)?;
+        eviction::continue_next(context)?;
+        files::continue_removal(context)?;
+        look_alikes::continue_backfill(context)?;
+        push::continue_backfill(context)?;
+        matrix::continue_backfill(context)?;
+        context.next_revision();
+        undo::continue_work(context)?;
+        if let Some((user, task)) = next_task(context.state, context.space)? {
+            let is_deleting = context.read().user(user)?.is_deleting.0;
+            step(context, user, task, is_deleting.then_some(ROOMS_PER_STEP_MAX))?;
+        }
+        let more = is_due(context.state, context.space)?
+            || suspensions::is_expiry_due(context.state, context.space, context.now_ms())?;
+        Ok(Applied::new(Swept { more }))
+    }
+}
+
+/// Returns whether any cleanup is unfinished.
+pub fn is_due<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
+    let tasks = [
+        KeyGroup::all::<at::Cleanup>(),
+        KeyGroup::all::<at::Eviction>(),
+        KeyGroup::all::<at::RemovedFile>(),
+        KeyGroup::all::<at::LookAlikeBackfill>(),
+        KeyGroup::all::<at::AddressBackfill>(),
+        KeyGroup::all::<at::MatrixBackfill>(),
+        KeyGroup::all::<at::RoomTask>(),
+        KeyGroup::all::<at::UserTask>(),
+    ];
+    for group in tasks {
+        if (Reader { view, space }).first(&group)?.is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(undo::next_purge(&Reader { view, space })?.is_some())
+}

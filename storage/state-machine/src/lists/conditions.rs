@@ -1,0 +1,42 @@
+//! The conditions that a request can have.
+
+use crate::bus::locks;
+use crate::engine::apply::Context;
+use crate::engine::rejection::Stop;
+use crate::engine::view::View;
+use crate::ids::Revision;
+use crate::lists::refusals::{PrivilegedAction, Refusal};
+
+impl<V: View> Context<'_, V> {
+    /// Checks the caller and the conditions of a command that the leader proposes by itself, as root.
+    pub(crate) fn check_sweep(&self) -> Result<(), Stop> {
+        if !self.caller.is_root() {
+            return Err(PrivilegedAction::Sweep.into());
+        }
+        self.check_conditions(None)
+    }
+
+    /// Checks the request's conditions (412). `entity` is the entity's current revision, or `None` if it does not
+    /// exist. Call this after the checks for 404 and 403, and before those for 409 and 422.
+    pub(crate) fn check_conditions(&self, entity: Option<Revision>) -> Result<(), Stop> {
+        if let Some(lock) = &self.conditions.if_lock {
+            locks::check_held(self, lock)?;
+        }
+        if let Some(wanted) = self.conditions.if_match
+            && entity != Some(wanted)
+        {
+            return Err(Refusal::IfMatch { wanted, found: entity }.into());
+        }
+        if let Some(any) = &self.conditions.if_match_any.0
+            && !any.holds(entity)
+        {
+            return Err(Refusal::IfMatchAny { found: entity }.into());
+        }
+        if let Some(found) = entity
+            && self.conditions.if_none_match
+        {
+            return Err(Refusal::IfNoneMatch { found }.into());
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,1324 @@
+//! The key layout of the state, and the row type under each key.
+//!
+//! Every key begins with the id of its space (4 bytes) and a tag (1 byte). A space is a partition of the store. Its id
+//! comes first so that a space can later move to its own Raft group. Numbers are big-endian, so that keys sort
+//! numerically. Text comes last in a key, so it needs no terminator and sorts as text.
+
+use std::fmt::{self, Debug};
+use std::ops::Range;
+
+use super::retained::{RetainedMemberRow, RetainedRoomRow, RetainedUserRoomRow, RetainedUserRow};
+use crate::access::bans::BanRow;
+use crate::access::event_ids::Point;
+use crate::access::history::{MatrixMemberRow, MatrixRoomRow};
+use crate::access::room_state::{MatrixRow, MatrixUserRow, RoomStateRow, TimelineRow};
+use crate::accounts::blocks::{BlockedRow, EverBlockedRow};
+use crate::accounts::erased::ErasureRow;
+use crate::accounts::factors::FactorsRow;
+use crate::accounts::former_accounts::{
+    EverBannedRow, FormerAccountKeyRow, FormerAccountsRow, PredecessorsRow, SuccessorRow,
+};
+use crate::accounts::grants::GrantedSessionRow;
+use crate::accounts::identities::{IdentityRow, UserIdentityRow};
+use crate::accounts::issuers::IssuedRow;
+use crate::accounts::one_time::{SignInKey as SignInKeyRow, UsedExpiryRow, UsedRow};
+use crate::accounts::password_reset::PasswordTokenRow;
+use crate::accounts::retained::RetainedNameRow;
+use crate::accounts::sessions::row::{SessionRow, UserSessionRow};
+use crate::accounts::suspensions::{SuspensionEndRow, SuspensionRow};
+use crate::accounts::user_data::{DataKeysRow, DataRow};
+use crate::backups::BackupsRow;
+use crate::bucket_files::{FileLocation as FileLocationRow, Object as ObjectRow, UnusedObject as UnusedObjectRow};
+use crate::bus::consumers::{DeadRow, QueueRow, WindowRow};
+use crate::bus::elections::{CandidateRow, ElectionRow, ElectionsRow};
+use crate::bus::eviction::EvictionRow;
+use crate::bus::incoming::IncomingRow;
+use crate::bus::locks::rows::{LockNameRow, LockRow, NodeWaiterRow, WaiterRow};
+use crate::bus::locks::{SharerRow, SharerSinceRow};
+use crate::bus::records::{RecordRow, RecordTimerRow};
+use crate::bus::services::{InstanceRow, InstanceTimerRow, ServiceRow, ServicesRow};
+use crate::chat::calls::CallRow;
+use crate::chat::checks::CheckRow;
+use crate::chat::contents::{ContentByRevisionRow, ContentRow, Digest};
+use crate::chat::direct::DirectRow;
+use crate::chat::files::deleted::DeletedFileRow;
+use crate::chat::files::{
+    DroppedRoomRow, FileRoomRow, FileRow, ReleasedRow, RemovedFileRow, RoomFileRow, UnreferencedRow, UsageRow,
+};
+use crate::chat::invitations::{InvitationRow, UserInvitationRow};
+use crate::chat::mentions::{MentionRow, ThreadMentionRow};
+use crate::chat::pins::PinRow;
+use crate::chat::posting::LastSentRow;
+use crate::chat::push::{
+    AddressBackfillRow, AddressRow, DevicesRow, ImportedReplyRow, NotifierRow, NotifyAllRow, OutboxRow, OutboxSizeRow,
+    PushKeyRow, PushSettingsRow,
+};
+use crate::chat::reactions::{ReactionsRow, UserReactionsRow};
+use crate::chat::rooms::retention::RetentionIndexRow;
+use crate::chat::streaming::StreamingRow;
+use crate::chat::threads::{FollowRow, FollowerRow, LastReplyRow, ReplyRow, ThreadReadRow, ThreadRow};
+use crate::chat::uncounted::UncountedRow;
+use crate::deletion::erasure::{ErasureScanRow, PendingErasureRow};
+use crate::deletion::steps::CleanupRow;
+use crate::disk_erasure::DiskErasure as DiskErasureRow;
+use crate::enforcement::EnforcementRow;
+use crate::engine::codec::Kind;
+use crate::engine::file_id::FileId;
+use crate::engine::private_events::PrivateEventRow;
+use crate::engine::rejection::Fatal;
+use crate::engine::rows::*;
+use crate::engine::skipped::SkippedRow;
+use crate::feeds::audit::{AuditRow, AuditorsRow};
+use crate::feeds::changes::NamedRow;
+use crate::feeds::changes::index::{KindBlockRow, KindIndexStartRow};
+use crate::ids::{FencingToken, LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
+use crate::matrix::app_services::{AppServicesRow, ServiceProgress as ServiceProgressRow};
+use crate::matrix::devices::cross_signing::{SigningKeys as SigningKeysRow, UserSignatureRow};
+use crate::matrix::devices::key_backup::{BackupKeyRow, KeyBackupsRow};
+use crate::matrix::devices::key_changes::KeyChangeRow;
+use crate::matrix::devices::keys::{KeyCountsRow, OneTimeKeyRow, UploadedKeysRow};
+use crate::matrix::devices::to_device::{InboxSizeRow, ToDeviceRow};
+use crate::matrix::devices::{DeviceRow, DeviceTokenRow};
+use crate::matrix::pushers::{PusherUsersRow, PushersRow};
+use crate::matrix::rows::*;
+use crate::moderation::bulk_redactions::{PendingPurgeRow, PurgeRow};
+use crate::moderation::reports::{ReportRow, ReportedRow, RoomReportRow};
+use crate::moderation::retention::HourRow;
+use crate::policy::Policy as PolicyRow;
+use crate::policy::look_alikes::{LookAlikeBackfillRow, LookAlikeRow};
+use crate::policy::quota::QuotaRow;
+use crate::undo::members::{RoomTaskRow, UserTaskRow};
+use crate::undo::{DeletionRow, UndoRow};
+
+/// A row key, with the type of the row that is stored under it.
+pub(crate) trait RowKey<'a>: Copy + Debug {
+    type Row: Row;
+    const TAG: u8;
+
+    fn encode(&self, space: SpaceId) -> Vec<u8>;
+
+    /// Decodes a key of this type.
+    fn decode(bytes: &'a [u8]) -> Result<Self, Fatal>;
+}
+
+/// The event that deletes a row.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum DeletedWith {
+    /// The row is not deleted automatically. The module that writes it must delete it.
+    Nothing,
+    /// Deleting the user deletes the row. The key begins with the user.
+    User,
+    /// Deleting the room deletes the row. The key begins with the room.
+    Room,
+    /// Redacting the message or deleting the room deletes the row. The key begins with the room and the seq.
+    Message,
+}
+
+macro_rules! keys {
+    ($(
+        $(#[$doc:meta])*
+        $key:ident $(<$key_lifetime:lifetime>)? { $($field:ident: $part:ty),* $(,)? } = $tag:literal, $row:ident = $kind:literal, $deleted_with:ident;
+    )*) => {
+        /// One struct for each type of key.
+        pub mod at {
+            use super::*;
+
+            $(
+                $(#[$doc])*
+                #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+                pub struct $key $(<$key_lifetime>)? {
+                    $(pub $field: $part,)*
+                }
+            )*
+        }
+
+        /// A key of any type, for code that scans the whole state.
+        #[derive(Clone, Copy, PartialEq, Eq)]
+        pub enum Key<'a> {
+            $($(#[$doc])* $key(at::$key $(<$key_lifetime>)?),)*
+        }
+
+        impl Debug for Key<'_> {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                match self {
+                    $(Key::$key(key) => key.fmt(f),)*
+                }
+            }
+        }
+
+        impl<'a> Key<'a> {
+            /// Decodes a key and its space. Returns `None` if the bytes are not a valid key.
+            pub fn decode(bytes: &'a [u8]) -> Option<(SpaceId, Key<'a>)> {
+                let mut reader = Reader(bytes);
+                let space = SpaceId(reader.u32()?);
+                let key = match reader.take::<1>()?[0] {
+                    $($tag => Key::$key(at::$key { $($field: KeyField::read(&mut reader)?,)* }),)*
+                    _ => return None,
+                };
+                reader.0.is_empty().then_some((space, key))
+            }
+        }
+
+        $(
+            impl Row for $row {
+                const KIND: Kind = Kind::new($kind, stringify!($row));
+            }
+
+            impl<'a> RowKey<'a> for at::$key $(<$key_lifetime>)? {
+                type Row = $row;
+                const TAG: u8 = $tag;
+
+                fn encode(&self, space: SpaceId) -> Vec<u8> {
+                    #[allow(unused_mut)]
+                    let mut writer = Writer::new(space, $tag);
+                    $(self.$field.write(&mut writer);)*
+                    writer.0
+                }
+
+                fn decode(bytes: &'a [u8]) -> Result<Self, Fatal> {
+                    match Key::decode(bytes) {
+                        Some((_, Key::$key(key))) => Ok(key),
+                        _ => Err(Fatal::Corrupt(format!("malformed key of {}: {bytes:02x?}", stringify!($key)))),
+                    }
+                }
+            }
+
+        )*
+
+        #[cfg(test)]
+        fn encode(key: &Key<'_>, space: SpaceId) -> Vec<u8> {
+            match key {
+                $(Key::$key(key) => RowKey::encode(key, space),)*
+            }
+        }
+
+        const DELETED_WITH: &[(u8, DeletedWith)] = &[$(($tag, DeletedWith::$deleted_with)),*];
+    };
+}
+
+// The table of all keys. In each line, the first number is the key's tag, and the second is the kind of its row.
+// Neither is ever reused, and a key's layout never changes.
+keys! {
+    /// The store's counters and its replicated clock: one row, written with every change.
+    System {} = 0x01, SystemRow = 16, Nothing;
+    /// The cluster version. The row is absent at version 1.
+    Version {} = 0x02, VersionRow = 29, Nothing;
+    /// The time at which the next item in the expiry queue may be due, and related counters.
+    Timers {} = 0x03, TimersRow = 30, Nothing;
+    /// The revision after which the journal of changes is complete.
+    JournalStart {} = 0x04, JournalStartRow = 40, Nothing;
+    /// The nodes that write an audit log, each with the position that it has reached.
+    Auditors {} = 0x05, AuditorsRow = 135, Nothing;
+    /// The revision after which the index of the journal by kind of change is complete.
+    KindIndexStart {} = 0x06, KindIndexStartRow = 205, Nothing;
+    /// The policy. The row is absent until an admin chooses one.
+    Policy {} = 0x07, PolicyRow = 215, Nothing;
+    /// The latest request to erase deleted data from the disks.
+    DiskErasure {} = 0x08, DiskErasureRow = 240, Nothing;
+    /// Where the contents of files are kept. The row is absent until root chooses a place.
+    FileLocation {} = 0x0a, FileLocationRow = 242, Nothing;
+    /// The latest commands that the cluster has skipped.
+    #[doc(hidden)]
+    Skipped {} = 0x0f, SkippedRow = 238, Nothing;
+
+    /// A user.
+    User { user: UserId } = 0x10, UserRow = 17, Nothing;
+    /// Maps a name to the user who currently has it.
+    UserName<'a> { name: &'a str } = 0x11, UserNameRow = 18, Nothing;
+    /// A session, by its token's hash.
+    Session { token: TokenHash } = 0x12, SessionRow = 33, Nothing;
+    /// A session of the user, keyed by the revision that created the session.
+    UserSession { user: UserId, began: Revision } = 0x13, UserSessionRow = 34, Nothing;
+
+    /// Marks a user as an admin. Used to check whether another admin exists.
+    Admin { user: UserId } = 0x16, AdminRow = 47, User;
+    /// A former name of the user. It resolves to the user until the user is deleted.
+    FormerName<'a> { user: UserId, name: &'a str } = 0x17, FormerNameRow = 48, User;
+    /// The token with which the user may set a new password.
+    PasswordToken { user: UserId } = 0x18, PasswordTokenRow = 49, User;
+    /// A private event of the user, by revision. See [`crate::engine::private_events`].
+    Own { user: UserId, rev: Revision, index: u32 } = 0x19, PrivateEventRow = 50, User;
+    /// A room that the user is invited to.
+    UserInvitation { user: UserId, room: RoomId } = 0x1a, UserInvitationRow = 57, User;
+    /// Marks that `user` has blocked `other`.
+    Blocked { user: UserId, other: UserId } = 0x1b, BlockedRow = 58, User;
+    /// Marks a user who has ever been blocked.
+    Shunned { user: UserId } = 0x1c, EverBlockedRow = 59, User;
+    /// The direct room of two people. `one` has the lower id.
+    Direct { one: UserId, two: UserId } = 0x1d, DirectRow = 60, User;
+    /// Maps an external identity to its user.
+    Identity<'a> { name: &'a str } = 0x1e, IdentityRow = 133, Nothing;
+    /// An external identity of the user.
+    UserIdentity<'a> { user: UserId, name: &'a str } = 0x1f, UserIdentityRow = 134, User;
+    /// The list of keys in the user's private data.
+    DataKeys { user: UserId } = 0x14, DataKeysRow = 45, User;
+    /// One value in the user's private data.
+    Data<'a> { user: UserId, key: &'a str } = 0x15, DataRow = 46, User;
+
+    /// A session that an admin opened for another user, keyed by the revision that created the session.
+    GrantedSession { admin: UserId, began: Revision } = 0xb0, GrantedSessionRow = 208, Nothing;
+    /// The unfinished work for a user who is being deleted or is no longer an admin.
+    Cleanup { user: UserId } = 0xb1, CleanupRow = 209, Nothing;
+    /// Marks a user who has ever been banned from a room.
+    EverBanned { user: UserId } = 0xb2, EverBannedRow = 210, User;
+    /// The key of the hashes in `FormerAccounts`.
+    FormerAccountKey {} = 0xb3, FormerAccountKeyRow = 211, Nothing;
+    /// The banned or blocked accounts that had a name or an identity, keyed by its hash.
+    FormerAccounts { hash: TokenHash } = 0xb4, FormerAccountsRow = 212, Nothing;
+    /// The earlier accounts whose bans and blocks apply to the user.
+    Predecessors { user: UserId } = 0xb5, PredecessorsRow = 213, User;
+    /// The latest account that has this user as a predecessor.
+    Successor { user: UserId } = 0xb6, SuccessorRow = 214, Nothing;
+    /// What the user has used of the limits of the policy.
+    Quota { user: UserId } = 0xb7, QuotaRow = 216, User;
+    /// A user's suspension. It outlives the account.
+    Suspension { user: UserId } = 0xb8, SuspensionRow = 217, Nothing;
+    /// The queue of suspensions that end by themselves.
+    SuspensionEnd { at_ms: u64, user: UserId } = 0xb9, SuspensionEndRow = 218, Nothing;
+    /// The unfinished search for the locks and candidacies of a user.
+    Eviction { user: UserId } = 0xba, EvictionRow = 219, Nothing;
+    /// A running or finished erasure of a user.
+    Erasure { user: UserId } = 0xbb, ErasureRow = 220, Nothing;
+    /// An erasure that waits for the next scan.
+    PendingErasure { user: UserId } = 0xbc, PendingErasureRow = 221, Nothing;
+    /// The running scan for the rows of erased users.
+    ErasureScan {} = 0xbd, ErasureScanRow = 222, Nothing;
+    /// A current or former name of a user, keyed by the hash of how it looks.
+    LookAlike { skeleton: TokenHash, user: UserId } = 0xbe, LookAlikeRow = 223, Nothing;
+    /// The first name from before cluster version 5 that has no `LookAlike` row yet.
+    LookAlikeBackfill {} = 0xbf, LookAlikeBackfillRow = 224, Nothing;
+    /// A check of new messages.
+    Check<'a> { name: &'a str } = 0xc0, CheckRow = 225, Nothing;
+    /// A report that the room's moderators have not dismissed.
+    RoomReport { room: RoomId, rev: Revision } = 0xc1, RoomReportRow = 226, Room;
+    /// When a user last sent to a room in slow mode.
+    LastSent { room: RoomId, user: UserId } = 0xc2, LastSentRow = 227, Room;
+    /// A deleted file that messages still describe.
+    RemovedFile { file: FileId } = 0xc3, RemovedFileRow = 228, Nothing;
+    /// The user's second factors.
+    Factors { user: UserId } = 0xc4, FactorsRow = 245, User;
+    /// What the user's issuer last said about the user.
+    Issued { user: UserId } = 0xc5, IssuedRow = 246, User;
+    /// The key that encrypts the challenges and tickets of sign-ins.
+    SignInKey {} = 0xc6, SignInKeyRow = 247, Nothing;
+    /// A challenge or a ticket that has been used.
+    Used { hash: TokenHash } = 0xc7, UsedRow = 248, Nothing;
+    /// The expiry queue of `Used` rows.
+    UsedExpiry { at_ms: u64, hash: TokenHash } = 0xc8, UsedExpiryRow = 249, Nothing;
+
+    /// The position up to which a node has taken responsibility for sending push notifications.
+    Notifier {} = 0x80, NotifierRow = 160, Nothing;
+    /// The key that signs web push requests.
+    PushKey {} = 0x81, PushKeyRow = 161, Nothing;
+    /// The user's devices for push notifications.
+    Devices { user: UserId } = 0x82, DevicesRow = 162, Nothing;
+    /// The user's push settings.
+    Wishes { user: UserId } = 0x83, PushSettingsRow = 163, User;
+    /// A user who is notified of all messages.
+    Eager { user: UserId } = 0x84, NotifyAllRow = 164, Nothing;
+    /// Marks an imported thread reply, which triggers no notifications.
+    ImportedAnswer { room: RoomId, seq: Seq } = 0x85, ImportedReplyRow = 165, Message;
+    /// The user who has an exclusive device with an address, keyed by the hash of the URL.
+    Address { hash: TokenHash } = 0x86, AddressRow = 166, Nothing;
+    /// The first user whose devices from before cluster version 5 have no `Address` rows yet.
+    AddressBackfill {} = 0x87, AddressBackfillRow = 167, Nothing;
+    /// A claimed notification that a device wants at least once, until its delivery has ended.
+    Outbox<'a> { user: UserId, rev: Revision, seq: Seq, device: &'a str } = 0x88, OutboxRow = 168, Nothing;
+    /// The number of the user's `Outbox` rows.
+    OutboxSize { user: UserId } = 0x89, OutboxSizeRow = 169, Nothing;
+
+    /// The fields of a room that rarely change: name, kind, title, attributes.
+    Room { room: RoomId } = 0x20, RoomRow = 19, Nothing;
+    /// Maps a name to the room that currently has it.
+    RoomName<'a> { name: &'a str } = 0x21, RoomNameRow = 20, Nothing;
+    /// The fields of a room that change with every message, such as its last seq.
+    RoomTail { room: RoomId } = 0x22, RoomTailRow = 21, Nothing;
+    /// A member, keyed by name so that the list is ordered. The row holds the user's id, so that a later user with the
+    /// same name is not a member.
+    Member<'a> { room: RoomId, user: &'a str } = 0x23, MemberRow = 22, Room;
+    /// A room that the user is a member of, keyed by the room's name so that the list is ordered. The row holds the
+    /// room's id.
+    UserRoom<'a> { user: UserId, room: &'a str } = 0x24, UserRoomRow = 23, Nothing;
+
+    /// A user who is banned from the room.
+    Ban { room: RoomId, user: UserId } = 0x26, BanRow = 61, Room;
+    /// A user who is invited to the room.
+    Invitation { room: RoomId, user: UserId } = 0x27, InvitationRow = 62, Room;
+
+    /// Marks a room that has a retention limit.
+    Forgetful { room: RoomId } = 0x28, RetentionIndexRow = 128, Room;
+    /// The progress of a bulk redaction of one sender's messages, keyed by the revision that started the redaction.
+    Purge { room: RoomId, began: Revision } = 0x29, PurgeRow = 129, Room;
+    /// Marks an unfinished `Purge`.
+    Purging { room: RoomId, began: Revision } = 0x2a, PendingPurgeRow = 130, Room;
+
+    /// A deleted room that had too many members to notify each of them.
+    GoneRoom { room: RoomId } = 0x25, DeletedRoomRow = 51, Nothing;
+
+    /// A message.
+    Message { room: RoomId, seq: Seq } = 0x30, MessageRow = 24, Room;
+    /// The message that a sender first sent under a `client_id`.
+    ClientId<'a> { room: RoomId, sender: UserId, client_id: &'a str } = 0x31, ClientIdRow = 25, Room;
+    /// A room event other than a send. `index` numbers the events of a revision, from 0.
+    Feed { room: RoomId, rev: Revision, index: u32 } = 0x32, FeedRow = 26, Room;
+    /// An earlier text of a message, keyed by the revision that set the text.
+    MessageRevision { room: RoomId, seq: Seq, rev: Revision } = 0x33, MessageRevisionRow = 32, Message;
+
+    /// The timer and the stop request of a message that is streaming.
+    Streaming { room: RoomId, seq: Seq } = 0xc9, StreamingRow = 250, Message;
+    /// The room's latest call.
+    Call { room: RoomId } = 0xca, CallRow = 251, Room;
+
+    /// The reactions to a message, each with its count.
+    Reactions { room: RoomId, seq: Seq } = 0x34, ReactionsRow = 42, Message;
+    /// One user's reactions to a message.
+    Reacted { room: RoomId, seq: Seq, user: UserId } = 0x35, UserReactionsRow = 43, Message;
+    /// A pinned message.
+    Pin { room: RoomId, seq: Seq } = 0x36, PinRow = 44, Message;
+    /// A message that mentions the user. Root's id stands for a mention of the whole room.
+    Mention { room: RoomId, user: UserId, seq: Seq } = 0x37, MentionRow = 52, Room;
+
+    /// The thread under a message, with its number of replies.
+    Thread { room: RoomId, seq: Seq } = 0x38, ThreadRow = 53, Room;
+    /// A reply in a thread.
+    Answer { room: RoomId, thread: Seq, seq: Seq } = 0x39, ReplyRow = 54, Room;
+    /// A thread, keyed by its last reply so that the list is ordered.
+    LastAnswer { room: RoomId, seq: Seq } = 0x3a, LastReplyRow = 55, Room;
+    /// How far a member has read a thread.
+    ThreadRead { room: RoomId, user: UserId, thread: Seq } = 0x3b, ThreadReadRow = 56, Room;
+    /// A thread reply that mentions the member. It is kept until the member has read the thread that far.
+    ThreadMention { room: RoomId, user: UserId, thread: Seq, seq: Seq } = 0x3d, ThreadMentionRow = 207, Room;
+    /// A thread that the member follows.
+    Follow { room: RoomId, user: UserId, thread: Seq } = 0x3e, FollowRow = 230, Room;
+    /// The reverse index of `Follow`. It outlives the membership until the thread is removed.
+    Follower { room: RoomId, thread: Seq, user: UserId } = 0x3f, FollowerRow = 231, Room;
+    /// A block of messages of a thread that are not unread for anybody. Thread 0 stands for the room's conversation.
+    Uncounted { room: RoomId, thread: Seq, block: u64 } = 0x2f, UncountedRow = 232, Room;
+
+    /// A user who has reported the message.
+    Reported { room: RoomId, seq: Seq, user: UserId } = 0x3c, ReportedRow = 131, Message;
+
+    /// The retained users who had a name.
+    #[doc(hidden)]
+    RetainedName<'a> { name: &'a str } = 0x47, RetainedNameRow = 255, Nothing;
+    /// How long deletions can be undone, and which of them are final.
+    #[doc(hidden)]
+    Undo {} = 0x48, UndoRow = 229, Nothing;
+    /// The queue of the deletions whose rooms or users are retained.
+    #[doc(hidden)]
+    Deletion { rev: Revision } = 0x49, DeletionRow = 233, Nothing;
+    /// A deleted room that can come back.
+    #[doc(hidden)]
+    RetainedRoom { room: RoomId } = 0x4a, RetainedRoomRow = 234, Room;
+    /// A deleted user who can come back.
+    #[doc(hidden)]
+    RetainedUser { user: UserId } = 0x4b, RetainedUserRow = 235, Nothing;
+    /// A membership whose room or user is retained.
+    #[doc(hidden)]
+    RetainedMember { room: RoomId, user: UserId } = 0x4c, RetainedMemberRow = 236, Room;
+    /// A room that a retained user has left by being deleted.
+    #[doc(hidden)]
+    RetainedUserRoom { user: UserId, room: RoomId } = 0x4d, RetainedUserRoomRow = 237, Nothing;
+    /// A room with memberships that have yet to be retained, or to come back.
+    #[doc(hidden)]
+    RoomTask { room: RoomId } = 0x4e, RoomTaskRow = 252, Room;
+    /// A user with retained memberships that have yet to come back, or to be purged.
+    #[doc(hidden)]
+    UserTask { user: UserId } = 0x4f, UserTaskRow = 253, Nothing;
+
+    /// The schedule of backups, and the node that works on it.
+    #[doc(hidden)]
+    Backups {} = 0x5f, BackupsRow = 254, Nothing;
+    /// Whether all nodes must run with accounts on.
+    #[doc(hidden)]
+    Enforcement {} = 0x5e, EnforcementRow = 8, Nothing;
+
+    /// A file content, keyed by its digest.
+    Content { digest: Digest } = 0x70, ContentRow = 140, Nothing;
+    /// An index of file contents, keyed by the revision that added the content.
+    Kept { since: Revision } = 0x71, ContentByRevisionRow = 141, Nothing;
+    /// The copy of a content in a bucket.
+    Object { digest: Digest } = 0x78, ObjectRow = 243, Nothing;
+    /// An object in a bucket that is being uploaded, or waits to be deleted.
+    UnusedObject { digest: Digest, id: u64 } = 0x79, UnusedObjectRow = 244, Nothing;
+    /// An uploaded file.
+    File { file: FileId } = 0x72, FileRow = 142, Nothing;
+    /// A room whose messages refer to the file.
+    FileRoom { file: FileId, room: RoomId } = 0x73, FileRoomRow = 143, Nothing;
+    /// The reverse index of `FileRoom`. It outlives the room until the sweep has released the file.
+    RoomFile { room: RoomId, file: FileId } = 0x74, RoomFileRow = 144, Nothing;
+    /// A deleted room that still has `RoomFile` rows.
+    DroppedRoom { room: RoomId } = 0x75, DroppedRoomRow = 145, Nothing;
+    /// The removal queue of files without references.
+    Unnamed { goes_ms: u64, file: FileId } = 0x76, UnreferencedRow = 146, Nothing;
+    /// Marks a file in the removal queue that has had a reference, unlike a new upload.
+    Released { file: FileId } = 0x09, ReleasedRow = 241, Nothing;
+    /// A deleted file that still counts against its sender's quota, by the revision of its deletion.
+    #[doc(hidden)]
+    DeletedFile { rev: Revision, file: FileId } = 0x7a, DeletedFileRow = 239, Nothing;
+    /// The size and number of the user's files, for the quota.
+    Usage { user: UserId } = 0x77, UsageRow = 147, User;
+
+    /// The result stored under an idempotency key. The caller is a user or root.
+    Dedup<'a> { caller: UserId, key: &'a str } = 0x40, DedupRow = 27, Nothing;
+    /// The expiry queue of `Dedup` records.
+    DedupExpiry<'a> { expires_ms: u64, caller: UserId, key: &'a str } = 0x41, DedupExpiryRow = 28, Nothing;
+    /// The expiry queue for everything in [`Expiring`].
+    Expiry { at_ms: u64, what: Expiring } = 0x42, ExpiryRow = 31, Nothing;
+
+    /// A report about a message, keyed by the revision that created the report.
+    Report { rev: Revision } = 0x43, ReportRow = 132, Nothing;
+
+    /// A lock and its exclusive holder.
+    Lock { lock: LockId } = 0x50, LockRow = 35, Nothing;
+    /// Maps a name to its lock.
+    LockName<'a> { name: &'a str } = 0x51, LockNameRow = 36, Nothing;
+    /// A waiter for the lock, keyed by the revision at which it began to wait, so that waiters are served in order.
+    Waiter { lock: LockId, since: Revision } = 0x52, WaiterRow = 37, Nothing;
+    /// A lock waiter, indexed by the node on which it waits.
+    HomeWaiter { node: u64, lock: LockId, since: Revision } = 0x53, NodeWaiterRow = 38, Nothing;
+    /// A holder of a shared lock.
+    Sharer { lock: LockId, token: FencingToken } = 0x54, SharerRow = 170, Nothing;
+    /// A holder of a shared lock, indexed by the revision of its request.
+    SharerSince { lock: LockId, since: Revision } = 0x55, SharerSinceRow = 171, Nothing;
+
+    /// Counters over all elections.
+    Elections {} = 0x56, ElectionsRow = 172, Nothing;
+    /// An election and its leader.
+    Election<'a> { name: &'a str } = 0x57, ElectionRow = 173, Nothing;
+    /// A candidate in an election. The key holds the revision that created the election, and the revision in which the
+    /// candidate registered.
+    Candidate { election: Revision, since: Revision } = 0x58, CandidateRow = 174, Nothing;
+
+    /// A record. `name` holds its collection and its key, combined by `joined`.
+    Record<'a> { name: &'a str } = 0x90, RecordRow = 175, Nothing;
+    /// The expiry timer of a record that has a ttl, keyed by the revision of the record's last change.
+    RecordTimer { rev: Revision } = 0x91, RecordTimerRow = 176, Nothing;
+
+    /// Counters over all services.
+    Services {} = 0x92, ServicesRow = 177, Nothing;
+    /// A service that has instances.
+    Service<'a> { name: &'a str } = 0x93, ServiceRow = 178, Nothing;
+    /// An instance of a service. `name` holds the service's name and the instance's name, combined by `joined`.
+    Instance<'a> { name: &'a str } = 0x94, InstanceRow = 179, Nothing;
+    /// The expiry timer of a service instance, keyed by the revision of the instance's last change.
+    InstanceTimer { rev: Revision } = 0x95, InstanceTimerRow = 180, Nothing;
+
+    /// The name of an object that a revision changed. The journal of changes refers to this row for objects that have
+    /// no numeric id, such as records.
+    Named { rev: Revision, index: u32 } = 0xa0, NamedRow = 200, Nothing;
+    /// The settings of a consumer group or a hook.
+    Queue<'a> { kind: u32, name: &'a str } = 0xa1, QueueRow = 201, Nothing;
+    /// A queue's cursor and pending changes, keyed by the revision that created the queue.
+    Window { queue: Revision } = 0xa2, WindowRow = 202, Nothing;
+    /// A dead letter of a queue.
+    Dead { queue: Revision, rev: Revision, index: u32 } = 0xa3, DeadRow = 203, Nothing;
+    /// An incoming hook, keyed by its room and the hash of its secret.
+    Incoming { room: RoomId, token: TokenHash } = 0xa4, IncomingRow = 204, Room;
+
+    /// The server name of the Matrix API. The row is absent until that API is enabled.
+    Matrix {} = 0xd0, MatrixRow = 181, Nothing;
+    /// The unfinished pass over the users and rooms from before the Matrix API was enabled.
+    MatrixBackfill {} = 0xd1, MatrixBackfillRow = 182, Nothing;
+    /// A user's Matrix id. It outlives the account, unless the user is erased.
+    MatrixUser { user: UserId } = 0xd2, MatrixUserRow = 183, Nothing;
+    /// Maps the hash of a Matrix id's local part to its user.
+    Localpart { hash: TokenHash } = 0xd3, LocalpartRow = 184, Nothing;
+    /// The counters of a room's timeline. The row outlives the room, and then marks it as deleted.
+    MatrixRoom { room: RoomId } = 0xd4, MatrixRoomRow = 185, Nothing;
+    /// A Matrix event that is not a message.
+    Timeline { room: RoomId, point: Point } = 0xd5, TimelineRow = 186, Room;
+    /// A room's current state event. `name` holds its type and its state key.
+    RoomState<'a> { room: RoomId, name: &'a str } = 0xd6, RoomStateRow = 187, Room;
+    /// An index of the state events in a timeline.
+    StateLog { room: RoomId, point: Point } = 0xd7, StateLogRow = 188, Room;
+    /// What a message's Matrix event shows, if the message's row does not.
+    Original { room: RoomId, seq: Seq } = 0xd8, OriginalRow = 189, Message;
+    /// The content of an edit, a reaction or another event that refers to the message.
+    Related { room: RoomId, seq: Seq, relation: u32, point: Point } = 0xd9, RelatedRow = 190, Message;
+    /// The events of one user's reactions to a message.
+    Annotations { room: RoomId, seq: Seq, user: UserId } = 0xda, AnnotationsRow = 191, Message;
+    /// A user's Matrix membership. It outlives the native one, and the room.
+    MatrixMember { user: UserId, room: RoomId } = 0xdb, MatrixMemberRow = 192, User;
+    /// A member's Matrix receipts.
+    MatrixReceipts { room: RoomId, user: UserId } = 0xdc, MatrixReceiptsRow = 193, Room;
+    /// An item of a user's account data. Room 0 stands for the items that belong to no room.
+    AccountData<'a> { user: UserId, room: RoomId, kind: &'a str } = 0xdd, AccountDataRow = 194, User;
+    /// The event that a device sent under a transaction id, keyed by the day on the replicated clock.
+    SentTransaction { day: u64, hash: TokenHash } = 0xde, SentTransactionRow = 195, Nothing;
+    /// Maps a Matrix alias to its room.
+    Alias<'a> { alias: &'a str } = 0xdf, AliasRow = 196, Nothing;
+    /// The reverse index of `Alias`.
+    RoomAlias<'a> { room: RoomId, alias: &'a str } = 0xe0, RoomAliasRow = 197, Room;
+    /// Marks a room that is in the Matrix directory.
+    Published { room: RoomId } = 0xe1, PublishedRow = 198, Room;
+    /// A device of a Matrix client, by its id. The keys below name a device by the revision that created it.
+    MatrixDevice<'a> { user: UserId, device: &'a str } = 0xe2, DeviceRow = 148, User;
+    /// Maps the hash of a token to its device. The row outlives an expired session.
+    DeviceToken { token: TokenHash } = 0xe3, DeviceTokenRow = 149, Nothing;
+    /// A one-time key. `queue` is an index into the device's `KeyCounts`.
+    OneTimeKey { user: UserId, device: Revision, queue: u32, number: u64 } = 0xe4, OneTimeKeyRow = 150, User;
+    /// The numbers of a device's one-time keys.
+    KeyCounts { user: UserId, device: Revision } = 0xe5, KeyCountsRow = 151, User;
+    /// The one-time keys that a device has uploaded last.
+    UploadedKeys { user: UserId, device: Revision } = 0xe6, UploadedKeysRow = 152, User;
+    /// A message that waits for a device.
+    ToDevice { user: UserId, device: Revision, rev: Revision } = 0xe7, ToDeviceRow = 153, User;
+    /// The size of one sender's messages that wait for a device. Root stands for all senders.
+    InboxSize { user: UserId, device: Revision, sender: UserId } = 0xe8, InboxSizeRow = 154, User;
+    /// A user's cross-signing keys.
+    SigningKeys { user: UserId } = 0xe9, SigningKeysRow = 155, User;
+    /// The user's signature of another user's master key.
+    UserSignature { user: UserId, other: UserId } = 0xea, UserSignatureRow = 156, User;
+    /// The last change of a member's devices or keys.
+    KeyChange { room: RoomId, rev: Revision, user: UserId } = 0xeb, KeyChangeRow = 157, Room;
+    /// The versions of a user's key backup.
+    KeyBackups { user: UserId } = 0xec, KeyBackupsRow = 158, User;
+    /// A key in a backup. `name` holds the ids of its room and its session.
+    BackupKey<'a> { user: UserId, version: u64, name: &'a str } = 0xed, BackupKeyRow = 159, User;
+    /// A user's pushers.
+    Pushers { user: UserId } = 0xee, PushersRow = 137, Nothing;
+    /// The users who have a pusher for one phone, keyed by the hash of its app id and push key.
+    PusherUsers { hash: TokenHash } = 0xef, PusherUsersRow = 138, Nothing;
+    /// The application services.
+    AppServices {} = 0xf0, AppServicesRow = 139, Nothing;
+    /// How far an application service has got its events.
+    ServiceProgress<'a> { id: &'a str } = 0xf1, ServiceProgressRow = 199, Nothing;
+
+    /// The changes that one log entry made, keyed by the entry's first revision.
+    Journal { rev: Revision } = 0x60, JournalRow = 39, Nothing;
+    /// Marks that a block of consecutive revisions contains a change of this kind.
+    KindBlock { kind: u32, block: u64 } = 0x64, KindBlockRow = 206, Nothing;
+    /// The audit records of a revision.
+    Audit { rev: Revision } = 0x63, AuditRow = 136, Nothing;
+    /// Maps an hour of the replicated clock to the last revision before that hour's first change. Used to find
+    /// revisions by age.
+    Hour { hour: u64 } = 0x62, HourRow = 63, Nothing;
+    /// The position up to which a named reader has read the journal of changes.
+    Place<'a> { name: &'a str } = 0x61, CursorRow = 41, Nothing;
+}
+
+/// An item in the expiry queue.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Expiring {
+    /// A lock's timer. When it expires, a held lock loses its holder, and a free lock is deleted.
+    Lock(LockId),
+    Waiter(LockId, Revision),
+    Session(UserId, Revision),
+    Sharer(LockId, FencingToken),
+    /// An election candidate. The two revisions are the fields of [`at::Candidate`].
+    Candidate(Revision, Revision),
+    /// A record with a ttl. The revision is the key of its [`at::RecordTimer`].
+    Record(Revision),
+    /// A service instance. The revision is the key of its [`at::InstanceTimer`].
+    Instance(Revision),
+    /// A streaming message.
+    Message(RoomId, Seq),
+    /// A room's running call.
+    Call(RoomId),
+    /// A ban, whose end Matrix clients must be told of.
+    Ban(RoomId, UserId),
+}
+
+/// The tags of the `Expiring` variants in the expiry queue's keys. Tags are never reused.
+mod expiring {
+    pub(crate) const LOCK: u8 = 1;
+    pub(crate) const WAITER: u8 = 2;
+    pub(crate) const SESSION: u8 = 3;
+    pub(crate) const SHARER: u8 = 4;
+    pub(crate) const CANDIDATE: u8 = 5;
+    pub(crate) const RECORD: u8 = 6;
+    pub(crate) const INSTANCE: u8 = 7;
+    pub(crate) const MESSAGE: u8 = 8;
+    pub(crate) const CALL: u8 = 9;
+    pub(crate) const BAN: u8 = 10;
+}
+
+/// Joins a name and a text, because a key can have only one text field. Names cannot contain `/`, so all keys with the
+/// same name are adjacent.
+pub(crate) fn joined(name: &str, text: &str) -> String {
+    format!("{name}/{text}")
+}
+
+/// Splits a text that [`joined`] produced.
+pub(crate) fn split_joined(text: &str) -> Result<(&str, &str), Fatal> {
+    let parts = text.split_once('/');
+    parts.ok_or_else(|| Fatal::Corrupt(format!("malformed key: {text:?}")))
+}
+
+/// A contiguous range of keys: all keys of one type, or those that begin with the same fields.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct KeyGroup {
+    tag: u8,
+    first: Vec<u8>,
+}
+
+impl KeyGroup {
+    pub(crate) fn all<'k, K: RowKey<'k>>() -> Self {
+        Self {
+            tag: K::TAG,
+            first: Vec::new(),
+        }
+    }
+
+    /// Selects the keys that begin with `first`, which is the key's first field or a pair of its first two fields.
+    pub(crate) fn of<'k, K: RowKey<'k>>(first: impl KeyPrefix) -> Self {
+        Self::with_tag(K::TAG, first)
+    }
+
+    /// Selects the keys whose text begins with `text`. Only for keys that have no other field.
+    pub(crate) fn with_text_prefix<'k, K: RowKey<'k>>(text: &str) -> Self {
+        Self {
+            tag: K::TAG,
+            first: text.as_bytes().to_vec(),
+        }
+    }
+
+    fn with_tag(tag: u8, first: impl KeyPrefix) -> Self {
+        let mut writer = Writer(Vec::new());
+        first.write_first(&mut writer);
+        Self { tag, first: writer.0 }
+    }
+
+    /// Returns the group's key range: `start <= key < end`.
+    pub(crate) fn range(&self, space: SpaceId) -> Range<Vec<u8>> {
+        let mut start = Writer::new(space, self.tag);
+        start.bytes(&self.first);
+        let end = after_prefix(&start.0);
+        start.0..end
+    }
+}
+
+/// Returns the key groups that are deleted with a user.
+pub(crate) fn of_user(user: UserId) -> impl Iterator<Item = KeyGroup> {
+    let theirs = DELETED_WITH
+        .iter()
+        .filter(|(_, deleted_with)| *deleted_with == DeletedWith::User);
+    theirs.map(move |(tag, _)| KeyGroup::with_tag(*tag, user))
+}
+
+/// Returns the key groups that are deleted with a room.
+pub(crate) fn of_room(room: RoomId) -> impl Iterator<Item = KeyGroup> {
+    let theirs = DELETED_WITH
+        .iter()
+        .filter(|(_, deleted_with)| matches!(deleted_with, DeletedWith::Room | DeletedWith::Message));
+    theirs.map(move |(tag, _)| KeyGroup::with_tag(*tag, room))
+}
+
+/// Returns the room with which the row under an encoded key is deleted, if there is one.
+pub(crate) fn room_of(key: &[u8]) -> Option<RoomId> {
+    let mut reader = Reader(key);
+    let [_, _, _, _, tag] = reader.take()?;
+    let room = RoomId(reader.u64()?);
+    of_room(room).any(|group| group.tag == tag).then_some(room)
+}
+
+/// Returns the key groups that are deleted when a message is redacted.
+pub(crate) fn of_message(room: RoomId, seq: Seq) -> impl Iterator<Item = KeyGroup> {
+    let theirs = DELETED_WITH
+        .iter()
+        .filter(|(_, deleted_with)| *deleted_with == DeletedWith::Message);
+    theirs.map(move |(tag, _)| KeyGroup::with_tag(*tag, (room, seq)))
+}
+
+/// Returns the key ranges of the messages `from..to` and of the rows that belong to them, without their threads.
+pub(crate) fn of_messages(space: SpaceId, room: RoomId, from: Seq, to: Seq) -> impl Iterator<Item = Range<Vec<u8>>> {
+    let theirs = DELETED_WITH
+        .iter()
+        .filter(|(_, deleted_with)| *deleted_with == DeletedWith::Message);
+    let tags = theirs.map(|(tag, _)| *tag).chain([<at::Message as RowKey>::TAG]);
+    tags.map(move |tag| seq_range(space, tag, room, from..to))
+}
+
+/// Returns the key ranges of the threads whose root messages are `from..to`. Rows that are keyed by member or by reply
+/// are not included.
+pub(crate) fn of_threads(space: SpaceId, room: RoomId, from: Seq, to: Seq) -> [Range<Vec<u8>>; 4] {
+    let tags = [
+        <at::Thread as RowKey>::TAG,
+        <at::Answer as RowKey>::TAG,
+        <at::Follower as RowKey>::TAG,
+        <at::Uncounted as RowKey>::TAG,
+    ];
+    tags.map(|tag| seq_range(space, tag, room, from..to))
+}
+
+/// Returns the range of the keys that begin with the room and one of the seqs.
+fn seq_range(space: SpaceId, tag: u8, room: RoomId, seqs: Range<Seq>) -> Range<Vec<u8>> {
+    let key_of = |seq: Seq| KeyGroup::with_tag(tag, (room, seq)).range(space).start;
+    key_of(seqs.start)..key_of(seqs.end)
+}
+
+/// A field of a key.
+trait KeyField<'a>: Sized {
+    fn write(&self, writer: &mut Writer);
+    fn read(reader: &mut Reader<'a>) -> Option<Self>;
+}
+
+macro_rules! numbers {
+    ($($id:ident),*) => {$(
+        impl KeyField<'_> for $id {
+            fn write(&self, writer: &mut Writer) {
+                writer.number(self.0);
+            }
+
+            fn read(reader: &mut Reader<'_>) -> Option<Self> {
+                reader.u64().map($id)
+            }
+        }
+    )*};
+}
+
+numbers!(UserId, RoomId, LockId, Revision, Seq, FencingToken);
+
+impl KeyField<'_> for u64 {
+    fn write(&self, writer: &mut Writer) {
+        writer.number(*self);
+    }
+
+    fn read(reader: &mut Reader<'_>) -> Option<Self> {
+        reader.u64()
+    }
+}
+
+impl KeyField<'_> for u32 {
+    fn write(&self, writer: &mut Writer) {
+        writer.bytes(&self.to_be_bytes());
+    }
+
+    fn read(reader: &mut Reader<'_>) -> Option<Self> {
+        reader.u32()
+    }
+}
+
+impl KeyField<'_> for Point {
+    fn write(&self, writer: &mut Writer) {
+        (self.rev, self.index).write_first(writer);
+    }
+
+    fn read(reader: &mut Reader<'_>) -> Option<Self> {
+        let (rev, index) = (KeyField::read(reader)?, reader.u64()?);
+        Some(Self { rev, index })
+    }
+}
+
+macro_rules! arrays {
+    ($($id:ident),*) => {$(
+        impl KeyField<'_> for $id {
+            fn write(&self, writer: &mut Writer) {
+                writer.bytes(&self.0);
+            }
+
+            fn read(reader: &mut Reader<'_>) -> Option<Self> {
+                reader.take().map($id)
+            }
+        }
+    )*};
+}
+
+arrays!(TokenHash, Digest, FileId);
+
+impl<'a> KeyField<'a> for &'a str {
+    fn write(&self, writer: &mut Writer) {
+        writer.bytes(self.as_bytes());
+    }
+
+    /// Reads the rest of the key.
+    fn read(reader: &mut Reader<'a>) -> Option<Self> {
+        std::str::from_utf8(std::mem::take(&mut reader.0)).ok()
+    }
+}
+
+impl KeyField<'_> for Expiring {
+    fn write(&self, writer: &mut Writer) {
+        match *self {
+            Expiring::Lock(lock) => {
+                writer.bytes(&[expiring::LOCK]);
+                lock.write(writer);
+            }
+            Expiring::Waiter(lock, since) => {
+                writer.bytes(&[expiring::WAITER]);
+                (lock, since).write_first(writer);
+            }
+            Expiring::Session(user, began) => {
+                writer.bytes(&[expiring::SESSION]);
+                (user, began).write_first(writer);
+            }
+            Expiring::Sharer(lock, token) => {
+                writer.bytes(&[expiring::SHARER]);
+                (lock, token).write_first(writer);
+            }
+            Expiring::Candidate(election, since) => {
+                writer.bytes(&[expiring::CANDIDATE]);
+                (election, since).write_first(writer);
+            }
+            Expiring::Record(rev) => {
+                writer.bytes(&[expiring::RECORD]);
+                rev.write(writer);
+            }
+            Expiring::Instance(rev) => {
+                writer.bytes(&[expiring::INSTANCE]);
+                rev.write(writer);
+            }
+            Expiring::Message(room, seq) => {
+                writer.bytes(&[expiring::MESSAGE]);
+                (room, seq).write_first(writer);
+            }
+            Expiring::Call(room) => {
+                writer.bytes(&[expiring::CALL]);
+                room.write(writer);
+            }
+            Expiring::Ban(room, user) => {
+                writer.bytes(&[expiring::BAN]);
+                (room, user).write_first(writer);
+            }
+        }
+    }
+
+    fn read(reader: &mut Reader<'_>) -> Option<Self> {
+        Some(match reader.take::<1>()?[0] {
+            expiring::LOCK => Expiring::Lock(KeyField::read(reader)?),
+            expiring::WAITER => Expiring::Waiter(KeyField::read(reader)?, KeyField::read(reader)?),
+            expiring::SESSION => Expiring::Session(KeyField::read(reader)?, KeyField::read(reader)?),
+            expiring::SHARER => Expiring::Sharer(KeyField::read(reader)?, KeyField::read(reader)?),
+            expiring::CANDIDATE => Expiring::Candidate(KeyField::read(reader)?, KeyField::read(reader)?),
+            expiring::RECORD => Expiring::Record(KeyField::read(reader)?),
+            expiring::INSTANCE => Expiring::Instance(KeyField::read(reader)?),
+            expiring::CALL => Expiring::Call(KeyField::read(reader)?),
+            expiring::BAN => Expiring::Ban(KeyField::read(reader)?, KeyField::read(reader)?),
+            expiring::MESSAGE => Expiring::Message(KeyField::read(reader)?, KeyField::read(reader)?),
+            _ => return None,
+        })
+    }
+}
+
+/// The first fields of a key.
+pub(crate) trait KeyPrefix {
+    fn write_first(&self, writer: &mut Writer);
+}
+
+impl<P: for<'a> KeyField<'a>> KeyPrefix for P {
+    fn write_first(&self, writer: &mut Writer) {
+        self.write(writer);
+    }
+}
+
+impl<P: for<'a> KeyField<'a>, Q: for<'a> KeyField<'a>> KeyPrefix for (P, Q) {
+    fn write_first(&self, writer: &mut Writer) {
+        self.0.write(writer);
+        self.1.write(writer);
+    }
+}
+
+/// Returns the smallest key that is greater than every key with the prefix.
+fn after_prefix(prefix: &[u8]) -> Vec<u8> {
+    let mut end = prefix.to_vec();
+    while let Some(last) = end.last_mut() {
+        if *last < u8::MAX {
+            *last += 1;
+            return end;
+        }
+        end.pop();
+    }
+    unreachable!("a prefix has a tag, and no tag is 255")
+}
+
+/// The initial capacity of a key's buffer. Most keys fit: names are usually short, and a `ClientId` key is often 21
+/// bytes plus a UUID. Keys without text have at most 45 bytes.
+const KEY_BYTES_TYPICAL: usize = 64;
+
+pub(crate) struct Writer(Vec<u8>);
+
+impl Writer {
+    fn new(space: SpaceId, tag: u8) -> Self {
+        let mut bytes = Vec::with_capacity(KEY_BYTES_TYPICAL);
+        bytes.extend_from_slice(&space.0.to_be_bytes());
+        bytes.push(tag);
+        Self(bytes)
+    }
+
+    fn number(&mut self, number: u64) {
+        self.bytes(&number.to_be_bytes());
+    }
+
+    fn bytes(&mut self, bytes: &[u8]) {
+        self.0.extend_from_slice(bytes);
+    }
+}
+
+struct Reader<'a>(&'a [u8]);
+
+impl<'a> Reader<'a> {
+    fn take<const N: usize>(&mut self) -> Option<[u8; N]> {
+        let (taken, rest) = self.0.split_first_chunk::<N>()?;
+        self.0 = rest;
+        Some(*taken)
+    }
+
+    fn u64(&mut self) -> Option<u64> {
+        self.take().map(u64::from_be_bytes)
+    }
+
+    fn u32(&mut self) -> Option<u32> {
+        self.take().map(u32::from_be_bytes)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    impl Key<'_> {
+        fn encode(&self, space: SpaceId) -> Vec<u8> {
+            encode(self, space)
+        }
+    }
+
+    /// A key as plain values: the rank of its tag, its numbers and its text. Encoded keys must sort like this tuple.
+    type Fields = (u8, Vec<u64>, String);
+
+    fn key((tag, numbers, text): &Fields) -> Key<'_> {
+        let (room, user) = (RoomId(numbers[0]), UserId(numbers[0]));
+        match tag {
+            0 => Key::System(at::System {}),
+            1 => Key::Version(at::Version {}),
+            2 => Key::User(at::User { user }),
+            3 => Key::UserName(at::UserName { name: text }),
+            4 => Key::Room(at::Room { room }),
+            5 => Key::RoomName(at::RoomName { name: text }),
+            6 => Key::RoomTail(at::RoomTail { room }),
+            7 => Key::Member(at::Member { room, user: text }),
+            8 => Key::UserRoom(at::UserRoom { user, room: text }),
+            9 => Key::Message(at::Message {
+                room,
+                seq: Seq(numbers[1]),
+            }),
+            10 => Key::ClientId(at::ClientId {
+                room,
+                sender: UserId(numbers[1]),
+                client_id: text,
+            }),
+            11 => Key::Feed(at::Feed {
+                room,
+                rev: Revision(numbers[1]),
+                index: numbers[2] as u32,
+            }),
+            12 => Key::MessageRevision(at::MessageRevision {
+                room,
+                seq: Seq(numbers[1]),
+                rev: Revision(numbers[2]),
+            }),
+            13 => Key::Dedup(at::Dedup {
+                caller: user,
+                key: text,
+            }),
+            14 => Key::DedupExpiry(at::DedupExpiry {
+                expires_ms: numbers[0],
+                caller: UserId(numbers[1]),
+                key: text,
+            }),
+            15 => Key::Expiry(at::Expiry {
+                at_ms: numbers[0],
+                what: Expiring::Lock(LockId(numbers[1])),
+            }),
+            16 => Key::Lock(at::Lock {
+                lock: LockId(numbers[0]),
+            }),
+            17 => Key::LockName(at::LockName { name: text }),
+            18 => Key::Waiter(at::Waiter {
+                lock: LockId(numbers[0]),
+                since: Revision(numbers[1]),
+            }),
+            19 => Key::HomeWaiter(at::HomeWaiter {
+                node: numbers[0],
+                lock: LockId(numbers[1]),
+                since: Revision(numbers[2]),
+            }),
+            20 => Key::Journal(at::Journal {
+                rev: Revision(numbers[0]),
+            }),
+            _ => Key::Place(at::Place { name: text }),
+        }
+    }
+
+    fn number() -> impl Strategy<Value = u64> {
+        prop_oneof![0..3u64, 250..260u64, Just(u64::MAX), any::<u64>()]
+    }
+
+    fn fields() -> impl Strategy<Value = Fields> {
+        let numbers = (
+            number(),
+            number(),
+            prop_oneof![0..3u64, Just(u64::from(u32::MAX)), Just(256)],
+        );
+        (0..=21u8, numbers, "[a-c张]{0,3}").prop_map(|(tag, (a, b, c), text)| {
+            let (count, has_text) = match tag {
+                0 | 1 => (0, false),
+                2 | 4 | 6 | 16 | 20 => (1, false),
+                3 | 5 | 17 | 21 => (0, true),
+                7 | 8 | 13 => (1, true),
+                9 | 15 | 18 => (2, false),
+                10 | 14 => (2, true),
+                _ => (3, false),
+            };
+            // Clear the fields that the key does not have, so that they do not affect the order.
+            let mut numbers = vec![a, b, c];
+            numbers[count..].fill(0);
+            (tag, numbers, if has_text { text } else { String::new() })
+        })
+    }
+
+    proptest! {
+        #[test]
+        fn keys_round_trip(space in any::<u32>(), fields in fields()) {
+            let bytes = key(&fields).encode(SpaceId(space));
+            prop_assert_eq!(Key::decode(&bytes), Some((SpaceId(space), key(&fields))));
+        }
+
+        #[test]
+        fn bytes_sort_as_fields_do(a in fields(), b in fields(), spaces in (0..3u32, 0..3u32)) {
+            let bytes = key(&a).encode(SpaceId(spaces.0)).cmp(&key(&b).encode(SpaceId(spaces.1)));
+            prop_assert_eq!(bytes, (spaces.0, &a).cmp(&(spaces.1, &b)));
+        }
+
+        #[test]
+        fn damaged_bytes_do_not_panic(bytes in proptest::collection::vec(any::<u8>(), 0..40)) {
+            let _ = Key::decode(&bytes);
+        }
+    }
+
+    #[test]
+    fn a_group_holds_its_keys_and_no_others() {
+        let space = SpaceId::MAIN;
+        for id in [0, 1, 255, 256, u64::MAX] {
+            let range = KeyGroup::of::<at::Message>(RoomId(id)).range(space);
+            for seq in [0, 1, u64::MAX] {
+                assert!(
+                    range.contains(
+                        &Key::Message(at::Message {
+                            room: RoomId(id),
+                            seq: Seq(seq)
+                        })
+                        .encode(space)
+                    )
+                );
+                let revision = |room, seq| {
+                    let (room, rev) = (RoomId(room), Revision(u64::MAX));
+                    Key::MessageRevision(at::MessageRevision {
+                        room,
+                        seq: Seq(seq),
+                        rev,
+                    })
+                    .encode(space)
+                };
+                let of_room = KeyGroup::of::<at::MessageRevision>(RoomId(id)).range(space);
+                let of_message = KeyGroup::of::<at::MessageRevision>((RoomId(id), Seq(seq))).range(space);
+                assert!(of_room.contains(&revision(id, seq)) && of_message.contains(&revision(id, seq)));
+                assert!(!of_room.contains(&revision(id.wrapping_add(1), seq)));
+                assert!(!of_message.contains(&revision(id, seq.wrapping_add(1))));
+                for other in [id.wrapping_add(1), id.wrapping_sub(1)] {
+                    assert!(
+                        !range.contains(
+                            &Key::Message(at::Message {
+                                room: RoomId(other),
+                                seq: Seq(seq)
+                            })
+                            .encode(space)
+                        )
+                    );
+                }
+            }
+            assert!(
+                !range.contains(
+                    &Key::ClientId(at::ClientId {
+                        room: RoomId(id),
+                        sender: UserId(1),
+                        client_id: ""
+                    })
+                    .encode(space)
+                )
+            );
+        }
+        assert!(
+            KeyGroup::all::<at::UserName>()
+                .range(space)
+                .contains(&Key::UserName(at::UserName { name: "\u{10ffff}" }).encode(space))
+        );
+        assert!(
+            !KeyGroup::all::<at::UserName>()
+                .range(space)
+                .contains(&Key::UserName(at::UserName { name: "a" }).encode(SpaceId(2)))
+        );
+    }
+
+    /// The encoding must never change, so that later versions still find stored keys.
+    #[test]
+    fn golden() {
+        let hex = |key: Key<'_>| hex::encode(key.encode(SpaceId::MAIN));
+        let (room, user) = (RoomId(2), UserId(3));
+        assert_eq!(hex(Key::System(at::System {})), "0000000101");
+        assert_eq!(hex(Key::Timers(at::Timers {})), "0000000103");
+        let (lock, since) = (LockId(4), Revision(5));
+        for (what, bytes) in [
+            (Expiring::Lock(lock), "010000000000000004"),
+            (Expiring::Waiter(lock, since), "0200000000000000040000000000000005"),
+            (Expiring::Session(user, since), "0300000000000000030000000000000005"),
+        ] {
+            assert_eq!(
+                hex(Key::Expiry(at::Expiry { at_ms: 6, what })),
+                format!("00000001420000000000000006{bytes}")
+            );
+            let key = Key::Expiry(at::Expiry { at_ms: 6, what });
+            assert_eq!(Key::decode(&key.encode(SpaceId::MAIN)), Some((SpaceId::MAIN, key)));
+        }
+        assert_eq!(hex(Key::Lock(at::Lock { lock })), "00000001500000000000000004");
+        assert_eq!(hex(Key::LockName(at::LockName { name: "a" })), "000000015161");
+        assert_eq!(
+            hex(Key::Waiter(at::Waiter { lock, since })),
+            "000000015200000000000000040000000000000005"
+        );
+        assert_eq!(
+            hex(Key::HomeWaiter(at::HomeWaiter { node: 7, lock, since })),
+            "0000000153000000000000000700000000000000040000000000000005"
+        );
+        assert_eq!(
+            hex(Key::Journal(at::Journal { rev: Revision(5) })),
+            "00000001600000000000000005"
+        );
+        assert_eq!(hex(Key::JournalStart(at::JournalStart {})), "0000000104");
+        assert_eq!(hex(Key::Place(at::Place { name: "a" })), "000000016161");
+        assert_eq!(hex(Key::Version(at::Version {})), "0000000102");
+        assert_eq!(hex(Key::User(at::User { user })), "00000001100000000000000003");
+        assert_eq!(hex(Key::UserName(at::UserName { name: "a" })), "000000011161");
+        assert_eq!(hex(Key::Room(at::Room { room })), "00000001200000000000000002");
+        assert_eq!(hex(Key::RoomName(at::RoomName { name: "a" })), "000000012161");
+        assert_eq!(hex(Key::RoomTail(at::RoomTail { room })), "00000001220000000000000002");
+        assert_eq!(
+            hex(Key::Member(at::Member { room, user: "a" })),
+            "0000000123000000000000000261"
+        );
+        assert_eq!(
+            hex(Key::UserRoom(at::UserRoom { user, room: "a" })),
+            "0000000124000000000000000361"
+        );
+        assert_eq!(
+            hex(Key::Message(at::Message { room, seq: Seq(4) })),
+            "000000013000000000000000020000000000000004"
+        );
+        assert_eq!(
+            hex(Key::ClientId(at::ClientId {
+                room,
+                sender: user,
+                client_id: "a"
+            })),
+            "00000001310000000000000002000000000000000361"
+        );
+        assert_eq!(
+            hex(Key::Feed(at::Feed {
+                room,
+                rev: Revision(5),
+                index: 6
+            })),
+            "00000001320000000000000002000000000000000500000006"
+        );
+        assert_eq!(
+            hex(Key::MessageRevision(at::MessageRevision {
+                room,
+                seq: Seq(4),
+                rev: Revision(5)
+            })),
+            "0000000133000000000000000200000000000000040000000000000005"
+        );
+        assert_eq!(
+            hex(Key::Dedup(at::Dedup { caller: user, key: "a" })),
+            "0000000140000000000000000361"
+        );
+        assert_eq!(
+            hex(Key::DedupExpiry(at::DedupExpiry {
+                expires_ms: 7,
+                caller: user,
+                key: "a"
+            })),
+            "00000001410000000000000007000000000000000361"
+        );
+    }
+
+    #[test]
+    fn golden_of_sessions() {
+        let hex = |key: Key<'_>| hex::encode(key.encode(SpaceId::MAIN));
+        let user = UserId(3);
+        let token = TokenHash([0xab; 32]);
+        assert_eq!(
+            hex(Key::Session(at::Session { token })),
+            format!("0000000112{}", "ab".repeat(32))
+        );
+        let began = Revision(8);
+        assert_eq!(
+            hex(Key::UserSession(at::UserSession { user, began })),
+            "000000011300000000000000030000000000000008"
+        );
+        assert_eq!(
+            hex(Key::Expiry(at::Expiry {
+                at_ms: 9,
+                what: Expiring::Session(user, began)
+            })),
+            "000000014200000000000000090300000000000000030000000000000008"
+        );
+    }
+
+    /// Session tokens sort by their bytes, a user's sessions by their start, and the expiry queue by time.
+    #[test]
+    fn session_keys_sort_correctly_and_stay_in_their_group() {
+        let space = SpaceId::MAIN;
+        let sorted = |keys: &[Key<'_>]| {
+            let bytes: Vec<_> = keys.iter().map(|key| key.encode(space)).collect();
+            for (bytes, key) in bytes.iter().zip(keys) {
+                assert_eq!(Key::decode(bytes), Some((space, *key)));
+                // A key with a missing or extra byte is rejected.
+                assert_eq!(Key::decode(&bytes[..bytes.len() - 1]), None);
+                assert_eq!(Key::decode(&[bytes.as_slice(), &[0]].concat()), None);
+            }
+            assert!(bytes.is_sorted_by(|a, b| a < b), "{keys:?}");
+        };
+        sorted(&[
+            Key::Session(at::Session {
+                token: TokenHash([0; 32]),
+            }),
+            Key::Session(at::Session {
+                token: TokenHash([1; 32]),
+            }),
+            Key::Session(at::Session {
+                token: TokenHash([255; 32]),
+            }),
+        ]);
+        let of = |user, began| {
+            Key::UserSession(at::UserSession {
+                user: UserId(user),
+                began: Revision(began),
+            })
+        };
+        sorted(&[of(1, 1), of(1, 256), of(1, u64::MAX), of(2, 0)]);
+        let at = |at_ms, user| {
+            Key::Expiry(at::Expiry {
+                at_ms,
+                what: Expiring::Session(UserId(user), Revision(1)),
+            })
+        };
+        let lock = |at_ms| {
+            Key::Expiry(at::Expiry {
+                at_ms,
+                what: Expiring::Lock(LockId(9)),
+            })
+        };
+        sorted(&[at(1, 1), at(1, 2), lock(2), at(2, 1), at(u64::MAX, 0)]);
+        let group = KeyGroup::of::<at::UserSession>(UserId(1)).range(space);
+        assert!(group.contains(&of(1, 0).encode(space)) && group.contains(&of(1, u64::MAX).encode(space)));
+        assert!(!group.contains(&of(0, u64::MAX).encode(space)) && !group.contains(&of(2, 0).encode(space)));
+        assert!(
+            KeyGroup::all::<at::Expiry>()
+                .range(space)
+                .contains(&at(u64::MAX, u64::MAX).encode(space))
+        );
+    }
+}

@@ -1,0 +1,477 @@
+//! The rows that an erased user made or that hold the user's name, and what happens to each of them.
+//!
+//! A new row that stores a name, or text of a user, needs its place in all three functions here.
+
+use blake2::{Blake2b256, Digest};
+
+use crate::access::bans::BanRow;
+use crate::accounts::erased::{ERASED_NAME, ErasedCounts, ErasureRow, Proof, is_erased};
+use crate::accounts::retained::Holder;
+use crate::bus::consumers::{self, Queue, QueueRow};
+use crate::bus::incoming::IncomingRow;
+use crate::bus::locks::rows::LockRow;
+use crate::chat::files::{self, FileRow};
+use crate::chat::history::visit_messages;
+use crate::chat::invitations::{self, InvitationRow};
+use crate::chat::mentions::{self, MessageLocation};
+use crate::chat::messages::KIND_DEFAULT;
+use crate::chat::pins::PinRow;
+use crate::chat::removed_reactions::{erase_key, may_be_personal};
+use crate::chat::{edits, reactions};
+use crate::deletion::rooms;
+use crate::engine::apply::{Context, dedup};
+use crate::engine::private_events::{PrivateEvent, PrivateEventRow};
+use crate::engine::read::Reader;
+use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::rows::{ClientIdRow, DedupRow, FeedRow, MessageRow, MessageRowRef, RoomRow, RoomTailRow, Row};
+use crate::engine::version::UNDO;
+use crate::engine::view::View;
+use crate::entity::RoomKind;
+use crate::ids::{Revision, RoomId, Seq, UserId};
+use crate::lists::events::EventBody;
+use crate::lists::keys::{Key, KeyGroup, RowKey, at};
+use crate::lists::responses::StoredResult;
+use crate::lists::retained::RetainedRoomRow;
+use crate::lists::touched::Touched;
+use crate::matrix::erasure::ErasedIds;
+use crate::moderation::bulk_redactions::PurgeRow;
+use crate::moderation::reports::{self, ReportRow};
+use crate::{accounts, undo};
+
+/// A room with more messages than this is never deleted, because each of them would have to be read in one step.
+const DELETED_ROOM_MESSAGES_MAX: u64 = 1000;
+
+/// The users whom a scan erases.
+pub(crate) struct Targets {
+    users: Vec<(UserId, ErasureRow)>,
+    /// Their names, except those that another user has taken since.
+    names: Vec<(String, UserId)>,
+    /// The retained users who had one of these names too.
+    namesakes: Vec<(String, Holder)>,
+    matrix_ids: ErasedIds,
+}
+
+impl Targets {
+    pub(crate) fn read<V: View + ?Sized>(read: &Reader<'_, V>, ids: &[UserId]) -> Result<Self, Fatal> {
+        let (mut users, mut names, mut namesakes) = (Vec::new(), Vec::new(), Vec::new());
+        for &user in ids {
+            let row = read.require(at::Erasure { user })?;
+            let own = row.names.iter().filter(|_| row.proof != Proof::Missing);
+            for name in own.filter(|name| *name != ERASED_NAME && *name != crate::names::ROOT) {
+                if read.row(at::UserName { name })?.is_none_or(|owner| owner.user == user) {
+                    names.push((name.clone(), user));
+                    let holders = accounts::retained::holders(read, name)?.into_iter();
+                    namesakes.extend(holders.map(|holder| (name.clone(), holder)));
+                }
+            }
+            users.push((user, row));
+        }
+        let proven = users.iter().filter(|(_, row)| row.proof != Proof::Missing);
+        let matrix_ids = ErasedIds::read(read, proven.map(|(user, _)| *user))?;
+        Ok(Self {
+            users,
+            names,
+            namesakes,
+            matrix_ids,
+        })
+    }
+
+    pub(crate) fn store_counts<V: View>(&self, context: &mut Context<'_, V>) {
+        for (user, row) in &self.users {
+            context.put_invisible(at::Erasure { user: *user }, row);
+        }
+    }
+
+    fn has(&self, user: UserId) -> bool {
+        self.users
+            .iter()
+            .any(|(id, row)| *id == user && row.proof != Proof::Missing)
+    }
+
+    /// Returns the index of the user for whom a message of this sender is the missing proof.
+    fn proven_by(&self, sender: UserId, name: &str) -> Option<usize> {
+        let is_proven = |(id, row): &(UserId, ErasureRow)| {
+            *id == sender && row.proof == Proof::Missing && row.names.iter().any(|own| own == name)
+        };
+        self.users.iter().position(is_proven)
+    }
+
+    fn named(&self, name: &str) -> Option<UserId> {
+        self.names.iter().find(|(own, _)| own == name).map(|(_, id)| *id)
+    }
+
+    fn has_name(&self, name: &str) -> bool {
+        self.named(name).is_some()
+    }
+
+    /// Like [`Self::has_name`], but false if `is_meant` holds for a retained user who had the name.
+    fn has_name_unless(&self, name: &str, is_meant: impl Fn(&Holder) -> bool) -> bool {
+        let mut namesakes = self.namesakes.iter().filter(|(other, _)| other == name);
+        self.has_name(name) && !namesakes.any(|(_, holder)| is_meant(holder))
+    }
+
+    /// Returns whether a name that was stored in this revision means one of the users.
+    fn had_name(&self, name: &str, rev: Revision) -> bool {
+        self.has_name_unless(name, |holder| holder.revs.contains(&rev))
+    }
+
+    /// Like [`Self::had_name`], for a mention. It may date from the send or from the last edit, which `revs` holds.
+    fn is_mentioned(&self, name: &str, revs: [Revision; 2]) -> bool {
+        self.has_name_unless(name, |holder| revs.iter().all(|rev| holder.revs.contains(rev)))
+    }
+
+    /// Returns whether an encoded value holds one of the names or subjects.
+    fn occur_in(&self, value: &[u8]) -> bool {
+        let subjects = self.users.iter().flat_map(|(_, row)| &row.subjects);
+        self.names.iter().map(|(name, _)| name).chain(subjects).any(|text| {
+            let encoded = bincode::encode_to_vec(text, bincode::config::standard());
+            encoded.is_ok_and(|encoded| value.windows(encoded.len()).any(|window| window == encoded))
+        })
+    }
+
+    fn count(&mut self, user: UserId, counter: impl Fn(&mut ErasedCounts) -> &mut u64) {
+        for (_, row) in self.users.iter_mut().filter(|(id, _)| *id == user) {
+            *counter(&mut row.counts) += 1;
+        }
+    }
+}
+
+/// Returns the groups of rows to scan. Their order is part of the stored position. Messages come before files, so
+/// that few messages are left that name a file.
+pub(crate) fn groups(version: u32) -> Vec<KeyGroup> {
+    let mut groups = vec![
+        KeyGroup::all::<at::Invitation>(),
+        KeyGroup::all::<at::Incoming>(),
+        KeyGroup::all::<at::Queue>(),
+        KeyGroup::all::<at::Room>(),
+        KeyGroup::all::<at::Message>(),
+        KeyGroup::all::<at::Reacted>(),
+        KeyGroup::all::<at::File>(),
+        KeyGroup::all::<at::Feed>(),
+        KeyGroup::all::<at::Report>(),
+        KeyGroup::all::<at::Pin>(),
+        KeyGroup::all::<at::Ban>(),
+        KeyGroup::all::<at::Purge>(),
+        KeyGroup::all::<at::Lock>(),
+        KeyGroup::all::<at::Own>(),
+        KeyGroup::all::<at::Dedup>(),
+        KeyGroup::all::<at::Audit>(),
+        KeyGroup::all::<at::Timeline>(),
+        KeyGroup::all::<at::Original>(),
+        KeyGroup::all::<at::Related>(),
+        KeyGroup::all::<at::AccountData>(),
+        KeyGroup::all::<at::ToDevice>(),
+        KeyGroup::all::<at::UserSignature>(),
+    ];
+    groups.extend((version >= UNDO).then(KeyGroup::all::<at::RetainedRoom>));
+    groups
+}
+
+/// Returns whether a row needs a change.
+pub(crate) fn is_trace(targets: &Targets, key: Key<'_>, value: &[u8]) -> Result<bool, Fatal> {
+    Ok(match key {
+        Key::Invitation(_) => {
+            let row = InvitationRow::from_bytes(value)?;
+            targets.had_name(&row.by, row.rev)
+        }
+        Key::Incoming(_) => targets.has(IncomingRow::from_bytes(value)?.sender),
+        // A hook for all rooms belongs to the operator's own services. It is only paused.
+        Key::Queue(_) => {
+            let row = QueueRow::from_bytes(value)?;
+            row.filter.room.is_some() && row.hook.is_some_and(|hook| targets.has(hook.maker))
+        }
+        Key::Room(_) => targets.has(RoomRow::from_bytes(value)?.created_by),
+        Key::RetainedRoom(_) => {
+            let row = RetainedRoomRow::from_bytes(value)?;
+            let mut hooks = row.hooks.iter().flat_map(|retained| &retained.row.hook);
+            targets.has(row.room.created_by) || hooks.any(|hook| targets.has(hook.maker))
+        }
+        Key::Message(_) => {
+            let row = MessageRowRef::from_bytes(value)?;
+            let is_erased = row.sender_name == ERASED_NAME && row.redacted_at_ms.is_some();
+            let revs = [row.head.created_rev, row.rev];
+            let mentions_target = |names: &str| names.split(' ').any(|name| targets.is_mentioned(name, revs));
+            (targets.has(row.sender) && !is_erased)
+                || targets.proven_by(row.sender, row.sender_name).is_some()
+                || row.mentions.0.is_some_and(mentions_target)
+        }
+        Key::Reacted(key) => targets.has(key.user),
+        Key::File(_) => targets.has(FileRow::from_bytes(value)?.sender),
+        Key::Feed(key) => match &mut FeedRow::from_bytes(value)?.body {
+            // The scan itself has removed this reaction, and its key may be the user's own text.
+            EventBody::Reaction { user, key, .. } if user == ERASED_NAME => may_be_personal(key),
+            body => names_in(body).any(|name| targets.had_name(name, key.rev)),
+        },
+        Key::Report(_) => {
+            let row = ReportRow::from_bytes(value)?;
+            row.by_id
+                .0
+                .map_or_else(|| targets.has_name(&row.by), |id| targets.has(id))
+        }
+        Key::Pin(_) => {
+            let row = PinRow::from_bytes(value)?;
+            targets.has_name_unless(&row.by, |holder| holder.wall_ms.contains(&row.at_ms))
+        }
+        Key::Ban(_) => {
+            let row = BanRow::from_bytes(value)?;
+            targets.had_name(&row.by, row.rev)
+        }
+        Key::Purge(key) => targets.had_name(&PurgeRow::from_bytes(value)?.by, key.began),
+        Key::Lock(_) => LockRow::from_bytes(value)?
+            .broken
+            .0
+            .is_some_and(|broken| targets.has_name(&broken.info.by)),
+        Key::Own(_) => {
+            matches!(PrivateEventRow::from_bytes(value)?.what, PrivateEvent::Blocked { user, .. } if targets.has_name(&user))
+        }
+        // Of the records of others, only refusals hold names. A repeated request is then decided again.
+        Key::Dedup(key) => {
+            let is_refusal = matches!(DedupRow::from_bytes(value)?.decided, StoredResult::RefusedFor(_));
+            targets.has(key.caller) || (is_refusal && targets.occur_in(value))
+        }
+        Key::Audit(_) => targets.occur_in(value),
+        _ => targets.matrix_ids.is_trace(key, value)?,
+    })
+}
+
+/// Changes or deletes a row for which [`is_trace`] holds.
+pub(crate) fn remove<V: View>(
+    context: &mut Context<'_, V>,
+    targets: &mut Targets,
+    key: Key<'_>,
+    value: &[u8],
+) -> Result<(), Stop> {
+    let erase = |name: &mut String| ERASED_NAME.clone_into(name);
+    match key {
+        Key::Invitation(at::Invitation { room, user }) => {
+            let name = context.read().room(room)?.name;
+            invitations::delete(context, (room, &name), user)?;
+        }
+        Key::Incoming(key) => {
+            context.delete(key);
+            context.touch(Touched::Queues);
+        }
+        Key::Queue(key) => consumers::delete(context, &Queue::hook(key.name.to_owned()), &decode(value)?)?,
+        Key::Room(at::Room { room }) => erase_in_room(context, targets, room, decode(value)?)?,
+        Key::RetainedRoom(key) => erase_in_retained_room(context, targets, key.room, decode(value)?)?,
+        Key::Message(at::Message { room, seq }) => erase_in_message(context, targets, room, seq, decode(value)?)?,
+        Key::Reacted(key) => {
+            for reaction in reactions::keys_of(&context.read(), key)? {
+                context.next_revision();
+                reactions::set(context, key, reaction, false)?;
+                targets.count(key.user, |counts| &mut counts.reactions);
+            }
+        }
+        Key::File(_) => {
+            let row: FileRow = decode(value)?;
+            files::remove_now(context, &row)?;
+            targets.count(row.sender, |counts| &mut counts.files);
+        }
+        Key::Feed(key) => erase_in_event(context, targets, key, decode(value)?)?,
+        Key::Report(at::Report { rev }) => reports::delete(context, decode::<ReportRow>(value)?.room, rev),
+        Key::Pin(key) => rewrite(context, key, value, |row| erase(&mut row.by))?,
+        Key::Ban(key) => rewrite(context, key, value, |row| erase(&mut row.by))?,
+        Key::Purge(key) => rewrite(context, key, value, |row| erase(&mut row.by))?,
+        Key::Lock(key) => rewrite(context, key, value, |row| {
+            row.broken.0.iter_mut().for_each(|broken| erase(&mut broken.info.by));
+        })?,
+        Key::Own(key) => rewrite(context, key, value, |row| {
+            if let PrivateEvent::Blocked { user, .. } = &mut row.what {
+                erase(user);
+            }
+        })?,
+        Key::Dedup(key) => dedup::forget(context, key, &decode(value)?),
+        Key::Audit(key) => context.delete_invisible(key),
+        _ => targets.matrix_ids.remove(context, key, value)?,
+    }
+    Ok(())
+}
+
+/// Deletes a room that the user created, if nobody else has written in it and it is direct or has no members. Otherwise
+/// removes the creator's name.
+fn erase_in_room<V: View>(
+    context: &mut Context<'_, V>,
+    targets: &mut Targets,
+    room: RoomId,
+    mut row: RoomRow,
+) -> Result<(), Stop> {
+    let tail = context.read().tail(room)?;
+    if (row.kind == RoomKind::Direct || tail.members == 0) && has_no_other_sender(context, targets, room, &tail)? {
+        targets.count(row.created_by, |counts| &mut counts.rooms);
+        return rooms::remove(context, room, &row.name);
+    }
+    forget_creator(&mut row);
+    context.put_invisible(at::Room { room }, &row);
+    Ok(())
+}
+
+/// Like [`erase_in_room`], for a deleted room that could come back.
+fn erase_in_retained_room<V: View>(
+    context: &mut Context<'_, V>,
+    targets: &mut Targets,
+    room: RoomId,
+    mut row: RetainedRoomRow,
+) -> Result<(), Fatal> {
+    let user = row.room.created_by;
+    let member = context.read().row(at::RetainedMember { room, user })?;
+    let own = u64::from(member.is_some_and(|member| member.since >= row.deletion));
+    let is_private = row.room.kind == RoomKind::Direct || row.tail.members <= own;
+    if targets.has(user) && is_private && has_no_other_sender(context, targets, room, &row.tail)? {
+        targets.count(user, |counts| &mut counts.rooms);
+        return undo::rooms::purge(context, room);
+    }
+    forget_erased(context, &mut row)?;
+    context.put_invisible(at::RetainedRoom { room }, &row);
+    Ok(())
+}
+
+/// Removes an erased creator, and the hooks of erased users.
+pub(crate) fn forget_erased<V: View>(context: &mut Context<'_, V>, row: &mut RetainedRoomRow) -> Result<(), Fatal> {
+    if is_erased(&context.read(), row.room.created_by)? && row.room.created_by_name != ERASED_NAME {
+        forget_creator(&mut row.room);
+    }
+    for retained in std::mem::take(&mut row.hooks) {
+        match &retained.row.hook {
+            Some(hook) if is_erased(&context.read(), hook.maker)? => retained.purge(context)?,
+            _ => row.hooks.push(retained),
+        }
+    }
+    Ok(())
+}
+
+fn forget_creator(row: &mut RoomRow) {
+    ERASED_NAME.clone_into(&mut row.created_by_name);
+    // The other member of a direct room may lack the right to change these.
+    if row.kind == RoomKind::Direct {
+        (row.title, row.attributes) = (None, None);
+    }
+}
+
+fn has_no_other_sender<V: View>(
+    context: &Context<'_, V>,
+    targets: &Targets,
+    room: RoomId,
+    tail: &RoomTailRow,
+) -> Result<bool, Fatal> {
+    let messages = tail.last_seq.0 + 1 - tail.first_seq.0;
+    let mut has_no_other = messages <= DELETED_ROOM_MESSAGES_MAX;
+    if has_no_other {
+        visit_messages(
+            &*context.state,
+            context.space,
+            room,
+            tail.first_seq,
+            messages as usize,
+            &mut |_, message| {
+                has_no_other &= targets.has(message.sender);
+                Ok(())
+            },
+        )?;
+    }
+    Ok(has_no_other)
+}
+
+/// Redacts a message of the user, or removes the user from the mentions of somebody else's message.
+fn erase_in_message<V: View>(
+    context: &mut Context<'_, V>,
+    targets: &mut Targets,
+    room: RoomId,
+    seq: Seq,
+    mut row: MessageRow,
+) -> Result<(), Fatal> {
+    let sender = row.sender;
+    if let Some(index) = targets.proven_by(sender, &row.sender_name) {
+        targets.users[index].1.proof = Proof::JustFound;
+    }
+    if !targets.has(sender) {
+        let names = row.mentions.0.take().unwrap_or_default();
+        let revs = [row.head.created_rev, row.rev];
+        let (erased, kept): (Vec<&str>, Vec<&str>) =
+            names.split(' ').partition(|name| targets.is_mentioned(name, revs));
+        row.mentions.0 = (!kept.is_empty()).then(|| kept.join(" "));
+        let thread = row.thread.0;
+        edits::store_amended(context, room, seq, row)?;
+        let site = MessageLocation { room, thread, seq };
+        for name in erased {
+            if let Some(user) = targets.named(name) {
+                mentions::delete(context, site, user);
+            }
+            mentions::delete_retained(context, site, Some(name))?;
+        }
+        return Ok(());
+    }
+    if let Some(client_id) = &mut row.client_id {
+        context.delete(at::ClientId {
+            room,
+            sender,
+            client_id,
+        });
+        *client_id = erased_client_id(sender, client_id);
+        context.put(
+            at::ClientId {
+                room,
+                sender,
+                client_id,
+            },
+            &ClientIdRow { seq },
+        );
+    }
+    ERASED_NAME.clone_into(&mut row.sender_name);
+    KIND_DEFAULT.clone_into(&mut row.kind);
+    targets.count(sender, |counts| &mut counts.messages);
+    edits::store_redacted(context, room, seq, row)
+}
+
+/// Removes the user's names from an event, and the key of their reaction unless others react with it too.
+fn erase_in_event<V: View>(
+    context: &mut Context<'_, V>,
+    targets: &Targets,
+    at: at::Feed,
+    mut row: FeedRow,
+) -> Result<(), Fatal> {
+    for name in names_in(&mut row.body).filter(|name| targets.had_name(name, at.rev)) {
+        ERASED_NAME.clone_into(name);
+    }
+    erase_key(&context.read(), at.room, &mut row.body)?;
+    context.put_invisible(at, &row);
+    Ok(())
+}
+
+/// Returns the names of users in an event.
+fn names_in(body: &mut EventBody) -> impl Iterator<Item = &mut String> {
+    let names = match body {
+        EventBody::Member { user, .. } | EventBody::Reaction { user, .. } | EventBody::Banned { user, .. } => {
+            [Some(user), None]
+        }
+        EventBody::Renamed { user, from, .. } => [Some(user), Some(from)],
+        EventBody::Messages { .. }
+        | EventBody::Room
+        | EventBody::RoomDeleted
+        | EventBody::Edited { .. }
+        | EventBody::Redacted { .. }
+        | EventBody::Pin { .. } => [None, None],
+    };
+    names.into_iter().flatten()
+}
+
+/// Changes a row without an event.
+fn rewrite<'k, K: RowKey<'k>, V: View>(
+    context: &mut Context<'_, V>,
+    key: K,
+    value: &[u8],
+    change: impl FnOnce(&mut K::Row),
+) -> Result<(), Fatal> {
+    let mut row = decode(value)?;
+    change(&mut row);
+    context.put_invisible(key, &row);
+    Ok(())
+}
+
+fn decode<R: Row>(value: &[u8]) -> Result<R, Fatal> {
+    Ok(R::from_bytes(value)?)
+}
+
+/// Returns the hash that replaces the `client_id` of an erased user's message.
+pub fn erased_client_id(sender: UserId, client_id: &str) -> String {
+    hex::encode(&Blake2b256::digest(format!("{sender} {client_id}"))[..16])
+}

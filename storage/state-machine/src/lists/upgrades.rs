@@ -1,0 +1,104 @@
+//! What raising the cluster version does, and which version a command needs.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::former_accounts;
+use crate::chat::push;
+use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules, VersionRaised};
+use crate::engine::codec;
+use crate::engine::command::{Caller, Envelope};
+use crate::engine::rejection::{Rejection, Stop};
+use crate::engine::rows::{JournalStartRow, VersionRow};
+use crate::engine::version::{
+    DEVICE_OPTIONS, FORMER_ACCOUNTS, JOURNAL, KIND_INDEX, LOCKS_SESSIONS_EDITS, POLICY, VERSION_FIRST,
+};
+use crate::engine::view::View;
+use crate::feeds::audit::Note;
+use crate::feeds::changes;
+use crate::lists::audit::Audit;
+use crate::lists::commands::Command;
+use crate::lists::keys::at;
+use crate::lists::refusals::{PrivilegedAction, Refusal};
+use crate::lists::responses::StoredResult;
+use crate::policy::look_alikes;
+
+/// Raises the cluster version to any higher number, even one that this build does not know. A node whose build does not
+/// support the new version exits. Root only: the leader proposes it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct RaiseVersion {
+    pub to: u32,
+}
+
+impl Rules for RaiseVersion {
+    const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Refused).long();
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
+
+    /// Accepts every command, because only the state shows whether `to` is higher.
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<VersionRaised>, Stop> {
+        if !context.caller.is_root() {
+            return Err(PrivilegedAction::RaiseVersion.into());
+        }
+        context.check_conditions(None)?;
+        let (version, to) = (context.version, self.to);
+        if to <= version {
+            return Err(Refusal::VersionNotRaised { version, to }.into());
+        }
+        if version < JOURNAL && to >= JOURNAL {
+            let after = context.system.revision;
+            context.version = to;
+            context.put_invisible(at::JournalStart {}, &JournalStartRow { after });
+        }
+        if version < KIND_INDEX && to >= KIND_INDEX {
+            changes::index::begin(context);
+        }
+        if version < FORMER_ACCOUNTS && to >= FORMER_ACCOUNTS {
+            former_accounts::mark_existing_bans(context)?;
+        }
+        if version < POLICY && to >= POLICY {
+            look_alikes::index_existing(context, "")?;
+        }
+        if version < DEVICE_OPTIONS && to >= DEVICE_OPTIONS {
+            push::begin_backfill(context)?;
+        }
+        context.put_invisible(at::Version {}, &VersionRow { version: to });
+        Ok(Applied::new(VersionRaised { version: to }))
+    }
+}
+
+impl Idempotent for RaiseVersion {
+    fn to_record(_: &VersionRaised, _now_ms: u64) -> StoredResult {
+        StoredResult::VersionRaised
+    }
+
+    fn replay<V: View>(&self, kept: StoredResult, _now: &mut ReplayContext<'_, V>) -> Result<VersionRaised, Stop> {
+        match kept {
+            StoredResult::VersionRaised => Ok(VersionRaised { version: self.to }),
+            _ => Err(Refusal::KeyUsed.into()),
+        }
+    }
+}
+
+/// Returns the cluster version that an envelope needs. A node checks it before proposing, because an older build could
+/// not decode the envelope.
+pub fn needed_by(envelope: &Envelope, encoded: &[u8]) -> u32 {
+    let fields = codec::form(encoded).map_or(VERSION_FIRST, u32::from);
+    let caller = match envelope.caller {
+        Caller::Root | Caller::User(_) => VERSION_FIRST,
+        Caller::Session(_) => LOCKS_SESSIONS_EDITS,
+    };
+    let notes = match &envelope.command {
+        Command::NoteAudit(audit) => audit.notes.iter().map(Note::version).max(),
+        _ => None,
+    };
+    caller
+        .max(fields)
+        .max(notes.unwrap_or(VERSION_FIRST))
+        .max(envelope.command.traits().since)
+}

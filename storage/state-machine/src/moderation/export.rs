@@ -1,0 +1,228 @@
+//! The queries for the export of all that is stored about one user. For that user and for admins.
+
+use crate::chat::files::{File, FileRow};
+use crate::chat::reactions;
+use crate::engine::query::{QueryContext, TypedQuery};
+use crate::engine::read::{AuthenticatedCaller, Reader};
+use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::rows::{MessageRevisionRow, MessageRow, MessageRowRef, Row};
+use crate::engine::version::ERASURE;
+use crate::engine::view::successor;
+use crate::entity::{Message, MessageRevision};
+use crate::ids::{Seq, UserId};
+use crate::lists::keys::{Key, KeyGroup, at};
+use crate::lists::refusals::Refusal;
+use crate::moderation::reports::{Report, ReportRow};
+use crate::names;
+
+/// The number of rows that are read at once.
+const ROWS_AT_ONCE: usize = 16;
+/// A page ends once the rows that it has read have this size.
+const PAGE_BYTES_MAX: usize = 512 << 10;
+
+/// Answers a query as if `user` had asked it, even if that user is suspended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct AsUser<Q> {
+    pub user: String,
+    /// The id that the user must have, once it is known. The name may pass to another user between two queries.
+    pub id: Option<UserId>,
+    pub query: Q,
+}
+
+impl<Q> AsUser<Q> {
+    pub fn new(user: String, id: Option<UserId>, query: Q) -> Self {
+        Self { user, id, query }
+    }
+}
+
+impl<Q: TypedQuery> TypedQuery for AsUser<Q> {
+    type Answer = Q::Answer;
+
+    fn may_take_long(&self) -> bool {
+        self.query.may_take_long()
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("user", &self.user)?;
+        self.query.check()
+    }
+
+    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<Q::Answer, Stop> {
+        // An older version could not record the export in the audit.
+        let (needed, version) = (ERASURE, read.version()?);
+        if version < needed {
+            return Err(Refusal::VersionTooLow { needed, version }.into());
+        }
+        let user = read.require_user(who, &self.user)?;
+        if self.id.is_some_and(|id| id != user.id) {
+            return Err(Refusal::NoUser {
+                user: self.user.clone(),
+            }
+            .into());
+        }
+        if !who.is_admin() && who.id != user.id {
+            return Err(Refusal::OnlySelfOrAdmin {
+                user: self.user.clone(),
+            }
+            .into());
+        }
+        let who = AuthenticatedCaller {
+            session: who.session,
+            ..read.caller_of(user, who.now_ms)?
+        };
+        let read = Reader {
+            view: read.view,
+            space: read.space,
+        };
+        self.query.answer(&QueryContext {
+            read,
+            system: system.clone(),
+            who,
+        })
+    }
+}
+
+/// A kind of thing that users make.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Made {
+    Messages,
+    EarlierTexts,
+    Reactions,
+    Reports,
+    Files,
+}
+
+/// Lists what the caller has made, in all rooms, also in those that the caller can no longer read. Nothing has an index
+/// by user, so a page may be empty although more follow.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ListMade {
+    pub kind: Made,
+    /// The `next` of the previous page, or nothing for the first page.
+    pub from: Vec<u8>,
+}
+
+impl ListMade {
+    pub fn new(kind: Made, from: Vec<u8>) -> Self {
+        Self { kind, from }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct MadePage {
+    pub items: Vec<MadeItem>,
+    pub next: Option<Vec<u8>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum MadeItem {
+    Message(Box<Message>),
+    EarlierText {
+        room: String,
+        seq: Seq,
+        revision: MessageRevision,
+    },
+    Reactions {
+        room: String,
+        seq: Seq,
+        keys: Vec<String>,
+    },
+    Report(Box<Report>),
+    File(File),
+}
+
+impl TypedQuery for ListMade {
+    type Answer = MadePage;
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, state: &QueryContext<'_>) -> Result<MadePage, Stop> {
+        let group = match self.kind {
+            Made::Messages => KeyGroup::all::<at::Message>(),
+            Made::EarlierTexts => KeyGroup::all::<at::MessageRevision>(),
+            Made::Reactions => KeyGroup::all::<at::Reacted>(),
+            Made::Reports => KeyGroup::all::<at::Report>(),
+            Made::Files => KeyGroup::all::<at::File>(),
+        };
+        let range = group.range(state.read.space);
+        let (mut from, mut items) = (self.from.clone().max(range.start), Vec::new());
+        let mut bytes = 0;
+        while bytes < PAGE_BYTES_MAX {
+            let rows = state.read.view.scan(&from, &range.end, false, ROWS_AT_ONCE)?;
+            for (key, value) in &rows {
+                bytes += key.len() + value.len();
+                items.extend(item(state, key, value)?);
+            }
+            match rows.last().filter(|_| rows.len() == ROWS_AT_ONCE) {
+                Some((last, _)) => from = successor(last),
+                None => return Ok(MadePage { items, next: None }),
+            }
+        }
+        Ok(MadePage {
+            items,
+            next: Some(from),
+        })
+    }
+}
+
+/// Returns the item of a row, if the caller made it.
+fn item(
+    QueryContext { read, who, .. }: &QueryContext<'_>,
+    key: &[u8],
+    value: &[u8],
+) -> Result<Option<MadeItem>, Fatal> {
+    let Some((_, key)) = Key::decode(key) else {
+        return Ok(None);
+    };
+    Ok(Some(match key {
+        Key::Message(at::Message { room, seq })
+            if MessageRowRef::from_bytes(value)?.sender == who.id && read.has_room(room)? =>
+        {
+            MadeItem::Message(Box::new(
+                MessageRow::from_bytes(value)?.entity(read.room(room)?.name, seq),
+            ))
+        }
+        Key::MessageRevision(at::MessageRevision { room, seq, rev })
+            if read.require(at::Message { room, seq })?.sender == who.id && read.has_room(room)? =>
+        {
+            let MessageRevisionRow { text, at_ms, .. } = Row::from_bytes(value)?;
+            let (room, revision) = (read.room(room)?.name, MessageRevision { rev, text, at_ms });
+            MadeItem::EarlierText { room, seq, revision }
+        }
+        Key::Reacted(key) if key.user == who.id && read.has_room(key.room)? => {
+            let (room, keys) = (read.room(key.room)?.name, reactions::keys_of(read, key)?);
+            MadeItem::Reactions {
+                room,
+                seq: key.seq,
+                keys,
+            }
+        }
+        Key::Report(at::Report { rev }) => {
+            let row = ReportRow::from_bytes(value)?;
+            if row.by_id.0 != Some(who.id) {
+                return Ok(None);
+            }
+            // The reported message is somebody else's.
+            MadeItem::Report(Box::new(Report {
+                message: None,
+                copy: None,
+                ..row.entity(read, rev)?
+            }))
+        }
+        Key::File(_) => match FileRow::from_bytes(value)? {
+            row if row.sender == who.id => MadeItem::File(row.file),
+            _ => return Ok(None),
+        },
+        _ => return Ok(None),
+    }))
+}
