@@ -1079,6 +1079,9 @@ var Nodes = class {
   get preferred() {
     return this.#preferred.url;
   }
+  get urls() {
+    return this.#nodes.map(({ url }) => url);
+  }
   get preferredNode() {
     return this.#preferred;
   }
@@ -1665,70 +1668,48 @@ init_time();
 init_error();
 init_time();
 
-// ../sdk/typescript/src/chat/feed/stream.ts
-init_path();
-
-// ../sdk/typescript/src/client/sse.ts
-var FRAME_LENGTH_MAX = 32 * 2 ** 20;
-var SseDecoder = class {
-  #rest = "";
-  #event = "";
-  #id;
-  #data = [];
-  #length = 0;
-  /** Appends text and returns the frames that it completes. */
-  push(text) {
-    const lines = (this.#rest + text).split("\n");
-    this.#rest = lines.pop() ?? "";
-    this.#length += text.length;
-    if (this.#length > FRAME_LENGTH_MAX) {
-      throw new RangeError(`an event has more than ${FRAME_LENGTH_MAX} characters`);
+// ../sdk/typescript/src/client/stall/socket.ts
+var BODY_LENGTH_MAX = 4096;
+function openSocket(nodeUrl, token) {
+  try {
+    return new WebSocket(`${nodeUrl.replace(/^http/, "ws")}/v1/ws`, ["quorate.v1", `bearer.${token}`]);
+  } catch {
+    return void 0;
+  }
+}
+function sendOverSocket(nodeUrl, { sendsTo: room, headers, body = "" }, signal, maySend) {
+  return new Promise((resolve) => {
+    const token = headers.authorization?.replace("Bearer ", "");
+    const socket = room !== void 0 && token && body.length <= BODY_LENGTH_MAX && openSocket(nodeUrl, token);
+    if (!socket) {
+      return;
     }
-    const frames = [];
-    for (const line of lines) {
-      const content = line.endsWith("\r") ? line.slice(0, -1) : line;
-      if (content !== "") {
-        this.#field(content);
-      } else {
-        if (this.#data.length > 0) {
-          frames.push({ event: this.#event || "message", id: this.#id, data: this.#data.join("\n") });
-        }
-        this.#event = "";
-        this.#id = void 0;
-        this.#data = [];
-        this.#length = this.#rest.length;
+    signal.addEventListener("abort", () => {
+      socket.close();
+    });
+    socket.onmessage = ({ data }) => {
+      const { type, position, ...answer } = JSON.parse(String(data));
+      if (type === "hello" && maySend()) {
+        socket.send(JSON.stringify({ ...JSON.parse(body), id: "send", type: "send", room }));
+      } else if (type === "sent") {
+        const sent = { ...answer, id: void 0, replayed: void 0 };
+        resolve(new Response(JSON.stringify(sent), { headers: { "x-quorate-position": String(position) } }));
       }
-    }
-    return frames;
-  }
-  #field(line) {
-    const colon = line.indexOf(":");
-    const name = colon < 0 ? line : line.slice(0, colon);
-    const value = colon < 0 ? "" : line.slice(colon + 1).replace(/^ /, "");
-    if (name === "event") {
-      this.#event = value;
-    } else if (name === "id") {
-      this.#id = value;
-    } else if (name === "data") {
-      this.#data.push(value);
-    }
-  }
-};
-
-// ../sdk/typescript/src/chat/feed/stream.ts
-init_error();
+    };
+  });
+}
 
 // ../sdk/typescript/src/chat/feed/socket.ts
 init_error();
 var OPEN_MS_MAX = 1e4;
 async function openFeedSocket(quorate, request, signal) {
   await quorate.get("/v1/me", { signal });
+  return followOverSocket(quorate, request, signal);
+}
+async function followOverSocket(quorate, request, signal) {
   signal.throwIfAborted();
-  const { token } = quorate.sessions;
-  let socket;
-  try {
-    socket = new WebSocket(`${quorate.node.replace(/^http/, "ws")}/v1/ws`, ["quorate.v1", `bearer.${token ?? ""}`]);
-  } catch {
+  const socket = openSocket(quorate.node, quorate.sessions.token ?? "");
+  if (!socket) {
     return void 0;
   }
   const frames = [];
@@ -1782,12 +1763,63 @@ async function openFeedSocket(quorate, request, signal) {
 }
 
 // ../sdk/typescript/src/chat/feed/stream.ts
+init_path();
+
+// ../sdk/typescript/src/client/sse.ts
+var FRAME_LENGTH_MAX = 32 * 2 ** 20;
+var SseDecoder = class {
+  #rest = "";
+  #event = "";
+  #id;
+  #data = [];
+  #length = 0;
+  /** Appends text and returns the frames that it completes. */
+  push(text) {
+    const lines = (this.#rest + text).split("\n");
+    this.#rest = lines.pop() ?? "";
+    this.#length += text.length;
+    if (this.#length > FRAME_LENGTH_MAX) {
+      throw new RangeError(`an event has more than ${FRAME_LENGTH_MAX} characters`);
+    }
+    const frames = [];
+    for (const line of lines) {
+      const content = line.endsWith("\r") ? line.slice(0, -1) : line;
+      if (content !== "") {
+        this.#field(content);
+      } else {
+        if (this.#data.length > 0) {
+          frames.push({ event: this.#event || "message", id: this.#id, data: this.#data.join("\n") });
+        }
+        this.#event = "";
+        this.#id = void 0;
+        this.#data = [];
+        this.#length = this.#rest.length;
+      }
+    }
+    return frames;
+  }
+  #field(line) {
+    const colon = line.indexOf(":");
+    const name = colon < 0 ? line : line.slice(0, colon);
+    const value = colon < 0 ? "" : line.slice(colon + 1).replace(/^ /, "");
+    if (name === "event") {
+      this.#event = value;
+    } else if (name === "id") {
+      this.#id = value;
+    } else if (name === "data") {
+      this.#data.push(value);
+    }
+  }
+};
+
+// ../sdk/typescript/src/chat/feed/stream.ts
+init_error();
 var SLOTS = ["quorate.stream.1", "quorate.stream.2"];
 async function openFeedStream(quorate, request, signal) {
   const release = await takeSlot();
   try {
-    const openSocket = () => openFeedSocket(quorate, request, signal);
-    const socket = release ? void 0 : await openSocket() ?? await openSocket();
+    const openSocket2 = () => openFeedSocket(quorate, request, signal);
+    const socket = release ? void 0 : await openSocket2() ?? await openSocket2();
     return socket ?? await openEventStream(quorate, request, signal, release);
   } catch (error) {
     release?.();
@@ -1845,7 +1877,8 @@ async function openEventStream(quorate, { position, presence, with: extras }, si
 
 // ../sdk/typescript/src/chat/feed/feed.ts
 var SILENT_MS_MAX = 2e4;
-var CHECK_INTERVAL_MS = 2e3;
+var QUIET_MS = 11e3;
+var CHECK_INTERVAL_MS = 1e3;
 var PAUSE_MAX_MS2 = 1e4;
 var RECONNECT_JITTER_MS = 300;
 var EXTRAS = ["deltas", "signals"];
@@ -1855,6 +1888,10 @@ var Feed = class {
   #position;
   #presence;
   #stream;
+  /** An open WebSocket that takes over from a stalled connection. */
+  #replacement;
+  /** The wall-clock time of the present connection's last data. It is 0 while the connection opens. */
+  #receivedAt = 0;
   #isFrozen = false;
   /** Aborted to cut short the pause before the next connection. */
   #pause = new AbortController();
@@ -1872,6 +1909,7 @@ var Feed = class {
   reconnect() {
     this.#pause.abort();
     this.#stream?.close();
+    this.#replacement?.close();
   }
   /**
    * Runs until the signal aborts. Throws if the nodes refuse the stream: the position has expired (410), or the user is
@@ -1890,11 +1928,14 @@ var Feed = class {
     try {
       for (let failures = 0; ; ) {
         this.#pause = new AbortController();
-        const hasReceived = !this.#isFrozen && await this.#readConnection(signal);
+        const hasReceived = !this.#isFrozen && await this.#connect(signal);
         if (signal.aborted) {
           return;
         }
         this.#handlers.connected(false);
+        if (this.#replacement && !this.#isFrozen) {
+          continue;
+        }
         failures = hasReceived ? 0 : failures + 1;
         const pauseMs = hasReceived ? RECONNECT_JITTER_MS * Math.random() : backoffMs(failures + 5, Math.random(), PAUSE_MAX_MS2);
         await sleep(pauseMs, this.#pause.signal).catch(() => void 0);
@@ -1903,14 +1944,60 @@ var Feed = class {
       signal.removeEventListener("abort", reconnect);
       stop();
       stopFreezing();
+      this.#replacement?.close();
+      this.#replacement = void 0;
     }
   }
-  /** Reads one connection until it ends. Returns whether the node had confirmed it. */
+  get #request() {
+    return { position: this.#position, presence: this.#presence, with: EXTRAS };
+  }
+  /** Reads one connection until it ends or has a replacement. Returns whether the node had confirmed it. */
+  async #connect(signal) {
+    const connection = new AbortController();
+    const end = () => {
+      connection.abort();
+    };
+    signal.addEventListener("abort", end);
+    if (signal.aborted) {
+      end();
+    }
+    this.#receivedAt = this.#replacement ? Date.now() : 0;
+    this.#quorate.stalls?.onStall(() => void this.#replace(connection, signal), connection.signal);
+    try {
+      return await this.#readConnection(connection.signal);
+    } catch (error) {
+      if (this.#replacement && error === connection.signal.reason) {
+        return false;
+      }
+      throw error;
+    } finally {
+      signal.removeEventListener("abort", end);
+      end();
+    }
+  }
+  /** Opens a WebSocket beside a stalled connection. Ends the connection only if it is still silent then. */
+  async #replace(connection, signal) {
+    const isStalled = () => !connection.signal.aborted && !this.#isFrozen && this.#receivedAt < (this.#quorate.stalls?.since ?? 0);
+    for (let failures = 0; isStalled(); failures++) {
+      const request = this.#request;
+      const socket = await followOverSocket(this.#quorate, request, signal).catch(() => void 0);
+      if (socket && isStalled() && request.position === this.#position && request.presence === this.#presence) {
+        this.#replacement = socket;
+        connection.abort();
+        this.#stream?.close();
+        return;
+      }
+      socket?.close();
+      await sleep(backoffMs(failures + 10, Math.random(), PAUSE_MAX_MS2), connection.signal).catch(() => void 0);
+    }
+  }
   async #readConnection(signal) {
     const presence = this.#presence;
+    const replacement = this.#replacement;
+    this.#replacement = void 0;
     let stream;
     try {
-      stream = await openFeedStream(this.#quorate, { position: this.#position, presence, with: EXTRAS }, signal);
+      stream = replacement ?? await openFeedStream(this.#quorate, this.#request, signal);
     } catch (error) {
       if (isRefusal(error) || !(error instanceof QuorateError)) {
         throw error;
@@ -1921,17 +2008,22 @@ var Feed = class {
     if (presence !== this.#presence || this.#isFrozen) {
       stream.close();
     }
-    let receivedAt = Date.now();
     let hasReceived = false;
+    let hasProbed = false;
     const silenceCheck = setInterval(() => {
-      if (Date.now() - receivedAt > SILENT_MS_MAX) {
+      const silentMs = Date.now() - this.#receivedAt;
+      if (silentMs > SILENT_MS_MAX) {
         stream.close();
+      } else if (silentMs > QUIET_MS && !hasProbed) {
+        hasProbed = true;
+        void this.#quorate.stalls?.probe();
       }
     }, CHECK_INTERVAL_MS);
     try {
       let events = [];
       for (; events && !signal.aborted; events = await stream.read()) {
-        receivedAt = Date.now();
+        this.#receivedAt = Date.now();
+        hasProbed = false;
         if (!hasReceived && (events.length > 0 || stream.isConfirmed)) {
           hasReceived = true;
           this.#handlers.connected(true);
@@ -5575,6 +5667,98 @@ async function watchLeader(leaderId, others, isLongPoll, signal, onReplaced) {
   }
 }
 
+// ../sdk/typescript/src/client/stall/watch.ts
+init_time();
+var ANSWER_MS_MIN = 1e3;
+var PROBE_MS_MAX = 5e3;
+var PROBES_MAX = 12;
+var StallWatch = class _StallWatch {
+  #url;
+  #listeners = /* @__PURE__ */ new Set();
+  #probing;
+  #since;
+  /** The time that the last answered probe took, or that of a faster request since then. */
+  #roundTripMs = 0;
+  constructor(url) {
+    this.#url = url;
+  }
+  /** Only browsers with a single https URL need a watch. A client with several URLs turns to another one. */
+  static forNodes([url, ...others]) {
+    const isNeeded = "location" in globalThis && "WebSocket" in globalThis && others.length === 0;
+    return isNeeded && url?.startsWith("https:") ? new _StallWatch(url) : void 0;
+  }
+  /** The wall-clock time of the first unanswered probe, or `undefined` if there is no stall. */
+  get since() {
+    return this.#since;
+  }
+  /** Calls the listener when a stall begins, and at once if there is one. Ends when `signal` aborts. */
+  onStall(listener, signal) {
+    if (!signal.aborted) {
+      this.#listeners.add(listener);
+      signal.addEventListener("abort", () => this.#listeners.delete(listener));
+      if (this.#since !== void 0) {
+        listener();
+      }
+    }
+  }
+  /** Probes the connection, unless `answered` aborts soon. */
+  expectAnswer(answered) {
+    void sleep(this.#answerMs, answered).then(
+      () => this.probe(),
+      () => void 0
+    );
+  }
+  /** Reports that a response has arrived after `ms`, so the connection works. */
+  answered(ms) {
+    this.#roundTripMs = Math.min(this.#roundTripMs, ms);
+    this.#endStall();
+  }
+  get #answerMs() {
+    return Math.max(ANSWER_MS_MIN, 2 * this.#roundTripMs);
+  }
+  #endStall() {
+    this.#probing?.abort();
+    this.#probing = this.#since = void 0;
+  }
+  /** Asks for something that a node answers at once. This tells a silent connection from a slow request. */
+  async probe() {
+    if (this.#probing) {
+      return;
+    }
+    const probing = this.#probing = new AbortController();
+    const began = Date.now();
+    const timer = setTimeout(() => {
+      if (!probing.signal.aborted) {
+        this.#since = began;
+        for (const listener of [...this.#listeners]) {
+          listener();
+        }
+      }
+    }, this.#answerMs);
+    let probes = 0;
+    while (probes++ < PROBES_MAX && !probing.signal.aborted && await this.#timesOut()) {
+    }
+    clearTimeout(timer);
+    if (!probing.signal.aborted) {
+      this.#endStall();
+    }
+  }
+  /** A network error is no stall: the browser has dropped the connection, and the next request gets a new one. */
+  async #timesOut() {
+    const abort = new AbortController();
+    const timer = setTimeout(() => {
+      abort.abort();
+    }, PROBE_MS_MAX);
+    const began = performance.now();
+    await fetch(`${this.#url}/livez`, { cache: "no-store", credentials: "omit", signal: abort.signal }).then((response) => {
+      this.#roundTripMs = performance.now() - began;
+      return response.text();
+    }).catch(() => void 0);
+    clearTimeout(timer);
+    return abort.signal.aborted;
+  }
+};
+
 // ../sdk/typescript/src/client/transport.ts
 init_time();
 var GRACE_MS = 500;
@@ -5583,6 +5767,7 @@ var CHECKED_BEFORE_THE_KEY = [400, 401, 405, 413, 415];
 var NODE_SPECIFIC_CODES = ["no_leader", "not_ready", "shutting_down"];
 var TRANSFERS_MAX = 5;
 var Transport = class {
+  stalls;
   #nodes;
   #random;
   /** The function that closes each open stream that can resume at another node, and the stream's node. */
@@ -5590,6 +5775,7 @@ var Transport = class {
   constructor(nodes, random) {
     this.#nodes = nodes;
     this.#random = random;
+    this.stalls = StallWatch.forNodes(nodes.urls);
   }
   /** Sends the request, and returns the response's headers and its whole body as text. */
   async call(request, timeouts, signal) {
@@ -5677,8 +5863,10 @@ var Transport = class {
       const nodeMs = nodeTimeMs(responseMs);
       const began = performance.now();
       let movedAt = began;
-      const outcome = await this.#attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read2, () => {
-        movedAt = performance.now();
+      const outcome = await this.#attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read2, {
+        moved: () => movedAt = performance.now(),
+        // The response to the request does not say whether the copy was applied.
+        copied: () => uncertain = true
       });
       if (movedAt > began && transfers++ < TRANSFERS_MAX) {
         deadline += movedAt - began;
@@ -5711,7 +5899,7 @@ var Transport = class {
       }
     }
   }
-  async #attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read2, moved) {
+  async #attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read2, { moved, copied }) {
     const isWrite = request.method !== "GET";
     const abort = new AbortController();
     const stop = () => {
@@ -5746,7 +5934,7 @@ var Transport = class {
         credentials: "omit",
         signal: abort.signal
       };
-      const response = await (request.transfer ? request.transfer(url, attempt, restartTimer) : fetch(url, attempt));
+      const response = await (request.transfer ? request.transfer(url, attempt, restartTimer) : this.#orOverSocket(fetch(url, attempt), node, request, pollMs > 0, answered.signal, copied));
       answered.abort();
       recordRole(node, response.headers);
       const isPage = !request.transfer && response.headers.get("content-type")?.startsWith("text/html") === true;
@@ -5767,12 +5955,37 @@ var Transport = class {
       return { retry: { problem, retryAfterMs: 0, uncertain: isWrite && !wasNeverConnected(error), timedOut } };
     } finally {
       answered.abort();
-      if (request.transfer) {
+      if (request.transfer || request.sendsTo !== void 0) {
         stop();
       }
       clearTimeout(timer);
       signal?.removeEventListener("abort", stop);
     }
+  }
+  /** Returns the response, or that to a copy over a WebSocket if the connection stalls and the copy is faster. */
+  #orOverSocket(response, node, request, isLongPoll, answered, copied) {
+    const { stalls } = this;
+    if (!stalls) {
+      return response;
+    }
+    if (!isLongPoll) {
+      stalls.expectAnswer(answered);
+    }
+    const maySend = () => {
+      const isWanted = stalls.since !== void 0 && !request.until?.aborted && !request.check?.();
+      if (isWanted) {
+        copied();
+      }
+      return isWanted;
+    };
+    const began = performance.now();
+    return new Promise((resolve, reject) => {
+      response.then((response2) => {
+        stalls.answered(performance.now() - began);
+        resolve(response2);
+      }, reject);
+      stalls.onStall(() => void sendOverSocket(node.url, request, answered, maySend).then(resolve), answered);
+    });
   }
 };
 function nodeTimeMs(budgetMs) {
@@ -5969,6 +6182,10 @@ var Quorate = class extends Store {
   trackStream(close) {
     return this.#transport.track(close);
   }
+  /** @internal */
+  get stalls() {
+    return this.#transport.stalls;
+  }
   async #call(method, path, [input = {}]) {
     const request = { ...this.#request(method, path, input), check: input.scope?.check };
     const { wait_ms: waitMs = 0 } = input.body ?? input.query ?? {};
@@ -6013,10 +6230,14 @@ var Quorate = class extends Store {
       path: pathOf(template, path, query),
       headers,
       isOnce,
+      sendsTo: method === "post" && isPlainSend(template, input) ? String(path?.room) : void 0,
       body: body === void 0 ? void 0 : JSON.stringify(body)
     };
   }
 };
+function isPlainSend(template, { body, headers, query }) {
+  return template === "/v1/rooms/{room}/messages" && has(body, "client_id") && !headers && !query;
+}
 function withToken(request, token, until) {
   const headers = token === void 0 ? request.headers : { ...request.headers, authorization: `Bearer ${token}` };
   return { ...request, headers, until };

@@ -5,13 +5,15 @@
 
 import assert from "node:assert/strict";
 import { createInterface } from "node:readline";
-import { openPage, startBrowser } from "./browser.js";
+import { openPage, startBrowser, until } from "./browser.js";
 
 /** Longer than Linux tries to connect to a silent address. */
 const WAIT_MS_MAX = 400_000;
+/** A page that has made no request for this long has finished what its last action began, such as a read receipt. */
+const IDLE_MS = 5000;
 
 const browser = await startBrowser([`--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE ${process.argv[2]}`]);
-let page;
+let page, devTools, firstRoomUrl;
 const composer = () => page.locator(".qr-composer textarea");
 
 const actions = {
@@ -26,14 +28,27 @@ const actions = {
     await page.getByRole("button", { name: "New room" }).click();
     await page.getByLabel("Name", { exact: true }).fill(name);
     await page.getByRole("button", { name: "Create", exact: true }).click();
+    await page.waitForURL((url) => url.href.includes(name), { timeout: WAIT_MS_MAX });
     await composer().waitFor();
+    firstRoomUrl ??= page.url();
   },
-  /** Keeps the session, and drops the connections. */
+  /** Opens the first room in a new page. Keeps the session, and drops the connections and caches. */
   async reopen() {
-    const [url, storageState] = [page.url(), await page.context().storageState()];
+    const storageState = await page.context().storageState();
     await page.context().close();
-    page = await openPage(browser, url, { serviceWorkers: "allow", storageState });
-    await actions.send(`Back again at ${Date.now()}.`);
+    page = await openPage(browser, "about:blank", { serviceWorkers: "allow", storageState });
+    devTools = await page.context().newCDPSession(page);
+    await devTools.send("Network.enable");
+    await page.goto(firstRoomUrl, { timeout: WAIT_MS_MAX });
+    await page.locator("[data-seq]").last().waitFor({ timeout: WAIT_MS_MAX });
+  },
+  /** Waits until a reopened page is idle, and its feed has just received a bookmark. */
+  async idle() {
+    let requestedAt = Date.now();
+    page.on("request", () => (requestedAt = Date.now()));
+    let isIdle = false;
+    devTools.on("Network.dataReceived", () => (isIdle ||= Date.now() - requestedAt > IDLE_MS));
+    await until(() => isIdle, "the page is idle", WAIT_MS_MAX);
   },
   async send(text) {
     await composer().fill(text);

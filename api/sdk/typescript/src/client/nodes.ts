@@ -34,6 +34,10 @@ export class Nodes {
     return this.#preferred.url;
   }
 
+  get urls(): string[] {
+    return this.#nodes.map(({ url }) => url);
+  }
+
   get preferredNode(): Node {
     return this.#preferred;
   }

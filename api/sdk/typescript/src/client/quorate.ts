@@ -12,6 +12,7 @@ import { type SearchOptions, type SearchPage, search } from "./search.js";
 import { type PasskeyCredentials, Security, type SignInMethods } from "./security.js";
 import { type Scope, Sessions } from "./session.js";
 import { SessionRequests } from "./session-requests.js";
+import type { StallWatch } from "./stall/watch.js";
 import { Store } from "../util/store.js";
 import type { TokenStorage } from "./stored-session.js";
 import type { Transfer } from "./transfer.js";
@@ -220,6 +221,11 @@ export class Quorate extends Store {
     return this.#transport.track(close);
   }
 
+  /** @internal */
+  get stalls(): StallWatch | undefined {
+    return this.#transport.stalls;
+  }
+
   async #call<M extends Method, P extends Path<M>>(
     method: M,
     path: P,
@@ -275,9 +281,15 @@ export class Quorate extends Store {
       path: pathOf(template, path, query),
       headers,
       isOnce,
+      sendsTo: method === "post" && isPlainSend(template, input) ? String(path?.room) : undefined,
       body: body === undefined ? undefined : JSON.stringify(body),
     };
   }
+}
+
+/** Returns whether the call sends a message that nodes store only once, and has no conditions that a frame would lose. */
+function isPlainSend(template: string, { body, headers, query }: AnyInput): boolean {
+  return template === "/v1/rooms/{room}/messages" && has(body, "client_id") && !headers && !query;
 }
 
 function withToken(request: Request, token: string | undefined, until: AbortSignal | undefined): Request {

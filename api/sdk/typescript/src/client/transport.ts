@@ -2,6 +2,8 @@ import { QuorateError, withOutcome } from "../error.js";
 import { recordRole, watchLeader } from "./leader.js";
 import { type Node, type Nodes, backoffMs } from "./nodes.js";
 import type { Problem } from "../types.js";
+import { sendOverSocket } from "./stall/socket.js";
+import { StallWatch } from "./stall/watch.js";
 import { sleep } from "../util/time.js";
 import type { Transfer } from "./transfer.js";
 
@@ -34,6 +36,8 @@ export interface Request {
   readonly body?: string | undefined;
   /** If true, the request is not safe to repeat, and is not retried after an attempt that may have been applied. */
   readonly isOnce?: boolean;
+  /** The room, if the request only sends a message with a `client_id`. A WebSocket can then carry it too. */
+  readonly sendsTo?: string | undefined;
   /** Set for a file upload or download. */
   readonly transfer?: Transfer;
   /** When this aborts, no further attempt starts, and the call fails with its reason. A running attempt goes on. */
@@ -76,6 +80,7 @@ interface Retry {
 
 /** Sends a request to one node after another until it succeeds, is refused, or reaches its deadline. */
 export class Transport {
+  readonly stalls: StallWatch | undefined;
   readonly #nodes: Nodes;
   readonly #random: () => number;
   /** The function that closes each open stream that can resume at another node, and the stream's node. */
@@ -84,6 +89,7 @@ export class Transport {
   constructor(nodes: Nodes, random: () => number) {
     this.#nodes = nodes;
     this.#random = random;
+    this.stalls = StallWatch.forNodes(nodes.urls);
   }
 
   /** Sends the request, and returns the response's headers and its whole body as text. */
@@ -184,8 +190,10 @@ export class Transport {
       const nodeMs = nodeTimeMs(responseMs);
       const began = performance.now();
       let movedAt = began;
-      const outcome = await this.#attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read, () => {
-        movedAt = performance.now();
+      const outcome = await this.#attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read, {
+        moved: () => (movedAt = performance.now()),
+        // The response to the request does not say whether the copy was applied.
+        copied: () => (uncertain = true),
       });
       if (movedAt > began && transfers++ < TRANSFERS_MAX) {
         deadline += movedAt - began;
@@ -228,7 +236,7 @@ export class Transport {
     { budgetMs, nodeMs, pollMs }: { budgetMs: number; nodeMs: number; pollMs: number },
     signal: AbortSignal | undefined,
     read: (response: Response, abort: () => void, node: Node) => T | Promise<T>,
-    moved: () => void,
+    { moved, copied }: { moved: () => void; copied: () => void },
   ): Promise<{ result: T } | { refused: Problem } | { retry: Retry }> {
     const isWrite = request.method !== "GET";
     const abort = new AbortController();
@@ -265,7 +273,9 @@ export class Transport {
         credentials: "omit",
         signal: abort.signal,
       } as const;
-      const response = await (request.transfer ? request.transfer(url, attempt, restartTimer) : fetch(url, attempt));
+      const response = await (request.transfer
+        ? request.transfer(url, attempt, restartTimer)
+        : this.#orOverSocket(fetch(url, attempt), node, request, pollMs > 0, answered.signal, copied));
       answered.abort();
       recordRole(node, response.headers);
       // A development server or a captive portal answers every request with its own page.
@@ -288,13 +298,46 @@ export class Transport {
       return { retry: { problem, retryAfterMs: 0, uncertain: isWrite && !wasNeverConnected(error), timedOut } };
     } finally {
       answered.abort();
-      if (request.transfer) {
-        // Abort the transfer, because a refusal may arrive before the whole file is sent.
+      if (request.transfer || request.sendsTo !== undefined) {
+        // A refusal may arrive before the whole file is sent, and a WebSocket may answer before the request does.
         stop();
       }
       clearTimeout(timer);
       signal?.removeEventListener("abort", stop);
     }
+  }
+
+  /** Returns the response, or that to a copy over a WebSocket if the connection stalls and the copy is faster. */
+  #orOverSocket(
+    response: Promise<Response>,
+    node: Node,
+    request: Request,
+    isLongPoll: boolean,
+    answered: AbortSignal,
+    copied: () => void,
+  ): Promise<Response> {
+    const { stalls } = this;
+    if (!stalls) {
+      return response;
+    }
+    if (!isLongPoll) {
+      stalls.expectAnswer(answered);
+    }
+    const maySend = () => {
+      const isWanted = stalls.since !== undefined && !request.until?.aborted && !request.check?.();
+      if (isWanted) {
+        copied();
+      }
+      return isWanted;
+    };
+    const began = performance.now();
+    return new Promise((resolve, reject) => {
+      response.then((response) => {
+        stalls.answered(performance.now() - began);
+        resolve(response);
+      }, reject);
+      stalls.onStall(() => void sendOverSocket(node.url, request, answered, maySend).then(resolve), answered);
+    });
   }
 }
 

@@ -3,12 +3,15 @@ import type { FeedEvent } from "../../events.js";
 import { backoffMs } from "../../client/nodes.js";
 import type { Quorate } from "../../client/quorate.js";
 import { sleep, onFreezeChange, onOnline } from "../../util/time.js";
-import { type FeedStream, openFeedStream } from "./stream.js";
+import { followOverSocket } from "./socket.js";
+import { type FeedRequest, type FeedStream, openFeedStream } from "./stream.js";
 
 /** Nodes send a frame at least every 15 s, so a connection that is silent for this long is dead. */
 const SILENT_MS_MAX = 20_000;
+/** Nodes aim for a frame every 10 s. After this much silence, the feed asks whether the connection has stalled. */
+const QUIET_MS = 11_000;
 /** How often to check for silence. The check uses the wall clock, so it fires soon after a laptop wakes up. */
-const CHECK_INTERVAL_MS = 2000;
+const CHECK_INTERVAL_MS = 1000;
 /** The longest pause between connection attempts. The pause ends early when the browser comes back online. */
 const PAUSE_MAX_MS = 10_000;
 /** The maximum random delay before reconnecting, so that a stopped node's clients do not all reconnect at once. */
@@ -29,6 +32,10 @@ export class Feed {
   #position: string;
   #presence: readonly string[];
   #stream: FeedStream | undefined;
+  /** An open WebSocket that takes over from a stalled connection. */
+  #replacement: FeedStream | undefined;
+  /** The wall-clock time of the present connection's last data. It is 0 while the connection opens. */
+  #receivedAt = 0;
   #isFrozen = false;
   /** Aborted to cut short the pause before the next connection. */
   #pause = new AbortController();
@@ -49,6 +56,7 @@ export class Feed {
   reconnect(): void {
     this.#pause.abort();
     this.#stream?.close();
+    this.#replacement?.close();
   }
 
   /**
@@ -70,11 +78,14 @@ export class Feed {
     try {
       for (let failures = 0; ;) {
         this.#pause = new AbortController();
-        const hasReceived = !this.#isFrozen && (await this.#readConnection(signal));
+        const hasReceived = !this.#isFrozen && (await this.#connect(signal));
         if (signal.aborted) {
           return;
         }
         this.#handlers.connected(false);
+        if (this.#replacement && !this.#isFrozen) {
+          continue;
+        }
         failures = hasReceived ? 0 : failures + 1;
         const pauseMs = hasReceived
           ? RECONNECT_JITTER_MS * Math.random()
@@ -85,15 +96,65 @@ export class Feed {
       signal.removeEventListener("abort", reconnect);
       stop();
       stopFreezing();
+      this.#replacement?.close();
+      this.#replacement = undefined;
     }
   }
 
-  /** Reads one connection until it ends. Returns whether the node had confirmed it. */
+  get #request(): FeedRequest {
+    return { position: this.#position, presence: this.#presence, with: EXTRAS };
+  }
+
+  /** Reads one connection until it ends or has a replacement. Returns whether the node had confirmed it. */
+  async #connect(signal: AbortSignal): Promise<boolean> {
+    const connection = new AbortController();
+    const end = () => {
+      connection.abort();
+    };
+    signal.addEventListener("abort", end);
+    if (signal.aborted) {
+      end();
+    }
+    this.#receivedAt = this.#replacement ? Date.now() : 0;
+    this.#quorate.stalls?.onStall(() => void this.#replace(connection, signal), connection.signal);
+    try {
+      return await this.#readConnection(connection.signal);
+    } catch (error) {
+      if (this.#replacement && error === connection.signal.reason) {
+        return false;
+      }
+      throw error;
+    } finally {
+      signal.removeEventListener("abort", end);
+      end();
+    }
+  }
+
+  /** Opens a WebSocket beside a stalled connection. Ends the connection only if it is still silent then. */
+  async #replace(connection: AbortController, signal: AbortSignal): Promise<void> {
+    const isStalled = () =>
+      !connection.signal.aborted && !this.#isFrozen && this.#receivedAt < (this.#quorate.stalls?.since ?? 0);
+    for (let failures = 0; isStalled(); failures++) {
+      const request = this.#request;
+      const socket = await followOverSocket(this.#quorate, request, signal).catch(() => undefined);
+      if (socket && isStalled() && request.position === this.#position && request.presence === this.#presence) {
+        this.#replacement = socket;
+        connection.abort();
+        this.#stream?.close();
+        return;
+      }
+      socket?.close();
+      await sleep(backoffMs(failures + 10, Math.random(), PAUSE_MAX_MS), connection.signal).catch(() => undefined);
+    }
+  }
+
   async #readConnection(signal: AbortSignal): Promise<boolean> {
     const presence = this.#presence;
+    const replacement = this.#replacement;
+    this.#replacement = undefined;
     let stream: FeedStream;
     try {
-      stream = await openFeedStream(this.#quorate, { position: this.#position, presence, with: EXTRAS }, signal);
+      stream = replacement ?? (await openFeedStream(this.#quorate, this.#request, signal));
     } catch (error) {
       if (isRefusal(error) || !(error instanceof QuorateError)) {
         throw error;
@@ -105,18 +166,23 @@ export class Feed {
       // `reconnect()` was called while the stream was still opening, and could not close it.
       stream.close();
     }
-    let receivedAt = Date.now();
     let hasReceived = false;
+    let hasProbed = false;
     const silenceCheck = setInterval(() => {
-      if (Date.now() - receivedAt > SILENT_MS_MAX) {
+      const silentMs = Date.now() - this.#receivedAt;
+      if (silentMs > SILENT_MS_MAX) {
         stream.close();
+      } else if (silentMs > QUIET_MS && !hasProbed) {
+        hasProbed = true;
+        void this.#quorate.stalls?.probe();
       }
     }, CHECK_INTERVAL_MS);
     try {
       // Treat the end of the stream, an error and silence alike: the next connection delivers the remaining events.
       let events: readonly FeedEvent[] | undefined = [];
       for (; events && !signal.aborted; events = await stream.read()) {
-        receivedAt = Date.now();
+        this.#receivedAt = Date.now();
+        hasProbed = false;
         if (!hasReceived && (events.length > 0 || stream.isConfirmed)) {
           hasReceived = true;
           this.#handlers.connected(true);

@@ -1,6 +1,7 @@
 // The feed over a WebSocket. docs/api/websocket.md has the protocol.
 
 import type { Quorate } from "../../client/quorate.js";
+import { openSocket } from "../../client/stall/socket.js";
 import { QuorateError } from "../../error.js";
 import type { FeedEvent } from "../../events.js";
 import type { Problem } from "../../types.js";
@@ -19,13 +20,18 @@ export async function openFeedSocket(
 ): Promise<FeedStream | undefined> {
   // A browser does not say why a WebSocket fails. So a request first finds a running node and renews the session.
   await quorate.get("/v1/me", { signal });
+  return followOverSocket(quorate, request, signal);
+}
+
+/** Like `openFeedSocket`, but makes no request first. */
+export async function followOverSocket(
+  quorate: Quorate,
+  request: FeedRequest,
+  signal: AbortSignal,
+): Promise<FeedStream | undefined> {
   signal.throwIfAborted();
-  const { token } = quorate.sessions;
-  let socket: WebSocket;
-  try {
-    socket = new WebSocket(`${quorate.node.replace(/^http/, "ws")}/v1/ws`, ["quorate.v1", `bearer.${token ?? ""}`]);
-  } catch {
-    // The page may not connect there, or a subprotocol cannot carry the token.
+  const socket = openSocket(quorate.node, quorate.sessions.token ?? "");
+  if (!socket) {
     return undefined;
   }
 

@@ -1,0 +1,114 @@
+// Notices that the browser's connection to a name has gone silent. A browser sends all requests to a name over one
+// HTTP/2 connection, and Chromium keeps a dead one for 20 s. A page cannot close it. But a WebSocket gets a connection
+// of its own, which may reach another address of the name. So sends and the feed also try a WebSocket during a stall.
+//
+// A slow line can look like a stall. That is why a stall alone ends no request and no stream.
+
+import { sleep } from "../../util/time.js";
+
+/** How long a request may wait before the connection is probed, and then the probe. A slow line gets longer. */
+const ANSWER_MS_MIN = 1000;
+/** Probes are repeated, because Chromium only tests a connection when a request starts after 10 s of silence. */
+const PROBE_MS_MAX = 5000;
+/** After this many probes the stall ends. The next slow request starts another. */
+const PROBES_MAX = 12;
+
+export class StallWatch {
+  readonly #url: string;
+  readonly #listeners = new Set<() => void>();
+  #probing: AbortController | undefined;
+  #since: number | undefined;
+  /** The time that the last answered probe took, or that of a faster request since then. */
+  #roundTripMs = 0;
+
+  private constructor(url: string) {
+    this.#url = url;
+  }
+
+  /** Only browsers with a single https URL need a watch. A client with several URLs turns to another one. */
+  static forNodes([url, ...others]: readonly string[]): StallWatch | undefined {
+    const isNeeded = "location" in globalThis && "WebSocket" in globalThis && others.length === 0;
+    return isNeeded && url?.startsWith("https:") ? new StallWatch(url) : undefined;
+  }
+
+  /** The wall-clock time of the first unanswered probe, or `undefined` if there is no stall. */
+  get since(): number | undefined {
+    return this.#since;
+  }
+
+  /** Calls the listener when a stall begins, and at once if there is one. Ends when `signal` aborts. */
+  onStall(listener: () => void, signal: AbortSignal): void {
+    if (!signal.aborted) {
+      this.#listeners.add(listener);
+      signal.addEventListener("abort", () => this.#listeners.delete(listener));
+      if (this.#since !== undefined) {
+        listener();
+      }
+    }
+  }
+
+  /** Probes the connection, unless `answered` aborts soon. */
+  expectAnswer(answered: AbortSignal): void {
+    void sleep(this.#answerMs, answered).then(
+      () => this.probe(),
+      () => undefined,
+    );
+  }
+
+  /** Reports that a response has arrived after `ms`, so the connection works. */
+  answered(ms: number): void {
+    this.#roundTripMs = Math.min(this.#roundTripMs, ms);
+    this.#endStall();
+  }
+
+  get #answerMs(): number {
+    return Math.max(ANSWER_MS_MIN, 2 * this.#roundTripMs);
+  }
+
+  #endStall(): void {
+    this.#probing?.abort();
+    this.#probing = this.#since = undefined;
+  }
+
+  /** Asks for something that a node answers at once. This tells a silent connection from a slow request. */
+  async probe(): Promise<void> {
+    if (this.#probing) {
+      return;
+    }
+    const probing = (this.#probing = new AbortController());
+    const began = Date.now();
+    const timer = setTimeout(() => {
+      if (!probing.signal.aborted) {
+        this.#since = began;
+        for (const listener of [...this.#listeners]) {
+          listener();
+        }
+      }
+    }, this.#answerMs);
+    let probes = 0;
+    while (probes++ < PROBES_MAX && !probing.signal.aborted && (await this.#timesOut())) {
+      // Ask again.
+    }
+    clearTimeout(timer);
+    if (!probing.signal.aborted) {
+      this.#endStall();
+    }
+  }
+
+  /** A network error is no stall: the browser has dropped the connection, and the next request gets a new one. */
+  async #timesOut(): Promise<boolean> {
+    const abort = new AbortController();
+    const timer = setTimeout(() => {
+      abort.abort();
+    }, PROBE_MS_MAX);
+    const began = performance.now();
+    await fetch(`${this.#url}/livez`, { cache: "no-store", credentials: "omit", signal: abort.signal })
+      .then((response) => {
+        this.#roundTripMs = performance.now() - began;
+        return response.text();
+      })
+      .catch(() => undefined);
+    clearTimeout(timer);
+    return abort.signal.aborted;
+  }
+}
