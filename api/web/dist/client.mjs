@@ -1670,6 +1670,7 @@ init_time();
 
 // ../sdk/typescript/src/client/stall/socket.ts
 var BODY_LENGTH_MAX = 4096;
+var COPIES_MAX = 4;
 function openSocket(nodeUrl, token) {
   try {
     return new WebSocket(`${nodeUrl.replace(/^http/, "ws")}/v1/ws`, ["quorate.v1", `bearer.${token}`]);
@@ -1677,26 +1678,39 @@ function openSocket(nodeUrl, token) {
     return void 0;
   }
 }
-function sendOverSocket(nodeUrl, { sendsTo: room, headers, body = "" }, signal, maySend) {
+function sendOverSocket(nodeUrl, { sendsTo: room, headers, body = "" }, copies, signal, maySend) {
   return new Promise((resolve) => {
     const token = headers.authorization?.replace("Bearer ", "");
-    const socket = room !== void 0 && token && body.length <= BODY_LENGTH_MAX && openSocket(nodeUrl, token);
+    const fits = body.length <= BODY_LENGTH_MAX && copies.size < COPIES_MAX;
+    const socket = room !== void 0 && token && fits && openSocket(nodeUrl, token);
     if (!socket) {
       return;
     }
-    signal.addEventListener("abort", () => {
+    const close = () => {
+      copies.delete(socket);
       socket.close();
-    });
+    };
+    copies.add(socket);
+    signal.addEventListener("abort", close);
+    socket.onclose = close;
     socket.onmessage = ({ data }) => {
-      const { type, position, ...answer } = JSON.parse(String(data));
+      const { type, position, replayed, problem, retry_after_ms = 0, ...answer } = JSON.parse(String(data));
       if (type === "hello" && maySend()) {
         socket.send(JSON.stringify({ ...JSON.parse(body), id: "send", type: "send", room }));
       } else if (type === "sent") {
-        const sent = { ...answer, id: void 0, replayed: void 0 };
-        resolve(new Response(JSON.stringify(sent), { headers: { "x-quorate-position": String(position) } }));
+        const headers2 = { "x-quorate-position": String(position), ...replayed && { "idempotency-replayed": "true" } };
+        resolve(new Response(JSON.stringify({ ...answer, id: void 0 }), { headers: headers2 }));
+      } else if (problem && isFinal(problem)) {
+        const headers2 = { "retry-after": String(retry_after_ms / 1e3) };
+        resolve(new Response(JSON.stringify(problem), { status: problem.status, headers: headers2 }));
+      } else if (type === "hello" || type === "error") {
+        close();
       }
     };
   });
+}
+function isFinal({ status, retryable, cause }) {
+  return status > 401 && status < 500 && (!retryable || cause !== void 0);
 }
 
 // ../sdk/typescript/src/chat/feed/socket.ts
@@ -1748,7 +1762,7 @@ async function followOverSocket(quorate, request, signal) {
       const frame = await next();
       return frame?.type === "event" ? [frame] : frame && frame.type !== "error" ? [] : void 0;
     };
-    return { isConfirmed: true, read: read2, close, lost: tracked.lost };
+    return { isConfirmed: true, isSocket: true, read: read2, close, lost: tracked.lost };
   }
   close();
   const problem = answer?.type === "error" ? answer.problem : { detail: "the node did not start the feed" };
@@ -1962,7 +1976,7 @@ var Feed = class {
       end();
     }
     this.#receivedAt = this.#replacement ? Date.now() : 0;
-    this.#quorate.stalls?.onStall(() => void this.#replace(connection, signal), connection.signal);
+    this.#quorate.stalls?.onStall(() => void this.#replace(connection), connection.signal);
     try {
       return await this.#readConnection(connection.signal);
     } catch (error) {
@@ -1976,13 +1990,26 @@ var Feed = class {
     }
   }
   /** Opens a WebSocket beside a stalled connection. Ends the connection only if it is still silent then. */
-  async #replace(connection, signal) {
+  async #replace(connection) {
+    if (this.#stream?.isSocket) {
+      const receivedAt = this.#receivedAt;
+      await sleep(Math.max(0, receivedAt + QUIET_MS - Date.now()), connection.signal).catch(() => void 0);
+      if (this.#receivedAt !== receivedAt) {
+        return;
+      }
+    }
+    const opening = new AbortController();
+    const stopOpening = () => {
+      opening.abort();
+    };
+    connection.signal.addEventListener("abort", stopOpening);
     const isStalled = () => !connection.signal.aborted && !this.#isFrozen && this.#receivedAt < (this.#quorate.stalls?.since ?? 0);
     for (let failures = 0; isStalled(); failures++) {
       const request = this.#request;
-      const socket = await followOverSocket(this.#quorate, request, signal).catch(() => void 0);
+      const socket = await followOverSocket(this.#quorate, request, opening.signal).catch(() => void 0);
       if (socket && isStalled() && request.position === this.#position && request.presence === this.#presence) {
         this.#replacement = socket;
+        connection.signal.removeEventListener("abort", stopOpening);
         connection.abort();
         this.#stream?.close();
         return;
@@ -5222,8 +5249,8 @@ var Connection = class {
         if (isStopped()) {
           return;
         }
-        const isFinal = this.#rejectStart !== void 0 && !hasCode(error, "unauthenticated");
-        if (isRefusal(error) && (isFinal || error.cause === "suspended")) {
+        const isFinal2 = this.#rejectStart !== void 0 && !hasCode(error, "unauthenticated");
+        if (isRefusal(error) && (isFinal2 || error.cause === "suspended")) {
           this.#fail(error);
           return;
         }
@@ -5670,6 +5697,7 @@ async function watchLeader(leaderId, others, isLongPoll, signal, onReplaced) {
 // ../sdk/typescript/src/client/stall/watch.ts
 init_time();
 var ANSWER_MS_MIN = 1e3;
+var ANSWER_MS_MAX = 4e3;
 var PROBE_MS_MAX = 5e3;
 var PROBES_MAX = 12;
 var StallWatch = class _StallWatch {
@@ -5684,7 +5712,8 @@ var StallWatch = class _StallWatch {
   }
   /** Only browsers with a single https URL need a watch. A client with several URLs turns to another one. */
   static forNodes([url, ...others]) {
-    const isNeeded = "location" in globalThis && "WebSocket" in globalThis && others.length === 0;
+    const page = globalThis;
+    const isNeeded = page.location && page.WebSocket && others.length === 0;
     return isNeeded && url?.startsWith("https:") ? new _StallWatch(url) : void 0;
   }
   /** The wall-clock time of the first unanswered probe, or `undefined` if there is no stall. */
@@ -5714,7 +5743,7 @@ var StallWatch = class _StallWatch {
     this.#endStall();
   }
   get #answerMs() {
-    return Math.max(ANSWER_MS_MIN, 2 * this.#roundTripMs);
+    return Math.min(Math.max(ANSWER_MS_MIN, 2 * this.#roundTripMs), ANSWER_MS_MAX);
   }
   #endStall() {
     this.#probing?.abort();
@@ -5736,7 +5765,7 @@ var StallWatch = class _StallWatch {
       }
     }, this.#answerMs);
     let probes = 0;
-    while (probes++ < PROBES_MAX && !probing.signal.aborted && await this.#timesOut()) {
+    while (probes++ < PROBES_MAX && !probing.signal.aborted && await this.#timesOut(probing.signal)) {
     }
     clearTimeout(timer);
     if (!probing.signal.aborted) {
@@ -5744,14 +5773,16 @@ var StallWatch = class _StallWatch {
     }
   }
   /** A network error is no stall: the browser has dropped the connection, and the next request gets a new one. */
-  async #timesOut() {
+  async #timesOut(probing) {
     const abort = new AbortController();
     const timer = setTimeout(() => {
       abort.abort();
     }, PROBE_MS_MAX);
     const began = performance.now();
     await fetch(`${this.#url}/livez`, { cache: "no-store", credentials: "omit", signal: abort.signal }).then((response) => {
-      this.#roundTripMs = performance.now() - began;
+      if (!probing.aborted) {
+        this.#roundTripMs = performance.now() - began;
+      }
       return response.text();
     }).catch(() => void 0);
     clearTimeout(timer);
@@ -5772,6 +5803,8 @@ var Transport = class {
   #random;
   /** The function that closes each open stream that can resume at another node, and the stream's node. */
   #streams = /* @__PURE__ */ new Map();
+  /** The sockets that carry a copy of a send. */
+  #copies = /* @__PURE__ */ new Set();
   constructor(nodes, random) {
     this.#nodes = nodes;
     this.#random = random;
@@ -5984,7 +6017,10 @@ var Transport = class {
         stalls.answered(performance.now() - began);
         resolve(response2);
       }, reject);
-      stalls.onStall(() => void sendOverSocket(node.url, request, answered, maySend).then(resolve), answered);
+      stalls.onStall(
+        () => void sendOverSocket(node.url, request, this.#copies, answered, maySend).then(resolve),
+        answered
+      );
     });
   }
 };

@@ -85,6 +85,8 @@ export class Transport {
   readonly #random: () => number;
   /** The function that closes each open stream that can resume at another node, and the stream's node. */
   readonly #streams = new Map<() => void, Node>();
+  /** The sockets that carry a copy of a send. */
+  readonly #copies = new Set<WebSocket>();
 
   constructor(nodes: Nodes, random: () => number) {
     this.#nodes = nodes;
@@ -336,7 +338,10 @@ export class Transport {
         stalls.answered(performance.now() - began);
         resolve(response);
       }, reject);
-      stalls.onStall(() => void sendOverSocket(node.url, request, answered, maySend).then(resolve), answered);
+      stalls.onStall(
+        () => void sendOverSocket(node.url, request, this.#copies, answered, maySend).then(resolve),
+        answered,
+      );
     });
   }
 }

@@ -46,7 +46,8 @@ function inBrowser(t, work, nodes = ["https://chat.example.test"]) {
       send(text) {
         const frame = JSON.parse(text);
         line.frames.push(frame);
-        const answer = frame.type === "send" ? { type: "sent", ...SENT, position: "1.1.9" } : { type: "following" };
+        const sent = line.answer ?? { type: "sent", ...SENT, position: "1.1.9" };
+        const answer = frame.type === "send" ? sent : { type: "following" };
         void clock.sleep(line.socketMs).then(() => this.receive({ id: frame.id, ...answer }));
       }
       close() {
@@ -139,7 +140,8 @@ test("a slow line keeps its request and its feed, and carries no copy", (t) =>
 test("a slow line is probed once, and a fast answer shortens the wait again", (t) =>
   inBrowser(t, async ({ clock, line, send }) => {
     const sendWith = async (ms, passMs) => {
-      line.requestMs = line.probeMs = line.socketMs = ms;
+      // Only a probe that is answered before the request measures the line.
+      Object.assign(line, { requestMs: 1.5 * ms, probeMs: ms, socketMs: ms });
       const call = send();
       await clock.pass(passMs);
       assert.deepEqual(call, { sent: SENT });
@@ -155,6 +157,68 @@ test("a slow line is probed once, and a fast answer shortens the wait again", (t
     await clock.pass(2300);
     assert.deepEqual(call, { sent: SENT });
   }));
+
+test("a probe that is answered after its stall does not delay the next one", (t) =>
+  inBrowser(t, async ({ clock, line, send }) => {
+    // The line recovers after 4 s, and the request's answer arrives just before the probe's.
+    Object.assign(line, { requestMs: 4000, probeMs: 3010 });
+    send({ body: { text: "Hi" } });
+    await clock.pass(5000);
+    line.goSilent();
+    const call = send();
+    await clock.pass(2700);
+    assert.deepEqual(call, { sent: SENT });
+  }));
+
+test("a very slow probe lengthens each wait to at most 4 s", (t) =>
+  inBrowser(t, async ({ clock, line, send }) => {
+    Object.assign(line, { requestMs: 5450, probeMs: 4400 });
+    send({ body: { text: "Hi" } });
+    await clock.pass(6000);
+    line.goSilent();
+    send();
+    await clock.pass(8100);
+    assert.equal(line.sockets.length, 1);
+  }));
+
+test("at most four messages are copied at once, and the others follow", (t) =>
+  inBrowser(t, async ({ clock, line, send }) => {
+    line.goSilent();
+    const calls = Array.from({ length: 6 }, (_, n) => send({ body: { text: "Hi", client_id: `c-${n}` } }));
+    await clock.pass(2100);
+    assert.equal(openSockets(line), 4);
+    await clock.pass(20_000);
+    assert.deepEqual(calls, Array(6).fill({ sent: SENT }));
+  }));
+
+for (const problem of [
+  { status: 403, code: "forbidden", retryable: false },
+  { status: 422, code: "invalid", retryable: false },
+  { status: 429, code: "rate_limited", retryable: true, cause: "slow_mode" },
+]) {
+  test(`a copy that is refused with ${problem.status} ends the call`, (t) =>
+    inBrowser(t, async ({ clock, line, send }) => {
+      line.goSilent();
+      line.answer = { type: "error", problem, retry_after_ms: problem.cause && 7000 };
+      const call = send();
+      await clock.pass(2700);
+      assert.deepEqual([call.error?.code, call.error?.retryAfterMs], [problem.code, line.answer.retry_after_ms]);
+      assert.deepEqual([line.sockets.length, openSockets(line)], [1, 0]);
+    }));
+}
+
+for (const status of [400, 401, 429, 503]) {
+  test(`a copy that fails with ${status} closes its socket and leaves the request running`, (t) =>
+    inBrowser(t, async ({ clock, line, send }) => {
+      Object.assign(line, { requestMs: 3000, probeMs: NEVER });
+      line.answer = { type: "error", problem: { status, code: "any", retryable: status > 401 } };
+      const call = send();
+      await clock.pass(2700);
+      assert.deepEqual([call, line.sockets.length, openSockets(line)], [{}, 1, 0]);
+      await clock.pass(400);
+      assert.deepEqual(call, { sent: SENT });
+    }));
+}
 
 test("the outcome of a refused request is unknown if its copy is under way", (t) =>
   inBrowser(t, async ({ clock, line, send }) => {
@@ -191,6 +255,39 @@ test("a feed that cannot open over the silent connection opens over a WebSocket"
     line.sockets[0].receive({ type: "event", event: "bookmark", position: "1.1.2", data: {} });
     await clock.pass(0);
     assert.deepEqual(feed.positions, ["1.1.2"]);
+    await feed.stop();
+  }));
+
+test("a feed on a WebSocket is replaced only when it has been quiet itself", (t) =>
+  inBrowser(t, async ({ clock, line, send, follow }) => {
+    line.goSilent();
+    const feed = follow();
+    await clock.pass(2700);
+    line.requestMs = 0;
+    send({ body: { text: "Hi" } });
+    await clock.pass(100);
+
+    line.goSilent();
+    send({ body: { text: "Hi" } });
+    await clock.pass(10_000);
+    assert.deepEqual([line.sockets.length, openSockets(line)], [1, 1]);
+    await clock.pass(2000);
+    assert.deepEqual(
+      line.sockets.map(({ isOpen }) => isOpen),
+      [false, true],
+    );
+    await feed.stop();
+  }));
+
+test("a WebSocket that is still opening closes when the feed's connection ends", (t) =>
+  inBrowser(t, async ({ clock, line, follow }) => {
+    const feed = follow();
+    await clock.pass(0);
+    line.probeMs = line.socketMs = NEVER;
+    await clock.pass(19_000);
+    assert.equal(openSockets(line), 1);
+    await clock.pass(2500);
+    assert.equal(line.sockets[0].isOpen, false);
     await feed.stop();
   }));
 

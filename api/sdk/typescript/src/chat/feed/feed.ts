@@ -116,7 +116,7 @@ export class Feed {
       end();
     }
     this.#receivedAt = this.#replacement ? Date.now() : 0;
-    this.#quorate.stalls?.onStall(() => void this.#replace(connection, signal), connection.signal);
+    this.#quorate.stalls?.onStall(() => void this.#replace(connection), connection.signal);
     try {
       return await this.#readConnection(connection.signal);
     } catch (error) {
@@ -131,14 +131,28 @@ export class Feed {
   }
 
   /** Opens a WebSocket beside a stalled connection. Ends the connection only if it is still silent then. */
-  async #replace(connection: AbortController, signal: AbortSignal): Promise<void> {
+  async #replace(connection: AbortController): Promise<void> {
+    if (this.#stream?.isSocket) {
+      // A WebSocket does not share the stalled connection, so only its own silence counts.
+      const receivedAt = this.#receivedAt;
+      await sleep(Math.max(0, receivedAt + QUIET_MS - Date.now()), connection.signal).catch(() => undefined);
+      if (this.#receivedAt !== receivedAt) {
+        return;
+      }
+    }
+    const opening = new AbortController();
+    const stopOpening = () => {
+      opening.abort();
+    };
+    connection.signal.addEventListener("abort", stopOpening);
     const isStalled = () =>
       !connection.signal.aborted && !this.#isFrozen && this.#receivedAt < (this.#quorate.stalls?.since ?? 0);
     for (let failures = 0; isStalled(); failures++) {
       const request = this.#request;
-      const socket = await followOverSocket(this.#quorate, request, signal).catch(() => undefined);
+      const socket = await followOverSocket(this.#quorate, request, opening.signal).catch(() => undefined);
       if (socket && isStalled() && request.position === this.#position && request.presence === this.#presence) {
         this.#replacement = socket;
+        connection.signal.removeEventListener("abort", stopOpening);
         connection.abort();
         this.#stream?.close();
         return;

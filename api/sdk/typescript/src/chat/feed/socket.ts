@@ -73,7 +73,7 @@ export async function followOverSocket(
       const frame = await next();
       return frame?.type === "event" ? [frame] : frame && frame.type !== "error" ? [] : undefined;
     };
-    return { isConfirmed: true, read, close, lost: tracked.lost };
+    return { isConfirmed: true, isSocket: true, read, close, lost: tracked.lost };
   }
   close();
   const problem = answer?.type === "error" ? answer.problem : { detail: "the node did not start the feed" };

@@ -21,6 +21,7 @@ export interface FeedRequest {
 export interface FeedStream {
   /** Whether the node has confirmed the feed. Otherwise its first event does. */
   readonly isConfirmed: boolean;
+  readonly isSocket?: boolean;
   /** Waits for data, and returns the events that it completes. Returns `undefined` when the connection has ended. */
   read(): Promise<readonly FeedEvent[] | undefined>;
   close(): void;

@@ -8,6 +8,8 @@ import { sleep } from "../../util/time.js";
 
 /** How long a request may wait before the connection is probed, and then the probe. A slow line gets longer. */
 const ANSWER_MS_MIN = 1000;
+/** A probe that hung for a while looks like a slow line. This limits how much it delays the next stall. */
+const ANSWER_MS_MAX = 4000;
 /** Probes are repeated, because Chromium only tests a connection when a request starts after 10 s of silence. */
 const PROBE_MS_MAX = 5000;
 /** After this many probes the stall ends. The next slow request starts another. */
@@ -27,7 +29,8 @@ export class StallWatch {
 
   /** Only browsers with a single https URL need a watch. A client with several URLs turns to another one. */
   static forNodes([url, ...others]: readonly string[]): StallWatch | undefined {
-    const isNeeded = "location" in globalThis && "WebSocket" in globalThis && others.length === 0;
+    const page: Partial<Pick<typeof globalThis, "location" | "WebSocket">> = globalThis;
+    const isNeeded = page.location && page.WebSocket && others.length === 0;
     return isNeeded && url?.startsWith("https:") ? new StallWatch(url) : undefined;
   }
 
@@ -62,7 +65,7 @@ export class StallWatch {
   }
 
   get #answerMs(): number {
-    return Math.max(ANSWER_MS_MIN, 2 * this.#roundTripMs);
+    return Math.min(Math.max(ANSWER_MS_MIN, 2 * this.#roundTripMs), ANSWER_MS_MAX);
   }
 
   #endStall(): void {
@@ -86,7 +89,7 @@ export class StallWatch {
       }
     }, this.#answerMs);
     let probes = 0;
-    while (probes++ < PROBES_MAX && !probing.signal.aborted && (await this.#timesOut())) {
+    while (probes++ < PROBES_MAX && !probing.signal.aborted && (await this.#timesOut(probing.signal))) {
       // Ask again.
     }
     clearTimeout(timer);
@@ -96,7 +99,7 @@ export class StallWatch {
   }
 
   /** A network error is no stall: the browser has dropped the connection, and the next request gets a new one. */
-  async #timesOut(): Promise<boolean> {
+  async #timesOut(probing: AbortSignal): Promise<boolean> {
     const abort = new AbortController();
     const timer = setTimeout(() => {
       abort.abort();
@@ -104,7 +107,10 @@ export class StallWatch {
     const began = performance.now();
     await fetch(`${this.#url}/livez`, { cache: "no-store", credentials: "omit", signal: abort.signal })
       .then((response) => {
-        this.#roundTripMs = performance.now() - began;
+        // A probe that outlasts its stall may have measured the outage instead of the line.
+        if (!probing.aborted) {
+          this.#roundTripMs = performance.now() - began;
+        }
         return response.text();
       })
       .catch(() => undefined);
