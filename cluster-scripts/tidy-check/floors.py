@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator, Mapping
 
-from imports import Module, module_of, paths_of
+from imports import COMMENT, TESTS, Module, module_of, paths_of
 
 # The top-level modules of each floor, from the bottom up.
 FLOORS = [
@@ -46,8 +46,15 @@ def floor_problems(files: Mapping[str, str], released: str) -> Iterator[str]:
         if module[0] not in FLOOR_OF:
             yield f"{name} has no floor: add it to floors.py"
             continue
+        # An alias can also be reached through an imported module.
+        rules = TESTS.sub("", COMMENT.sub("", text))
+        for old in sorted(old_paths):
+            if old[0] not in LISTS and re.search(rf"(?<!::)\b{old[-2]}::{old[-1]}\b", rules):
+                yield f"{name} uses the alias {'::'.join(old)}: name the module that defines it"
         for path in sorted(set(paths_of(module, text))):
             used = "::".join(path)
+            if path[:1] == ("released",) and (len(path) != 2 or path[1] not in USES_ALIASES.findall(text)):
+                yield f"{name} imports the alias {used}: name the module that defines it"
             if not path or path[0] in LISTS:
                 continue
             if path[0] not in FLOOR_OF or any(path[: len(old)] == old for old in old_paths):

@@ -2,6 +2,7 @@
 //!
 //! The [`journal`] lists what each revision touched. The [`user_feed`], the feed of all [`changes`] and the [`audit`]
 //! are read from it. A room has its own [`stream`], and a client starts from the [`overview`].
+//! [`search`] feeds the indexes and checks their hits.
 
 pub mod audit;
 pub mod changes;

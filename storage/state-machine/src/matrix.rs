@@ -11,7 +11,7 @@ pub(crate) mod account_data;
 pub(crate) mod app_services;
 pub(crate) mod check_plan;
 mod content;
-mod create;
+pub(crate) mod create;
 pub(crate) mod devices;
 pub(crate) mod directory;
 mod enable;

@@ -75,7 +75,7 @@ pub(crate) struct RoomStateRow {
     pub(crate) event: Point,
 }
 
-/// Parses a content that [`check`] has accepted. The result is always an object.
+/// Parses a content that `matrix/content.rs` has accepted. The result is always an object.
 pub(crate) fn parse(text: &str) -> Value {
     Value::Object(serde_json::from_str(text).unwrap_or_default())
 }

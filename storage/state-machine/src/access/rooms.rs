@@ -32,7 +32,7 @@ impl<V: View + ?Sized> Reader<'_, V> {
         };
         let is_secret = room.kind == RoomKind::Direct
             && !who.may_use_bus()
-            && is_reserved(name)
+            && is_direct_name(name)
             && self.member(room.room, who.id, &who.name)?.is_none()
             && self.version()? >= OPAQUE_REFUSALS;
         let is_open_to_all = room.kind == RoomKind::Public || room.is_open();
@@ -129,13 +129,13 @@ impl<V: View + ?Sized> Reader<'_, V> {
 }
 
 /// The prefix of the names that the server generates for direct rooms.
-pub(crate) const NAME_PREFIX: &str = "direct:";
+pub(crate) const DIRECT_NAME_PREFIX: &str = "direct:";
 
 /// Returns whether a room name is reserved for the direct rooms that the server creates.
-pub(crate) fn is_reserved(name: &str) -> bool {
+pub(crate) fn is_direct_name(name: &str) -> bool {
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let parts = name
-        .strip_prefix(NAME_PREFIX)
+        .strip_prefix(DIRECT_NAME_PREFIX)
         .map(|rest| rest.split(':').all(is_number));
     parts == Some(true)
 }

@@ -1,4 +1,5 @@
-//! The names of retained users. Such a name is free, but mentions, events and other rows still mean its earlier holder.
+//! Whether a user is retained, and the names of such users. Such a name is free, but mentions, events and other rows
+//! still mean its earlier holder.
 
 use std::ops::Range;
 

@@ -34,7 +34,7 @@ pub const OPERATIONS_MAX: usize = 128;
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Transact {
     pub conditions: Vec<Condition>,
-    /// The operations to run if all conditions hold. See [`is_allowed`].
+    /// The operations to run if all conditions hold. Each must pass [`is_allowed`].
     pub then: Vec<Command>,
     pub otherwise: Vec<Command>,
 }
@@ -81,7 +81,7 @@ pub struct Transacted {
     stored_results: Vec<StoredResult>,
 }
 
-/// Returns whether a command may be an operation of a transaction. All of these commands accept an idempotency key.
+/// Returns whether a command may be an operation of a transaction. Each command declares that in its `Rules`.
 pub fn is_allowed(command: &Command) -> bool {
     command.may_be_in_transaction()
 }

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use bincode::{Decode, Encode};
 
-use crate::access::rooms::NAME_PREFIX;
+use crate::access::rooms::DIRECT_NAME_PREFIX;
 use crate::accounts::blocks;
 use crate::chat::hiding;
 use crate::chat::rooms::{self, NewRoom};
@@ -84,12 +84,12 @@ impl Rules for OpenDirect {
             hiding::set_hidden(context, &room.room, &name, false)?;
             return Ok(Applied::new(DirectRoom { room, created: false }));
         }
-        let mut name = format!("{NAME_PREFIX}{one}:{two}");
+        let mut name = format!("{DIRECT_NAME_PREFIX}{one}:{two}");
         for n in 2.. {
             if context.read().room_named(&name)?.is_none() {
                 break;
             }
-            name = format!("{NAME_PREFIX}{one}:{two}:{n}");
+            name = format!("{DIRECT_NAME_PREFIX}{one}:{two}:{n}");
         }
         quota::charge(context, Quota::DirectRooms, 1)?;
         let role = |is_guest| if is_guest { Role::Member } else { Role::Owner };

@@ -14,7 +14,7 @@ use crate::access::rooms;
 use crate::accounts::blocks;
 use crate::accounts::users::{patch, patch_attributes};
 use crate::chat::{invitations, members};
-use crate::engine::apply::{Api, Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
+use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
 use crate::engine::codec::Since;
 use crate::engine::command::Patch;
 use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, list};
@@ -27,10 +27,9 @@ use crate::entity::{Join, Role, Room, RoomKind, Senders};
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::NEW_ROOM_MEMBERS_MAX;
 use crate::lists::audit::{Audit, AuditAction, Field};
-use crate::lists::changes::Change;
+use crate::lists::changes::{Change, PendingChange};
 use crate::lists::events::EventBody;
 use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::lists::refusals::moderation::ModerationRefusal;
 use crate::lists::refusals::restrictions::Restriction;
 use crate::lists::refusals::{EntityKind, PrivilegedAction, Refusal};
@@ -285,7 +284,7 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateRoom) -> Result<
     enforce::check_lookups(&context.caller, others.len())?;
     let is_opaque = context.version >= OPAQUE_REFUSALS;
     // Refuse a reserved name before looking it up, which would show whether two users have a direct room.
-    if is_opaque && rooms::is_reserved(&name) {
+    if is_opaque && rooms::is_direct_name(&name) {
         context.check_conditions(None)?;
         return Err(Refusal::ReservedName { name }.into());
     }
@@ -304,8 +303,8 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateRoom) -> Result<
     if existing.is_some() {
         return Err(Refusal::RoomExists { room: name }.into());
     }
-    check_native_name(context, &name)?;
-    if context.version >= MODERATION && rooms::is_reserved(&name) {
+    context.submit(PendingChange::NewRoomName(&name))?;
+    if context.version >= MODERATION && rooms::is_direct_name(&name) {
         return Err(Refusal::ReservedName { name }.into());
     }
     let mut members = first_members(context, kind, others)?;
@@ -534,14 +533,4 @@ pub(crate) fn authorize<V: View>(
     check(&RoomAccess::of(&read, &context.caller, name, &room)?)?;
     context.check_conditions(Some(read.tail(room.room)?.rev))?;
     Ok(room)
-}
-
-/// Begins the native name of a Matrix room. The room's number follows.
-pub(crate) const MATRIX_NAME_PREFIX: &str = "matrix:";
-
-/// Refuses a user's native room that would look like a Matrix room.
-fn check_native_name<V: View>(context: &Context<'_, V>, name: &str) -> Result<(), Stop> {
-    let is_reserved =
-        name.starts_with(MATRIX_NAME_PREFIX) && context.api() == Api::Native && !context.caller.is_admin();
-    MatrixRefusal::ReservedName.unless(!is_reserved || context.read().row(at::Matrix {})?.is_none())
 }

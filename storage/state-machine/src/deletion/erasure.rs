@@ -1,8 +1,8 @@
 //! Erasing a user: the account is deleted together with all that the user made, and the name is removed everywhere.
 //!
 //! 1. [`EraseUser`] locks the user out, and the user leaves all rooms (`lists/cleanup.rs`).
-//! 2. A scan finds the user's traces (`scan`) and removes them (`traces`). Messages have no index by sender, because
-//!    that would make every send dearer. So one scan reads the whole store, for all users who are waiting for it.
+//! 2. A scan finds the user's traces (`scan`) and removes them (`lists/traces.rs`). Messages have no index by sender,
+//!    because that would make every send dearer. So one scan reads the whole store, for all users who wait for it.
 //! 3. The account is deleted. Until then nobody can take its names.
 //!
 //! The record of an erasure stays. It holds only the user's id and numbers.
@@ -36,7 +36,6 @@ use crate::lists::refusals::moderation::ModerationRefusal;
 use crate::lists::refusals::{PrivilegedAction, Refusal};
 use crate::lists::touched::Touched;
 pub use crate::lists::traces::erased_client_id;
-pub(crate) use crate::lists::traces::forget_erased;
 use crate::{names, undo};
 
 /// Marks an erasure that waits for the next scan.

@@ -92,6 +92,8 @@ pub(crate) enum PendingChange<'a> {
         from: &'a str,
         to: &'a str,
     },
+    /// A room is about to be created with this name.
+    NewRoomName(&'a str),
     /// The user is no longer an admin.
     Demoted(UserId),
     Suspended(UserId),
@@ -120,6 +122,7 @@ impl<V: View> Context<'_, V> {
             PendingChange::IssuerConfirmed(user, token) => devices::confirm(self, user, token),
             PendingChange::Avatar { from, to } => files::change_avatar(self, from, to),
             PendingChange::MemberRenamed { room, from, to } => members::rename(self, room, from, to),
+            PendingChange::NewRoomName(name) => matrix::create::check_native_name(self, name),
             PendingChange::Demoted(user) => steps::after_demotion(self, user),
             PendingChange::Suspended(user) => eviction::begin(self, user),
             PendingChange::RoomReturned(room, listing, before) => {

@@ -11,8 +11,8 @@ use crate::access::event_kinds::{CREATE, MEMBER, POWER_LEVELS, ROOM_VERSION};
 use crate::access::history::Membership;
 use crate::access::{levels, room_state};
 use crate::chat::members;
-use crate::chat::rooms::{CreateRoom, MATRIX_NAME_PREFIX};
-use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
+use crate::chat::rooms::CreateRoom;
+use crate::engine::apply::{Api, Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
 use crate::engine::codec::Since;
 use crate::engine::rejection::{Code, Rejection, Stop};
 use crate::engine::rows::RoomNameRow;
@@ -27,6 +27,15 @@ use crate::policy::{enforce, quota};
 
 /// The maximum number of state events and invitations of a new room.
 const FIRST_EVENTS_MAX: usize = 200;
+/// Begins the native name of a Matrix room. The room's number follows.
+pub(super) const NAME_PREFIX: &str = "matrix:";
+
+/// Refuses a user's native room that would look like a Matrix room.
+pub(crate) fn check_native_name<V: View>(context: &Context<'_, V>, name: &str) -> Result<(), Stop> {
+    let is_reserved = name.starts_with(NAME_PREFIX) && context.api() == Api::Native && !context.caller.is_admin();
+    MatrixRefusal::ReservedName.unless(!is_reserved || context.read().row(at::Matrix {})?.is_none())
+}
+
 /// Creates a room with the caller as its member. The answer is the room's create event.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
@@ -82,12 +91,12 @@ impl Rules for CreateMatrixRoom {
 
         quota::charge_messages(context, 0, self.create.len() + self.power_levels.len())?;
 
-        let mut name = format!("{MATRIX_NAME_PREFIX}{room}");
+        let mut name = format!("{NAME_PREFIX}{room}");
         for number in 2.. {
             if context.read().room_named(&name)?.is_none() {
                 break;
             }
-            name = format!("{MATRIX_NAME_PREFIX}{room}:{number}");
+            name = format!("{NAME_PREFIX}{room}:{number}");
         }
         let native = CreateRoom {
             room: name.clone(),

@@ -2,11 +2,10 @@
 //! move into one [`RetainedRoomRow`].
 
 use super::{Subject, members};
-use crate::access::rooms::is_reserved;
+use crate::access::rooms::is_direct_name;
 use crate::bus::consumers::{self, QueueKind, RetainedQueue};
 use crate::bus::hooks::Paused;
 use crate::chat::{checks, invitations};
-use crate::deletion::erasure;
 use crate::deletion::rooms::delete_contents;
 use crate::engine::apply::Context;
 use crate::engine::codec::Since;
@@ -21,6 +20,7 @@ use crate::lists::refusals::Refusal;
 use crate::lists::refusals::moderation::ModerationRefusal;
 use crate::lists::retained::RetainedRoomRow;
 use crate::lists::touched::Touched;
+use crate::lists::traces;
 use crate::moderation::bulk_redactions::PURGES_MAX;
 
 /// The number of deletions that a room lists. At the limit, the two oldest count as one.
@@ -61,7 +61,7 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, room: RoomId, name:
         return Err(ModerationRefusal::DeletionRunning.into());
     }
     if name != before.name {
-        if is_reserved(&name) {
+        if is_direct_name(&name) {
             return Err(Refusal::ReservedName { name }.into());
         }
         (row.room.name, row.tail.rev) = (name.clone(), context.rev);
@@ -75,7 +75,7 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, room: RoomId, name:
         absences.push(Revision(row.deletion.0 + 1)..context.rev);
     }
     // A running erasure may have passed the rooms, and not reached the retained ones.
-    erasure::forget_erased(context, &mut row)?;
+    traces::forget_erased(context, &mut row)?;
     (row.tail.members, row.tail.owners) = (0, 0);
     row.named.undeleted_rev = Since(context.rev);
     context.delete(at::RetainedRoom { room });

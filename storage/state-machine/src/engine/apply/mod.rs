@@ -1,7 +1,8 @@
 //! Applies commands to the state.
 //!
-//! [`apply`] is the only entry point. It runs the checks in the order that the API contract specifies, runs the command
-//! on a savepoint, and keeps or rolls back the writes. Each command implements `Rules` in the file of its concept.
+//! [`apply`], in `lists/apply.rs`, is the only entry point. It runs the checks in the order that the API contract
+//! specifies, runs the command on a savepoint, and keeps or rolls back the writes. Each command implements `Rules` in
+//! the file of its concept.
 //!
 //! Three rules hold for every command:
 //! - A command that changes something takes one new revision, however much it changes. Consecutive receipts in one log

@@ -4,7 +4,6 @@
 use bincode::{Decode, Encode};
 
 use crate::access::history::{MatrixMemberRow, Membership};
-use crate::chat::rooms::MATRIX_NAME_PREFIX;
 use crate::engine::apply::Context;
 use crate::engine::rejection::Fatal;
 use crate::engine::rows::UserRoomRow;
@@ -14,6 +13,7 @@ use crate::limits::MEMBERSHIPS_ENDED_MAX;
 use crate::lists::keys::{KeyGroup, RowKey, at};
 use crate::lists::touched::Touched;
 use crate::matrix::PutAccountData;
+use crate::matrix::create::NAME_PREFIX;
 use crate::matrix::rows::scan_group;
 use crate::matrix::timeline::Timeline;
 
@@ -29,10 +29,7 @@ pub(crate) fn announce<V: View>(context: &mut Context<'_, V>, user: UserId) -> R
     let Some(mut account) = read.row(at::MatrixUser { user })?.filter(|it| it.keys_rev != rev) else {
         return Ok(());
     };
-    let names = [
-        MATRIX_NAME_PREFIX.to_owned(),
-        format!("{MATRIX_NAME_PREFIX}{}", char::MAX),
-    ];
+    let names = [NAME_PREFIX.to_owned(), format!("{NAME_PREFIX}{}", char::MAX)];
     let [from, to] = names.map(|name| at::UserRoom { user, room: &name }.encode(read.space));
     let mut rooms = read.map_rows(from..to, false, ROOMS_MAX, |_, row: UserRoomRow| Ok(row.room))?;
     // Members also encrypt for those who are invited.
