@@ -1,18 +1,12 @@
-//! Measures how a consumer group and a hook affect senders, for docs/PERFORMANCE.md. Rounds with and without them
-//! alternate, at a steady rate of sends. Three nodes, the senders, the group's member and the hook's receiver share
-//! this machine. Prints Markdown.
-//!
-//! ```text
-//! cargo run --release --locked -p quorate-torture --example bus [ROUNDS [SENDS_A_SECOND]]
-//! ```
-//!
-//! QUORATE_BIN names the binary.
+//! Measures how a consumer group and a hook affect senders. Rounds with and without them alternate, at a steady rate of
+//! sends. Three nodes, the senders, the group's member and the hook's receiver share this machine.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
+use clap::{Args, value_parser};
 use hyper::StatusCode;
 use quorate_torture::chat::messages;
 use quorate_torture::cluster::Cluster;
@@ -24,8 +18,6 @@ use serde_json::{Value, json};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
-const ROUNDS: u32 = 5;
-const SENDS_A_SECOND: u32 = 1000;
 const ROOMS: u32 = 20;
 const TEXT_BYTES: usize = 256;
 const WARM_UP: Duration = Duration::from_millis(500);
@@ -64,12 +56,17 @@ struct Figures {
     behind: f64,
 }
 
-#[tokio::main(flavor = "multi_thread", worker_threads = 2)]
-async fn main() -> Result<()> {
-    let number = |index, default| std::env::args().nth(index).map_or(Ok(default), |text| text.parse());
-    let rounds = number(1, ROUNDS).context("ROUNDS")?;
-    let rate = number(2, SENDS_A_SECOND).context("SENDS_A_SECOND")?;
-    ensure!(rounds > 0 && rate > 0, "both arguments must be at least 1");
+#[derive(Debug, Args)]
+pub(crate) struct Flags {
+    /// Number of rounds with each setup
+    #[arg(default_value_t = 5, value_parser = value_parser!(u32).range(1..))]
+    rounds: u32,
+    /// Sends a second
+    #[arg(default_value_t = 1000, value_parser = value_parser!(u32).range(1..))]
+    rate: u32,
+}
+
+pub(crate) async fn run(Flags { rounds, rate }: Flags) -> Result<()> {
     println!("Commit {}, {}.", commit(), machine()?);
     println!(
         "{rate} sends a second of {TEXT_BYTES} bytes to {ROOMS} rooms, at the leader; medians of {rounds} rounds of {MEASURED:?}.\n"

@@ -6,7 +6,7 @@ use anyhow::Result;
 use quorate_torture::cluster::{Cluster, Impairment};
 use tokio::time::Instant;
 
-use crate::{ROOM_SIZE, SENDS_PER_SECOND, cpu_of, populate, send};
+use super::{ROOM_SIZE, SENDS_PER_SECOND, cpu_of, populate, send};
 
 const ROUNDS: usize = 5;
 const SENDS: usize = 8 * SENDS_PER_SECOND;

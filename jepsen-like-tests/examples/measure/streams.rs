@@ -1,14 +1,10 @@
 //! Measures event streams: the memory per reader of quiet and of busy rooms, how long a message takes to reach two
 //! thousand readers, what that costs the node, and how stalled readers affect the others. Three nodes and all clients
 //! share this machine, and all streams are on the leader. Every reader checks that it gets each message once and in
-//! order. Prints Markdown for docs/PERFORMANCE.md.
+//! order.
 //!
-//! ```text
-//! cargo run --release --locked -p quorate-torture --example streams
-//! ```
-//!
-//! QUORATE_BIN names the binary. QUORATE_IDLE and QUORATE_ACTIVE are the numbers of idle and active readers (default:
-//! 10,000 and 2,000). QUORATE_SECONDS is the length of each measurement (default: 20).
+//! QUORATE_IDLE and QUORATE_ACTIVE are the numbers of idle and active readers (default: 10,000 and 2,000).
+//! QUORATE_SECONDS is the length of each measurement (default: 20).
 
 mod node;
 mod reader;
@@ -19,7 +15,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use futures::future::try_join_all;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use quorate_torture::chat::messages;
@@ -30,8 +26,9 @@ use quorate_torture::wait::eventually;
 use serde_json::json;
 use tokio::task::JoinSet;
 
-use crate::node::Node;
-use crate::reader::{Clock, Frame, Observations, Progress, Reader};
+use self::node::Node;
+use self::reader::{Clock, Frame, Observations, Progress, Reader};
+use crate::number;
 
 /// The number of streams that are opened concurrently.
 const OPENED_AT_ONCE: usize = 64;
@@ -47,8 +44,7 @@ const ARRIVES_WITHIN: Duration = Duration::from_secs(20);
 /// The delay before memory is measured. The allocator releases freed memory after ten seconds.
 const SETTLE: Duration = Duration::from_secs(12);
 
-#[tokio::main(flavor = "multi_thread", worker_threads = 2)]
-async fn main() -> Result<()> {
+pub(crate) async fn run() -> Result<()> {
     let (idle, active) = (number("QUORATE_IDLE", 10_000)?, number("QUORATE_ACTIVE", 2000)?);
     let lasts = Duration::from_secs(number("QUORATE_SECONDS", 20)? as u64);
     raise_open_files(idle + active + slow::READERS)?;
@@ -121,13 +117,6 @@ async fn main() -> Result<()> {
     run.measure_slow_readers().await?;
     idle_tasks.shutdown().await;
     Ok(())
-}
-
-fn number(name: &str, default: usize) -> Result<usize> {
-    match std::env::var(name) {
-        Ok(text) => text.parse().context(name.to_owned()),
-        Err(_) => Ok(default),
-    }
 }
 
 /// Returns the user that a reader acts as.

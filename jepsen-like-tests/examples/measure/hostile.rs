@@ -1,12 +1,7 @@
 //! Measures how hostile clients affect a normal one: the latency of sends and reads, and the attacked node's memory
-//! before, during and after the attack. Three nodes, the hostile crowd and the normal client share this machine. Prints
-//! Markdown for docs/PERFORMANCE.md.
+//! before, during and after the attack. Three nodes, the hostile crowd and the normal client share this machine.
 //!
-//! ```text
-//! cargo run --release --locked -p quorate-torture --example hostile
-//! ```
-//!
-//! QUORATE_BIN names the binary. Each crowd attacks alone, then all attack together.
+//! Each crowd attacks alone, then all attack together.
 
 use std::time::{Duration, Instant};
 
@@ -32,8 +27,7 @@ const NOBODY: ClientCounts = ClientCounts {
     floods: 0,
 };
 
-#[tokio::main(flavor = "multi_thread", worker_threads = 2)]
-async fn main() -> Result<()> {
+pub(crate) async fn run() -> Result<()> {
     let cluster = Cluster::options().start().await?;
     cluster.create_room(1, "hall").await?;
     let node = cluster.leader().await?;

@@ -1,14 +1,7 @@
 //! Measures how long a local three-node cluster accepts no writes when its leader is killed, stopped with SIGTERM or
-//! paused. Also checks whether resetting the leader's connections causes elections. Prints Markdown for
-//! docs/PERFORMANCE.md.
+//! paused. Also checks whether resetting the leader's connections causes elections.
 //!
-//! ```text
-//! cargo run --release --locked -p quorate-torture --example failover [-- ROUNDS [ROUNDS [ROUNDS [RESETS]]]]
-//! ```
-//!
-//! The arguments are the numbers of kills, SIGTERMs, pauses and resets (default: 20, 20, 10 and 1,000). A 0 skips that
-//! fault. QUORATE_BIN names the binary, and QUORATE_WRITERS the number of writers (default: 8). QUORATE_TLS=on encrypts
-//! all connections.
+//! QUORATE_WRITERS is the number of writers (default: 8). QUORATE_TLS=on encrypts all connections.
 //!
 //! Each writer sends one message at a time to one node. If that node does not answer, the writer immediately retries on
 //! the next node with the same key. A *gap* is the longest time without any acknowledgement from the fault on. At the
@@ -20,6 +13,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
+use clap::Args;
 use nix::sys::signal::Signal;
 use quorate_torture::chat::{messages, whole_room};
 use quorate_torture::cluster::{Cluster, Options};
@@ -28,7 +22,6 @@ use quorate_torture::wait::eventually;
 use serde_json::json;
 use tokio::task::JoinSet;
 
-const ROUNDS: [usize; 4] = [20, 20, 10, 1000];
 const WRITERS: usize = 8;
 /// How long a writer waits for a node before it tries the next. Only a paused node takes this long.
 const ANSWER_WITHIN: Duration = Duration::from_millis(500);
@@ -43,22 +36,37 @@ const RECOVER_WITHIN: Duration = Duration::from_secs(20);
 const RESET_EVERY: Duration = Duration::from_millis(20);
 const CAUSES: [&str; 3] = ["failover", "transfer", "timeout"];
 
-#[tokio::main(flavor = "multi_thread", worker_threads = 2)]
-async fn main() -> Result<()> {
-    let mut rounds = ROUNDS;
-    for (index, given) in std::env::args().skip(1).enumerate() {
-        let known = rounds.get_mut(index).context("expected at most four numbers")?;
-        *known = given.parse().context("expected a number of rounds")?;
-    }
+/// How often each fault happens. A 0 skips that fault.
+#[derive(Debug, Args)]
+pub(crate) struct Flags {
+    /// Number of leaders that are killed
+    #[arg(default_value_t = 20)]
+    kills: usize,
+    /// Number of leaders that are stopped with SIGTERM
+    #[arg(default_value_t = 20)]
+    stops: usize,
+    /// Number of leaders that are paused
+    #[arg(default_value_t = 10)]
+    pauses: usize,
+    /// Number of times that the leader's connections are reset
+    #[arg(default_value_t = 1000)]
+    resets: usize,
+}
+
+pub(crate) async fn run(flags: Flags) -> Result<()> {
     println!("| fault | rounds | median ms | p90 ms | max ms | elections won by cause |");
     println!("|---|---:|---:|---:|---:|---|");
-    for (fault, rounds) in [Fault::Kill, Fault::Term, Fault::Pause].into_iter().zip(rounds) {
+    for (fault, rounds) in [
+        (Fault::Kill, flags.kills),
+        (Fault::Term, flags.stops),
+        (Fault::Pause, flags.pauses),
+    ] {
         if rounds > 0 {
             measure(fault, rounds).await?;
         }
     }
-    if rounds[3] > 0 {
-        reset(rounds[3]).await?;
+    if flags.resets > 0 {
+        reset(flags.resets).await?;
     }
     Ok(())
 }
@@ -242,10 +250,7 @@ struct Shared {
 
 impl Writers {
     async fn start(cluster: &Arc<Cluster>) -> Result<Self> {
-        let count = match std::env::var("QUORATE_WRITERS") {
-            Ok(number) => number.parse().context("QUORATE_WRITERS")?,
-            Err(_) => WRITERS,
-        };
+        let count = crate::number("QUORATE_WRITERS", WRITERS)?;
         let shared = Arc::new(Shared::default());
         let mut tasks = JoinSet::new();
         for number in 0..count {

@@ -1,11 +1,5 @@
 //! Compares acknowledged messages per second over WebSockets and over plain HTTP. Three nodes and the clients share
-//! this machine, and all clients talk to the leader. Prints Markdown for docs/PERFORMANCE.md.
-//!
-//! ```text
-//! cargo run --release --locked -p quorate-torture --example ws [SECONDS]
-//! ```
-//!
-//! QUORATE_BIN names the binary.
+//! this machine, and all clients talk to the leader.
 
 use std::time::{Duration, Instant};
 
@@ -26,9 +20,7 @@ const TEXT_BYTES: usize = 256;
 /// How long the load runs before counting starts.
 const WARM_UP: Duration = Duration::from_secs(1);
 
-#[tokio::main(flavor = "multi_thread", worker_threads = 2)]
-async fn main() -> Result<()> {
-    let seconds = std::env::args().nth(1).map_or(Ok(5), |text| text.parse())?;
+pub(crate) async fn run(seconds: u64) -> Result<()> {
     let cluster = Cluster::options().start().await?;
     cluster.create_room(1, "hall").await?;
     let window = Window::of(Duration::from_secs(seconds));

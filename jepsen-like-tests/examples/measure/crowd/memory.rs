@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 
-use crate::{ROOM_SIZE, SERVE_ARGS, cpu_of, memory_of, populate, send, user};
+use super::{ROOM_SIZE, SERVE_ARGS, cpu_of, memory_of, populate, send, user};
 
 /// How long the people are idle before they are measured. It covers two heartbeats of each kind.
 const IDLE: Duration = Duration::from_secs(30);

@@ -1,16 +1,7 @@
-//! Measures many people online, for docs/PERFORMANCE.md. Prints Markdown.
+//! Measures many people online.
 //!
-//! ```text
-//! cargo run --release --locked -p quorate-torture --example crowd -- feeds|memory|replicas
-//! ```
-//!
-//! - `feeds`: three voters and three replicas hold a feed for each person over HTTP/2, while messages are sent to rooms
-//!   of ten. One replica is killed half-way. It fails unless every member gets every message once.
-//! - `memory`: what a person with a TCP connection of their own costs one node, over SSE and over a WebSocket.
-//! - `replicas`: the CPU time of the voters for a send, with healthy and with unhealthy replicas.
-//!
-//! QUORATE_BIN names the binary. QUORATE_PEOPLE is the number of people (default: 100,000 for `feeds`, and 15,000 for
-//! `memory`). QUORATE_SECONDS is how long `feeds` sends (default: 300).
+//! QUORATE_PEOPLE is the number of people (default: 100,000 for `feeds`, and 15,000 for `memory`). QUORATE_SECONDS is
+//! how long `feeds` sends (default: 300).
 
 mod feeds;
 mod memory;
@@ -18,7 +9,8 @@ mod replicas;
 
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
+use clap::Subcommand;
 use futures::{StreamExt, TryStreamExt, stream};
 use quorate_torture::chat::messages;
 use quorate_torture::cluster::Cluster;
@@ -27,13 +19,25 @@ use quorate_torture::measure::{commit, machine, wait_until_applied};
 use serde_json::json;
 use tokio::time::{Instant, sleep_until};
 
+use crate::number;
+
 const ROOM_SIZE: usize = 10;
 const SENDS_PER_SECOND: usize = 200;
 const SERVE_ARGS: [&str; 2] = ["--connections-max", "40000"];
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
-#[tokio::main(flavor = "current_thread")]
-async fn main() -> Result<()> {
+#[derive(Debug, Subcommand)]
+pub(crate) enum Part {
+    /// Three voters and three replicas hold a feed for each person, and one replica is killed half-way. Fails unless
+    /// every member of a room gets every message once
+    Feeds,
+    /// What a person with a TCP connection of their own costs one node, over SSE and over a WebSocket
+    Memory,
+    /// The CPU time of the voters for a send, with healthy and with unhealthy replicas
+    Replicas,
+}
+
+pub(crate) async fn run(part: Part) -> Result<()> {
     let (_, hard) = nix::sys::resource::getrlimit(nix::sys::resource::Resource::RLIMIT_NOFILE)?;
     nix::sys::resource::setrlimit(nix::sys::resource::Resource::RLIMIT_NOFILE, hard, hard)?;
     println!(
@@ -41,16 +45,11 @@ async fn main() -> Result<()> {
         commit(),
         machine()?
     );
-    match std::env::args().nth(1).as_deref() {
-        Some("feeds") => feeds::run(number("QUORATE_PEOPLE", 100_000)?, number("QUORATE_SECONDS", 300)?).await,
-        Some("memory") => memory::run(number("QUORATE_PEOPLE", 15_000)?).await,
-        Some("replicas") => replicas::run().await,
-        _ => bail!("expected one of: feeds, memory, replicas"),
+    match part {
+        Part::Feeds => feeds::run(number("QUORATE_PEOPLE", 100_000)?, number("QUORATE_SECONDS", 300)?).await,
+        Part::Memory => memory::run(number("QUORATE_PEOPLE", 15_000)?).await,
+        Part::Replicas => replicas::run().await,
     }
-}
-
-fn number(variable: &str, default: usize) -> Result<usize> {
-    std::env::var(variable).map_or(Ok(default), |text| text.parse().context(variable.to_owned()))
 }
 
 fn user(person: usize) -> String {

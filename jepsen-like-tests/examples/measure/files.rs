@@ -1,9 +1,4 @@
-//! Measures the time to upload and download 1 GiB, and how much each node's memory grows meanwhile. Prints Markdown for
-//! docs/PERFORMANCE.md.
-//!
-//! ```text
-//! cargo run --release --locked -p quorate-torture --example files
-//! ```
+//! Measures the time to upload and download 1 GiB, and how much each node's memory grows meanwhile.
 
 use std::time::Duration;
 
@@ -17,8 +12,7 @@ const BYTES: usize = 1 << 30;
 const WITHIN: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-#[tokio::main(flavor = "multi_thread", worker_threads = 2)]
-async fn main() -> Result<()> {
+pub(crate) async fn run() -> Result<()> {
     let options = Cluster::options().serve_args(&["--file-bytes-max", &BYTES.to_string()]);
     let cluster = options.start().await?;
     cluster.wait_version(quorate_torture::CLUSTER_VERSION).await?;

@@ -1,11 +1,5 @@
-//! Measures streaming messages for docs/PERFORMANCE.md: what a reader gets of one long answer while nodes are killed,
-//! and the delay of a token while a hundred answers grow. Prints Markdown.
-//!
-//! ```text
-//! cargo run --release --locked -p quorate-torture --example answers
-//! ```
-//!
-//! QUORATE_BIN names the binary.
+//! Measures streaming messages: what a reader gets of one long answer while nodes are killed, and the delay of a token
+//! while a hundred answers grow.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -20,8 +14,7 @@ const TOKENS: usize = 1500;
 const READERS: usize = 10;
 const ANSWERS: usize = 100;
 
-#[tokio::main(flavor = "multi_thread", worker_threads = 2)]
-async fn main() -> Result<()> {
+pub(crate) async fn run() -> Result<()> {
     println!(
         "Commit {}, {}; 3 nodes and the client share them.\n",
         commit(),

@@ -1,14 +1,10 @@
-//! Measures three things for docs/PERFORMANCE.md: how the cost of a user's overview and feed depends on their number of
-//! rooms, the cost of the newest page of a room after retention has deleted nearly all its messages, and the cost of
-//! sends while many users send read receipts. Prints Markdown.
+//! Measures three things: how the cost of a user's overview and feed depends on their number of rooms, the cost of the
+//! newest page of a room after retention has deleted nearly all its messages, and the cost of sends while many users
+//! send read receipts.
 //!
-//! ```text
-//! cargo run --release --locked -p quorate-torture --example feeds
-//! ```
-//!
-//! QUORATE_BIN names the binary. QUORATE_ROOMS is the number of rooms of the user who has many, and also of other
-//! users' busy rooms (default: 5,000). QUORATE_MESSAGES is the number of messages that retention deletes (default:
-//! 1,000,000). QUORATE_READERS is the number of readers (default: 1,000).
+//! QUORATE_ROOMS is the number of rooms of the user who has many, and also of other users' busy rooms (default: 5,000).
+//! QUORATE_MESSAGES is the number of messages that retention deletes (default: 1,000,000). QUORATE_READERS is the
+//! number of readers (default: 1,000).
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
@@ -22,6 +18,8 @@ use quorate_torture::measure::{commit, cpu, machine, wait_until_applied};
 use quorate_torture::wait::eventually;
 use reqwest::Method;
 use serde_json::{Value, json};
+
+use crate::number;
 
 /// The number of active rooms that both users are members of.
 const BUSY: usize = 20;
@@ -37,8 +35,7 @@ const SENDERS: usize = 4;
 /// The time-out for retention to delete the messages. It is longer than the interval of the leader's checks.
 const RETENTION_TIMEOUT: Duration = Duration::from_secs(300);
 
-#[tokio::main(flavor = "multi_thread", worker_threads = 2)]
-async fn main() -> Result<()> {
+pub(crate) async fn run() -> Result<()> {
     let (rooms, total) = (number("QUORATE_ROOMS", 5000)?, number("QUORATE_MESSAGES", 1_000_000)?);
     let readers = number("QUORATE_READERS", 1000)?;
     println!(
@@ -50,13 +47,6 @@ async fn main() -> Result<()> {
     many_rooms(&cluster, rooms.max(BUSY)).await?;
     room_with_retention(&cluster, total).await?;
     reading(&cluster, readers).await
-}
-
-fn number(variable: &str, default: usize) -> Result<usize> {
-    match std::env::var(variable) {
-        Ok(number) => number.parse().with_context(|| variable.to_owned()),
-        Err(_) => Ok(default),
-    }
 }
 
 /// Makes the calls numbered `0..count`, `AT_ONCE` at a time, and expects `status` from each.

@@ -1,12 +1,8 @@
 //! Measures search over a million messages on one node: the time to build the index, its size, and the latency of
-//! queries. Prints Markdown for docs/PERFORMANCE.md.
+//! queries.
 //!
-//! ```text
-//! cargo run --release --locked -p quorate-torture --example search
-//! ```
-//!
-//! QUORATE_BIN names the binary. QUORATE_LINES is the number of messages (default: 1,000,000). QUORATE_TEST_LOGS names
-//! a folder of real logs (`*.raw.txt`), which are repeated; without it, an invented conversation is used.
+//! QUORATE_LINES is the number of messages (default: 1,000,000). QUORATE_TEST_LOGS names a folder of real logs
+//! (`*.raw.txt`), which are repeated; without it, an invented conversation is used.
 
 use std::collections::{BTreeSet, HashSet};
 use std::time::{Duration, Instant};
@@ -23,6 +19,8 @@ use rand_chacha::ChaCha8Rng;
 use reqwest::Method;
 use serde_json::{Value, json};
 
+use crate::number;
+
 const LINES: usize = 1_000_000;
 const ROOMS: usize = 20;
 const BATCH: usize = 1000;
@@ -30,12 +28,8 @@ const BATCH: usize = 1000;
 const REQUESTS: usize = 200;
 const TIMEOUT: Duration = Duration::from_secs(600);
 
-#[tokio::main(flavor = "multi_thread", worker_threads = 2)]
-async fn main() -> Result<()> {
-    let count = match std::env::var("QUORATE_LINES") {
-        Ok(number) => number.parse().context("QUORATE_LINES")?,
-        Err(_) => LINES,
-    };
+pub(crate) async fn run() -> Result<()> {
+    let count = number("QUORATE_LINES", LINES)?;
     let (lines, source) = lines()?;
     let texts: Vec<String> = lines.iter().filter_map(|line| message_text(line)).take(count).collect();
     ensure!(!texts.is_empty(), "there are no messages");

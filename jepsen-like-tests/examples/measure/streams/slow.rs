@@ -10,8 +10,8 @@ use futures::future::try_join_all;
 use quorate_torture::wait::eventually;
 use tokio::task::JoinSet;
 
-use crate::reader::{self, Frame, Observations, Progress, Reader};
-use crate::{ARRIVES_WITHIN, Run, mb, percentiles, user};
+use super::reader::{self, Frame, Observations, Progress, Reader};
+use super::{ARRIVES_WITHIN, Run, mb, percentiles, user};
 
 /// This text size and the rate below are enough to fill the sockets of the slow readers.
 const LARGE_TEXT_BYTES: usize = 16 << 10;

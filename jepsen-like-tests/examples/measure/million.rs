@@ -1,13 +1,8 @@
 //! Measures import, memory, disk, restart and page reads for one room with a million messages, on three local nodes.
-//! Prints Markdown for docs/PERFORMANCE.md.
 //!
-//! ```text
-//! cargo run --release --locked -p quorate-torture --example million
-//! ```
-//!
-//! QUORATE_BIN names the binary. QUORATE_LINES is the number of messages (default: 1,000,000). QUORATE_TEST_LOGS names
-//! a folder of real logs (`*.raw.txt`), which are repeated to fill the room; without it, an invented conversation is
-//! used. No figure is extrapolated.
+//! QUORATE_LINES is the number of messages (default: 1,000,000). QUORATE_TEST_LOGS names a folder of real logs
+//! (`*.raw.txt`), which are repeated to fill the room; without it, an invented conversation is used. No figure is
+//! extrapolated.
 
 use std::fs;
 use std::io::Write;
@@ -23,6 +18,8 @@ use quorate_torture::measure::{
     commit, lines as lines_of_chat, machine, mb, memory, sizes, snapshots, wait_until_applied,
 };
 
+use crate::number;
+
 const ROOM: &str = "million";
 const LINES: usize = 1_000_000;
 const IMPORT_TIMEOUT: Duration = Duration::from_secs(3600);
@@ -30,12 +27,8 @@ const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
 /// The number of requests for each kind of page read.
 const REQUESTS: usize = 200;
 
-#[tokio::main(flavor = "multi_thread", worker_threads = 2)]
-async fn main() -> Result<()> {
-    let lines = match std::env::var("QUORATE_LINES") {
-        Ok(number) => number.parse().context("QUORATE_LINES")?,
-        Err(_) => LINES,
-    };
+pub(crate) async fn run() -> Result<()> {
+    let lines = number("QUORATE_LINES", LINES)?;
     let cluster = Cluster::options().start().await?;
     println!(
         "Commit {}, {}; three nodes and the client share them.\n",

@@ -1,13 +1,9 @@
 //! Measures what the erasure of a user with many messages costs other people, on three local nodes with accounts on.
 //! They send at a fixed rate before, during and after it. Halfway through, the leader is killed and restarted. At the
-//! end, every message is read from every node. Prints Markdown for docs/PERFORMANCE.md.
+//! end, every message is read from every node.
 //!
-//! ```text
-//! cargo run --release --locked -p quorate-torture --example erasure -- --messages 1000000 --rooms 5000
-//! ```
-//!
-//! QUORATE_BIN names the binary. QUORATE_TEST_LOGS names a folder of real logs (`*.raw.txt`) whose lines become the
-//! messages; without it, an invented conversation is used. No figure is extrapolated.
+//! QUORATE_TEST_LOGS names a folder of real logs (`*.raw.txt`) whose lines become the messages; without it, an invented
+//! conversation is used. No figure is extrapolated.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -15,7 +11,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use clap::{Parser, value_parser};
+use clap::{Args, value_parser};
 use futures::{StreamExt, TryStreamExt};
 use quorate_torture::chat::messages;
 use quorate_torture::cluster::{Cluster, LEADER_TIMEOUT};
@@ -35,8 +31,8 @@ const POLL: Duration = Duration::from_millis(100);
 /// The measurement fails if the erasure shows no progress for this long.
 const STALL_TIMEOUT: Duration = Duration::from_secs(300);
 
-#[derive(Debug, Clone, Copy, Parser)]
-struct Flags {
+#[derive(Debug, Clone, Copy, Args)]
+pub(crate) struct Flags {
     /// Number of messages of the user who is erased
     #[arg(long, default_value_t = 1_000_000, value_parser = value_parser!(u64).range(2..))]
     messages: u64,
@@ -65,9 +61,7 @@ struct Sample {
     is_stored: bool,
 }
 
-#[tokio::main(flavor = "multi_thread", worker_threads = 2)]
-async fn main() -> Result<()> {
-    let flags = Flags::parse();
+pub(crate) async fn run(flags: Flags) -> Result<()> {
     println!(
         "Commit {}, {}; three nodes and the client share them.",
         commit(),

@@ -1,22 +1,18 @@
 //! Measures how the cost of sends and page reads changes as rooms grow in size and number. Runs the same requests
 //! against a store with one room of ten million messages, then against a store with ten thousand rooms of a thousand
 //! messages. Each alternates with a baseline store that has one room of a thousand. Also measures sends by member count
-//! and text size, and disk, memory, restart and catch-up. Prints Markdown for docs/PERFORMANCE.md.
+//! and text size, and disk, memory, restart and catch-up.
 //!
-//! ```text
-//! cargo run --release --locked -p quorate-torture --example growth
-//! ```
-//!
-//! QUORATE_BIN names the binary. QUORATE_TEST_LOGS names a folder of real logs (`*.raw.txt`) whose lines become the
-//! messages; without it, an invented conversation is used. QUORATE_MESSAGES is the number of messages in each large
-//! store (default: 10,000,000). QUORATE_NODES is the number of nodes, 3 or 5. No figure is extrapolated.
+//! QUORATE_TEST_LOGS names a folder of real logs (`*.raw.txt`) whose lines become the messages; without it, an invented
+//! conversation is used. QUORATE_MESSAGES is the number of messages in each large store (default: 10,000,000).
+//! QUORATE_NODES is the number of nodes, 3 or 5. No figure is extrapolated.
 
 use std::collections::HashSet;
 use std::ops::Range;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use futures::future::try_join_all;
 use quorate_torture::chat::messages;
 use quorate_torture::cluster::Cluster;
@@ -25,6 +21,8 @@ use quorate_torture::measure::{
     commit, lines, machine, on_disk, sizes, snapshots, wait_until_applied, wait_until_compacted,
 };
 use serde_json::{Value, json};
+
+use crate::number;
 
 const MESSAGES: usize = 10_000_000;
 const ROOMS: usize = 10_000;
@@ -42,8 +40,7 @@ const TEXT_BYTES: [usize; 4] = [16, 256, 4096, 65_536];
 /// The number of messages that a follower misses while it is down.
 const MISSED: usize = 200_000;
 
-#[tokio::main(flavor = "multi_thread", worker_threads = 2)]
-async fn main() -> Result<()> {
+pub(crate) async fn run() -> Result<()> {
     let total = number("QUORATE_MESSAGES", MESSAGES)?;
     ensure!(
         total >= ROOMS,
@@ -157,13 +154,6 @@ async fn in_turn(stores: [&Store; 2], call: Request, first: usize) -> Result<[f6
         }
     }
     Ok(times.map(median))
-}
-
-fn number(variable: &str, default: usize) -> Result<usize> {
-    match std::env::var(variable) {
-        Ok(number) => number.parse().with_context(|| variable.to_owned()),
-        Err(_) => Ok(default),
-    }
 }
 
 /// Creates the rooms, and sends `each` messages to every room in batches. Returns the total bytes of text.

@@ -12,7 +12,7 @@ use serde::Deserialize;
 use tokio::task::LocalSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::{ROOM_SIZE, SENDS_PER_SECOND, SERVE_ARGS, cpu_of, memory_of, populate, send, user};
+use super::{ROOM_SIZE, SENDS_PER_SECOND, SERVE_ARGS, cpu_of, memory_of, populate, send, user};
 
 /// The number of people who share their HTTP/2 connections, as behind a proxy.
 const PEOPLE_PER_CLIENT: usize = 250;
