@@ -334,14 +334,19 @@ fn node_for_valid_requests(world: &Fixture, config: ApiConfig) -> Node {
 
 /// The base requests must succeed. Otherwise a refusal after adding an error would prove nothing.
 #[tokio::test]
-async fn a_valid_request_is_not_refused() {
+async fn a_valid_request_gets_the_documented_response() {
     let world = fixture().await;
     for route in routes(world).await {
         let node = node_for_valid_requests(world, ApiConfig::default());
-        // Do not read the body, because a stream never ends.
         let request = route.valid.to_request(false);
-        let response: http::Response<Body> = node.router.clone().oneshot(request).await.unwrap();
-        assert_eq!(response.status(), route.status, "{} {}", route.method, route.pattern);
+        // `Node::call` checks the body against the document. A stream never ends, so its body is not read.
+        let status = if route.pattern.ends_with("/stream") || route.pattern == "/v1/ws" {
+            let response: http::Response<Body> = node.router.clone().oneshot(request).await.unwrap();
+            response.status()
+        } else {
+            node.call(request).await.status
+        };
+        assert_eq!(status, route.status, "{} {}", route.method, route.pattern);
     }
 }
 
