@@ -14,51 +14,19 @@ use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
 use crate::{import, undo};
 
+// `quorate --help` shows the commands in this order, so a new command goes beside those of its group.
 #[derive(Debug, Subcommand)]
 pub enum ClientCommand {
-    /// Create, show, list, update and delete users
-    #[command(subcommand)]
-    User(user::User),
-    /// Show and change what users and guests may do (admins only)
-    #[command(subcommand)]
-    Policy(policy::Policy),
-    /// Show and change whether all nodes must run with accounts on (admins only)
-    #[command(subcommand)]
-    Auth(enforcement::Auth),
-    /// Let people use these rooms with Matrix clients (admins only)
-    #[command(subcommand)]
-    Matrix(matrix::Matrix),
-    /// Have a service check messages before they are stored (admins only)
-    #[command(subcommand)]
-    Check(check::Check),
-    /// Sign in with a password, and print a session token for use with --token
-    Login(login::Login),
-    /// Sign out by ending the session of the current token
-    #[command(after_help = login::LOGOUT_EXAMPLES)]
-    Logout,
-    /// List and end your sessions, including those on other devices
-    #[command(subcommand)]
-    Session(sessions::Session),
-    /// Show, add and remove second factors: an authenticator app, passkeys and recovery codes
-    #[command(subcommand)]
-    Factor(factors::Factor),
-    /// Create, list and revoke keys, which are tokens for programs
-    #[command(subcommand)]
-    Key(keys::Key),
-    /// Manage notifications: devices, which messages to be notified of, and quiet hours
-    #[command(subcommand)]
-    Notify(notify::Notify),
-    /// Create, show, list, update and delete rooms, and manage their members
-    #[command(subcommand)]
-    Room(room::Room),
-    /// Invite and ban users, redact all of a user's messages, and file and handle reports
-    #[command(subcommand)]
-    Moderate(moderation::Moderate),
-    /// List the deleted rooms and users that can come back, and set for how long (admins only)
-    #[command(subcommand)]
-    Undo(undo::Undo),
     /// Send a message, or send each line of standard input as a message
     Send(send::Send),
+    /// Show a room's messages, one page at a time
+    History(history::History),
+    /// Print new messages of one room or of all your rooms as they arrive, until ctrl-c
+    Tail(tail::Tail),
+    /// List your rooms with their unread counts, most recently active first
+    Inbox(inbox::Inbox),
+    /// Search messages for words
+    Search(search::Search),
     /// Upload and download files, and create download links
     #[command(subcommand)]
     File(file::File),
@@ -90,14 +58,52 @@ pub enum ClientCommand {
     Read(receipts::Read),
     /// Show how far the members of a room have read
     Receipts(receipts::Receipts),
-    /// Show a room's messages, one page at a time
-    History(history::History),
-    /// Search messages for words
-    Search(search::Search),
-    /// List your rooms with their unread counts, most recently active first
-    Inbox(inbox::Inbox),
-    /// Print new messages of one room or of all your rooms as they arrive, until ctrl-c
-    Tail(tail::Tail),
+    /// Sign in with a password, and print a session token for use with --token
+    Login(login::Login),
+    /// Sign out by ending the session of the current token
+    #[command(after_help = login::LOGOUT_EXAMPLES)]
+    Logout,
+    /// List and end your sessions, including those on other devices
+    #[command(subcommand)]
+    Session(sessions::Session),
+    /// Show, add and remove second factors: an authenticator app, passkeys and recovery codes
+    #[command(subcommand)]
+    Factor(factors::Factor),
+    /// Create, list and revoke keys, which are tokens for programs
+    #[command(subcommand)]
+    Key(keys::Key),
+    /// Manage notifications: devices, which messages to be notified of, and quiet hours
+    #[command(subcommand)]
+    Notify(notify::Notify),
+    /// Create, show, list, update and delete rooms, and manage their members
+    #[command(subcommand)]
+    Room(room::Room),
+    /// Create, show, list, update and delete users
+    #[command(subcommand)]
+    User(user::User),
+    /// Invite and ban users, redact all of a user's messages, and file and handle reports
+    #[command(subcommand)]
+    Moderate(moderation::Moderate),
+    /// List the deleted rooms and users that can come back, and set for how long (admins only)
+    #[command(subcommand)]
+    Undo(undo::Undo),
+    /// Export a room's messages as JSON lines
+    Export(export::Export),
+    /// Import the export of another chat system, IRC logs, or the output of `quorate export`
+    #[command(subcommand)]
+    Import(import::Import),
+    /// Show and change what users and guests may do (admins only)
+    #[command(subcommand)]
+    Policy(policy::Policy),
+    /// Show and change whether all nodes must run with accounts on (admins only)
+    #[command(subcommand)]
+    Auth(enforcement::Auth),
+    /// Let people use these rooms with Matrix clients (admins only)
+    #[command(subcommand)]
+    Matrix(matrix::Matrix),
+    /// Have a service check messages before they are stored (admins only)
+    #[command(subcommand)]
+    Check(check::Check),
     /// Acquire, renew and release locks, or run a command while holding one
     #[command(subcommand)]
     Lock(lock::Lock),
@@ -120,11 +126,6 @@ pub enum ClientCommand {
     Record(record::Record),
     /// Apply several writes as one transaction: all of them or none
     Txn(txn::Txn),
-    /// Export a room's messages as JSON lines
-    Export(export::Export),
-    /// Import the export of another chat system, IRC logs, or the output of `quorate export`
-    #[command(subcommand)]
-    Import(import::Import),
 }
 
 impl ClientCommand {

@@ -4,6 +4,7 @@
 mod backup;
 mod cert;
 mod erase;
+mod help;
 mod interrupt;
 mod man;
 mod node;
@@ -68,8 +69,11 @@ pub(crate) struct Cli {
     command: Command,
 }
 
+// The order of the commands decides in which group the help shows them: see `help.rs`.
 #[derive(Debug, Subcommand)]
 enum Command {
+    #[command(flatten)]
+    Client(ClientCommand),
     /// Set up this machine as the first node of a new cluster
     Init(setup::init::Init),
     /// Set up this machine as a further node, with a token from `init` or `node token create`
@@ -86,8 +90,11 @@ enum Command {
     /// Hold an upgrade so that the nodes can go back, and finish it
     #[command(subcommand)]
     Upgrade(upgrade::Upgrade),
-    #[command(flatten)]
-    Client(ClientCommand),
+    /// Create TLS certificates: your own certificate authority (CA), and a certificate for each node
+    Cert(cert::Cert),
+    /// Benchmark a running cluster: sends, reads, streams, locks and failover
+    #[command(subcommand)]
+    Bench(bench::Bench),
     /// Back up a running cluster, and verify and restore backups
     #[command(subcommand)]
     Backup(backup::Backup),
@@ -95,11 +102,6 @@ enum Command {
     Erase(erase::Erase),
     /// Create a new cluster from one node's data, after a majority of the nodes is permanently lost
     Recover(recover::Recover),
-    /// Create TLS certificates: your own certificate authority (CA), and a certificate for each node
-    Cert(cert::Cert),
-    /// Benchmark a running cluster: sends, reads, streams, locks and failover
-    #[command(subcommand)]
-    Bench(bench::Bench),
     /// Print the completion script for a shell
     #[command(after_help = "Example:\n  quorate completions bash > /etc/bash_completion.d/quorate")]
     Completions {
@@ -159,7 +161,7 @@ fn definition() -> clap::Command {
         });
         command.mut_subcommands(hidden)
     }
-    hidden(Cli::command())
+    help::in_groups(hidden(Cli::command()))
 }
 
 fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {

@@ -1,0 +1,67 @@
+//! Shows the commands in groups in `quorate --help`. Clap itself has only one heading for all commands.
+
+use clap::Command;
+
+/// The first command of each group, and the group's heading. A group ends where the next one begins.
+const GROUPS: [(&str, &str); 8] = [
+    ("send", "Messages"),
+    ("login", "Your account"),
+    ("room", "Rooms and users"),
+    ("policy", "Administration"),
+    ("lock", "For programs"),
+    ("init", "Nodes and the cluster"),
+    ("backup", "Backups, erasure and recovery"),
+    ("completions", "This program"),
+];
+
+/// Returns `program` with a help text that lists its commands under the headings of [`GROUPS`].
+pub(super) fn in_groups(program: Command) -> Command {
+    let heading = |command: &Command| GROUPS.iter().find(|(first, _)| *first == command.get_name());
+    let commands: Vec<_> = program.get_subcommands().collect();
+    let style = *program.get_styles().get_header();
+    let mut template = String::from("{about-with-newline}\n{usage-heading} {usage}\n\n");
+    for group in commands.chunk_by(|_, next| heading(next).is_none()) {
+        let heading = heading(group[0]).map_or("Commands", |(_, heading)| heading);
+        template += &format!("{style}{heading}:{style:#}\n{}\n", list(group));
+    }
+    template += &format!("{style}Options of every command:{style:#}\n{{options}}{{after-help}}");
+    program.help_template(template)
+}
+
+/// Renders the names and summaries of the commands.
+fn list(commands: &[&Command]) -> String {
+    Command::new("")
+        .subcommands(commands.iter().copied().cloned())
+        .disable_help_subcommand(true)
+        .help_template("{subcommands}")
+        .render_help()
+        .ansi()
+        .to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_help_lists_every_command_once_and_under_a_heading() {
+        let mut program = crate::cli::definition();
+        let names: Vec<_> = program.get_subcommands().map(|it| it.get_name().to_owned()).collect();
+        let help = program.render_help().to_string();
+        let (commands, options) = help.split_once("Options of every command:").expect(&help);
+        assert!(
+            options.contains("--endpoints") && options.contains("Exit codes:"),
+            "{help}"
+        );
+        for name in names {
+            assert_eq!(commands.matches(&format!("\n  {name} ")).count(), 1, "{name}: {help}");
+        }
+        for (first, heading) in GROUPS {
+            assert!(
+                commands.contains(&format!("\n\n{heading}:\n  {first} ")),
+                "{heading}: {help}"
+            );
+        }
+        assert!(!commands.contains("Commands:"), "a command is in no group: {help}");
+    }
+}
