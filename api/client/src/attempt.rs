@@ -255,7 +255,7 @@ impl Client {
         }
         let received = AtomicUsize::new(0);
         let exchange = async {
-            let mut response = match builder.send().await {
+            let mut response = match self.shared.resolver.exchange().send(builder).await {
                 Ok(response) => response,
                 // If the connection was never established, the request cannot have been applied.
                 Err(error) => {
@@ -342,13 +342,12 @@ impl Client {
     pub(crate) async fn request_once(&self, url: &str, request: &Request) -> Result<Bytes, Error> {
         let budget = self.options.attempt.min(self.options.deadline);
         let exchange = async {
-            let sent = self
+            let builder = self
                 .shared
                 .http
                 .request(request.method.clone(), format!("{url}{}", request.path))
-                .headers(self.identity_headers())
-                .send()
-                .await;
+                .headers(self.identity_headers());
+            let sent = self.shared.resolver.exchange().send(builder).await;
             let mut response = sent.map_err(|error| cause(&error))?;
             let body = read_body(&mut response, &AtomicUsize::new(0)).await?;
             Ok::<_, String>((response, body))

@@ -9,8 +9,8 @@ use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue};
 use crate::attempt::{Limits, RenewingSession};
 use crate::error::Error;
 use crate::path;
-use crate::resolver::Resolver;
 use crate::route::Route;
+use crate::route::resolver::Resolver;
 use crate::secret;
 use crate::tls::{HTTP1, Trust};
 

@@ -28,7 +28,6 @@ mod lock;
 mod node_at;
 mod path;
 mod reading;
-mod resolver;
 mod route;
 pub mod secret;
 mod signature;

@@ -22,6 +22,8 @@ const MISSES_MAX: u32 = 64;
 /// responses. A load balancer that chooses randomly between two nodes has a chance below one in a million of picking
 /// the same one this many times.
 const MISSES_AT_ONE_NODE_MAX: u32 = 20;
+/// How many silent addresses of a name are passed over. A cluster of five works with two silent nodes.
+const SILENCES_MAX: u32 = 2;
 /// The maximum random pause between tries. Without it, parallel requests could match the cycle of a round-robin load
 /// balancer and always reach the wrong node.
 const PAUSE_MAX: Duration = Duration::from_millis(10);
@@ -64,7 +66,7 @@ impl Client {
     ) -> Result<(reqwest::Response, Bytes), String> {
         let silence_max = self.options.attempt.min(self.options.deadline);
         let silent = |_| format!("no response within {} ms", silence_max.as_millis());
-        let (began, mut misses) = (Instant::now(), 0);
+        let (began, mut misses, mut silences) = (Instant::now(), 0, 0);
         let mut response = loop {
             let mut builder = self
                 .shared
@@ -77,8 +79,21 @@ impl Client {
                 // new connection.
                 builder = builder.header(CONNECTION, HeaderValue::from_static("close"));
             }
-            let sent = tokio::time::timeout(silence_max, builder.send()).await;
-            let response = sent.map_err(silent)?.map_err(|error| cause(&error))?;
+            let mut exchange = self.shared.resolver.exchange();
+            let response = match tokio::time::timeout(silence_max, exchange.send(builder))
+                .await
+                .map_err(silent)?
+            {
+                // The silent address may be that of another node.
+                Err(error) if error.is_connect() && error.is_timeout() && exchange.has_other_addresses() => {
+                    silences += 1;
+                    if silences > SILENCES_MAX || began.elapsed() >= self.options.deadline {
+                        return Err(cause(&error));
+                    }
+                    continue;
+                }
+                sent => sent.map_err(|error| cause(&error))?,
+            };
             let hints = hints(response.headers());
             let misses_max = {
                 let mut route = self.shared.route();
@@ -187,6 +202,27 @@ mod tests {
         for id in [3, 1, 2] {
             assert_eq!(client.metrics_of(id).await.unwrap(), format!("up {id}"));
         }
+    }
+
+    #[tokio::test]
+    async fn an_address_that_accepts_connections_and_stays_silent_is_passed_over() {
+        let paused = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let node =
+            FakeNode::start(|_, _| Reply::Whole(200, vec![("X-Quorate-Node", "2".to_owned())], "up".into())).await;
+        let options = Options {
+            attempt: Duration::from_millis(300),
+            ..Options::default()
+        };
+        let client = Client::new(&["chat.example"], options).unwrap();
+        let addresses = vec![
+            paused.local_addr().unwrap(),
+            node.url["http://".len()..].parse().unwrap(),
+        ];
+        client.shared.resolver.fixed.set(addresses).unwrap();
+        assert_eq!(
+            client.execute(&Request::read("/v1/rooms".to_owned())).await.unwrap(),
+            "up"
+        );
     }
 
     /// Starts a proxy for node 1, whose direct URL is `own_url`. If `own_error` returns a status, the proxy responds
