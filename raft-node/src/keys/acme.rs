@@ -15,6 +15,7 @@ use instant_acme::{
 use quorate_client::Trust;
 use quorate_client::tls::HTTP1;
 use quorate_storage::block_in_place;
+use rcgen::{CertificateParams, DistinguishedName, KeyPair};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
@@ -25,9 +26,9 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
 /// How the client waits for the validation, and then for the certificate.
 const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.3).timeout(Duration::from_mins(3));
-/// How long an issued certificate is asked for, and the first pause in between.
-const DOWNLOAD_TIMEOUT: Duration = Duration::from_hours(1);
-const DOWNLOAD_PAUSE: Duration = Duration::from_secs(1);
+/// How long the certificate of a validated order is asked for, and the first pause in between.
+const FINALIZE_TIMEOUT: Duration = Duration::from_hours(1);
+const FINALIZE_PAUSE: Duration = Duration::from_secs(1);
 
 /// Returns the certificate chain and its key, in PEM. `publish` makes all nodes answer the challenge with this digest.
 pub(super) async fn order<'a>(
@@ -59,30 +60,44 @@ pub(super) async fn order<'a>(
             cause.as_deref().unwrap_or("it gives no reason")
         );
     }
-    let key = order.finalize().await?;
-    let chain = download(&mut order).await?;
+    let (key, mut request) = (KeyPair::generate()?, CertificateParams::new([domain.to_owned()])?);
+    request.distinguished_name = DistinguishedName::new();
+    let chain = finalize(&mut order, request.serialize_request(&key)?.der()).await?;
     // RFC 8555, section 11.4: a key in the chain would take the place of ours.
     let count = |text| chain.matches(text).count();
     ensure!(
         count("-----BEGIN") == count("-----BEGIN CERTIFICATE-----"),
         "the ACME server has sent something other than certificates"
     );
-    Ok(format!("{}\n{key}", chain.trim_end()))
+    Ok(format!("{}\n{}", chain.trim_end(), key.serialize_pem()))
 }
 
-/// Fetches the chain of a finalized order. Errors do not end it, because the server limits how many certificates it
-/// issues, and has counted this one.
-async fn download(order: &mut Order) -> Result<String, Error> {
+/// Submits the signing request, and returns the chain. Only a refusal ends this early. After any other error the server
+/// may have issued the certificate, and it limits how many it issues.
+async fn finalize(order: &mut Order, request: &[u8]) -> Result<String, Error> {
     let began = Instant::now();
     loop {
-        match order.poll_certificate(&POLLING).await {
-            Err(error) if order.state().status != OrderStatus::Invalid && began.elapsed() < DOWNLOAD_TIMEOUT => {
-                tracing::warn!(%error, "failed to fetch the certificate from the ACME server; will retry");
-                sleep(DOWNLOAD_PAUSE.max(began.elapsed() / 2)).await;
-            }
-            ended => return ended,
+        let error = match try_finalize(order, request).await {
+            Ok(chain) => return Ok(chain),
+            Err(error) => error,
+        };
+        let is_refused = match order.state().status {
+            OrderStatus::Ready => matches!(&error, Error::Api(problem) if problem.status < Some(500)),
+            status => status == OrderStatus::Invalid,
+        };
+        if is_refused || began.elapsed() >= FINALIZE_TIMEOUT {
+            return Err(error);
         }
+        tracing::warn!(%error, "failed to fetch the certificate from the ACME server; will retry");
+        sleep(FINALIZE_PAUSE.max(began.elapsed() / 2)).await;
     }
+}
+
+async fn try_finalize(order: &mut Order, request: &[u8]) -> Result<String, Error> {
+    if order.refresh().await?.status == OrderStatus::Ready {
+        order.finalize_csr(request).await?;
+    }
+    order.poll_certificate(&POLLING).await
 }
 
 async fn failed_challenge(order: &mut Order) -> Option<String> {
@@ -175,8 +190,12 @@ mod tests {
 
     use super::*;
 
-    /// An ACME server that does not find the certificate of its finished order at first.
-    struct Lagging(AtomicBool);
+    /// An ACME server whose answer to the signing request is lost, and that does not find the certificate at first.
+    #[derive(Default)]
+    struct Lagging {
+        has_issued: AtomicBool,
+        was_asked: AtomicBool,
+    }
 
     impl HttpClient for Lagging {
         fn request(
@@ -189,11 +208,23 @@ mod tests {
                     200,
                     json!({"newNonce": at("nonce"), "newAccount": at("account"), "newOrder": at("")}),
                 ),
-                "/order" => (
-                    200,
-                    json!({"status": "valid", "authorizations": [], "finalize": "", "certificate": at("chain")}),
-                ),
-                "/chain" if self.0.swap(false, Ordering::Relaxed) => (404, json!({"detail": "not found"})),
+                "/order" => {
+                    let status = if self.has_issued.load(Ordering::Relaxed) {
+                        "valid"
+                    } else {
+                        "ready"
+                    };
+                    let (finalize, chain) = (at("finalize"), at("chain"));
+                    (
+                        200,
+                        json!({"status": status, "authorizations": [], "finalize": finalize, "certificate": chain}),
+                    )
+                }
+                "/finalize" => {
+                    assert!(!self.has_issued.swap(true, Ordering::Relaxed), "a second certificate");
+                    return Box::pin(async { Err(Error::Str("the connection was reset")) });
+                }
+                "/chain" if !self.was_asked.swap(true, Ordering::Relaxed) => (404, json!({"detail": "not found"})),
                 "/chain" => (200, json!("the chain")),
                 _ => (200, json!({})),
             };
@@ -211,10 +242,10 @@ mod tests {
             terms_of_service_agreed: true,
             only_return_existing: false,
         };
-        let builder = Account::builder_with_http(Box::new(Lagging(true.into())));
+        let builder = Account::builder_with_http(Box::new(Lagging::default()));
         let created = builder.create(&new, "https://acme.example/directory".to_owned(), None);
         let (account, _) = created.await.unwrap();
         let mut order = account.order("https://acme.example/order".to_owned()).await.unwrap();
-        assert_eq!(download(&mut order).await.unwrap(), "\"the chain\"");
+        assert_eq!(finalize(&mut order, b"request").await.unwrap(), "\"the chain\"");
     }
 }

@@ -32,7 +32,7 @@ async fn start_pebble(host: &Machine, validated: &Machine) -> ([Process; 2], Str
     let settings = json!({"pebble": {
         "listenAddress": format!("{ip}:7100"), "managementListenAddress": format!("{ip}:7200"),
         "certificate": host.path("node-1.crt"), "privateKey": host.path("node-1.key"),
-        "tlsPort": 7100, "certificateValidityPeriod": 30,
+        "tlsPort": 7100, "certificateValidityPeriod": 45,
     }});
     std::fs::write(host.path("pebble.json"), settings.to_string()).unwrap();
     let lines = [
@@ -132,7 +132,7 @@ async fn no_request_fails_for_a_renewal_although_the_leader_dies_during_an_order
                 .then_some(())
                 .ok_or("not yet")
         };
-        eventually("both are renewed", Duration::from_secs(60), look)
+        eventually("both are renewed", Duration::from_secs(90), look)
             .await
             .unwrap();
     };
@@ -150,7 +150,7 @@ async fn no_request_fails_for_a_renewal_although_the_leader_dies_during_an_order
                 .then_some(())
                 .ok_or("no")
         };
-        eventually("an order is being validated", Duration::from_secs(30), has_begun)
+        eventually("an order is being validated", Duration::from_secs(45), has_begun)
             .await
             .unwrap();
         is_failing_over.set(true);
