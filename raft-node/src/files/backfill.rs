@@ -10,8 +10,9 @@ use std::time::Duration;
 
 use futures::stream::{self, FuturesUnordered};
 use futures::{FutureExt, StreamExt};
-use quorate_state_machine::Revision;
-use quorate_state_machine::chat::contents::Content;
+use quorate_state_machine::chat::contents::{Content, Digest};
+use quorate_state_machine::chat::files;
+use quorate_state_machine::{Revision, SpaceId};
 use quorate_storage::state::StateStore;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
@@ -34,6 +35,8 @@ const COPIES_AT_ONCE: usize = 8;
 const RESCAN_PAUSE_MIN: Duration = Duration::from_secs(2);
 const RESCAN_PAUSE_MAX: Duration = Duration::from_mins(5);
 const RESCAN_PAUSE_FACTOR: u32 = 3;
+/// How many lost files the log names at once.
+const NAMED_MAX: usize = 100;
 
 #[derive(Default)]
 pub(super) struct Completeness {
@@ -83,12 +86,15 @@ struct Scan {
     /// The nodes that may still have a file content that counts as lost, because they have not reported that they lack
     /// it. This matters after a restore, when one node has the only copies.
     silent: BTreeSet<u64>,
+    /// The first contents that count as lost.
+    lost: Vec<Digest>,
 }
 
 impl<S: StateStore> Files<S> {
     pub(super) async fn run_backfill(self: Arc<Self>) {
         let completeness = &self.completeness;
         let (mut walk, mut rested, mut trimmed) = (Scan::default(), Instant::now(), Instant::now());
+        let mut named = Vec::new();
         loop {
             let began = Instant::now();
             // Read the revision first, so that the place is at least as new.
@@ -119,6 +125,10 @@ impl<S: StateStore> Files<S> {
                     reason = walk.reason,
                     "uploaded files are missing here: this node could not copy them from the other nodes"
                 );
+            }
+            if walk.lost.iter().any(|digest| !named.contains(digest)) {
+                named.clone_from(&walk.lost);
+                self.log_lost(walk.lost.clone()).await;
             }
             self.missing.set(walk.missing.into());
             *completeness.last_error.lock().expect("no panic while the lock is held") =
@@ -166,6 +176,19 @@ impl<S: StateStore> Files<S> {
         }
     }
 
+    async fn log_lost(&self, digests: Vec<Digest>) {
+        let state = self.core.state.clone();
+        let find = move || state.read_once(|view| files::with_contents(view, SpaceId::MAIN, &digests, NAMED_MAX));
+        match self.on_disk(move |_| find().map_err(io::Error::other)).await {
+            Ok(ids) if ids.is_empty() => {}
+            Ok(ids) => {
+                let ids = ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
+                tracing::warn!(ids, "most nodes lack these uploaded files, so they may be lost");
+            }
+            Err(error) => tracing::warn!(%error, "failed to look up the lost files"),
+        }
+    }
+
     /// Returns the node to ask first for a content. That is the leader, which is known to be reachable. Read replicas
     /// spread over the voters instead, because there may be many of them.
     fn first_source(&self) -> Option<u64> {
@@ -194,6 +217,9 @@ impl<S: StateStore> Files<S> {
             {
                 let members = self.core.book.voting_ids().into_iter();
                 walk.silent.extend(members.filter(|node| !lacking.contains(node)));
+                if walk.lost.len() < NAMED_MAX {
+                    walk.lost.push(content.digest);
+                }
             }
             _ => walk.is_behind = true,
         }

@@ -260,11 +260,18 @@ impl<S: StateStore> FileStore for Store<S> {
     fn get(&self, content: Content, range: Range<u64>) -> BoxFuture<'_, Result<Pieces<'static>, ReplicaError>> {
         Box::pin(async move {
             self.0.fill_cache(content).await;
-            let mut rest = self.0.read(content, range);
+            let mut rest = self.0.read(content, range.clone());
             // Read the first block before the response starts, so that the client gets an error instead of a broken
             // connection.
-            let first = match rest.try_next().await {
-                Err(missing) if self.0.is_lost(&missing) => {
+            let mut first = rest.try_next().await;
+            if first.as_ref().is_err_and(|missing| self.0.is_lost_everywhere(missing)) {
+                // Clients do not ask again for a lost file. This node may not yet know where the file has moved.
+                self.0.core.catch_up().await?;
+                rest = self.0.read(content, range);
+                first = rest.try_next().await;
+            }
+            let first = match first {
+                Err(missing) if self.0.is_lost_everywhere(&missing) => {
                     return Ok(stream::iter([Err(io::ErrorKind::NotFound.into())]).boxed());
                 }
                 first => first.map_err(|missing| ReplicaError::NotReady(missing.to_string()))?,

@@ -163,6 +163,12 @@ impl<S: StateStore> Files<S> {
         voters.all(|node| missing.lacking.contains(&node)) && !missing.may_be_in_bucket()
     }
 
+    /// Like [`Self::is_lost`], but the read replicas must lack the block too.
+    pub(super) fn is_lost_everywhere(&self, missing: &Missing) -> bool {
+        let mut replicas = self.core.book.replica_ids().into_iter();
+        self.is_lost(missing) && replicas.all(|node| missing.lacking.contains(&node))
+    }
+
     /// Like [`Self::is_lost`], but most voters are enough.
     pub(super) fn majority_lacks(&self, missing: &Missing) -> bool {
         let voters = self.core.book.voting_ids().into_iter().collect();

@@ -166,6 +166,9 @@ async fn a_new_node_votes_when_it_has_all_files_that_are_not_lost() {
         assert!(files.iter().rev().all(|file| is_stored(node.data(), &file.bytes)));
     }
     wait_missing(&cluster, replacements + 3, 1.0).await;
+    let log = cluster.node(replacements + 3).process().log_since(0);
+    let names_it = |line: &str| line.contains("may be lost") && line.contains(&lost.id);
+    assert!(log.lines().any(names_it), "the log must name the lost file: {log}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

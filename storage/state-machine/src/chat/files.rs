@@ -23,19 +23,20 @@ pub(crate) use self::references::{
 pub use self::removal::{DeleteFile, RemovedFileRow};
 pub(crate) use self::removal::{continue_removal, remove_now};
 pub use self::sweep::{SweepFiles, is_sweep_due};
-use crate::chat::contents::{self, Content};
+use crate::chat::contents::{self, Content, Digest};
 use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
 use crate::engine::codec::Since;
 pub use crate::engine::file_id::FileId;
 use crate::engine::query::{QueryContext, TypedQuery};
 use crate::engine::read::Reader;
 use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::rows::Row;
 use crate::engine::version::FILES;
-use crate::engine::view::View;
+use crate::engine::view::{View, successor};
 use crate::fields;
-use crate::ids::UserId;
+use crate::ids::{SpaceId, UserId};
 use crate::lists::audit::Audit;
-use crate::lists::keys::at;
+use crate::lists::keys::{KeyGroup, at};
 use crate::lists::refusals::Refusal;
 use crate::lists::responses::StoredResult;
 use crate::lists::touched::Touched;
@@ -263,6 +264,24 @@ pub(crate) fn are_same<V: View>(read: &Reader<'_, V>, packed: &[u8], again: &[Fi
 pub(crate) fn first_name(packed: &[u8]) -> Result<Option<String>, Fatal> {
     let first = unpack(packed)?.into_iter().find(|file| !file.is_removed());
     Ok(first.map(|file| file.name.unwrap_or_default()))
+}
+
+/// Returns the first `limit` files that have one of these contents. It may read all files, because they have no index
+/// by content.
+#[doc(hidden)]
+pub fn with_contents(view: &dyn View, space: SpaceId, digests: &[Digest], limit: usize) -> Result<Vec<FileId>, Fatal> {
+    let (mut rest, mut ids) = (KeyGroup::all::<at::File>().range(space), Vec::new());
+    while ids.len() < limit {
+        let rows = view.scan(&rest.start, &rest.end, false, 1000)?;
+        let Some((last, _)) = rows.last() else { break };
+        rest.start = successor(last);
+        for (_, value) in &rows {
+            let file = FileRow::from_bytes(value)?.file;
+            ids.extend(digests.contains(&file.content.digest).then_some(file.id));
+        }
+    }
+    ids.truncate(limit);
+    Ok(ids)
 }
 
 /// Validates the file list of a new message without reading the state.

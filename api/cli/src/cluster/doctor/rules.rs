@@ -287,7 +287,9 @@ fn check_certificates(Node { metrics, .. }: &Node, now_s: f64, found: &mut Findi
                 "certificate",
                 format!("its {} certificate {when}", sample.label("port")),
                 match sample.label("port") {
-                    "public" => "The leader's log says why ACME fails. Without ACME, replace https.pem in --keys-dir.",
+                    "public" => {
+                        "With ACME, the leader's log says why it fails. Without, replace https.pem in --keys-dir."
+                    }
                     _ if metrics
                         .all("quorate_tls_files_rejected")
                         .any(|it| it.label("port") == "authority") =>
@@ -322,7 +324,8 @@ fn check_certificates(Node { metrics, .. }: &Node, now_s: f64, found: &mut Findi
 
 fn check_data(Node { metrics, .. }: &Node, found: &mut Findings) {
     if let Some(missing) = metrics.value("quorate_files_missing").filter(|missing| *missing > 0.0) {
-        let advice = "Start all nodes, and free up space on its disk. Its log says which files it cannot fetch.";
+        let advice = "Its log gives the cause and the files' ids. Start all nodes, and free up space on its disk. If no \
+                      node has a file, upload it again or run `quorate file delete ID`.";
         found.add("files", format!("it lacks {missing} uploaded files"), advice);
     }
     if metrics.value("quorate_files_bucket_failing") > Some(0.0) {
