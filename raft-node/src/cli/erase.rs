@@ -39,7 +39,15 @@ impl Erase {
                 .deletions(1, None)
                 .await
                 .is_ok_and(|list| !list.deletions.is_empty());
+            let schedule = client.backups().await.ok().and_then(|backups| backups.schedule);
             client.erase_disks().await?;
+            if schedule.is_some_and(|schedule| !schedule.paused && !schedule.problems.is_empty()) {
+                output.warn(
+                    "backups_failing",
+                    "the backups are failing (see `quorate backup status`). The erasure waits for them for up to an \
+                     eighth of --erase-within. If they have not caught up by then, they will have a gap",
+                );
+            }
             if ends_undo {
                 output.warn(
                     "undo_ended",

@@ -2,7 +2,8 @@
 //!
 //! A deleted room or user may be retained for half of the time, so only the other half is left once it is purged. The
 //! leader then makes the request after a quarter. The nodes start at different times within the next eighth, and the
-//! last eighth is left for the work. All waits for others end a sixteenth after a node's turn, so they never add up.
+//! last eighth is left for the work. The waits for backups and for other nodes share one deadline, a sixteenth after
+//! a node's turn. Only a file that was uploaded after the request may add a short wait.
 
 use std::sync::Arc;
 use std::time::Duration;

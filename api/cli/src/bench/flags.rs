@@ -108,7 +108,7 @@ impl Rooms {
     pub(super) fn check(&self, one_user: bool) -> Result<(), Failure> {
         match one_user && self.members.is_some_and(|members| members > 0) {
             true => Err(Failure::Usage(
-                "with --token or --as, all requests are made by one user: omit --members".into(),
+                "with a token or --as, all requests are made by one user: omit --members".into(),
             )),
             false => Ok(()),
         }

@@ -7,6 +7,9 @@ use quorate_names::duration;
 
 use crate::terminal::output::escape_text;
 
+/// Backups that keep up are younger than this.
+const USUAL_AGE_MS_MAX: u64 = 15_000;
+
 /// Returns the line that says what can be restored, and one for each problem.
 pub(super) fn summary(schedule: &BackupSchedule) -> String {
     let state = match schedule.restorable_until.as_ref().zip(schedule.restorable_age_ms) {
@@ -16,8 +19,12 @@ pub(super) fn summary(schedule: &BackupSchedule) -> String {
     };
     let problems = schedule.problems.iter();
     let problems = problems.map(|it| format!("node {} fails at the {}: {}", it.node, it.step, it.detail));
+    let is_copying = schedule.problems.is_empty() && schedule.restorable_age_ms > Some(USUAL_AGE_MS_MAX);
+    let copying = schedule.node.filter(|_| is_copying);
+    let copying = copying.map(|id| format!("node {id} is still copying the files or the log of the time since then"));
     let lines = [format!("backups in {}: {state}", schedule.place)]
         .into_iter()
+        .chain(copying)
         .chain(problems);
     lines.map(|line| escape_text(&line)).collect::<Vec<_>>().join("\n")
 }

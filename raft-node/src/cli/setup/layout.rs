@@ -1,7 +1,7 @@
 //! Where a node's files go, and who owns them.
 
 use std::fs::{self, File, Permissions};
-use std::io::{self, Write};
+use std::io::{self, Seek, Write};
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::{PermissionsExt, lchown};
 use std::path::{Path, PathBuf};
@@ -204,7 +204,14 @@ impl Drafts {
     pub(super) fn add(&mut self, content: impl AsRef<[u8]>) -> Result<String, Failure> {
         let mut file = tempfile::tempfile().map_err(Failure::local)?;
         file.write_all(content.as_ref()).map_err(Failure::local)?;
-        let path = format!("/proc/self/fd/{}", file.as_raw_fd());
+        // On other systems than Linux, the reader of that path shares this position.
+        file.rewind().map_err(Failure::local)?;
+        let descriptors = if cfg!(target_os = "linux") {
+            "/proc/self/fd"
+        } else {
+            "/dev/fd"
+        };
+        let path = format!("{descriptors}/{}", file.as_raw_fd());
         self.0.push(file);
         Ok(path)
     }
