@@ -17,6 +17,7 @@ use reqwest::header::{CONTENT_LENGTH, CONTENT_TYPE, HeaderMap, HeaderName, RETRY
 
 use crate::client::Client;
 use crate::error::Error;
+use crate::route::resolver::Silent;
 use crate::route::{Choice, Hints, backoff};
 use crate::tls;
 use crate::wire::{Cluster, Problem};
@@ -255,7 +256,7 @@ impl Client {
         }
         let received = AtomicUsize::new(0);
         let exchange = async {
-            let mut response = match self.shared.resolver.exchange().send(builder).await {
+            let mut response = match self.shared.resolver.exchange(Silent::Avoid).send(builder).await {
                 Ok(response) => response,
                 // If the connection was never established, the request cannot have been applied.
                 Err(error) => {
@@ -342,12 +343,15 @@ impl Client {
     pub(crate) async fn request_once(&self, url: &str, request: &Request) -> Result<Bytes, Error> {
         let budget = self.options.attempt.min(self.options.deadline);
         let exchange = async {
-            let builder = self
+            // The resolver must not learn of a failed health check. The next one would go to another address, and
+            // vouch for the wrong node.
+            let sent = self
                 .shared
                 .http
                 .request(request.method.clone(), format!("{url}{}", request.path))
-                .headers(self.identity_headers());
-            let sent = self.shared.resolver.exchange().send(builder).await;
+                .headers(self.identity_headers())
+                .send()
+                .await;
             let mut response = sent.map_err(|error| cause(&error))?;
             let body = read_body(&mut response, &AtomicUsize::new(0)).await?;
             Ok::<_, String>((response, body))

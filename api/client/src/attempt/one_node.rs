@@ -12,6 +12,7 @@ use reqwest::header::{CONNECTION, HeaderMap, HeaderName, HeaderValue};
 use super::{BODY_BYTES_MAX, Request, cause, hints, outcome};
 use crate::client::Client;
 use crate::error::Error;
+use crate::route::resolver::Silent;
 
 /// The header that names the node that a request is for, so that other nodes can refuse it.
 const FOR_NODE: HeaderName = HeaderName::from_static("x-quorate-for-node");
@@ -22,6 +23,8 @@ const MISSES_MAX: u32 = 64;
 /// responses. A load balancer that chooses randomly between two nodes has a chance below one in a million of picking
 /// the same one this many times.
 const MISSES_AT_ONE_NODE_MAX: u32 = 20;
+/// After this many responses from the wrong nodes, the right one is probably at an address that was silent.
+const MISSES_BEFORE_SILENT_ADDRESSES: u32 = 6;
 /// How many silent addresses of a name are passed over. A cluster of five works with two silent nodes.
 const SILENCES_MAX: u32 = 2;
 /// The maximum random pause between tries. Without it, parallel requests could match the cycle of a round-robin load
@@ -79,21 +82,25 @@ impl Client {
                 // new connection.
                 builder = builder.header(CONNECTION, HeaderValue::from_static("close"));
             }
-            let mut exchange = self.shared.resolver.exchange();
-            let response = match tokio::time::timeout(silence_max, exchange.send(builder))
-                .await
-                .map_err(silent)?
-            {
-                // The silent address may be that of another node.
-                Err(error) if error.is_connect() && error.is_timeout() && exchange.has_other_addresses() => {
-                    silences += 1;
-                    if silences > SILENCES_MAX || began.elapsed() >= self.options.deadline {
-                        return Err(cause(&error));
-                    }
-                    continue;
-                }
-                sent => sent.map_err(|error| cause(&error))?,
+            let may_have_been_silent = misses >= MISSES_BEFORE_SILENT_ADDRESSES;
+            let treatment = if may_have_been_silent {
+                Silent::Try
+            } else {
+                Silent::Avoid
             };
+            let mut exchange = self.shared.resolver.exchange(treatment);
+            let sent = tokio::time::timeout(silence_max, exchange.send(builder)).await;
+            let is_silent = match &sent {
+                Ok(sent) => sent.as_ref().is_err_and(|it| it.is_connect() && it.is_timeout()),
+                Err(_) => !request.is_write(),
+            };
+            // The silent address may be that of another node.
+            let may_go_on = silences < SILENCES_MAX && began.elapsed() < self.options.deadline;
+            if is_silent && exchange.has_other_addresses() && may_go_on {
+                silences += 1;
+                continue;
+            }
+            let response = sent.map_err(silent)?.map_err(|error| cause(&error))?;
             let hints = hints(response.headers());
             let misses_max = {
                 let mut route = self.shared.route();
@@ -207,22 +214,24 @@ mod tests {
     #[tokio::test]
     async fn an_address_that_accepts_connections_and_stays_silent_is_passed_over() {
         let paused = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let node =
-            FakeNode::start(|_, _| Reply::Whole(200, vec![("X-Quorate-Node", "2".to_owned())], "up".into())).await;
-        let options = Options {
-            attempt: Duration::from_millis(300),
-            ..Options::default()
+        let header = || vec![("X-Quorate-Node", "2".to_owned())];
+        let node = FakeNode::start(move |_, _| Reply::Whole(200, header(), "up".into())).await;
+        let client = |attempt_ms, deadline_ms| {
+            let options = Options {
+                attempt: Duration::from_millis(attempt_ms),
+                deadline: Duration::from_millis(deadline_ms),
+                ..Options::default()
+            };
+            let client = Client::new(&["chat.example"], options).unwrap();
+            let running = node.url["http://".len()..].parse().unwrap();
+            let addresses = vec![paused.local_addr().unwrap(), running];
+            client.shared.resolver.fixed.set(addresses).unwrap();
+            client
         };
-        let client = Client::new(&["chat.example"], options).unwrap();
-        let addresses = vec![
-            paused.local_addr().unwrap(),
-            node.url["http://".len()..].parse().unwrap(),
-        ];
-        client.shared.resolver.fixed.set(addresses).unwrap();
-        assert_eq!(
-            client.execute(&Request::read("/v1/rooms".to_owned())).await.unwrap(),
-            "up"
-        );
+        // One attempt may use up the deadline here, so the health checks must end it.
+        let rooms = Request::read("/v1/rooms".to_owned());
+        assert_eq!(client(20_000, 20_000).execute(&rooms).await.unwrap(), "up");
+        assert_eq!(client(1000, 20_000).metrics_of(2).await.unwrap(), "up");
     }
 
     /// Starts a proxy for node 1, whose direct URL is `own_url`. If `own_error` returns a status, the proxy responds

@@ -17,8 +17,21 @@ const SILENCE_MIN: Duration = Duration::from_millis(250);
 const AVOID_FOR: Duration = Duration::from_secs(10);
 
 tokio::task_local! {
-    /// The address to which the running request connects first. It is set only if the name has other addresses.
-    static FIRST_ADDRESS: Arc<OnceLock<SocketAddr>>;
+    static RUNNING: Arc<Connection>;
+}
+
+/// How a request treats the addresses that were silent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Silent {
+    Avoid,
+    Try,
+}
+
+/// What a request and the resolver tell each other.
+struct Connection {
+    silent: Silent,
+    /// The address that is tried first. It is set only if the name has other addresses.
+    address: OnceLock<SocketAddr>,
 }
 
 /// Returns a name's addresses in the system's order, until [`Self::rotate`] is called or an address is silent.
@@ -48,10 +61,11 @@ impl Resolver {
         self.first.store(rand::random(), Ordering::Relaxed);
     }
 
-    pub(crate) fn exchange(&self) -> Exchange<'_> {
+    pub(crate) fn exchange(&self, silent: Silent) -> Exchange<'_> {
+        let address = OnceLock::new();
         Exchange {
             silent: &self.silent,
-            address: Arc::default(),
+            connection: Arc::new(Connection { silent, address }),
             unanswered_since: None,
         }
     }
@@ -60,27 +74,27 @@ impl Resolver {
 /// Sends one request. If it is dropped without a response, the resolver avoids the request's address.
 pub(crate) struct Exchange<'a> {
     silent: &'a SilentAddresses,
-    address: Arc<OnceLock<SocketAddr>>,
+    connection: Arc<Connection>,
     unanswered_since: Option<Instant>,
 }
 
 impl Exchange<'_> {
     pub(crate) async fn send(&mut self, request: RequestBuilder) -> reqwest::Result<Response> {
         self.unanswered_since = Some(Instant::now());
-        let response = FIRST_ADDRESS.scope(self.address.clone(), request.send()).await?;
+        let response = RUNNING.scope(self.connection.clone(), request.send()).await?;
         self.unanswered_since = None;
         Ok(response)
     }
 
     /// Returns whether the request has made a new connection to a name that has several addresses.
     pub(crate) fn has_other_addresses(&self) -> bool {
-        self.address.get().is_some()
+        self.connection.address.get().is_some()
     }
 }
 
 impl Drop for Exchange<'_> {
     fn drop(&mut self) {
-        if let Some(&address) = self.address.get()
+        if let Some(&address) = self.connection.address.get()
             && self
                 .unanswered_since
                 .is_some_and(|since| since.elapsed() >= SILENCE_MIN)
@@ -98,10 +112,12 @@ impl Resolve for Resolver {
         let ordered = move |mut all: Vec<SocketAddr>| -> Addrs {
             let skipped = first % all.len().max(1);
             all.rotate_left(skipped);
-            let silent = silent.recent();
-            all.sort_by_key(|address| silent.iter().position(|(other, _)| other == address));
+            if RUNNING.try_with(|it| it.silent) != Ok(Silent::Try) {
+                let silent = silent.recent();
+                all.sort_by_key(|address| silent.iter().position(|(other, _)| other == address));
+            }
             if let [address, _, ..] = all[..] {
-                _ = FIRST_ADDRESS.try_with(|first| first.set(address));
+                _ = RUNNING.try_with(|it| it.address.set(address));
             }
             Box::new(all.into_iter())
         };
