@@ -77,15 +77,21 @@ pub(super) async fn order<'a>(
 async fn finalize(order: &mut Order, request: &[u8]) -> Result<String, Error> {
     let began = Instant::now();
     loop {
-        let error = match try_finalize(order, request).await {
-            Ok(chain) => return Ok(chain),
+        let attempt = match order.refresh().await.map(|state| state.status) {
+            Ok(OrderStatus::Ready) => match order.finalize_csr(request).await {
+                Err(error) if is_refusal(&error) => return Err(error),
+                submitted => submitted,
+            },
+            refreshed => refreshed.map(drop),
+        };
+        let error = match attempt {
+            Ok(()) => match order.poll_certificate(&POLLING).await {
+                Ok(chain) => return Ok(chain),
+                Err(error) => error,
+            },
             Err(error) => error,
         };
-        let is_refused = match order.state().status {
-            OrderStatus::Ready => matches!(&error, Error::Api(problem) if problem.status < Some(500)),
-            status => status == OrderStatus::Invalid,
-        };
-        if is_refused || began.elapsed() >= FINALIZE_TIMEOUT {
+        if order.state().status == OrderStatus::Invalid || began.elapsed() >= FINALIZE_TIMEOUT {
             return Err(error);
         }
         tracing::warn!(%error, "failed to fetch the certificate from the ACME server; will retry");
@@ -93,11 +99,11 @@ async fn finalize(order: &mut Order, request: &[u8]) -> Result<String, Error> {
     }
 }
 
-async fn try_finalize(order: &mut Order, request: &[u8]) -> Result<String, Error> {
-    if order.refresh().await?.status == OrderStatus::Ready {
-        order.finalize_csr(request).await?;
-    }
-    order.poll_certificate(&POLLING).await
+/// Returns whether the server has refused a signing request. An order is "not ready" if an earlier request has arrived.
+fn is_refusal(error: &Error) -> bool {
+    let Error::Api(problem) = error else { return false };
+    let kind = problem.r#type.as_deref().unwrap_or_default();
+    matches!(problem.status, Some(..500)) && !kind.ends_with(":orderNotReady") && !kind.ends_with(":badNonce")
 }
 
 async fn failed_challenge(order: &mut Order) -> Option<String> {
