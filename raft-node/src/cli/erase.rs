@@ -44,8 +44,8 @@ impl Erase {
             if schedule.is_some_and(|schedule| !schedule.paused && !schedule.problems.is_empty()) {
                 output.warn(
                     "backups_failing",
-                    "the backups are failing (see `quorate backup status`). The erasure waits for them for up to an \
-                     eighth of --erase-within. If they have not caught up by then, they will have a gap",
+                    "the backups are failing (see `quorate backup status`). The erasure waits for them for up to a \
+                     sixteenth of --erase-within. If they have not caught up by then, they will have a gap",
                 );
             }
             if ends_undo {

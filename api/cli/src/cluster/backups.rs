@@ -19,9 +19,10 @@ pub(super) fn summary(schedule: &BackupSchedule) -> String {
     };
     let problems = schedule.problems.iter();
     let problems = problems.map(|it| format!("node {} fails at the {}: {}", it.node, it.step, it.detail));
-    let is_copying = schedule.problems.is_empty() && schedule.restorable_age_ms > Some(USUAL_AGE_MS_MAX);
+    let is_late = schedule.restorable_age_ms > Some(USUAL_AGE_MS_MAX);
+    let is_copying = is_late && !schedule.paused && schedule.problems.is_empty();
     let copying = schedule.node.filter(|_| is_copying);
-    let copying = copying.map(|id| format!("node {id} is still copying the files or the log of the time since then"));
+    let copying = copying.map(|id| format!("node {id} has not yet copied all files and writes of the time since then"));
     let lines = [format!("backups in {}: {state}", schedule.place)]
         .into_iter()
         .chain(copying)
