@@ -140,7 +140,9 @@ async fn ranges_and_tags() {
     node.send_empty("GET", &path, &[BOB, ("if-none-match", &tag)])
         .await
         .expect(403);
-    assert!(node.replica.files.requested_ranges.lock().unwrap().is_empty());
+    // `HEAD` reads one byte, to learn whether the content is lost. The other two read nothing.
+    let requested = node.replica.files.requested_ranges.lock().unwrap().clone();
+    assert!(matches!(&requested[..], [range] if *range == (0..1)), "{requested:?}");
     for (range, if_range, status, part, body) in [
         ("bytes=2-4", &*tag, 206, "bytes 2-4/10", "234"),
         ("bytes=8-99", &tag, 206, "bytes 8-9/10", "89"),
