@@ -228,14 +228,19 @@ fn a_room_costs_the_same_however_many_were_deleted() {
 /// `max` deletes a mention.
 #[test]
 fn a_thread_costs_the_same_however_long_it_is() {
-    let store = Store::with_users();
-    store.create_room("talk");
-    store.send("ida", "talk", None);
+    // The shape of RocksDB's skip list is random, and changes the cost of these few keys. Several stores even it out.
+    let stores = [(); 4].map(|()| Store::with_users());
+    for store in &stores {
+        store.create_room("talk");
+        store.send("ida", "talk", None);
+    }
     assert_flat(80, |_| {
-        store.send("ida", "talk", Some(Seq(1)));
-        store.send("max", "talk", Some(Seq(1)));
-        let (room, after, limit) = ("talk".to_owned(), None, 50);
-        assert_eq!(store.ask(ListThreads { room, after, limit }).items.len(), 1);
+        for store in &stores {
+            store.send("ida", "talk", Some(Seq(1)));
+            store.send("max", "talk", Some(Seq(1)));
+            let (room, after, limit) = ("talk".to_owned(), None, 50);
+            assert_eq!(store.ask(ListThreads { room, after, limit }).items.len(), 1);
+        }
     });
 }
 
