@@ -5705,6 +5705,7 @@ var StallWatch = class _StallWatch {
   #listeners = /* @__PURE__ */ new Set();
   #probing;
   #since;
+  #hasSpare = false;
   /** The time that the last answered probe took, or that of a faster request since then. */
   #roundTripMs = 0;
   constructor(url) {
@@ -5719,6 +5720,10 @@ var StallWatch = class _StallWatch {
   /** The wall-clock time of the first unanswered probe, or `undefined` if there is no stall. */
   get since() {
     return this.#since;
+  }
+  /** The mode for the next `fetch`. It selects the spare connection if that has answered during this stall. */
+  get credentials() {
+    return this.#hasSpare ? "same-origin" : "omit";
   }
   /** Calls the listener when a stall begins, and at once if there is one. Ends when `signal` aborts. */
   onStall(listener, signal) {
@@ -5748,6 +5753,7 @@ var StallWatch = class _StallWatch {
   #endStall() {
     this.#probing?.abort();
     this.#probing = this.#since = void 0;
+    this.#hasSpare = false;
   }
   /** Asks for something that a node answers at once. This tells a silent connection from a slow request. */
   async probe() {
@@ -5759,6 +5765,7 @@ var StallWatch = class _StallWatch {
     const timer = setTimeout(() => {
       if (!probing.signal.aborted) {
         this.#since = began;
+        void this.#probeSpare(probing.signal);
         for (const listener of [...this.#listeners]) {
           listener();
         }
@@ -5770,6 +5777,16 @@ var StallWatch = class _StallWatch {
     clearTimeout(timer);
     if (!probing.signal.aborted) {
       this.#endStall();
+    }
+  }
+  /** Only the page's own origin has a spare. It gets the page's cookies anyway, and no other origin should. */
+  async #probeSpare(signal) {
+    if (new URL(this.#url).origin === location.origin) {
+      const probe = fetch(`${this.#url}/livez`, { cache: "no-store", credentials: "same-origin", signal });
+      const response = await probe.catch(() => void 0);
+      if (response?.ok && !signal.aborted) {
+        this.#hasSpare = true;
+      }
     }
   }
   /** A network error is no stall: the browser has dropped the connection, and the next request gets a new one. */
@@ -5964,7 +5981,7 @@ var Transport = class {
         headers: { ...request.headers, "request-timeout-ms": String(nodeMs) },
         body: request.body ?? null,
         cache: "no-store",
-        credentials: "omit",
+        credentials: this.stalls?.credentials ?? "omit",
         signal: abort.signal
       };
       const response = await (request.transfer ? request.transfer(url, attempt, restartTimer) : this.#orOverSocket(fetch(url, attempt), node, request, pollMs > 0, answered.signal, copied));
@@ -6012,9 +6029,12 @@ var Transport = class {
       return isWanted;
     };
     const began = performance.now();
+    const isOnSpare = stalls.credentials !== "omit";
     return new Promise((resolve, reject) => {
       response.then((response2) => {
-        stalls.answered(performance.now() - began);
+        if (!isOnSpare) {
+          stalls.answered(performance.now() - began);
+        }
         resolve(response2);
       }, reject);
       stalls.onStall(

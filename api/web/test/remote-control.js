@@ -14,6 +14,8 @@ const IDLE_MS = 5000;
 
 const browser = await startBrowser([`--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE ${process.argv[2]}`]);
 let page, devTools, firstRoomUrl;
+/** The frames that the WebSockets of a reopened page have received, and the response that created the last room. */
+let frames, created;
 const composer = () => page.locator(".qr-composer textarea");
 
 const actions = {
@@ -27,7 +29,11 @@ const actions = {
   async createRoom(name) {
     await page.getByRole("button", { name: "New room" }).click();
     await page.getByLabel("Name", { exact: true }).fill(name);
-    await page.getByRole("button", { name: "Create", exact: true }).click();
+    const isCreated = (response) => response.ok() && response.request().postData()?.includes(name);
+    [created] = await Promise.all([
+      page.waitForResponse(isCreated, { timeout: WAIT_MS_MAX }),
+      page.getByRole("button", { name: "Create", exact: true }).click(),
+    ]);
     await page.waitForURL((url) => url.href.includes(name), { timeout: WAIT_MS_MAX });
     await composer().waitFor();
     firstRoomUrl ??= page.url();
@@ -39,6 +45,10 @@ const actions = {
     page = await openPage(browser, "about:blank", { serviceWorkers: "allow", storageState });
     devTools = await page.context().newCDPSession(page);
     await devTools.send("Network.enable");
+    frames = [];
+    devTools.on("Network.webSocketFrameReceived", ({ response }) => frames.push(response.payloadData));
+    // Only requests on the spare connection carry this cookie.
+    await page.context().addCookies([{ name: "spare", value: "yes", url: new URL(firstRoomUrl).origin }]);
     await page.goto(firstRoomUrl, { timeout: WAIT_MS_MAX });
     await page.locator("[data-seq]").last().waitFor({ timeout: WAIT_MS_MAX });
   },
@@ -57,6 +67,11 @@ const actions = {
   },
   /** Only a message that the cluster has stored has a seq. */
   see: (text) => page.locator("[data-seq]", { hasText: text }).waitFor({ timeout: WAIT_MS_MAX }),
+  sentOverSocket: () => until(() => frames.some((frame) => JSON.parse(frame).type === "sent"), "a WebSocket has sent"),
+  sawOverSocket: (text) => until(() => frames.some((frame) => frame.includes(text)), `a WebSocket has got: ${text}`),
+  async createdOverSpare() {
+    assert.equal(await created.request().headerValue("cookie"), "spare=yes");
+  },
 };
 
 const lines = createInterface({ input: process.stdin });

@@ -272,7 +272,7 @@ export class Transport {
         headers: { ...request.headers, "request-timeout-ms": String(nodeMs) },
         body: request.body ?? null,
         cache: "no-store",
-        credentials: "omit",
+        credentials: this.stalls?.credentials ?? "omit",
         signal: abort.signal,
       } as const;
       const response = await (request.transfer
@@ -333,9 +333,12 @@ export class Transport {
       return isWanted;
     };
     const began = performance.now();
+    const isOnSpare = stalls.credentials !== "omit";
     return new Promise((resolve, reject) => {
       response.then((response) => {
-        stalls.answered(performance.now() - began);
+        if (!isOnSpare) {
+          stalls.answered(performance.now() - began);
+        }
         resolve(response);
       }, reject);
       stalls.onStall(

@@ -13,16 +13,19 @@ function inBrowser(t, work, nodes = ["https://chat.example.test"]) {
   return withClock(seeded(1), async (clock) => {
     const line = { requestMs: 0, probeMs: 0, socketMs: 300, status: 201, requests: [], sockets: [], frames: [] };
     line.goSilent = () => (line.requestMs = line.probeMs = NEVER);
-    clock.fetch = async (url, { signal }) => {
+    // Requests with credentials have a connection of their own.
+    line.spare = { answerMs: NEVER, status: 201, requests: [] };
+    clock.fetch = async (url, { signal, credentials }) => {
       const { pathname } = new URL(url);
-      line.requests.push(pathname);
+      const { requests, status, answerMs } = { omit: line, "same-origin": line.spare }[credentials];
+      requests.push(pathname);
       await new Promise((resolve, reject) => {
         signal.addEventListener("abort", () => reject(signal.reason));
-        void clock.sleep(pathname === "/livez" ? line.probeMs : line.requestMs).then(resolve);
+        void clock.sleep(answerMs ?? (pathname === "/livez" ? line.probeMs : line.requestMs)).then(resolve);
       });
       if (pathname !== "/v1/stream") {
-        const body = line.status === 201 ? SENT : { code: "forbidden", status: 403, outcome: "not_applied" };
-        return Response.json(body, { status: line.status });
+        const body = status === 201 ? SENT : { code: "forbidden", status: 403, outcome: "not_applied" };
+        return Response.json(body, { status });
       }
       const start = (stream) => {
         line.bookmark = (id) => stream.enqueue(Buffer.from(`event: bookmark\nid: ${id}\ndata: {}\n\n`));
@@ -110,6 +113,41 @@ for (const [what, input] of Object.entries({
       send(input);
       await clock.pass(30_000);
       assert.deepEqual(line.sockets, []);
+    }));
+}
+
+test("other requests use the spare connection, but only until the usual one answers", (t) =>
+  inBrowser(t, async ({ clock, line, send }) => {
+    const request = async (passMs) => {
+      const call = send({ body: { text: "No WebSocket carries this" } });
+      await clock.pass(passMs);
+      assert.deepEqual(call, { sent: SENT });
+    };
+    line.goSilent();
+    line.spare.answerMs = 100;
+    await request(6500);
+    await request(200);
+    assert.equal(line.spare.requests.length, 3, "a probe and two requests");
+
+    line.requestMs = line.probeMs = 0;
+    await clock.pass(5000);
+    await request(200);
+    assert.equal(line.spare.requests.length, 3);
+  }));
+
+for (const [what, spare, page, requests] of [
+  ["is silent too", {}, "https://chat.example.test", ["/livez"]],
+  ["has too many cookies", { answerMs: 0, status: 431 }, "https://chat.example.test", ["/livez"]],
+  ["leads to another origin", { answerMs: 0 }, "https://shop.example.test", []],
+]) {
+  test(`a spare connection that ${what} is not used`, (t) =>
+    inBrowser(t, async ({ clock, line, send }) => {
+      globalThis.location.href = page;
+      Object.assign(line.spare, spare);
+      line.goSilent();
+      send({ body: { text: "Hi" } });
+      await clock.pass(30_000);
+      assert.deepEqual(line.spare.requests, requests);
     }));
 }
 

@@ -2,6 +2,9 @@
 // HTTP/2 connection, and Chromium keeps a dead one for 20 s. A page cannot close it. But a WebSocket gets a connection
 // of its own, which may reach another address of the name. So sends and the feed also try a WebSocket during a stall.
 //
+// Browsers also keep requests with and without credentials on separate connections. The client needs no credentials,
+// so the other connection is a spare. Nodes close it when it is idle, and a new one may reach another address too.
+//
 // A slow line can look like a stall. That is why a stall alone ends no request and no stream.
 
 import { sleep } from "../../util/time.js";
@@ -20,6 +23,7 @@ export class StallWatch {
   readonly #listeners = new Set<() => void>();
   #probing: AbortController | undefined;
   #since: number | undefined;
+  #hasSpare = false;
   /** The time that the last answered probe took, or that of a faster request since then. */
   #roundTripMs = 0;
 
@@ -37,6 +41,11 @@ export class StallWatch {
   /** The wall-clock time of the first unanswered probe, or `undefined` if there is no stall. */
   get since(): number | undefined {
     return this.#since;
+  }
+
+  /** The mode for the next `fetch`. It selects the spare connection if that has answered during this stall. */
+  get credentials(): "omit" | "same-origin" {
+    return this.#hasSpare ? "same-origin" : "omit";
   }
 
   /** Calls the listener when a stall begins, and at once if there is one. Ends when `signal` aborts. */
@@ -71,6 +80,7 @@ export class StallWatch {
   #endStall(): void {
     this.#probing?.abort();
     this.#probing = this.#since = undefined;
+    this.#hasSpare = false;
   }
 
   /** Asks for something that a node answers at once. This tells a silent connection from a slow request. */
@@ -83,6 +93,7 @@ export class StallWatch {
     const timer = setTimeout(() => {
       if (!probing.signal.aborted) {
         this.#since = began;
+        void this.#probeSpare(probing.signal);
         for (const listener of [...this.#listeners]) {
           listener();
         }
@@ -95,6 +106,17 @@ export class StallWatch {
     clearTimeout(timer);
     if (!probing.signal.aborted) {
       this.#endStall();
+    }
+  }
+
+  /** Only the page's own origin has a spare. It gets the page's cookies anyway, and no other origin should. */
+  async #probeSpare(signal: AbortSignal): Promise<void> {
+    if (new URL(this.#url).origin === location.origin) {
+      const probe = fetch(`${this.#url}/livez`, { cache: "no-store", credentials: "same-origin", signal });
+      const response = await probe.catch(() => undefined);
+      if (response?.ok && !signal.aborted) {
+        this.#hasSpare = true;
+      }
     }
   }
 
