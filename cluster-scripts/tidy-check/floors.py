@@ -46,8 +46,10 @@ def floor_problems(files: Mapping[str, str], released: str) -> Iterator[str]:
         if module[0] not in FLOOR_OF:
             yield f"{name} has no floor: add it to floors.py"
             continue
-        # An alias can also be reached through an imported module.
         rules = TESTS.sub("", COMMENT.sub("", text))
+        if "InMatrix::OwnEvents" in rules and module[0] not in ("engine", "matrix"):
+            yield f"{name} cannot write Matrix events: declare InMatrix::Changes, and announce a change"
+        # An alias can also be reached through an imported module.
         for old in sorted(old_paths):
             if old[0] not in LISTS and re.search(rf"(?<!::)\b{old[-2]}::{old[-1]}\b", rules):
                 yield f"{name} uses the alias {'::'.join(old)}: name the module that defines it"

@@ -1,20 +1,9 @@
 //! The schedule by which the cluster backs itself up, and the node that does the work
 //! (docs/adr/0036-scheduled-backups.md).
 
-use bincode::{Decode, Encode};
-
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::prelude::*;
 use crate::engine::version::SCHEDULED_BACKUPS;
-use crate::engine::view::{Overlay, View};
-use crate::ids::{Revision, SpaceId};
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::keys::{RowKey, at};
-use crate::lists::refusals::PrivilegedAction;
-use crate::lists::touched::Touched;
+use crate::engine::view::Overlay;
 
 pub const PLACE_BYTES_MAX: usize = 1024;
 const EVERY_MS_MIN: u64 = 1000;
@@ -94,9 +83,7 @@ pub(crate) fn begin_new_epoch(state: &mut Overlay<&dyn View>, space: SpaceId) ->
 }
 
 fn row_for_root<V: View>(context: &Context<'_, V>) -> Result<BackupsRow, Stop> {
-    if !context.caller.is_root() {
-        return Err(PrivilegedAction::Backups.into());
-    }
+    PrivilegedAction::Backups.only_if(context.caller.is_root())?;
     context.check_conditions(None)?;
     Ok(context.read().row(at::Backups {})?.unwrap_or_default())
 }
@@ -111,6 +98,7 @@ pub struct ScheduleBackups {
 
 impl Rules for ScheduleBackups {
     const PROPERTIES: Properties = Properties::new(SCHEDULED_BACKUPS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::ScheduleBackups).name(&self.plan.place)
@@ -142,6 +130,7 @@ pub struct UnscheduleBackups;
 
 impl Rules for UnscheduleBackups {
     const PROPERTIES: Properties = Properties::new(SCHEDULED_BACKUPS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::UnscheduleBackups)
@@ -171,6 +160,7 @@ pub struct ClaimBackups {
 
 impl Rules for ClaimBackups {
     const PROPERTIES: Properties = Properties::new(SCHEDULED_BACKUPS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

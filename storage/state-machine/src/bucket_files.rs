@@ -3,21 +3,10 @@
 //! The state names every object that may exist in a bucket, from before it is written until after it is deleted. Each
 //! object has a random id, so its key is never used again. A deletion that arrives late therefore harms nothing.
 
-use bincode::{Decode, Encode};
-
 use crate::chat::contents::{self, Content, Digest};
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules, Swept};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::prelude::*;
 use crate::engine::version::BUCKET_FILES;
-use crate::engine::view::View;
-use crate::ids::{Epoch, Revision, SpaceId};
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::{PrivilegedAction, Refusal};
-use crate::lists::touched::Touched;
+use crate::ids::Epoch;
 
 const URL_BYTES_MAX: usize = 512;
 /// An upload that has not become a file after this time is given up.
@@ -195,9 +184,7 @@ pub(crate) fn content_released<V: View>(context: &mut Context<'_, V>, digest: Di
 }
 
 fn check_root<V: View>(context: &Context<'_, V>) -> Result<(), Stop> {
-    if !context.caller.is_root() {
-        return Err(PrivilegedAction::FileLocation.into());
-    }
+    PrivilegedAction::FileLocation.only_if(context.caller.is_root())?;
     context.check_conditions(None)
 }
 
@@ -211,6 +198,7 @@ pub struct SetFileLocation {
 
 impl Rules for SetFileLocation {
     const PROPERTIES: Properties = Properties::new(BUCKET_FILES, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::SetFileLocation).name(self.bucket.as_ref().map_or("nodes", |bucket| &bucket.url))
@@ -270,6 +258,7 @@ impl FinishFileMove {
 
 impl Rules for FinishFileMove {
     const PROPERTIES: Properties = Properties::new(BUCKET_FILES, Guests::Refused).long().frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -285,10 +274,9 @@ impl Rules for FinishFileMove {
         if !location.is_moving || location.since != self.since {
             return Ok(Applied::new(Swept { more: false }));
         }
-        let range = KeyGroup::all::<at::Object>().range(context.space);
         let objects = match location.bucket {
             Some(_) => Vec::new(),
-            None => context.state.scan(&range.start, &range.end, false, STEP)?,
+            None => context.read().pairs(&KeyGroup::all::<at::Object>(), STEP)?,
         };
         for (_, value) in &objects {
             release_object(
@@ -335,6 +323,7 @@ impl RecordObject {
 
 impl Rules for RecordObject {
     const PROPERTIES: Properties = Properties::new(BUCKET_FILES, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -395,9 +384,7 @@ impl TypedQuery for GetFileLocation {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<FileLocations, Stop> {
-        if !who.is_admin() {
-            return Err(PrivilegedAction::FileLocation.into());
-        }
+        PrivilegedAction::FileLocation.only_if(who.is_admin())?;
         let (location, range) = (
             location(read.view, read.space)?,
             KeyGroup::all::<at::Object>().range(read.space),

@@ -3,23 +3,11 @@
 //! [`EraseDisks`] stores a request, which is named by its revision. The leader then finishes the deletions that are
 //! under way, and proposes [`PrepareDiskErasure`]. Each node erases its own disk once the request is prepared.
 
-use bincode::{Decode, Encode};
-
 use crate::chat::files;
 use crate::deletion::erasure;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules, Swept};
-use crate::engine::codec::Since;
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::DISK_ERASURE;
-use crate::engine::view::View;
-use crate::ids::{Revision, SpaceId};
-use crate::lists::audit::{Audit, AuditAction};
 use crate::lists::cleanup;
-use crate::lists::keys::{KeyGroup, at};
-use crate::lists::refusals::PrivilegedAction;
-use crate::lists::touched::Touched;
 use crate::undo;
 
 /// The latest request. All fields are zero until there is one.
@@ -73,6 +61,7 @@ pub struct EraseDisks {
 
 impl Rules for EraseDisks {
     const PROPERTIES: Properties = Properties::new(DISK_ERASURE, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::EraseDisks)
@@ -83,9 +72,7 @@ impl Rules for EraseDisks {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
-        if !context.caller.is_admin() {
-            return Err(PrivilegedAction::EraseDisks.into());
-        }
+        PrivilegedAction::EraseDisks.only_if(context.caller.is_admin())?;
         context.check_conditions(None)?;
         if !self.is_scheduled {
             undo::expire_all(context)?;
@@ -121,6 +108,7 @@ impl PrepareDiskErasure {
 
 impl Rules for PrepareDiskErasure {
     const PROPERTIES: Properties = Properties::new(DISK_ERASURE, Guests::Refused).long().frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -1,19 +1,8 @@
 //! Whether the cluster requires all nodes to run with accounts on (docs/operations/accounts.md).
 
-use bincode::{Decode, Encode};
-
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::prelude::*;
 use crate::engine::version::REQUIRED_ACCOUNTS;
-use crate::engine::view::{Overlay, View};
-use crate::ids::SpaceId;
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::keys::{RowKey, at};
-use crate::lists::refusals::PrivilegedAction;
-use crate::lists::touched::Touched;
+use crate::engine::view::Overlay;
 
 /// Which nodes may serve without accounts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
@@ -60,6 +49,7 @@ pub struct NoteAccounts {
 
 impl Rules for NoteAccounts {
     const PROPERTIES: Properties = Properties::new(REQUIRED_ACCOUNTS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -85,6 +75,7 @@ pub struct WaiveAccounts {
 
 impl Rules for WaiveAccounts {
     const PROPERTIES: Properties = Properties::new(REQUIRED_ACCOUNTS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::WaiveAccounts).name(if self.is_waived { "off" } else { "on" })
@@ -95,9 +86,7 @@ impl Rules for WaiveAccounts {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
-        if !context.caller.is_admin() {
-            return Err(PrivilegedAction::Enforcement.into());
-        }
+        PrivilegedAction::Enforcement.only_if(context.caller.is_admin())?;
         context.check_conditions(None)?;
         let was_waived = context.read().row(at::Enforcement {})? == Some(EnforcementRow::Waived);
         if self.is_waived != was_waived {

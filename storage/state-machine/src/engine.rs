@@ -9,6 +9,7 @@ pub mod command;
 pub(crate) mod file_id;
 pub(crate) mod journal;
 pub mod memory;
+pub(crate) mod prelude;
 #[doc(hidden)]
 pub mod private_events;
 pub mod query;

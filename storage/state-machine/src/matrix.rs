@@ -62,16 +62,11 @@ pub use self::uploads::KeepUpload;
 pub use self::visibility::{Protection, protection_of};
 pub use crate::access::event_ids as ids;
 pub use crate::access::event_kinds as kinds;
-use crate::engine::apply::{Api, Context, Response};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::RoomNameRow;
-use crate::engine::view::View;
+use crate::engine::apply::Response;
+use crate::engine::prelude::*;
 use crate::entity::UserRole;
 use crate::feeds::audit;
-use crate::ids::RoomId;
 use crate::lists::commands::Command;
-use crate::lists::keys::at;
 use crate::lists::refusals::matrix::MatrixRefusal;
 
 /// Returns whether the API is enabled, and its backfill has ended.
@@ -92,7 +87,7 @@ pub(crate) fn caller<V: View + ?Sized>(
 
 /// Begins a Matrix command.
 fn begin<V: View>(context: &mut Context<'_, V>) -> Result<(), Stop> {
-    assert_eq!(context.api(), Api::Matrix, "the command must declare `of_matrix`");
+    assert!(context.writes_own_events(), "the command must declare `OwnEvents`");
     context.caller = caller(&context.read(), &context.caller)?;
     context.check_conditions(None)
 }

@@ -8,23 +8,11 @@ pub(crate) mod enforce;
 pub mod look_alikes;
 pub mod quota;
 
-use bincode::{Decode, Encode};
-
-use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 pub use crate::engine::rights::{Rights, RightsPatch, UserSearch};
 use crate::engine::version::POLICY;
-use crate::engine::view::View;
 use crate::entity::UserRole;
 use crate::fields;
-use crate::ids::{Revision, SpaceId};
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::keys::at;
-use crate::lists::refusals::{PrivilegedAction, Refusal};
-use crate::lists::responses::StoredResult;
-use crate::lists::touched::Touched;
 
 /// The highest value of [`Policy::password_chars_min`].
 pub const PASSWORD_CHARS_MIN_MAX: u32 = 64;
@@ -134,6 +122,7 @@ pub struct UpdatePolicy {
 impl Rules for UpdatePolicy {
     // An operator must be able to restrict users who are filling the disks.
     const PROPERTIES: Properties = Properties::new(POLICY, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::UpdatePolicy)

@@ -8,21 +8,11 @@ mod queries;
 pub(crate) mod rooms;
 pub(crate) mod users;
 
-use bincode::{Decode, Encode};
-
 pub(crate) use self::queries::audit_subject;
 pub use self::queries::{Deletion, GetUndo, IsUndoRunning, ListDeletions};
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::UNDO;
-use crate::engine::view::View;
-use crate::ids::{Revision, RoomId, SpaceId, UserId};
-use crate::lists::audit::{Audit, AuditAction, AuditDetail};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::PrivilegedAction;
 use crate::lists::refusals::moderation::ModerationRefusal;
-use crate::lists::touched::Touched;
 
 const WITHIN_MS_DEFAULT: u64 = 24 * 3_600_000;
 /// The number of deletions whose age one [`ExpireDeletions`] checks. The next one goes on there.
@@ -122,6 +112,7 @@ pub struct Undelete {
 
 impl Rules for Undelete {
     const PROPERTIES: Properties = Properties::new(UNDO, Guests::Refused).long();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         let name = self.name.clone().map(AuditDetail::NewName);
@@ -155,6 +146,7 @@ pub struct SetUndo {
 
 impl Rules for SetUndo {
     const PROPERTIES: Properties = Properties::new(UNDO, Guests::Refused).long().frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::SetUndo).name(format!("{}ms", self.within_ms))
@@ -234,6 +226,7 @@ impl ExpireDeletions {
 
 impl Rules for ExpireDeletions {
     const PROPERTIES: Properties = Properties::new(UNDO, Guests::Refused).long().frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

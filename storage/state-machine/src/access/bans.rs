@@ -1,16 +1,7 @@
 //! Refuses banned users. [`crate::moderation::bans`] has the commands.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::former_accounts;
-use crate::engine::apply::Context;
-use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
-use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::RoomNameRow;
-use crate::engine::view::View;
-use crate::ids::{Revision, RoomId, UserId};
-use crate::lists::keys::at;
-use crate::lists::refusals::Refusal;
+use crate::engine::prelude::*;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct BanRow {

@@ -1,17 +1,9 @@
 //! History visibility. Each member has one point from which they may read: the invitation, the join, or the point since
 //! which the history is shared. This may show less than the specification allows, but never more.
 
-use bincode::{Decode, Encode};
-
 use crate::access::event_ids::Point;
-use crate::engine::codec::Since;
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::Fatal;
-use crate::engine::rows::{RoomNameRow, RoomTailRow, UserRow};
-use crate::engine::view::View;
+use crate::engine::prelude::*;
 use crate::entity::UserRole;
-use crate::ids::{Revision, RoomId, Seq, UserId};
-use crate::lists::keys::at;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub(crate) struct MatrixRoomRow {

@@ -11,12 +11,8 @@ use crate::access::event_kinds::{
     ENCRYPTION, GUEST_ACCESS, HISTORY_VISIBILITY, JOIN_RULES, POWER_LEVELS, REACTION, REDACTION, SERVER_ACL, TOMBSTONE,
 };
 use crate::access::room_state::{self, state_content, state_event};
-use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
-use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::{RoomNameRow, RoomRow};
-use crate::engine::view::View;
+use crate::engine::prelude::*;
 use crate::entity::{Role, RoomKind, Senders};
-use crate::ids::{Revision, RoomId, UserId};
 use crate::lists::refusals::matrix::MatrixRefusal;
 
 const MODERATOR: i64 = 50;

@@ -23,14 +23,11 @@ use crate::access::bans;
 use crate::access::event_kinds::{JOIN_RULES, NAME, PINNED_EVENTS, POWER_LEVELS};
 use crate::access::levels::Power;
 use crate::accounts::blocks;
-use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
-use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::RoomNameRow;
+use crate::engine::prelude::*;
 use crate::engine::version::DIRECT_ROOM_RIGHTS;
-use crate::engine::view::View;
 use crate::entity::{Role, RoomKind};
+use crate::lists::refusals::RoomAction;
 use crate::lists::refusals::matrix::MatrixRefusal;
-use crate::lists::refusals::{Refusal, RoomAction};
 
 /// The caller's rights in one room.
 pub(crate) struct RoomAccess<'a> {

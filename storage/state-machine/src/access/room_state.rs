@@ -1,16 +1,10 @@
 //! The state events of rooms, and the Matrix ids by which they name users. Power levels and join rules are among them.
 
-use bincode::{Decode, Encode};
 use serde_json::Value;
 
 use crate::access::event_ids::Point;
 use crate::access::event_kinds::MEMBER;
-use crate::engine::codec::Since;
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::view::View;
-use crate::ids::{Revision, RoomId, Seq, UserId};
-use crate::lists::keys::at;
+use crate::engine::prelude::*;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct MatrixRow {

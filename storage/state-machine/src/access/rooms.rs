@@ -5,15 +5,9 @@ use crate::access::event_ids::parse_room_id;
 use crate::access::event_kinds::JOIN_RULES;
 use crate::access::history::Floor;
 use crate::access::room_state::{self, state_content};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::{MessageRow, RoomNameRow};
+use crate::engine::prelude::*;
 use crate::engine::version::OPAQUE_REFUSALS;
-use crate::engine::view::View;
 use crate::entity::{Message, Role, RoomKind};
-use crate::ids::{Revision, RoomId, Seq};
-use crate::lists::keys::at;
-use crate::lists::refusals::Refusal;
 use crate::policy::enforce;
 
 impl<V: View + ?Sized> Reader<'_, V> {
@@ -48,6 +42,13 @@ impl<V: View + ?Sized> Reader<'_, V> {
         let member = self.member(room, who.id, &who.name)?;
         // A user who becomes a guest keeps the stored role in their direct rooms.
         Ok(member.map(|member| if who.is_guest { Role::Member } else { member.role }))
+    }
+
+    /// Finds a room, and applies [`Self::check_room_access`].
+    pub(crate) fn accessible_room(&self, who: &AuthenticatedCaller, name: &str) -> Result<RoomNameRow, Stop> {
+        let found = self.require_room(who, name)?;
+        self.check_room_access(who, name, &found)?;
+        Ok(found)
     }
 
     /// Refuses a caller who may not read the room or write to it: a banned user, or a non-member unless the room is

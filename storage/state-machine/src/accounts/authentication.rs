@@ -3,15 +3,9 @@
 use crate::accounts::sessions::row::SessionRow;
 use crate::accounts::{confirmation, suspensions};
 use crate::engine::command::Caller;
-use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
-use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::UserRow;
+use crate::engine::prelude::*;
 use crate::engine::version::FEEDS;
-use crate::engine::view::View;
 use crate::entity::UserRole;
-use crate::ids::{TokenHash, UserId};
-use crate::lists::keys::at;
-use crate::lists::refusals::Refusal;
 use crate::{names, policy};
 
 impl<V: View + ?Sized> Reader<'_, V> {

@@ -1,24 +1,11 @@
 //! Blocking. A blocked user cannot send direct messages to the user who blocked them, nor invite or mention that user.
 //! They can change nothing in their direct rooms, and do not see that user's presence.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::former_accounts;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
+use crate::engine::prelude::*;
 use crate::engine::private_events::{self, PrivateEvent};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MemberRow, RoomNameRow, Row};
 use crate::engine::version::{MODERATION, MODERATION_TOOLS};
-use crate::engine::view::View;
 use crate::entity::RoomKind;
-use crate::ids::{Revision, UserId};
-use crate::lists::audit::Audit;
-use crate::lists::changes::Change;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
-use crate::lists::touched::Touched;
 use crate::names;
 use crate::policy::enforce;
 
@@ -43,6 +30,7 @@ pub struct BlockUser {
 
 impl Rules for BlockUser {
     const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Allowed).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -91,8 +79,7 @@ impl Rules for BlockUser {
 
 /// Counts the users that `user` has blocked. At the limit, it first removes the blocks of deleted users.
 fn count<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<usize, Fatal> {
-    let range = KeyGroup::of::<at::Blocked>(user).range(context.space);
-    let rows = context.state.scan(&range.start, &range.end, false, BLOCKED_MAX)?;
+    let rows = context.read().pairs(&KeyGroup::of::<at::Blocked>(user), BLOCKED_MAX)?;
     let mut count = rows.len();
     if count == BLOCKED_MAX {
         for (key, _) in rows {
@@ -185,8 +172,7 @@ pub(crate) fn blocker_in<V: View + ?Sized>(
     if room.kind != RoomKind::Direct || who.is_admin() || ever_blocked_ids(read, who.id)?.is_empty() {
         return Ok(None);
     }
-    let range = KeyGroup::of::<at::Member>(room.room).range(read.space);
-    for (key, value) in read.view.scan(&range.start, &range.end, false, 2)? {
+    for (key, value) in read.pairs(&KeyGroup::of::<at::Member>(room.room), 2)? {
         if is_blocked(read, who.id, MemberRow::from_bytes(&value)?.user)? {
             return Ok(Some(at::Member::decode(&key)?.user.to_owned()));
         }
@@ -210,8 +196,7 @@ impl TypedQuery for ListBlocked {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
-        let range = KeyGroup::of::<at::Blocked>(who.id).range(read.space);
-        let rows = read.view.scan(&range.start, &range.end, false, BLOCKED_MAX)?;
+        let rows = read.pairs(&KeyGroup::of::<at::Blocked>(who.id), BLOCKED_MAX)?;
         let blocked = rows.iter().map(|(key, value)| {
             let name = former_accounts::listed_name(read, at::Blocked::decode(key)?.other)?;
             let BlockedRow { at_ms, .. } = BlockedRow::from_bytes(value)?;

@@ -3,21 +3,13 @@
 //! A key is stored as a session, so all that ends a user's sessions ends their keys too. It does not count against the
 //! limit of sessions, and a new session never displaces it.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::confirmation;
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::sessions::row::SessionRow;
 use crate::accounts::sessions::{self, NEVER, NewSession};
-use crate::engine::apply::{Applied, Changed, Context, Deleted, Guests, Properties, Rules, SessionCreated};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{Reader, ResolvedUser};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::apply::SessionCreated;
+use crate::engine::prelude::*;
 use crate::engine::version::SIGN_IN_METHODS;
-use crate::engine::view::View;
-use crate::ids::{Revision, TokenHash, UserId};
-use crate::lists::audit::{Audit, AuditAction, AuditDetail};
-use crate::lists::keys::at;
 use crate::{fields, names};
 
 pub const USER_KEYS_MAX: usize = 20;
@@ -46,6 +38,7 @@ impl AddKey {
 
 impl Rules for AddKey {
     const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::AddKey).user(&self.user).name(&self.name)
@@ -90,6 +83,7 @@ impl RevokeKey {
 
 impl Rules for RevokeKey {
     const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Allowed).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         let key = AuditDetail::Session(self.key);
@@ -119,6 +113,7 @@ pub struct NoteKeyUse {}
 
 impl Rules for NoteKeyUse {
     const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Allowed).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -3,26 +3,16 @@
 //! A stolen session must not become lasting access. So a user who has a second factor shows it again before such a
 //! change. If the policy says so, a user without one shows the password.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::proofs::{self, Proof};
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::sessions::row::SessionRow;
 use crate::accounts::users::{self, UpdateUser};
 use crate::accounts::{factors, identities, sessions};
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::command::{Caller, Patch};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::UserRow;
+use crate::engine::prelude::*;
 use crate::engine::version::SIGN_IN_METHODS;
-use crate::engine::view::View;
 use crate::entity::UserRole;
 use crate::fields;
-use crate::ids::UserId;
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::keys::at;
-use crate::lists::refusals::Refusal;
 use crate::policy::{self, enforce};
 
 /// How long a confirmation lasts, on the replicated clock.
@@ -39,6 +29,7 @@ pub enum ConfirmSession {
 
 impl Rules for ConfirmSession {
     const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Allowed).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::ConfirmSession).name(match self {
@@ -87,6 +78,7 @@ impl ChangePassword {
 
 impl Rules for ChangePassword {
     const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::SetPassword)

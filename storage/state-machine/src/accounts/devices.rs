@@ -2,14 +2,7 @@
 
 use std::fmt;
 
-use bincode::{Decode, Encode};
-
-use crate::engine::codec::Since;
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::view::View;
-use crate::ids::{Revision, UserId};
-use crate::lists::keys::at;
+use crate::engine::prelude::*;
 
 /// The endpoint that receives a device's notifications. Anyone who knows it can send to it, so `Debug` hides it.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]

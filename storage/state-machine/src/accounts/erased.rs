@@ -1,12 +1,6 @@
 //! The records of erased users. [`crate::deletion::erasure`] does the work.
 
-use bincode::{Decode, Encode};
-
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::view::View;
-use crate::ids::UserId;
-use crate::lists::keys::at;
+use crate::engine::prelude::*;
 
 /// The name that replaces that of an erased user.
 pub const ERASED_NAME: &str = "(erased)";

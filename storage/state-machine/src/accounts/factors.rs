@@ -5,22 +5,11 @@
 
 use std::fmt;
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::{confirmation, one_time, sessions, users};
-use crate::engine::apply::{Applied, Changed, Context, Deleted, Guests, Properties, Rules};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::SIGN_IN_METHODS;
-use crate::engine::view::View;
 use crate::entity::{User, UserRole};
-use crate::ids::{Revision, TokenHash, UserId};
-use crate::lists::audit::{Audit, AuditAction, AuditDetail};
-use crate::lists::keys::at;
-use crate::lists::refusals::Refusal;
-use crate::lists::touched::Touched;
 use crate::{fields, names, policy};
 
 pub const PASSKEYS_MAX: usize = 16;
@@ -105,6 +94,7 @@ impl AddFactor {
 
 impl Rules for AddFactor {
     const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::AddFactor).name(match self.factor {
@@ -190,6 +180,7 @@ impl RemoveFactor {
 
 impl Rules for RemoveFactor {
     const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Allowed).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         let kind = match self.factor {

@@ -5,18 +5,11 @@
 //! predecessor, and the bans and blocks of its predecessors apply to it. The same holds for a user who is suspended
 //! when they are deleted. Nothing remains of other users.
 
-use bincode::{Decode, Encode};
 use blake2::{Blake2b256, Digest};
 
 use crate::accounts::suspensions;
-use crate::engine::apply::Context;
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::FORMER_ACCOUNTS;
-use crate::engine::view::View;
-use crate::ids::{TokenHash, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
 
 /// The maximum number of predecessors of an account, since each adds a lookup to checks of bans and blocks. A name or
 /// identity that has more cannot get a new account.
@@ -75,8 +68,7 @@ pub(crate) fn mark_banned<V: View>(context: &mut Context<'_, V>, user: UserId) {
 
 /// Marks the users who were banned before cluster version [`FORMER_ACCOUNTS`].
 pub(crate) fn mark_existing_bans<V: View>(context: &mut Context<'_, V>) -> Result<(), Fatal> {
-    let range = KeyGroup::all::<at::Ban>().range(context.space);
-    for (key, _) in context.state.scan(&range.start, &range.end, false, EXISTING_BANS_MAX)? {
+    for (key, _) in context.read().pairs(&KeyGroup::all::<at::Ban>(), EXISTING_BANS_MAX)? {
         let user = at::Ban::decode(&key)?.user;
         if context.read().row(at::User { user })?.is_some() {
             context.put_invisible(at::EverBanned { user }, &EverBannedRow {});

@@ -6,17 +6,8 @@
 
 use std::ops::Range;
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::sessions;
-use crate::engine::apply::Context;
-use crate::engine::codec::Since;
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::Row;
-use crate::engine::view::View;
-use crate::ids::{Revision, UserId};
-use crate::lists::keys::{RowKey, at};
+use crate::engine::prelude::*;
 
 /// The maximum number of sessions that one command ends.
 const SESSIONS_PER_STEP_MAX: usize = 500;

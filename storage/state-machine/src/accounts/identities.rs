@@ -4,23 +4,13 @@
 //! this module finds the user who has that identity. Users are matched by issuer and subject, never by name. The same
 //! name may belong to another user in this store, or the issuer may reassign it.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::sessions::{self, NewSession};
 use crate::accounts::users::{self, NewUser};
 use crate::accounts::{confirmation, former_accounts, suspensions};
-use crate::engine::apply::{Applied, Changed, Context, Deleted, Guests, Properties, Rules, SessionCreated};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::ResolvedUser;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::apply::SessionCreated;
+use crate::engine::prelude::*;
 use crate::engine::version::IDENTITIES;
-use crate::engine::view::View;
-use crate::ids::{TokenHash, UserId};
 use crate::limits::{NAME_BYTES_MAX, USER_IDENTITIES_MAX};
-use crate::lists::audit::{Audit, AuditAction, AuditDetail};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::{PrivilegedAction, Refusal};
-use crate::lists::touched::Touched;
 use crate::policy::{self, look_alikes};
 use crate::{fields, names};
 
@@ -79,6 +69,7 @@ pub struct SignInAs {
 
 impl Rules for SignInAs {
     const PROPERTIES: Properties = Properties::new(IDENTITIES, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::SignIn).with(AuditDetail::Identity(self.identity.clone()))
@@ -92,9 +83,7 @@ impl Rules for SignInAs {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SessionCreated>, Stop> {
-        if !context.caller.is_root() {
-            return Err(PrivilegedAction::SignIn.into());
-        }
+        PrivilegedAction::SignIn.only_if(context.caller.is_root())?;
         let user = match (owner(context, &self.identity)?, self.new) {
             (Some(user), _) => user,
             (None, None) => return Err(Refusal::UnknownIdentity.into()),
@@ -116,6 +105,7 @@ pub struct ProlongSession {
 
 impl Rules for ProlongSession {
     const PROPERTIES: Properties = Properties::new(IDENTITIES, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::ProlongSession).with(AuditDetail::Identity(self.identity.clone()))
@@ -127,9 +117,7 @@ impl Rules for ProlongSession {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SessionCreated>, Stop> {
-        if !context.caller.is_root() {
-            return Err(PrivilegedAction::SignIn.into());
-        }
+        PrivilegedAction::SignIn.only_if(context.caller.is_root())?;
         context.check_conditions(None)?;
         let session = sessions::require_valid(context, self.token)?;
         let owner = owner(context, &self.identity)?.filter(|owner| owner.id == session.user);
@@ -150,6 +138,7 @@ pub struct LinkIdentity {
 
 impl Rules for LinkIdentity {
     const PROPERTIES: Properties = Properties::new(IDENTITIES, Guests::Refused).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         let identity = AuditDetail::Identity(self.identity.clone());
@@ -188,6 +177,7 @@ impl Rules for UnlinkIdentity {
     const PROPERTIES: Properties = Properties::new(IDENTITIES, Guests::Refused)
         .frees_space()
         .in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         let identity = AuditDetail::Identity(self.identity.clone());

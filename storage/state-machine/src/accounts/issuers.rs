@@ -3,28 +3,19 @@
 //! The cluster follows what an issuer changes. It remembers what the issuer last said, so a role that an admin gave by
 //! hand stays until the issuer says something new.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::identities::{self, Identity};
 use crate::accounts::one_time::{self, check_root};
 use crate::accounts::sessions::{self, NewSession, SessionTerms};
 use crate::accounts::suspensions;
 use crate::accounts::users::{self, NewUser, UpdateUser};
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules, SessionCreated};
-use crate::engine::codec::Since;
+use crate::engine::apply::SessionCreated;
 use crate::engine::command::Patch;
-use crate::engine::read::ResolvedUser;
-use crate::engine::rejection::{Code, Rejection, Stop, split_fatal};
+use crate::engine::prelude::*;
 use crate::engine::version::SIGN_IN_METHODS;
-use crate::engine::view::View;
 use crate::entity::UserRole;
 use crate::fields;
-use crate::ids::{Revision, TokenHash};
 use crate::limits::USER_IDENTITIES_MAX;
-use crate::lists::audit::{Audit, AuditAction, AuditDetail};
 use crate::lists::changes::PendingChange;
-use crate::lists::keys::at;
-use crate::lists::refusals::Refusal;
 use crate::policy::{self, look_alikes};
 
 /// The maximum number of [`SignInWithIssuer::earlier`] identities.
@@ -133,6 +124,7 @@ impl SignInWithIssuer {
 
 impl Rules for SignInWithIssuer {
     const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         let role = |is_admin| if is_admin { UserRole::Admin } else { UserRole::User };
@@ -200,6 +192,7 @@ impl ConfirmWithIssuer {
 
 impl Rules for ConfirmWithIssuer {
     const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::ConfirmSession)

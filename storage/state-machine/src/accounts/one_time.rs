@@ -5,19 +5,9 @@
 
 use std::fmt;
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::refusal::AccountRefusal;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::AuthenticatedCaller;
-use crate::engine::rejection::{Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::SIGN_IN_METHODS;
-use crate::engine::view::View;
-use crate::ids::TokenHash;
-use crate::lists::audit::Audit;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::PrivilegedAction;
 
 /// How long a used value is remembered, on the replicated clock. The nodes accept a value for a much shorter time by
 /// their own clocks, which may differ.
@@ -59,6 +49,7 @@ impl KeepSignInKey {
 
 impl Rules for KeepSignInKey {
     const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -121,8 +112,5 @@ pub(super) fn use_once<V: View>(context: &mut Context<'_, V>, hash: TokenHash) -
 
 /// Refuses all callers but the node, which acts as root for a client that signs in.
 pub(super) fn check_root(who: &AuthenticatedCaller) -> Result<(), Stop> {
-    match who.is_root() {
-        true => Ok(()),
-        false => Err(PrivilegedAction::SignIn.into()),
-    }
+    PrivilegedAction::SignIn.only_if(who.is_root())
 }

@@ -1,22 +1,12 @@
 //! Password reset, for a user who has lost their password or never had one. An admin requests a token and gives it to
 //! the user, who can set a password with it once.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::grants::{self, Grantor};
 use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{confirmation, factors, suspensions};
-use crate::engine::apply::{Applied, Context, Deleted, Guests, Properties, Rules, SessionCreated};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{Reader, ResolvedUser};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::apply::SessionCreated;
+use crate::engine::prelude::*;
 use crate::engine::version::PASSWORD_TOKENS;
-use crate::engine::view::View;
-use crate::ids::{TokenHash, UserId};
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::keys::at;
-use crate::lists::refusals::{PrivilegedAction, Refusal};
-use crate::lists::touched::Touched;
 use crate::policy::enforce;
 use crate::{fields, names};
 
@@ -40,6 +30,7 @@ pub struct AllowPassword {
 
 impl Rules for AllowPassword {
     const PROPERTIES: Properties = Properties::new(PASSWORD_TOKENS, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::AllowPassword).user(&self.user)
@@ -52,9 +43,7 @@ impl Rules for AllowPassword {
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SessionCreated>, Stop> {
         let ResolvedUser { id: user, name, .. } = context.read().require_user(&context.caller, &self.user)?;
-        if !context.caller.is_admin() {
-            return Err(PrivilegedAction::AllowPassword.into());
-        }
+        PrivilegedAction::AllowPassword.only_if(context.caller.is_admin())?;
         let account = context.read().user(user)?;
         enforce::check_password(&context.read(), &account)?;
         if user == context.caller.id {
@@ -86,6 +75,7 @@ pub struct SetPassword {
 
 impl Rules for SetPassword {
     const PROPERTIES: Properties = Properties::new(PASSWORD_TOKENS, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::SetPassword).user(&self.user)
@@ -97,9 +87,7 @@ impl Rules for SetPassword {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
-        if !context.caller.is_root() {
-            return Err(PrivilegedAction::SignIn.into());
-        }
+        PrivilegedAction::SignIn.only_if(context.caller.is_root())?;
         let found = token_owner(&context.read(), &self.user, self.token, context.now_ms())?;
         let user = found.ok_or(Refusal::WrongPasswordToken)?;
         context.check_conditions(None)?;
@@ -147,9 +135,7 @@ impl TypedQuery for CheckPasswordToken {
     }
 
     fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<bool, Stop> {
-        if !who.is_root() {
-            return Err(PrivilegedAction::ReadCredentials.into());
-        }
+        PrivilegedAction::ReadCredentials.only_if(who.is_root())?;
         Ok(token_owner(read, &self.user, self.token, system.elapsed_ms)?.is_some())
     }
 }

@@ -2,13 +2,8 @@
 
 use crate::accounts::blocks;
 use crate::accounts::users::FindUsers;
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::view::View;
+use crate::engine::prelude::*;
 use crate::entity::User;
-use crate::ids::UserId;
-use crate::lists::refusals::PrivilegedAction;
 use crate::policy::enforce;
 
 /// Looks up users by name, and skips those whose presence the caller may not see.
@@ -68,9 +63,7 @@ impl TypedQuery for CheckWatchers {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<bool>, Stop> {
-        if !who.is_root() {
-            return Err(PrivilegedAction::Notify.into());
-        }
+        PrivilegedAction::Notify.only_if(who.is_root())?;
         let allowed = self.0.iter().map(|&(watcher, user)| {
             Ok(match read.caller_by_id(watcher, who.now_ms)? {
                 Some(watcher) => enforce::may_find(read, &watcher, user)? && is_not_blocked(read, &watcher, user)?,

@@ -3,20 +3,13 @@
 //! A node verifies a code or a signature, and proposes the result as a [`Proof`]. The rules here make each proof work
 //! once, and limit the guessing of codes, for all nodes together.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::factors::{self, FactorsRow};
 use crate::accounts::one_time::{self, check_root};
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::sessions::{self, NewSession};
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules, SessionCreated};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::rejection::{Rejection, Stop};
+use crate::engine::apply::SessionCreated;
+use crate::engine::prelude::*;
 use crate::engine::version::SIGN_IN_METHODS;
-use crate::engine::view::View;
-use crate::ids::{TokenHash, UserId};
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::keys::at;
 use crate::{fields, names};
 
 /// The number of codes that may be tried without a wait.
@@ -81,6 +74,7 @@ impl SignInWithFactor {
 
 impl Rules for SignInWithFactor {
     const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::SignIn).user(&self.user).name(self.proof.kind())
@@ -120,6 +114,7 @@ impl CountGuess {
 
 impl Rules for CountGuess {
     const PROPERTIES: Properties = Properties::new(SIGN_IN_METHODS, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -1,10 +1,7 @@
 //! The refusals of second factors, confirmations and keys.
 
-use bincode::{Decode, Encode};
-
-use crate::engine::rejection::{Cause, Code, Stop};
-use crate::ids::Revision;
-use crate::lists::refusals::Refusal;
+use crate::engine::prelude::*;
+use crate::engine::rejection::Cause;
 
 /// One kind of refusal. It is stored, so tags are never reused.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

@@ -3,14 +3,7 @@
 
 use std::ops::Range;
 
-use bincode::{Decode, Encode};
-
-use crate::engine::apply::Context;
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::view::View;
-use crate::ids::{Revision, UserId};
-use crate::lists::keys::at;
+use crate::engine::prelude::*;
 
 /// The maximum number of retained users that are listed for one name. At the limit, the first one is dropped. That user
 /// can still come back, but without their mentions, and the erasure of a namesake also removes their name.

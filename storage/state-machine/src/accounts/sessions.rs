@@ -11,8 +11,6 @@
 mod lifecycle;
 pub(crate) mod row;
 
-use bincode::{Decode, Encode};
-
 use self::lifecycle::end;
 pub(crate) use self::lifecycle::{
     KeepSession, NEVER, NewSession, SessionTerms, begin, change, end_all, expire, own_terms, prolong, renew,
@@ -21,16 +19,9 @@ pub(crate) use self::lifecycle::{
 use self::row::UserSessionRow;
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::{confirmation, devices, factors};
-use crate::engine::apply::{Applied, Context, Deleted, Guests, Properties, Rules, SessionCreated};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
-use crate::engine::rejection::{Rejection, Stop};
+use crate::engine::apply::SessionCreated;
+use crate::engine::prelude::*;
 use crate::engine::version::{LOCKS_SESSIONS_EDITS, SESSION_MANAGEMENT};
-use crate::engine::view::View;
-use crate::ids::{Revision, TokenHash, UserId};
-use crate::lists::audit::{Audit, AuditAction, AuditDetail};
-use crate::lists::keys::at;
-use crate::lists::refusals::{PrivilegedAction, Refusal};
 use crate::{fields, names};
 
 /// Signs a user in. Root only: the node proposes it after verifying the password.
@@ -48,6 +39,7 @@ pub struct CreateSession {
 
 impl Rules for CreateSession {
     const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::SignIn).user(&self.user)
@@ -78,6 +70,7 @@ pub struct OpenSession {
 
 impl Rules for OpenSession {
     const PROPERTIES: Properties = Properties::new(SESSION_MANAGEMENT, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::OpenSession).user(&self.user)
@@ -91,9 +84,7 @@ impl Rules for OpenSession {
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SessionCreated>, Stop> {
         let user = context.read().require_user(&context.caller, &self.user)?;
-        if !context.caller.is_admin() {
-            return Err(PrivilegedAction::OpenSession.into());
-        }
+        PrivilegedAction::OpenSession.only_if(context.caller.is_admin())?;
         if user.id == context.caller.id {
             let read = context.read();
             confirmation::check_identity(&read, &context.caller, user.id, &read.user(user.id)?)?;
@@ -108,6 +99,7 @@ pub struct EndSession;
 
 impl Rules for EndSession {
     const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Allowed).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::SignOut)
@@ -138,6 +130,7 @@ pub struct EndOneSession {
 
 impl Rules for EndOneSession {
     const PROPERTIES: Properties = Properties::new(SESSION_MANAGEMENT, Guests::Allowed).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::EndSession)
@@ -241,9 +234,7 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateSession) -> Resu
         device,
         ttl_ms,
     } = command;
-    if !context.caller.is_root() {
-        return Err(PrivilegedAction::SignIn.into());
-    }
+    PrivilegedAction::SignIn.only_if(context.caller.is_root())?;
     let user = check_password_hash(context, &name, &password_hash)?;
     if factors::of_user(&context.read(), user.id)?.is_some() {
         return Err(AccountRefusal::SecondFactorNeeded.into());

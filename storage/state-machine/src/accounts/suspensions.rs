@@ -3,25 +3,12 @@
 //! Authentication refuses the user, so every command and query does. The user's rows have a flag, so other users need
 //! no further lookup. A suspension with an end lasts until the leader lifts it (`lists/cleanup.rs`).
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::{former_accounts, sessions, users};
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::codec::Since;
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, list};
-use crate::engine::read::{Reader, ResolvedUser};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::prelude::*;
 use crate::engine::version::MODERATION_TOOLS;
-use crate::engine::view::View;
 use crate::entity::UserRole;
-use crate::ids::{Revision, SpaceId, UserId};
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::changes::{Change, PendingChange};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::PrivilegedAction;
+use crate::lists::changes::PendingChange;
 use crate::lists::refusals::moderation::ModerationRefusal;
-use crate::lists::touched::Touched;
 use crate::{fields, names};
 
 /// Replaces the reason when the account is deleted. The next account with that name may belong to somebody else.
@@ -75,6 +62,7 @@ impl SuspendUser {
 impl Rules for SuspendUser {
     // An operator must be able to stop a user who is filling the disks.
     const PROPERTIES: Properties = Properties::new(MODERATION_TOOLS, Guests::Refused).long().frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         let action = match self.terms.is_some() {
@@ -98,9 +86,7 @@ impl Rules for SuspendUser {
         let ResolvedUser {
             id: user, name, role, ..
         } = context.read().require_user(&context.caller, &self.user)?;
-        if !context.caller.is_admin() {
-            return Err(PrivilegedAction::Suspend.into());
-        }
+        PrivilegedAction::Suspend.only_if(context.caller.is_admin())?;
         let before = context.read().row(at::Suspension { user })?;
         if self.terms.is_none() && before.is_none() {
             return Err(ModerationRefusal::NotSuspended { user: name }.into());
@@ -249,9 +235,7 @@ impl TypedQuery for ListSuspensions {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
-        if !who.is_admin() {
-            return Err(PrivilegedAction::Suspend.into());
-        }
+        PrivilegedAction::Suspend.only_if(who.is_admin())?;
         let after = self.after.map(|user| at::Suspension { user }.encode(read.space));
         let suspension = |key: &[u8], value: &[u8]| {
             let (id, row) = (at::Suspension::decode(key)?.user, SuspensionRow::from_bytes(value)?);

@@ -1,19 +1,9 @@
 //! A user's private data, such as settings, drafts and bookmarks. The values are opaque JSON that no other user can
 //! read. They are deleted with the user.
 
-use bincode::{Decode, Encode};
-
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
+use crate::engine::prelude::*;
 use crate::engine::private_events::{self, PrivateEvent};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
 use crate::engine::version::USER_DATA;
-use crate::engine::view::View;
-use crate::ids::Revision;
-use crate::lists::audit::Audit;
-use crate::lists::keys::at;
-use crate::lists::refusals::Refusal;
-use crate::lists::touched::Touched;
 use crate::{attributes, names};
 
 /// The maximum number of keys per user.
@@ -67,6 +57,7 @@ pub(crate) fn canonical(value: &str) -> Result<String, Rejection> {
 
 impl Rules for PutData {
     const PROPERTIES: Properties = Properties::new(USER_DATA, Guests::Allowed).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -7,30 +7,19 @@
 //!
 //! A renamed user keeps the old name as an alias. Nobody else can take it until the user is deleted.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{confirmation, factors, former_accounts, password_reset};
-use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::codec::Since;
 use crate::engine::command::Patch;
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
-use crate::engine::read::{AuthenticatedCaller, ResolvedUser};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::{AdminRow, FormerNameRow, RoomNameRow, Row, UserNameRow, UserRoomRow, UserRow};
+use crate::engine::prelude::*;
+use crate::engine::rows::{AdminRow, FormerNameRow, UserNameRow};
 use crate::engine::version::{POLICY, ROLES_AND_RENAMES, STEPWISE_DELETION, VERSION_FIRST};
-use crate::engine::view::View;
 use crate::entity::{Role, RoomKind, User, UserRole};
-use crate::ids::{Revision, UserId};
 use crate::limits::{ATTRIBUTES_BYTES_MAX, MEMBERSHIPS_ENDED_MAX, USER_LOOKUP_MAX};
-use crate::lists::audit::{Audit, AuditAction, AuditDetail, Field};
-use crate::lists::changes::{Change, PendingChange};
-use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::audit::Field;
+use crate::lists::changes::PendingChange;
+use crate::lists::refusals::EntityKind;
 use crate::lists::refusals::moderation::ModerationRefusal;
 use crate::lists::refusals::restrictions::Restriction;
-use crate::lists::refusals::{EntityKind, PrivilegedAction, Refusal};
-use crate::lists::responses::StoredResult;
-use crate::lists::touched::Touched;
 use crate::policy::{UserSearch, enforce, look_alikes, quota};
 pub use crate::released::users_names::*;
 use crate::{attributes, fields, names};
@@ -51,6 +40,7 @@ pub struct CreateUser {
 
 impl Rules for CreateUser {
     const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::CreateUser).user(&self.user)
@@ -138,6 +128,7 @@ impl UpdateUser {
 impl Rules for UpdateUser {
     // A rename rewrites all of the user's memberships.
     const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Allowed).long();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         self.audit_with(false, false)
@@ -215,6 +206,7 @@ impl UpdateUserFlags {
 
 impl Rules for UpdateUserFlags {
     const PROPERTIES: Properties = Properties::new(POLICY, Guests::Refused).long();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         self.update.audit_with(self.guest.is_some(), self.bot.is_some())
@@ -229,9 +221,7 @@ impl Rules for UpdateUserFlags {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<User>, Stop> {
-        if !context.caller.is_admin() {
-            return Err(PrivilegedAction::Policy.into());
-        }
+        PrivilegedAction::Policy.only_if(context.caller.is_admin())?;
         confirmation::check_update(context, &self.update)?;
         update(context, self.update, self.guest, self.bot)
     }
@@ -416,9 +406,7 @@ impl TypedQuery for GetPasswordHash {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Option<String>, Stop> {
-        if !who.is_root() {
-            return Err(PrivilegedAction::ReadCredentials.into());
-        }
+        PrivilegedAction::ReadCredentials.only_if(who.is_root())?;
         match read.user_named(&self.user)? {
             Some(user) => Ok(read.user(user.id)?.password_hash),
             None => Ok(None),
@@ -436,9 +424,7 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateUser) -> Result<
         password_hash,
         attributes,
     } = command;
-    if !context.caller.is_admin() {
-        return Err(PrivilegedAction::CreateUser.into());
-    }
+    PrivilegedAction::CreateUser.only_if(context.caller.is_admin())?;
     let existing = context.read().user_named(&name)?;
     let existing_rev = existing
         .as_ref()
@@ -794,8 +780,7 @@ pub(crate) fn check_not_last_admin<V: View>(context: &Context<'_, V>, user: &Use
     if context.caller.is_root() || user.role.0 != UserRole::Admin {
         return Ok(());
     }
-    let range = KeyGroup::all::<at::Admin>().range(context.space);
-    match context.state.scan(&range.start, &range.end, false, 2)?.len() {
+    match context.read().pairs(&KeyGroup::all::<at::Admin>(), 2)?.len() {
         2 => Ok(()),
         _ => Err(Refusal::LastAdmin {
             user: user.name.clone(),

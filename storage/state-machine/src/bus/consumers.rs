@@ -14,8 +14,6 @@ mod window;
 
 use std::ops::RangeInclusive;
 
-use bincode::{Decode, Encode};
-
 pub use self::dead::{DEAD_MAX, DeadRow, Requeue, Requeued};
 pub(crate) use self::deliveries::TAKE_SCAN_MAX;
 pub use self::deliveries::{
@@ -26,20 +24,13 @@ pub use self::refusal::QueueRefusal;
 pub(crate) use self::retained::RetainedQueue;
 pub use self::window::{Counters, Delivery, DeliveryId, Lost, Nack, PENDING_MAX, Runner, WindowRow};
 use crate::bus::hooks::{self, Hook};
-use crate::engine::apply::{Applied, Context, Deleted, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::prelude::*;
 use crate::engine::version::BUS;
-use crate::engine::view::{Overlay, View};
+use crate::engine::view::Overlay;
 use crate::feeds::changes::{ChangeSelector, Filter, Start};
 use crate::feeds::journal;
-use crate::ids::{Position, Revision, SpaceId};
-use crate::lists::audit::{Audit, AuditAction, AuditDetail};
+use crate::ids::Position;
 use crate::lists::events::Topic;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::responses::StoredResult;
-use crate::lists::touched::Touched;
 use crate::names;
 
 /// The maximum number of consumer groups in a store, and separately of hooks. Further ones are refused.
@@ -155,6 +146,7 @@ pub struct PutGroup {
 
 impl Rules for PutGroup {
     const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         let room = self.wanted.room.clone().map(AuditDetail::Room);
@@ -282,8 +274,7 @@ fn notify_changed<V: View>(context: &mut Context<'_, V>, queue: &Queue) {
 
 /// Returns all queues of one kind, ordered by name.
 pub(crate) fn all<V: View + ?Sized>(read: &Reader<'_, V>, kind: QueueKind) -> Result<Vec<(Queue, QueueRow)>, Fatal> {
-    let range = KeyGroup::of::<at::Queue>(kind as u32).range(read.space);
-    let pairs = read.view.scan(&range.start, &range.end, false, QUEUES_MAX)?;
+    let pairs = read.pairs(&KeyGroup::of::<at::Queue>(kind as u32), QUEUES_MAX)?;
     let decoded = pairs.iter().map(|(key, value)| {
         let name = at::Queue::decode(key)?.name.to_owned();
         Ok((Queue { kind, name }, QueueRow::from_bytes(value)?))
@@ -299,6 +290,7 @@ pub struct DeleteQueue {
 
 impl Rules for DeleteQueue {
     const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         let action = match self.queue.kind == QueueKind::Group {

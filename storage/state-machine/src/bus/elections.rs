@@ -7,23 +7,14 @@
 //!   that removes the expired one.
 //! - An election is deleted with its last candidate.
 
-use bincode::{Decode, Encode};
-
 use crate::bus::ttl::Ttl;
-use crate::engine::apply::{Applied, Context, Deleted, Guests, Idempotent, Properties, ReplayContext, Rules, timers};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::apply::timers;
+use crate::engine::prelude::*;
 use crate::engine::version::BUS;
-use crate::engine::view::View;
 use crate::feeds::changes::{self, NamedObject};
-use crate::ids::{FencingToken, Revision, UserId};
-use crate::lists::audit::Audit;
+use crate::ids::FencingToken;
 use crate::lists::events::Topic;
-use crate::lists::keys::{Expiring, KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
-use crate::lists::responses::StoredResult;
+use crate::lists::keys::Expiring;
 use crate::policy::enforce;
 use crate::{fields, names};
 
@@ -109,6 +100,7 @@ impl Rules for PutCandidate {
     // Accept the command even if the disk is almost full. It is usually a renewal, and refusing it would make
     // leaders lose their elections.
     const PROPERTIES: Properties = Properties::new(BUS, Guests::Allowed).frees_space().in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -177,6 +169,7 @@ pub struct DeleteCandidate {
 
 impl Rules for DeleteCandidate {
     const PROPERTIES: Properties = Properties::new(BUS, Guests::Allowed).frees_space().in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -3,17 +3,11 @@
 //! They have no index by user, so all locks and elections are searched, in bounded steps. The first step is usually the
 //! only one. The leader proposes the others (`lists/cleanup.rs`).
 
-use bincode::{Decode, Encode};
-
 use crate::bus::elections::{self, CandidateRow};
 use crate::bus::locks::rows::{LockRow, WaiterRow};
 use crate::bus::locks::{self, SharerRow};
-use crate::engine::apply::Context;
-use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::Row;
-use crate::engine::view::View;
-use crate::ids::UserId;
-use crate::lists::keys::{Key, KeyGroup, RowKey, at};
+use crate::engine::prelude::*;
+use crate::lists::keys::Key;
 
 /// The number of rows that one step reads.
 const ROWS_PER_STEP_MAX: usize = 1000;

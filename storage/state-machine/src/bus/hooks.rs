@@ -1,23 +1,13 @@
 //! Outgoing hooks: a [queue](crate::bus::consumers) with a URL. The leader takes its deliveries and posts them.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::blocks;
 use crate::bus::consumers::{self, Queue, QueueInfo, QueueKind, QueueRefusal, QueueRow};
 pub use crate::chat::checks::endpoint::Endpoint;
 use crate::chat::rooms::retained;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::{BUS, DIRECT_ROOM_RIGHTS};
-use crate::engine::view::View;
 use crate::entity::Role;
 use crate::feeds::changes::ChangeSelector;
-use crate::ids::{Revision, RoomId, SpaceId, UserId};
-use crate::lists::audit::{Audit, AuditAction, AuditDetail};
-use crate::lists::keys::{KeyGroup, at};
-use crate::lists::responses::StoredResult;
 use crate::names;
 
 /// The number of failures after which a delivery is given up. With five minutes between attempts, this is about a day.
@@ -69,6 +59,7 @@ pub struct PutHook {
 
 impl Rules for PutHook {
     const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         let room = self.wanted.room.clone().map(AuditDetail::Room);
@@ -268,6 +259,7 @@ pub struct PauseHook {
 
 impl Rules for PauseHook {
     const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

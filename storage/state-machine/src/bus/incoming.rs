@@ -1,24 +1,12 @@
 //! Incoming hooks: secret URLs that post to a room. A URL contains the room's id and a secret. The state stores only
 //! the secret's hash.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::grants::{self, Grantor};
 use crate::bus::consumers::QueueRefusal;
 use crate::bus::hooks::allowed_room;
-use crate::engine::apply::{Applied, Context, Deleted, Guests, Properties, Rules};
 use crate::engine::command::Caller;
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::prelude::*;
 use crate::engine::version::BUS;
-use crate::engine::view::View;
-use crate::ids::{RoomId, TokenHash, UserId};
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::{PrivilegedAction, Refusal};
-use crate::lists::touched::Touched;
 use crate::{fields, names};
 
 /// The maximum number of incoming hooks per room. Further hooks are refused.
@@ -53,6 +41,7 @@ pub struct AddIncoming {
 
 impl Rules for AddIncoming {
     const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::AddIncoming).room(&self.room).name(&self.name)
@@ -106,6 +95,7 @@ pub struct DeleteIncoming {
 
 impl Rules for DeleteIncoming {
     const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::DeleteIncoming).room(&self.room).name(&self.name)
@@ -189,9 +179,7 @@ impl TypedQuery for FindIncoming {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<IncomingTarget, Stop> {
-        if !who.is_root() {
-            return Err(PrivilegedAction::ReadCredentials.into());
-        }
+        PrivilegedAction::ReadCredentials.only_if(who.is_root())?;
         let Self { room, token } = *self;
         let IncomingRow { name, sender, grantor } = read
             .row(at::Incoming { room, token })?
@@ -219,10 +207,8 @@ impl TypedQuery for FindIncoming {
 }
 
 fn of_room<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Vec<(at::Incoming, IncomingRow)>, Fatal> {
-    let range = KeyGroup::of::<at::Incoming>(room).range(read.space);
-    let pairs = read.view.scan(&range.start, &range.end, false, INCOMING_MAX)?;
-    let decoded = pairs
-        .iter()
-        .map(|(key, value)| Ok((at::Incoming::decode(key)?, IncomingRow::from_bytes(value)?)));
-    decoded.collect()
+    let group = KeyGroup::of::<at::Incoming>(room);
+    read.map_group(&group, INCOMING_MAX, |key, row: IncomingRow| {
+        Ok((at::Incoming::decode(key)?, row))
+    })
 }

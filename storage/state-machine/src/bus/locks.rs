@@ -18,8 +18,6 @@ pub(crate) mod rows;
 mod sharing;
 mod waiting;
 
-use bincode::{Decode, Encode};
-
 pub(crate) use self::breaking::{Break, evict};
 pub use self::breaking::{BreakLock, LockBroken, REASON_BYTES_MAX, check_reason};
 use self::holding::{
@@ -33,25 +31,15 @@ pub(crate) use self::sharing::{SharerRow, SharerSinceRow, Sharers, expire_sharer
 pub(crate) use self::waiting::expire_waiter;
 pub use self::waiting::{AbandonLock, DropWaiters};
 use crate::bus::elections;
-use crate::engine::apply::{
-    Acquired, Applied, Context, Deleted, Guests, Idempotent, LockHeld, LockWaiting, Properties, Renewed, ReplayContext,
-    Rules, ShareRenewed, timers,
-};
-use crate::engine::codec::Since;
+use crate::engine::apply::{Acquired, LockHeld, LockWaiting, Renewed, ShareRenewed, timers};
 use crate::engine::command::{IfLock, WaiterNode};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::rows::TimersRow;
 use crate::engine::version::LOCKS_SESSIONS_EDITS;
-use crate::engine::view::View;
-use crate::ids::{FencingToken, LockId, Revision, WaiterId};
+use crate::ids::{FencingToken, LockId, WaiterId};
 use crate::limits::{FREE_LOCK_TTL_MS, LOCK_TTL_MS_MAX, LOCK_WAITERS_MAX};
-use crate::lists::audit::Audit;
 use crate::lists::events::Topic;
-use crate::lists::keys::{Expiring, at};
-use crate::lists::refusals::Refusal;
-use crate::lists::responses::StoredResult;
-use crate::lists::touched::Touched;
+use crate::lists::keys::Expiring;
 use crate::policy::enforce;
 use crate::{fields, names};
 
@@ -75,6 +63,7 @@ pub struct AcquireLock {
 
 impl Rules for AcquireLock {
     const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -154,6 +143,7 @@ impl Rules for RenewLock {
     const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Allowed)
         .frees_space()
         .in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -225,6 +215,7 @@ impl Rules for ReleaseLock {
     const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Allowed)
         .frees_space()
         .in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -5,23 +5,13 @@
 //! - An expired record counts as absent even before a sweep removes it. Readers of the journal learn of the expiry at
 //!   the sweep.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::user_data;
 use crate::bus::ttl::Ttl;
-use crate::engine::apply::{Applied, Context, Deleted, Guests, Idempotent, Properties, ReplayContext, Rules, timers};
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::apply::timers;
+use crate::engine::prelude::*;
 use crate::engine::version::BUS;
-use crate::engine::view::View;
 use crate::feeds::changes::{self, NamedObject};
-use crate::ids::Revision;
-use crate::lists::audit::Audit;
-use crate::lists::keys::{Expiring, KeyGroup, RowKey, at, joined, split_joined};
-use crate::lists::refusals::Refusal;
-use crate::lists::responses::StoredResult;
+use crate::lists::keys::{Expiring, joined, split_joined};
 use crate::{fields, names};
 
 pub const KEY_BYTES_MAX: usize = 256;
@@ -97,6 +87,7 @@ pub struct PutRecord {
 
 impl Rules for PutRecord {
     const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -178,6 +169,7 @@ pub struct DeleteRecord {
 
 impl Rules for DeleteRecord {
     const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).frees_space().in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

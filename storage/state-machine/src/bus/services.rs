@@ -7,22 +7,13 @@
 
 use std::net::Ipv6Addr;
 
-use bincode::{Decode, Encode};
-
 use crate::bus::ttl::Ttl;
-use crate::engine::apply::{Applied, Context, Deleted, Guests, Idempotent, Properties, ReplayContext, Rules, timers};
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::apply::timers;
+use crate::engine::prelude::*;
 use crate::engine::version::BUS;
-use crate::engine::view::View;
 use crate::feeds::changes::{self, NamedObject};
-use crate::ids::Revision;
-use crate::lists::audit::Audit;
 use crate::lists::events::Topic;
-use crate::lists::keys::{Expiring, KeyGroup, RowKey, at, joined, split_joined};
-use crate::lists::refusals::Refusal;
-use crate::lists::responses::StoredResult;
+use crate::lists::keys::{Expiring, joined, split_joined};
 use crate::{fields, names};
 
 /// The maximum number of instances per service, so that one response holds them all. A further one is refused as rate
@@ -152,6 +143,7 @@ impl Rules for PutInstance {
     // Accept the command even if the disk is almost full. It is usually a heartbeat, and refusing heartbeats would
     // make all instances expire.
     const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).frees_space().in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -212,6 +204,7 @@ pub struct DeleteInstance {
 
 impl Rules for DeleteInstance {
     const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).frees_space().in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

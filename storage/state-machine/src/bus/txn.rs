@@ -7,23 +7,14 @@
 //! - The envelope's idempotency key and `If-Lock` apply to the whole transaction. The lock is checked once, before the
 //!   first operation.
 
-use bincode::{Decode, Encode};
-
 use crate::bus::{locks, records};
-use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Response, Rules};
+use crate::engine::apply::Response;
 use crate::engine::command::Caller;
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::BUS;
-use crate::engine::view::View;
 use crate::feeds::audit;
-use crate::ids::{Revision, Seq};
 use crate::limits::BATCH_MESSAGES_MAX;
-use crate::lists::audit::{Audit, AuditAction};
 use crate::lists::commands::Command;
-use crate::lists::keys::at;
-use crate::lists::refusals::Refusal;
-use crate::lists::responses::StoredResult;
 use crate::names;
 
 pub const CONDITIONS_MAX: usize = 128;
@@ -93,6 +84,7 @@ pub fn operation_name(succeeded: bool, index: usize) -> String {
 
 impl Rules for Transact {
     const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).long();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         // Used only if the transaction is refused. In a successful one, each operation gets its own record.

@@ -5,24 +5,13 @@
 
 mod row;
 
-use bincode::{Decode, Encode};
-
 pub(crate) use self::row::{CallRow, KIND_CALL, expire};
 use crate::accounts::blocks;
 use crate::chat::messages::{NewMessage, SendMessages};
 use crate::chat::posting;
 use crate::chat::refusal::ChatRefusal;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::RoomNameRow;
+use crate::engine::prelude::*;
 use crate::engine::version::CALLS;
-use crate::engine::view::View;
-use crate::ids::{RoomId, Seq, UserId};
-use crate::lists::audit::Audit;
-use crate::lists::keys::at;
-use crate::lists::refusals::Refusal;
 use crate::names;
 use crate::policy::quota;
 
@@ -83,6 +72,7 @@ impl StartCall {
 
 impl Rules for StartCall {
     const PROPERTIES: Properties = Properties::new(CALLS, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -163,6 +153,7 @@ impl JoinCall {
 
 impl Rules for JoinCall {
     const PROPERTIES: Properties = Properties::new(CALLS, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -214,6 +205,7 @@ impl LeaveCall {
 
 impl Rules for LeaveCall {
     const PROPERTIES: Properties = Properties::new(CALLS, Guests::Allowed).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -322,8 +314,7 @@ fn require_member<V: View + ?Sized>(
     who: &AuthenticatedCaller,
     name: &str,
 ) -> Result<RoomNameRow, Stop> {
-    let found = read.require_room(who, name)?;
-    read.check_room_access(who, name, &found)?;
+    let found = read.accessible_room(who, name)?;
     match read.member(found.room, who.id, &who.name)? {
         Some(_) => Ok(found),
         None => Err(Refusal::NotAMember { room: name.to_owned() }.into()),

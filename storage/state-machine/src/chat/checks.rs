@@ -5,24 +5,11 @@
 
 pub(crate) mod endpoint;
 
-use bincode::{Decode, Encode};
-
 use self::endpoint::Endpoint;
-use crate::engine::apply::{Applied, Context, Deleted, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::prelude::*;
 use crate::engine::version::MODERATION_TOOLS;
-use crate::engine::view::View;
-use crate::ids::{Revision, RoomId, SpaceId};
-use crate::lists::audit::{Audit, AuditAction, AuditDetail};
 use crate::lists::events::Topic;
-use crate::lists::keys::{KeyGroup, at};
-use crate::lists::refusals::PrivilegedAction;
 use crate::lists::refusals::moderation::ModerationRefusal;
-use crate::lists::responses::StoredResult;
-use crate::lists::touched::Touched;
 use crate::names;
 pub use crate::released::checks_names::*;
 
@@ -92,6 +79,7 @@ impl From<CheckRow> for Check {
 
 impl Rules for PutCheck {
     const PROPERTIES: Properties = Properties::new(MODERATION_TOOLS, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         let room = self.room.clone().map(AuditDetail::Room);
@@ -174,6 +162,7 @@ impl DeleteCheck {
 
 impl Rules for DeleteCheck {
     const PROPERTIES: Properties = Properties::new(MODERATION_TOOLS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::DeleteCheck).name(&self.check)
@@ -246,9 +235,8 @@ pub(crate) fn rename_room<V: View>(context: &mut Context<'_, V>, room: RoomId, n
 }
 
 fn all<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<Vec<CheckRow>, Fatal> {
-    let range = KeyGroup::all::<at::Check>().range(read.space);
-    let rows = read.view.scan(&range.start, &range.end, false, CHECKS_MAX)?;
-    rows.iter().map(|(_, value)| Ok(CheckRow::from_bytes(value)?)).collect()
+    let group = KeyGroup::all::<at::Check>();
+    read.map_group(&group, CHECKS_MAX, |_, row: CheckRow| Ok(row))
 }
 
 fn require<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller, name: &str) -> Result<CheckRow, Stop> {
@@ -258,8 +246,5 @@ fn require<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller, na
 }
 
 fn check_admin(who: &AuthenticatedCaller) -> Result<(), Stop> {
-    match who.is_admin() {
-        true => Ok(()),
-        false => Err(PrivilegedAction::Checks.into()),
-    }
+    PrivilegedAction::Checks.only_if(who.is_admin())
 }

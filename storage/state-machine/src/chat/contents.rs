@@ -4,17 +4,9 @@
 use std::fmt;
 use std::str::FromStr;
 
-use bincode::{Decode, Encode};
-
 use crate::bucket_files;
-use crate::engine::apply::Context;
 use crate::engine::file_id::from_hex;
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::rows::Row;
-use crate::engine::view::View;
-use crate::ids::{Revision, SpaceId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::engine::prelude::*;
 
 /// The SHA-256 of a file's content. Formatted as lower-case hex.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]

@@ -2,25 +2,15 @@
 
 use std::ops::Range;
 
-use bincode::{Decode, Encode};
-
 use crate::access::rooms::DIRECT_NAME_PREFIX;
 use crate::accounts::blocks;
 use crate::chat::hiding;
 use crate::chat::rooms::{self, NewRoom};
-use crate::engine::apply::{Applied, Context, DirectRoom, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::read::{Reader, ResolvedUser};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{Row, UserRoomRow};
+use crate::engine::apply::DirectRoom;
+use crate::engine::prelude::*;
 use crate::engine::version::MODERATION;
-use crate::engine::view::View;
 use crate::entity::{Role, Room, RoomKind};
-use crate::ids::{RoomId, UserId};
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
-use crate::lists::responses::StoredResult;
 use crate::names;
 use crate::policy::quota::{self, Quota};
 
@@ -42,6 +32,7 @@ pub(super) const GENERATED_NAMES: Range<&str> = "direct:0".."direct::";
 
 impl Rules for OpenDirect {
     const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Allowed).long().in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::CreateRoom).user(&self.user)

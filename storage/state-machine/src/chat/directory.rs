@@ -1,12 +1,8 @@
 //! The directory of rooms that any user may join.
 
 use crate::chat::direct::GENERATED_NAMES;
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::{RoomNameRow, Row};
-use crate::engine::view::successor;
+use crate::engine::prelude::*;
 use crate::entity::Room;
-use crate::lists::keys::{KeyGroup, RowKey, at};
 use crate::lists::refusals::restrictions::Restriction;
 
 /// The maximum number of rooms that one query scans. A page that is not full may therefore have a next page.

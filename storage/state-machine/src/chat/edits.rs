@@ -5,32 +5,21 @@
 //! message's seq does not change either, nor do the fields by which messages are looked up by revision or time
 //! (`MessageHead`).
 
-use bincode::{Decode, Encode};
-
 use crate::access::roles::RoomAccess;
 use crate::accounts::{blocks, users};
 use crate::chat::mentions::{self, Mentions, MessageLocation};
 use crate::chat::refusal::ChatRefusal;
 use crate::chat::{calls, files, posting, receipts, streaming, threads};
-use crate::engine::apply::{Applied, Context, Deleted, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::codec::Since;
 use crate::engine::command::Patch;
 use crate::engine::file_id::FileId;
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::{MessageRevisionRow, MessageRow, Row};
+use crate::engine::prelude::*;
+use crate::engine::rows::MessageRevisionRow;
 use crate::engine::streaming::Streaming;
 use crate::engine::version::{LOCKS_SESSIONS_EDITS, MODERATION_TOOLS, RECEIPTS, STREAMING, UNCOUNTED_REDACTIONS};
-use crate::engine::view::View;
 use crate::entity::{Message, MessageRevision};
-use crate::ids::{Revision, RoomId, Seq};
 use crate::limits::{MESSAGE_ATTRIBUTES_BYTES_MAX, MESSAGE_REVISIONS_MAX};
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::changes::Change;
-use crate::lists::events::EventBody;
-use crate::lists::keys::{self, KeyGroup, RowKey, at};
-use crate::lists::refusals::{EntityKind, Refusal};
-use crate::lists::responses::StoredResult;
+use crate::lists::keys;
+use crate::lists::refusals::EntityKind;
 use crate::policy::quota;
 use crate::{fields, names};
 
@@ -46,6 +35,7 @@ pub struct EditMessage {
 
 impl Rules for EditMessage {
     const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Allowed).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::EditMessage).room(&self.room).message(self.seq)
@@ -109,6 +99,7 @@ impl UpdateMessage {
 
 impl Rules for UpdateMessage {
     const PROPERTIES: Properties = Properties::new(STREAMING, Guests::Allowed).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::EditMessage).room(&self.room).message(self.seq)
@@ -155,6 +146,7 @@ impl Rules for RedactMessage {
     const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Allowed)
         .frees_space()
         .in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::RedactMessage).room(&self.room).message(self.seq)

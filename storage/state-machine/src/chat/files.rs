@@ -12,8 +12,6 @@ mod sweep;
 
 use std::fmt;
 
-use bincode::{Decode, Encode};
-
 pub(crate) use self::access::may_attach;
 pub use self::access::{GetFile, ReadableFile};
 pub(crate) use self::references::{
@@ -24,22 +22,10 @@ pub use self::removal::{DeleteFile, RemovedFileRow};
 pub(crate) use self::removal::{continue_removal, remove_now};
 pub use self::sweep::{SweepFiles, is_sweep_due};
 use crate::chat::contents::{self, Content, Digest};
-use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::codec::Since;
 pub use crate::engine::file_id::FileId;
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::prelude::*;
 use crate::engine::version::FILES;
-use crate::engine::view::{View, successor};
 use crate::fields;
-use crate::ids::{SpaceId, UserId};
-use crate::lists::audit::Audit;
-use crate::lists::keys::{KeyGroup, at};
-use crate::lists::refusals::Refusal;
-use crate::lists::responses::StoredResult;
-use crate::lists::touched::Touched;
 use crate::policy::quota::{self, Quota};
 
 pub const MESSAGE_FILES_MAX: usize = 10;
@@ -105,6 +91,7 @@ pub struct AddFile {
 
 impl Rules for AddFile {
     const PROPERTIES: Properties = Properties::new(FILES, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -5,14 +5,8 @@
 //! the sender.
 
 use crate::chat::receipts::ReadState;
-use crate::engine::apply::Context;
-use crate::engine::codec::Since;
+use crate::engine::prelude::*;
 use crate::engine::private_events::{self, PrivateEvent};
-use crate::engine::rejection::Fatal;
-use crate::engine::rows::{MemberRow, RoomNameRow, Row, UserRoomRow};
-use crate::engine::view::View;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::touched::Touched;
 
 /// Hides the room from the member `user_name`, or shows it again. To that member's feed, it is like leaving or joining.
 pub(super) fn set_hidden<V: View>(
@@ -60,8 +54,7 @@ pub(super) fn show_to_all<V: View>(
     room_name: &str,
     found: RoomNameRow,
 ) -> Result<(), Fatal> {
-    let range = KeyGroup::of::<at::Member>(found.room).range(context.space);
-    for (key, value) in context.state.scan(&range.start, &range.end, false, 2)? {
+    for (key, value) in context.read().pairs(&KeyGroup::of::<at::Member>(found.room), 2)? {
         if MemberRow::from_bytes(&value)?.is_hidden.0 {
             set_hidden(context, room_name, at::Member::decode(&key)?.user, false)?;
         }

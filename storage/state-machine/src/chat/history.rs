@@ -7,14 +7,9 @@ pub(crate) mod visibility;
 pub(crate) use self::page::visit_messages;
 pub use self::page::{PageBounds, PageSink, StoredPage};
 use crate::access::history::Floor;
-use crate::engine::query::{QueryContext, TypedQuery, check_limit, is_long};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MessageHead, RoomTailRow};
-use crate::engine::view::View;
+use crate::engine::prelude::*;
+use crate::engine::rows::MessageHead;
 use crate::entity::Message;
-use crate::ids::{RoomId, Seq};
-use crate::lists::keys::{RowKey, at};
 use crate::names;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -76,8 +71,7 @@ impl TypedQuery for GetPage<'_> {
     }
 
     fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<PageBounds, Stop> {
-        let found = read.require_room(who, &self.room)?;
-        read.check_room_access(who, &self.room, &found)?;
+        let found = read.accessible_room(who, &self.room)?;
         let tail = Floor::of(read, who, &found)?.apply_to(read.tail(found.room)?);
         let (first, end) = (tail.first_seq.0, tail.last_seq.0 + 1);
         let limit = u64::from(self.limit);

@@ -2,28 +2,15 @@
 //!
 //! The invitations of a [retained](crate::undo) user keep their rows, but nobody sees them.
 
-use bincode::{Decode, Encode};
-
 use crate::access::bans;
 use crate::access::roles::RoomAccess;
 use crate::accounts::blocks;
 use crate::accounts::retained::is_retained;
 use crate::chat::members;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
+use crate::engine::prelude::*;
 use crate::engine::private_events::{self, PrivateEvent};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
 use crate::engine::version::{MODERATION, OPAQUE_REFUSALS};
-use crate::engine::view::View;
 use crate::entity::{Role, RoomKind};
-use crate::ids::{Revision, RoomId, UserId};
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::changes::Change;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
-use crate::lists::touched::Touched;
 use crate::names;
 use crate::policy::quota::{self, Quota};
 
@@ -52,6 +39,7 @@ pub struct Invite {
 
 impl Rules for Invite {
     const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Allowed).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         let action = match self.invited {
@@ -294,8 +282,7 @@ impl TypedQuery for ListInvited {
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Invited>, Stop> {
         let found = read.require_room(who, &self.room)?;
         RoomAccess::of(read, who, &self.room, &found)?.check_list_invited()?;
-        let range = KeyGroup::of::<at::Invitation>(found.room).range(read.space);
-        let rows = read.view.scan(&range.start, &range.end, false, INVITATIONS_MAX)?;
+        let rows = read.pairs(&KeyGroup::of::<at::Invitation>(found.room), INVITATIONS_MAX)?;
         let invited = rows.iter().map(|(key, value)| {
             let user = read.row(at::User {
                 user: at::Invitation::decode(key)?.user,
@@ -342,8 +329,7 @@ impl TypedQuery for ListInvitations {
 }
 
 fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<Invitation>, Fatal> {
-    let range = KeyGroup::of::<at::UserInvitation>(user).range(read.space);
-    let rows = read.view.scan(&range.start, &range.end, false, INVITATIONS_MAX)?;
+    let rows = read.pairs(&KeyGroup::of::<at::UserInvitation>(user), INVITATIONS_MAX)?;
     let invitations = rows.iter().map(|(key, _)| {
         let at::UserInvitation { room, .. } = RowKey::decode(key)?;
         let InvitationRow { by, at_ms, .. } = read.require(at::Invitation { room, user })?;

@@ -1,36 +1,19 @@
 //! The members of a room and their roles. A direct room's members are fixed, and a room that has an owner must keep at
 //! least one, unless it is a Matrix room. A command that would break either rule is refused as a conflict.
 
-use bincode::{Decode, Encode};
-
 use crate::access::bans;
 use crate::access::roles::RoomAccess;
 use crate::access::rooms::may_join_restricted;
 use crate::accounts::blocks;
 use crate::accounts::retained::is_retained;
 use crate::chat::{hiding, invitations, posting};
-use crate::engine::apply::{
-    Applied, Changed, Context, Deleted, Guests, Idempotent, Joined, Properties, ReplayContext, Rules,
-};
-use crate::engine::codec::Since;
+use crate::engine::apply::Joined;
+use crate::engine::prelude::*;
 use crate::engine::private_events::{self, PrivateEvent};
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
-use crate::engine::read::ResolvedUser;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MemberRow, RoomNameRow, RoomTailRow, Row, UserRoomRow};
 use crate::engine::version::{DIRECT_ROOM_RIGHTS, MODERATION, VERSION_FIRST};
-use crate::engine::view::View;
 use crate::entity::{Member, Role, RoomKind};
-use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
-use crate::lists::audit::{Audit, AuditAction, AuditDetail};
-use crate::lists::changes::Change;
-use crate::lists::events::EventBody;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
 use crate::lists::refusals::restrictions::Restriction;
-use crate::lists::responses::StoredResult;
-use crate::lists::touched::Touched;
 use crate::names;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -43,6 +26,7 @@ pub struct PutMember {
 
 impl Rules for PutMember {
     const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Allowed).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::PutMember)
@@ -123,6 +107,7 @@ impl Rules for RemoveMember {
     const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Allowed)
         .frees_space()
         .in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::RemoveMember).room(&self.room).user(&self.user)
@@ -147,6 +132,7 @@ pub struct MuteRoom {
 
 impl Rules for MuteRoom {
     const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Allowed).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -204,8 +190,7 @@ impl TypedQuery for CheckTyping {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Typist, Stop> {
-        let found = read.require_room(who, &self.room)?;
-        read.check_room_access(who, &self.room, &found)?;
+        let found = read.accessible_room(who, &self.room)?;
         blocks::check_direct(read, who, &found)?;
         posting::check_sender(read, who, &found)?;
         let room = found.room;
@@ -238,8 +223,7 @@ impl TypedQuery for ListMembers {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<ListPage<Member>, Stop> {
-        let found = read.require_room(who, &self.room)?;
-        read.check_room_access(who, &self.room, &found)?;
+        let found = read.accessible_room(who, &self.room)?;
         let room = found.room;
         let after = self
             .after
@@ -528,8 +512,7 @@ pub(crate) fn appoint_owner<V: View>(
     leaving: Option<&str>,
 ) -> Result<usize, Fatal> {
     let read = context.read();
-    let range = KeyGroup::of::<at::Member>(room).range(context.space);
-    let rows = read.view.scan(&range.start, &range.end, false, MEMBERSHIPS_ENDED_MAX)?;
+    let rows = read.pairs(&KeyGroup::of::<at::Member>(room), MEMBERSHIPS_ENDED_MAX)?;
     let decoded = rows
         .iter()
         .map(|(key, value)| Ok((at::Member::decode(key)?.user, MemberRow::from_bytes(value)?)));

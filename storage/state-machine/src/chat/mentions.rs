@@ -1,21 +1,10 @@
 //! Mentions of users in messages. Each mention has a row, so unread mentions can be counted without reading the
 //! messages. A mention of the whole room is a single row.
 
-use bincode::{Decode, Encode};
-
 use crate::access::roles::RoomAccess;
 use crate::accounts::{self, blocks};
-use crate::engine::apply::Context;
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{Reader, ResolvedUser};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::RoomNameRow;
+use crate::engine::prelude::*;
 use crate::engine::version::THREAD_MENTIONS;
-use crate::engine::view::View;
-use crate::ids::{RoomId, Seq, UserId};
-use crate::lists::keys::{RowKey, at};
-use crate::lists::refusals::Refusal;
-use crate::lists::touched::Touched;
 use crate::names;
 
 /// The maximum number of users that one message may mention.
@@ -96,8 +85,7 @@ impl TypedQuery for AllowedMentions {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Mentions, Stop> {
-        let found = read.require_room(who, &self.room)?;
-        read.check_room_access(who, &self.room, &found)?;
+        let found = read.accessible_room(who, &self.room)?;
         if self.whole_room
             && RoomAccess::of(read, who, &self.room, &found)?
                 .check_mention_room()

@@ -8,31 +8,17 @@ pub(crate) mod sender;
 
 use std::collections::BTreeSet;
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::blocks;
 use crate::chat::mentions::{self, Mentions, MessageLocation};
 use crate::chat::{files, hiding, posting, push, receipts, threads};
-use crate::engine::apply::{
-    Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules, SendResponse, Sent, SentBatch,
-};
-use crate::engine::codec::Since;
+use crate::engine::apply::{SendResponse, Sent, SentBatch};
 use crate::engine::file_id::FileId;
-use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::{ClientIdRow, MessageHead, MessageRow, RoomNameRow, RoomTailRow};
+use crate::engine::prelude::*;
+use crate::engine::rows::{ClientIdRow, MessageHead};
 use crate::engine::streaming::Streaming;
 use crate::engine::version::{RECEIPTS, VERSION_FIRST};
-use crate::engine::view::View;
-use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::{ATTRIBUTES_BYTES_MAX, BATCH_MESSAGES_MAX, BODY_BYTES_MAX, MESSAGE_ATTRIBUTES_BYTES_MAX};
-use crate::lists::audit::{Audit, AuditAction, AuditDetail};
-use crate::lists::events::EventBody;
-use crate::lists::keys::at;
 use crate::lists::refusals::restrictions::Restriction;
-use crate::lists::refusals::{PrivilegedAction, Refusal};
-use crate::lists::responses::StoredResult;
-use crate::lists::touched::Touched;
 use crate::policy::quota;
 use crate::{fields, names};
 
@@ -102,6 +88,7 @@ impl SendMessages {
 
 impl Rules for SendMessages {
     const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Allowed).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         let is_imported = |message: &NewMessage| message.sender.is_some() || message.sent_at_ms.is_some();
@@ -212,8 +199,7 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
         return Err(Refusal::VersionTooLow { needed, version }.into());
     }
     let read = context.read();
-    let found = read.require_room(&context.caller, &room_name)?;
-    read.check_room_access(&context.caller, &room_name, &found)?;
+    let found = read.accessible_room(&context.caller, &room_name)?;
     blocks::check_direct(&read, &context.caller, &found)?;
     let imports = messages
         .iter()

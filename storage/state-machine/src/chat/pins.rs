@@ -1,23 +1,10 @@
 //! Pinned messages of a room. Redacting a message unpins it.
 
-use bincode::{Decode, Encode};
-
 use crate::access::history::Floor;
 use crate::access::roles::RoomAccess;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::prelude::*;
 use crate::engine::version::PINS_REACTIONS;
-use crate::engine::view::View;
 use crate::entity::Message;
-use crate::ids::{RoomId, Seq};
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::changes::Change;
-use crate::lists::events::EventBody;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
 use crate::names;
 use crate::policy::quota;
 
@@ -31,6 +18,20 @@ pub struct PinRow {
 
 /// Pins or unpins a message. Does nothing if the message is already in that state. For the room's owners and
 /// moderators.
+///
+/// ```script
+/// raise-version 4
+/// create-user alice
+/// @alice create-room lobby group
+/// @alice send lobby hello
+/// @alice PinMessage lobby 1 true
+/// ---
+/// 1 @0 version=4
+/// 2 @1 user alice id=1 rev=1 created_at=0
+/// 3 @2 room lobby id=1 group rev=2 by=alice members=1 seqs=0..0 created_at=0
+/// 4 @3 sent lobby seq=1 rev=3 at=0 by=alice
+/// 5 @4 changed
+/// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PinMessage {
     pub room: String,
@@ -40,6 +41,7 @@ pub struct PinMessage {
 
 impl Rules for PinMessage {
     const PROPERTIES: Properties = Properties::new(PINS_REACTIONS, Guests::Refused).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         let action = match self.pinned {
@@ -118,8 +120,7 @@ impl TypedQuery for ListPins {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Pinned>, Stop> {
-        let found = read.require_room(who, &self.room)?;
-        read.check_room_access(who, &self.room, &found)?;
+        let found = read.accessible_room(who, &self.room)?;
         let (room, floor) = (found.room, Floor::of(read, who, &found)?);
         let shown = pins(read, room)?
             .into_iter()
@@ -137,9 +138,8 @@ impl TypedQuery for ListPins {
 }
 
 pub(crate) fn pins<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Vec<(Seq, PinRow)>, Fatal> {
-    let range = KeyGroup::of::<at::Pin>(room).range(read.space);
-    let pins = read.view.scan(&range.start, &range.end, false, PINS_MAX)?;
-    pins.iter()
-        .map(|(key, value)| Ok((at::Pin::decode(key)?.seq, PinRow::from_bytes(value)?)))
-        .collect()
+    let group = KeyGroup::of::<at::Pin>(room);
+    read.map_group(&group, PINS_MAX, |key, row: PinRow| {
+        Ok((at::Pin::decode(key)?.seq, row))
+    })
 }

@@ -1,21 +1,12 @@
 //! Read-only rooms and slow mode. The room's name row, which a send reads anyway, holds both settings.
 
-use bincode::{Decode, Encode};
-
 use crate::access::{event_kinds, levels};
 use crate::chat::rooms::{self, UpdateRoom};
-use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Code, Rejection, Stop};
-use crate::engine::rows::RoomNameRow;
+use crate::engine::prelude::*;
 use crate::engine::version::MODERATION_TOOLS;
-use crate::engine::view::View;
 use crate::entity::{Role, Room, Senders};
-use crate::lists::audit::Audit;
-use crate::lists::keys::at;
 use crate::lists::refusals::moderation::ModerationRefusal;
 use crate::lists::refusals::restrictions::Restriction;
-use crate::lists::responses::StoredResult;
 
 /// The longest wait of slow mode: a day.
 pub const SLOW_MS_MAX: u64 = 24 * 3_600_000;
@@ -42,6 +33,7 @@ impl UpdatePosting {
 
 impl Rules for UpdatePosting {
     const PROPERTIES: Properties = Properties::new(MODERATION_TOOLS, Guests::Refused).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         self.update.audit_with(self.send.is_some(), self.slow_ms.is_some())

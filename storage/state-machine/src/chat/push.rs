@@ -29,13 +29,8 @@ pub use self::outbox::{
 pub use self::settings::{
     GetNotifications, NotifyAllRow, NotifyLevel, PushSettings, PushSettingsRow, PutNotifications, QuietHours,
 };
-use crate::engine::read::AuthenticatedCaller;
-use crate::engine::rejection::Stop;
-use crate::lists::refusals::PrivilegedAction;
+use crate::engine::prelude::*;
 
 fn check_root(who: &AuthenticatedCaller) -> Result<(), Stop> {
-    match who.is_root() {
-        true => Ok(()),
-        false => Err(PrivilegedAction::Notify.into()),
-    }
+    PrivilegedAction::Notify.only_if(who.is_root())
 }

@@ -3,27 +3,14 @@
 //! Each message has one row with the counts, so that a page can show them without reading who reacted, and one row for
 //! each user who reacted. A deleted user's reactions stay, like their messages.
 
-use bincode::{Decode, Encode};
-
 use super::messages::sender::Sender;
 use crate::access::roles::RoomAccess;
 use crate::access::{event_kinds, levels};
 use crate::accounts::blocks;
 use crate::accounts::erased::{ERASED_NAME, is_erased};
 use crate::chat::history::StoredPage;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::prelude::*;
 use crate::engine::version::{DIRECT_ROOM_RIGHTS, PINS_REACTIONS, REACTION_REMOVAL};
-use crate::engine::view::View;
-use crate::ids::{RoomId, Seq, UserId};
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::changes::Change;
-use crate::lists::events::EventBody;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
 use crate::names;
 use crate::policy::quota;
 
@@ -69,6 +56,7 @@ pub(crate) fn is_same(one: &str, other: &str) -> bool {
 
 impl Rules for React {
     const PROPERTIES: Properties = Properties::new(PINS_REACTIONS, Guests::Allowed).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -123,6 +111,7 @@ impl Rules for RemoveReaction {
     const PROPERTIES: Properties = Properties::new(REACTION_REMOVAL, Guests::Allowed)
         .frees_space()
         .in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::RemoveReaction)

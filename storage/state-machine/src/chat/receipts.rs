@@ -4,27 +4,14 @@
 //! difference of two numbers, however many messages there are, less the redacted messages between them. The read
 //! receipt is part of the membership row and is deleted with it.
 
-use bincode::{Decode, Encode};
-
 use crate::access::bans;
 use crate::accounts::authentication::check_has_feed;
 use crate::chat::uncounted::Uncounted;
 use crate::chat::{mentions, threads};
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::codec::Since;
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::{MemberRow, MessageRow, RecentSender, RoomTailRow, Row, UserRoomRow};
+use crate::engine::prelude::*;
+use crate::engine::rows::RecentSender;
 use crate::engine::version::RECEIPTS;
-use crate::engine::view::View;
-use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::RECEIPT_ROOMS_MAX;
-use crate::lists::audit::Audit;
-use crate::lists::changes::Change;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
-use crate::lists::touched::Touched;
 use crate::names;
 
 /// In rooms with more members than this, receipts are not sent to the other members' feeds. They can still be queried.
@@ -214,6 +201,7 @@ pub struct Receipt {
 
 impl Rules for PutReceipts {
     const PROPERTIES: Properties = Properties::new(RECEIPTS, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -347,8 +335,7 @@ impl TypedQuery for ListReceipts {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
-        let found = read.require_room(who, &self.room)?;
-        read.check_room_access(who, &self.room, &found)?;
+        let found = read.accessible_room(who, &self.room)?;
         let room = found.room;
         let tail = read.tail(room)?;
         let after = self
@@ -449,13 +436,7 @@ impl TypedQuery for GetUnread {
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<UnreadTotals, Stop> {
         check_has_feed(read, who)?;
-        let range = KeyGroup::of::<at::UserRoom>(who.id).range(read.space);
-        let mut rooms = Vec::new();
-        read.view
-            .visit(&range.start, &range.end, false, usize::MAX, &mut |_, value| {
-                rooms.extend(UserRoomRow::listed_room(value)?);
-                Ok(())
-            })?;
+        let rooms = read.listed_rooms(who.id)?;
         let mut all = UnreadTotals::default();
         for room in rooms {
             let Some((member, unread)) = unread_of(read, who, room)? else {

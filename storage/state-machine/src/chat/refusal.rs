@@ -1,11 +1,8 @@
 //! The refusals of streaming messages, signals and calls.
 
-use bincode::{Decode, Encode};
-
 use crate::chat::calls::PARTICIPANTS_MAX;
-use crate::engine::rejection::{Cause, Code, Rejection, Stop};
-use crate::ids::Seq;
-use crate::lists::refusals::Refusal;
+use crate::engine::prelude::*;
+use crate::engine::rejection::Cause;
 
 /// One kind of refusal. It is stored, so tags are never reused.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

@@ -4,21 +4,11 @@
 //! Nothing leads from a message to its events. So the leader reads all events before each
 //! [erasure of the disks](crate::disk_erasure), which rewrites them all anyway.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::erased::ERASED_NAME;
 use crate::chat::reactions::is_in_use;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{FeedRow, Row};
+use crate::engine::prelude::*;
+use crate::engine::rows::FeedRow;
 use crate::engine::version::DISK_ERASURE;
-use crate::engine::view::{View, successor};
-use crate::ids::{Revision, RoomId, SpaceId};
-use crate::lists::audit::Audit;
-use crate::lists::events::EventBody;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::touched::Touched;
 
 /// The number of events that the leader reads for one step, and the number that one step changes.
 const EVENTS_PER_STEP_MAX: usize = 256;
@@ -31,6 +21,7 @@ pub struct EraseReactionKeys(Vec<(RoomId, Revision, u32)>);
 
 impl Rules for EraseReactionKeys {
     const PROPERTIES: Properties = Properties::new(DISK_ERASURE, Guests::Refused).long().frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -5,8 +5,6 @@ pub(crate) mod retention;
 
 use std::collections::BTreeSet;
 
-use bincode::{Decode, Encode};
-
 use self::retention::RetentionPatch;
 use crate::access::history::Floor;
 use crate::access::roles::{RoomAccess, RoomFields};
@@ -14,27 +12,16 @@ use crate::access::rooms;
 use crate::accounts::blocks;
 use crate::accounts::users::{patch, patch_attributes};
 use crate::chat::{invitations, members};
-use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::codec::Since;
 use crate::engine::command::Patch;
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, list};
-use crate::engine::read::ResolvedUser;
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop, split_fatal};
-use crate::engine::rows::{RoomNameRow, RoomRow, RoomTailRow, Row, UserRoomRow};
+use crate::engine::prelude::*;
 use crate::engine::version::{MODERATION, OPAQUE_REFUSALS, VERSION_FIRST};
-use crate::engine::view::View;
 use crate::entity::{Join, Role, Room, RoomKind, Senders};
-use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::NEW_ROOM_MEMBERS_MAX;
-use crate::lists::audit::{Audit, AuditAction, Field};
-use crate::lists::changes::{Change, PendingChange};
-use crate::lists::events::EventBody;
-use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::lists::audit::Field;
+use crate::lists::changes::PendingChange;
+use crate::lists::refusals::EntityKind;
 use crate::lists::refusals::moderation::ModerationRefusal;
 use crate::lists::refusals::restrictions::Restriction;
-use crate::lists::refusals::{EntityKind, PrivilegedAction, Refusal};
-use crate::lists::responses::StoredResult;
-use crate::lists::touched::Touched;
 use crate::policy::enforce;
 use crate::policy::quota::{self, Quota};
 pub use crate::released::rooms_names::*;
@@ -52,6 +39,7 @@ pub struct CreateRoom {
 
 impl Rules for CreateRoom {
     const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Allowed).long().in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::CreateRoom).room(&self.room)
@@ -141,6 +129,7 @@ impl UpdateRoom {
 
 impl Rules for UpdateRoom {
     const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Refused).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         self.audit_with(false, false)
@@ -203,8 +192,7 @@ impl TypedQuery for GetRoom {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Room, Stop> {
-        let found = read.require_room(who, &self.room)?;
-        read.check_room_access(who, &self.room, &found)?;
+        let found = read.accessible_room(who, &self.room)?;
         let tail = Floor::of(read, who, &found)?.apply_to(read.tail(found.room)?);
         Ok(read.room(found.room)?.entity(found.room, &tail))
     }

@@ -3,13 +3,8 @@
 use crate::accounts::blocks;
 use crate::chat::posting;
 use crate::chat::refusal::ChatRefusal;
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MemberRow, Row};
+use crate::engine::prelude::*;
 use crate::engine::version::STREAMING;
-use crate::ids::{RoomId, UserId};
-use crate::lists::keys::{KeyGroup, at};
-use crate::lists::refusals::Refusal;
 use crate::names;
 
 /// The maximum size of a signal's data, as canonical JSON.
@@ -61,8 +56,7 @@ impl TypedQuery for RouteSignal {
         if version < needed {
             return Err(Refusal::VersionTooLow { needed, version }.into());
         }
-        let found = read.require_room(who, &self.room)?;
-        read.check_room_access(who, &self.room, &found)?;
+        let found = read.accessible_room(who, &self.room)?;
         let room = found.room;
         if read.role(who, room)?.is_none() {
             let room = self.room.clone();
@@ -85,11 +79,7 @@ impl TypedQuery for RouteSignal {
         if !who.is_admin() && !blocks::ever_blocked_ids(read, who.id)?.is_empty() {
             let mut recipients: Vec<UserId> = to.iter().map(|(user, _)| *user).collect();
             if to.is_none() {
-                let range = KeyGroup::of::<at::Member>(room).range(read.space);
-                for (_, value) in read
-                    .view
-                    .scan(&range.start, &range.end, false, BROADCAST_MEMBERS_MAX as usize)?
-                {
+                for (_, value) in read.pairs(&KeyGroup::of::<at::Member>(room), BROADCAST_MEMBERS_MAX as usize)? {
                     recipients.push(MemberRow::from_bytes(&value).map_err(Fatal::from)?.user);
                 }
             }

@@ -4,30 +4,17 @@
 //! stores it now and then with a [`Checkpoint`]. An edit ends the message ([`crate::chat::edits::UpdateMessage`]), or
 //! else its timer does.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::blocks;
 use crate::chat::messages::{NewMessage, SendMessages};
 use crate::chat::refusal::ChatRefusal;
 use crate::chat::{checks, posting};
-use crate::engine::apply::{
-    Applied, Changed, Context, Guests, Idempotent, Properties, ReplayContext, Rules, SendResponse, timers,
-};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::MessageRow;
+use crate::engine::apply::{SendResponse, timers};
+use crate::engine::prelude::*;
 pub use crate::engine::streaming::Streaming;
 use crate::engine::version::STREAMING;
-use crate::engine::view::View;
 use crate::entity::Role;
-use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::limits::TEXT_BYTES_MAX;
-use crate::lists::audit::Audit;
-use crate::lists::changes::Change;
-use crate::lists::events::EventBody;
-use crate::lists::keys::{Expiring, at};
-use crate::lists::responses::StoredResult;
+use crate::lists::keys::Expiring;
 use crate::policy::quota::{self, Quota};
 use crate::{fields, names};
 
@@ -66,6 +53,7 @@ impl StartStreaming {
 
 impl Rules for StartStreaming {
     const PROPERTIES: Properties = Properties::new(STREAMING, Guests::Allowed).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -171,6 +159,7 @@ impl Checkpoint {
 
 impl Rules for Checkpoint {
     const PROPERTIES: Properties = Properties::new(STREAMING, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -220,6 +209,7 @@ impl RequestStop {
 
 impl Rules for RequestStop {
     const PROPERTIES: Properties = Properties::new(STREAMING, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -370,6 +360,8 @@ pub(super) fn store<V: View>(
         context.delete(at::Streaming { room, seq });
         timers::unset(context, row.expires_ms(), Expiring::Message(room, seq));
         context.announce(Change::BeforeEdit(room, seq, &message))?;
+    } else {
+        context.announce(Change::Streamed)?;
     }
     context.put(at::Message { room, seq }, &message);
     context.emit_and_record(room, EventBody::Edited { seq })

@@ -7,8 +7,6 @@ mod reading;
 mod trimming;
 mod unread;
 
-use bincode::{Decode, Encode};
-
 pub use self::following::FollowThread;
 pub(crate) use self::following::{
     FollowRow, FollowerRow, follow_on_edit, followed_at, followers_among, possible_followers,
@@ -23,19 +21,9 @@ pub(crate) use self::unread::{unread_mentions, unread_replies};
 use crate::access::history::Floor;
 use crate::chat::history::StoredPage;
 use crate::chat::uncounted::Uncounted;
-use crate::engine::apply::Context;
-use crate::engine::codec::Since;
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{RoomNameRow, RoomTailRow, Row};
+use crate::engine::prelude::*;
 use crate::engine::version::FOLLOWED_THREADS;
-use crate::engine::view::View;
 use crate::entity::Message;
-use crate::ids::{RoomId, Seq, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
-use crate::lists::touched::Touched;
 use crate::names;
 
 /// The summary of a thread, keyed by its root message.
@@ -280,8 +268,7 @@ impl TypedQuery for ListThreads {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
-        let found = read.require_room(who, &self.room)?;
-        read.check_room_access(who, &self.room, &found)?;
+        let found = read.accessible_room(who, &self.room)?;
         let room = found.room;
         let range = KeyGroup::of::<at::LastAnswer>(room).range(read.space);
         let to = self

@@ -5,15 +5,7 @@
 //! are listed here, so a redaction writes one row however many members have the message unread. A row is a bitmap of
 //! [`BLOCK_NUMBERS`] numbers, which keeps counting cheap after a bulk redaction.
 
-use bincode::{Decode, Encode};
-
-use crate::engine::apply::Context;
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::rows::Row;
-use crate::engine::view::View;
-use crate::ids::{RoomId, Seq};
-use crate::lists::keys::{RowKey, at};
+use crate::engine::prelude::*;
 
 /// The numbers that one row covers. A full row has about 600 bytes.
 const BLOCK_NUMBERS: u64 = 4096;

@@ -10,8 +10,6 @@
 mod replay;
 mod scan;
 
-use bincode::{Decode, Encode};
-
 #[doc(hidden)]
 pub use self::replay::{commands_to_erase, erased_users};
 pub use self::scan::{ContinueErasure, ErasureScanRow, is_due, next_step};
@@ -22,19 +20,9 @@ use crate::bus::eviction;
 use crate::chat::files;
 use crate::deletion::steps;
 use crate::deletion::users::{lock_out, remove_account};
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::prelude::*;
 use crate::engine::version::ERASURE;
-use crate::engine::view::View;
-use crate::ids::UserId;
-use crate::lists::audit::{Audit, AuditAction, AuditDetail};
-use crate::lists::changes::Change;
-use crate::lists::keys::{KeyGroup, RowKey, at};
 use crate::lists::refusals::moderation::ModerationRefusal;
-use crate::lists::refusals::{PrivilegedAction, Refusal};
-use crate::lists::touched::Touched;
 pub use crate::lists::traces::erased_client_id;
 use crate::{names, undo};
 
@@ -60,6 +48,7 @@ impl EraseUser {
 
 impl Rules for EraseUser {
     const PROPERTIES: Properties = Properties::new(ERASURE, Guests::Refused).long().frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         let id = self.id.map(AuditDetail::UserId);
@@ -71,9 +60,7 @@ impl Rules for EraseUser {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
-        if !context.caller.is_admin() {
-            return Err(PrivilegedAction::Erase.into());
-        }
+        PrivilegedAction::Erase.only_if(context.caller.is_admin())?;
         let named = context.read().user_named(&self.user)?.map(|user| user.id);
         let user = self.id.or(named).ok_or_else(|| Refusal::NoUser {
             user: self.user.clone(),
@@ -203,9 +190,7 @@ impl TypedQuery for ListErasures {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
-        if !who.is_admin() {
-            return Err(PrivilegedAction::Erase.into());
-        }
+        PrivilegedAction::Erase.only_if(who.is_admin())?;
         let after = self.after.map(|user| at::Erasure { user }.encode(read.space));
         let erasure = |key: &[u8], value: &[u8]| {
             let row = ErasureRow::from_bytes(value)?;

@@ -1,23 +1,14 @@
 //! Deleting a room.
 
-use bincode::{Decode, Encode};
-
 use crate::chat::rooms::{authorize, check_may_delete};
 use crate::chat::{files, invitations};
-use crate::engine::apply::{Applied, Context, Deleted, Guests, Properties, Rules};
+use crate::engine::prelude::*;
 use crate::engine::private_events::{self, PrivateEvent};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{DeletedRoomRow, MemberRow, Row};
+use crate::engine::rows::DeletedRoomRow;
 use crate::engine::version::{FEEDS, VERSION_FIRST};
-use crate::engine::view::View;
 use crate::feeds::changes;
-use crate::ids::{RoomId, UserId};
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::changes::Change;
-use crate::lists::events::EventBody;
-use crate::lists::keys::{self, KeyGroup, at};
-use crate::lists::touched::Touched;
+use crate::lists::keys;
 use crate::{names, undo};
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -27,6 +18,7 @@ pub struct DeleteRoom {
 
 impl Rules for DeleteRoom {
     const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Refused).long().frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::DeleteRoom).room(&self.room)

@@ -1,16 +1,8 @@
 //! The steps that follow when a user is deleted, or stops being an admin.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::grants;
 use crate::deletion::{erasure, users};
-use crate::engine::apply::Context;
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::Row;
-use crate::engine::view::View;
-use crate::ids::{Revision, SpaceId, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::engine::prelude::*;
 
 /// The maximum number of memberships that one of the leader's steps ends. It is small, so that other writes do not wait
 /// long behind a step.

@@ -4,29 +4,17 @@
 //! rest to the leader, which finishes it in steps (`lists/cleanup.rs`). The user's own rows are deleted last,
 //! so no membership ever refers to a user who does not exist.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::retained::is_retained;
 use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{former_accounts, identities, suspensions, users};
 use crate::bus::consumers::bots;
 use crate::chat::{files, invitations, members, push};
 use crate::deletion::steps;
-use crate::engine::apply::{Applied, Context, Deleted, Guests, Properties, Rules};
-use crate::engine::codec::Since;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{RoomNameRow, Row, UserRoomRow, UserRow};
+use crate::engine::prelude::*;
 use crate::engine::version::{LAST_OWNER_LISTS_ROOMS, STEPWISE_DELETION, VERSION_FIRST};
-use crate::engine::view::{View, successor};
 use crate::entity::{RoomKind, UserRole};
-use crate::ids::UserId;
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::changes::Change;
-use crate::lists::events::EventBody;
-use crate::lists::keys::{self, KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
-use crate::lists::touched::Touched;
+use crate::lists::keys;
 use crate::policy::look_alikes;
 use crate::{names, undo};
 
@@ -42,6 +30,7 @@ pub struct DeleteUser {
 
 impl Rules for DeleteUser {
     const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Refused).long().frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::DeleteUser).user(&self.user)

@@ -7,7 +7,6 @@ use crate::engine::apply::Context;
 use crate::engine::journal;
 use crate::engine::read::Reader;
 use crate::engine::rejection::Fatal;
-use crate::engine::rows::Row;
 use crate::engine::version::FEEDS;
 use crate::engine::view::View;
 use crate::ids::{Revision, UserId};
@@ -82,10 +81,9 @@ pub(crate) fn since<V: View + ?Sized>(
 ) -> Result<Vec<(at::Own, PrivateEvent)>, Fatal> {
     let from = at::Own { user, rev, index: 0 }.encode(read.space);
     let to = KeyGroup::of::<at::Own>(user).range(read.space).end;
-    let rows = read.view.scan(&from, &to, false, limit)?;
-    rows.iter()
-        .map(|(key, value)| Ok((at::Own::decode(key)?, PrivateEventRow::from_bytes(value)?.what)))
-        .collect()
+    read.map_rows(from..to, false, limit, |key, row: PrivateEventRow| {
+        Ok((at::Own::decode(key)?, row.what))
+    })
 }
 
 /// Returns the user's private events of one revision.
@@ -96,8 +94,5 @@ pub(crate) fn at_revision<V: View + ?Sized>(
 ) -> Result<Vec<PrivateEvent>, Fatal> {
     let key_of = |rev| at::Own { user, rev, index: 0 }.encode(read.space);
     let (from, to) = (key_of(rev), key_of(Revision(rev.0 + 1)));
-    let rows = read.view.scan(&from, &to, false, usize::MAX)?;
-    rows.iter()
-        .map(|(_, value)| Ok(PrivateEventRow::from_bytes(value)?.what))
-        .collect()
+    read.map_rows(from..to, false, usize::MAX, |_, row: PrivateEventRow| Ok(row.what))
 }

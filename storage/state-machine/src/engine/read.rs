@@ -5,7 +5,9 @@ use std::ops::Range;
 
 use super::rights::Rights;
 use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::{MemberRow, RoomNameRow, RoomRow, RoomTailRow, Row, SystemRow, UserRow, VersionRow};
+use crate::engine::rows::{
+    MemberRow, RoomNameRow, RoomRow, RoomTailRow, Row, SystemRow, UserRoomRow, UserRow, VersionRow,
+};
 use crate::engine::version::VERSION_FIRST;
 use crate::engine::view::{Pair, View};
 use crate::entity::UserRole;
@@ -117,8 +119,13 @@ impl<V: View + ?Sized> Reader<'_, V> {
 
     /// Returns the group's first key and its value, or `None` if the group is empty.
     pub(crate) fn first(&self, group: &KeyGroup) -> Result<Option<Pair>, Fatal> {
+        Ok(self.pairs(group, 1)?.pop())
+    }
+
+    /// Returns the group's first `limit` keys with their values.
+    pub(crate) fn pairs(&self, group: &KeyGroup, limit: usize) -> Result<Vec<Pair>, Fatal> {
         let range = group.range(self.space);
-        Ok(self.view.scan(&range.start, &range.end, false, 1)?.pop())
+        self.view.scan(&range.start, &range.end, false, limit)
     }
 
     /// Returns up to `limit` rows whose keys are in the range, starting from its end if `reverse`.
@@ -149,6 +156,16 @@ impl<V: View + ?Sized> Reader<'_, V> {
                 })?;
         }
         Ok(items)
+    }
+
+    /// Like [`Self::map_rows`], for the first rows of a group.
+    pub(crate) fn map_group<R: Row, T>(
+        &self,
+        group: &KeyGroup,
+        limit: usize,
+        item: impl Fn(&[u8], R) -> Result<T, Fatal>,
+    ) -> Result<Vec<T>, Fatal> {
+        self.map_rows(group.range(self.space), false, limit, item)
     }
 
     pub(crate) fn system(&self) -> Result<SystemRow, Fatal> {
@@ -220,6 +237,16 @@ impl<V: View + ?Sized> Reader<'_, V> {
 
     pub(crate) fn tail(&self, room: RoomId) -> Result<RoomTailRow, Fatal> {
         self.require(at::RoomTail { room })
+    }
+
+    /// Returns the user's rooms, except the hidden ones.
+    pub(crate) fn listed_rooms(&self, user: UserId) -> Result<Vec<RoomId>, Fatal> {
+        let (Range { start, end }, mut rooms) = (KeyGroup::of::<at::UserRoom>(user).range(self.space), Vec::new());
+        self.view.visit(&start, &end, false, usize::MAX, &mut |_, value| {
+            rooms.extend(UserRoomRow::listed_room(value)?);
+            Ok(())
+        })?;
+        Ok(rooms)
     }
 
     /// Returns the user's membership. Ignores a row left behind by an earlier user with the same name.

@@ -11,26 +11,18 @@
 
 mod origin;
 
-use bincode::{Decode, Encode};
-
 pub use self::origin::{INTERNAL_REQUEST_ID, Origin};
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Response, Rules, Swept};
+use crate::engine::apply::Response;
 use crate::engine::command::Caller;
-use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop, split_fatal};
-use crate::engine::rows::Row;
+use crate::engine::prelude::*;
 use crate::engine::version::AUDIT;
-use crate::engine::view::{Overlay, View};
+use crate::engine::view::Overlay;
 use crate::entity::UserRole;
 use crate::feeds::journal;
-use crate::ids::{Position, Revision, SpaceId, UserId};
+use crate::ids::Position;
 use crate::limits::AUDIT_NOTES_MAX;
-use crate::lists::audit::Audit;
 pub use crate::lists::audit::{AuditAction, AuditDetail, Field};
 use crate::lists::commands::Command;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::PrivilegedAction;
-use crate::lists::touched::Touched;
 
 /// The audit records of one revision.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -267,6 +259,7 @@ pub struct KeepAudit {
 
 impl Rules for KeepAudit {
     const PROPERTIES: Properties = Properties::new(AUDIT, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -277,9 +270,7 @@ impl Rules for KeepAudit {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
-        if !context.caller.is_root() {
-            return Err(PrivilegedAction::WriteAudit.into());
-        }
+        PrivilegedAction::WriteAudit.only_if(context.caller.is_root())?;
         context.check_conditions(None)?;
         let mut all_cursors = cursors(&*context.state, context.space)?;
         let known = all_cursors.iter().position(|(node, _)| *node == self.node);
@@ -347,6 +338,7 @@ pub struct NoteAudit {
 
 impl Rules for NoteAudit {
     const PROPERTIES: Properties = Properties::new(AUDIT, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -363,9 +355,7 @@ impl Rules for NoteAudit {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
-        if !context.caller.is_root() {
-            return Err(PrivilegedAction::WriteAudit.into());
-        }
+        PrivilegedAction::WriteAudit.only_if(context.caller.is_root())?;
         context.check_conditions(None)?;
         let done = Applied::new(Changed);
         if !is_enabled(&*context.state, context.space)? {

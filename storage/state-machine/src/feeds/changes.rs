@@ -9,28 +9,18 @@ mod views;
 
 use std::collections::BTreeSet;
 
-use bincode::{Decode, Encode};
-
 pub use self::follower::GetFollowerTopics;
 pub(crate) use self::follower::{WAKE_INTERVAL_REVISIONS, topics};
 pub use self::views::{ChangeView, Content, RenderChanges};
 use crate::bus::consumers::{DELIVERIES_MAX, QueueRefusal, bots, check_range};
 use crate::chat::streaming;
-use crate::engine::apply::Context;
-use crate::engine::codec::Since;
 use crate::engine::journal;
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::rows::SystemRow;
 use crate::engine::version::BUS;
-use crate::engine::view::View;
 use crate::feeds::user_feed;
-use crate::ids::{Position, Revision, RoomId, Seq, UserId};
-use crate::lists::events::{EventBody, Topic};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
-use crate::lists::touched::Touched;
+use crate::ids::Position;
+use crate::lists::events::Topic;
 use crate::names;
 
 /// The maximum number of revisions that one query scans. At the limit, the response reports that there is more.

@@ -10,21 +10,15 @@
 //! - Both commands are bookkeeping that clients cannot see. They take no revision, so storing a cursor does not create
 //!   a new change for followers.
 
-use bincode::{Decode, Encode};
-
-use crate::engine::apply::{Applied, Context, Guests, Outcome, Properties, Rules, Swept};
+use crate::engine::apply::Outcome;
 use crate::engine::journal::row_of;
 pub use crate::engine::journal::{Change, after, start};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{CursorRow, JournalRow, JournalStartRow, Row};
+use crate::engine::prelude::*;
+use crate::engine::rows::{CursorRow, JournalRow, JournalStartRow};
 use crate::engine::version::{JOURNAL, KIND_INDEX};
-use crate::engine::view::{Overlay, View};
+use crate::engine::view::Overlay;
 use crate::feeds::{audit, changes};
-use crate::ids::{Epoch, Position, Revision, SpaceId};
-use crate::lists::audit::Audit;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::{PrivilegedAction, Refusal};
+use crate::ids::{Epoch, Position};
 pub use crate::lists::touched::Touched;
 use crate::names;
 
@@ -117,6 +111,7 @@ pub struct TrimJournal {
 
 impl Rules for TrimJournal {
     const PROPERTIES: Properties = Properties::new(JOURNAL, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -127,9 +122,7 @@ impl Rules for TrimJournal {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
-        if !context.caller.is_root() {
-            return Err(PrivilegedAction::TrimJournal.into());
-        }
+        PrivilegedAction::TrimJournal.only_if(context.caller.is_root())?;
         context.check_conditions(None)?;
         let done = Applied::new(Swept { more: false });
         let kept_from = row_of(context.state, context.space, Revision(self.through.0.saturating_add(1)))?;
@@ -158,6 +151,7 @@ pub struct KeepPlace {
 
 impl Rules for KeepPlace {
     const PROPERTIES: Properties = Properties::new(JOURNAL, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -168,9 +162,7 @@ impl Rules for KeepPlace {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
-        if !context.caller.is_root() {
-            return Err(PrivilegedAction::KeepPlace.into());
-        }
+        PrivilegedAction::KeepPlace.only_if(context.caller.is_root())?;
         context.check_conditions(None)?;
         let done = Applied::new(Swept { more: false });
         let Some(position) = self.position else {

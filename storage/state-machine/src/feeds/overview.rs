@@ -4,15 +4,9 @@
 use crate::access::history::Floor;
 use crate::accounts::authentication::check_has_feed;
 use crate::chat::receipts::{QUICK_COUNTS_MAX, Unread, unread};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MessageHead, RoomTailRow, Row, UserRoomRow};
-use crate::engine::view::View;
+use crate::engine::prelude::*;
+use crate::engine::rows::MessageHead;
 use crate::entity::{Message, Role, Room};
-use crate::ids::{Revision, RoomId, Seq, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::{PrivilegedAction, Refusal};
 use crate::names;
 
 /// A room as seen by one of its members.
@@ -131,13 +125,7 @@ impl TypedQuery for ListMemberships {
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Memberships, Stop> {
         check_has_feed(read, who)?;
-        let range = KeyGroup::of::<at::UserRoom>(who.id).range(read.space);
-        let mut rooms = Vec::new();
-        read.view
-            .visit(&range.start, &range.end, false, usize::MAX, &mut |_, value| {
-                rooms.extend(UserRoomRow::listed_room(value)?);
-                Ok(())
-            })?;
+        let rooms = read.listed_rooms(who.id)?;
         Ok(Memberships { user: who.id, rooms })
     }
 }
@@ -204,9 +192,7 @@ impl TypedQuery for ListActivity {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Activity>, Stop> {
-        if !who.is_root() {
-            return Err(PrivilegedAction::KeepPlace.into());
-        }
+        PrivilegedAction::KeepPlace.only_if(who.is_root())?;
         let range = KeyGroup::all::<at::RoomTail>().range(read.space);
         let from = match self.after {
             Some(RoomId(last)) => at::RoomTail { room: RoomId(last + 1) }.encode(read.space),

@@ -13,14 +13,10 @@ pub use self::rooms::{FilterRooms, GetSuggestedRooms};
 pub use self::texts::{MessageId, RoomTextChanges, Text, TextChanges, first_kept, texts};
 pub use self::users::{GetSuggestedUsers, NameMatch};
 use crate::access::history::Floor;
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::rejection::{Rejection, Stop, split_fatal};
+use crate::engine::prelude::*;
 use crate::engine::version::JOURNAL;
 use crate::entity::Message;
 use crate::feeds::overview::ListMemberships;
-use crate::ids::{RoomId, Seq, UserId};
-use crate::lists::keys::at;
-use crate::lists::refusals::Refusal;
 use crate::lists::refusals::restrictions::Restriction;
 use crate::names;
 
@@ -89,8 +85,7 @@ impl TypedQuery for GetScope {
         };
         let rooms = match &self.room {
             Some(name) => {
-                let found = read.require_room(who, name)?;
-                read.check_room_access(who, name, &found)?;
+                let found = read.accessible_room(who, name)?;
                 Some(BTreeSet::from([found.room]))
             }
             None if who.is_root() => None,

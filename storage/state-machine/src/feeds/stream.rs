@@ -6,16 +6,11 @@
 
 use crate::access::history::Floor;
 use crate::chat::history::{messages, search};
-use crate::engine::query::{QueryContext, TypedQuery, check_limit};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{FeedRow, MessageRow, RoomNameRow, RoomTailRow, Row, SystemRow};
-use crate::engine::view::{View, successor};
+use crate::engine::prelude::*;
+use crate::engine::rows::{FeedRow, SystemRow};
 use crate::entity::{Message, Room};
-use crate::ids::{Position, Revision, RoomId, Seq};
-use crate::lists::events::{Event, EventBody};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
+use crate::ids::Position;
+use crate::lists::events::Event;
 use crate::names;
 use crate::planted::{Bug, is_planted};
 
@@ -154,8 +149,7 @@ impl GetChanges {
         for_all: bool,
     ) -> Result<SharedChanges, Stop> {
         let name = self.room.as_str();
-        let found = read.require_room(who, name)?;
-        read.check_room_access(who, name, &found)?;
+        let found = read.accessible_room(who, name)?;
         let room = found.room;
         let own_floor = Floor::of(read, who, &found)?;
         let floor = if for_all { Floor::default() } else { own_floor };

@@ -25,19 +25,13 @@ use crate::chat::receipts::{
     MemberReceipts, QUICK_COUNTS_MAX, RECEIPT_BROADCAST_MEMBERS_MAX, ReadState, Unread, unread,
 };
 use crate::engine::journal;
+use crate::engine::prelude::*;
 use crate::engine::private_events::{self, PrivateEvent};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MemberRow, RoomTailRow, Row, SystemRow, UserRoomRow};
-use crate::engine::view::View;
+use crate::engine::rows::SystemRow;
 use crate::entity::{Message, User};
 use crate::feeds::overview::{Summary, summary};
 use crate::feeds::stream::{RoomChangeBody, feed_event_at};
-use crate::ids::{Position, Revision, RoomId, Seq, UserId};
-use crate::lists::keys::{KeyGroup, at};
-use crate::lists::refusals::{PrivilegedAction, Refusal};
-use crate::lists::touched::Touched;
+use crate::ids::Position;
 
 /// The maximum number of journal changes that one query reads.
 const CHANGES_MAX: usize = 4096;
@@ -179,9 +173,7 @@ impl TypedQuery for TryFollowJournal<'_> {
 impl FollowJournal<'_> {
     fn read(&self, context: &QueryContext<'_>, must_be_quick: bool) -> Result<Option<JournalSteps>, Stop> {
         let QueryContext { read, who, system } = context;
-        if !who.is_root() {
-            return Err(PrivilegedAction::KeepPlace.into());
-        }
+        PrivilegedAction::KeepPlace.only_if(who.is_root())?;
         // Do not end the page in the middle of a batch of messages, because the node shares these events among all of
         // its readers.
         let page = ReadRange {

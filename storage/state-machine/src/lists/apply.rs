@@ -2,18 +2,15 @@
 
 use crate::accounts::confirmation;
 use crate::engine::apply::context::{EventBatch, RequestInfo, StartState};
-use crate::engine::apply::{Context, ReplayContext, check, dedup};
+use crate::engine::apply::{check, dedup};
 use crate::engine::command::{Caller, EntryMeta, Envelope};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, split_fatal};
-use crate::engine::rows::{Row, SystemRow};
+use crate::engine::prelude::*;
+use crate::engine::rows::SystemRow;
 use crate::engine::version::{AUDIT, MODERATION};
-use crate::engine::view::{Overlay, View};
+use crate::engine::view::Overlay;
 use crate::feeds::audit;
-use crate::ids::Revision;
 use crate::lists::commands::Command;
-use crate::lists::keys::{RowKey, at};
-use crate::lists::responses::{Outcome, Response, StoredResult};
+use crate::lists::responses::{Outcome, Response};
 use crate::moderation::retention;
 use crate::planted::{Bug, is_planted};
 
@@ -101,7 +98,7 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
         conditions: envelope.conditions,
         key,
         request_id: envelope.request_id,
-        api: envelope.command.properties().api,
+        in_matrix: envelope.command.in_matrix(),
     };
     let mut context = Context::new(state, space, request, now);
     let mut result = split_fatal(context.run(envelope.command, ticket.is_some()))?;

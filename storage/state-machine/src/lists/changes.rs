@@ -9,12 +9,7 @@ use crate::bus::consumers::bots;
 use crate::bus::{eviction, hooks};
 use crate::chat::{files, invitations, members, push};
 use crate::deletion::steps;
-use crate::engine::apply::Context;
-use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::{MessageRow, RoomRow};
-use crate::engine::view::View;
-use crate::ids::{Revision, RoomId, Seq, TokenHash, UserId};
-use crate::lists::keys::at;
+use crate::engine::prelude::*;
 use crate::matrix::rows::MatrixReceiptsRow;
 use crate::matrix::undo::RetainedListing;
 use crate::matrix::{self, devices, mirror};
@@ -53,6 +48,8 @@ pub(crate) enum Change<'a> {
 
     /// This row will replace that of the message.
     BeforeEdit(RoomId, Seq, &'a MessageRow),
+    /// A message that is still streaming has changed.
+    Streamed,
     BeforeRedaction(RoomId, Seq),
     ReactionChanged {
         own: at::Reacted,
@@ -75,6 +72,23 @@ pub(crate) enum Change<'a> {
     NotReturned(RoomId, UserId),
     /// The first members of a room that has come back are in it again.
     MembersReturned,
+}
+
+impl Change<'_> {
+    /// Returns whether the change is one of rooms. The followers of the others announce what they change in a room.
+    fn is_in_rooms(self) -> bool {
+        !matches!(
+            self,
+            Self::UserCreated(_)
+                | Self::BotEnded(_)
+                | Self::Blocked(..)
+                | Self::SuspensionChanged(..)
+                | Self::UserDeleted(_)
+                | Self::UserErased(_)
+                | Self::SessionEnded(..)
+                | Self::BeforeMemberRead(..)
+        )
+    }
 }
 
 /// A change that a higher floor may still refuse.
@@ -103,6 +117,9 @@ pub(crate) enum PendingChange<'a> {
 
 impl<V: View> Context<'_, V> {
     pub(crate) fn announce(&mut self, change: Change<'_>) -> Result<(), Fatal> {
+        if cfg!(debug_assertions) && change.is_in_rooms() {
+            self.announced += 1;
+        }
         match change {
             Change::BotEnded(user) => bots::delete_group(self, user)?,
             Change::Blocked(user, name) => invitations::delete_from(self, user, name)?,

@@ -4,21 +4,13 @@
 //! The command that causes the work does the first step, which is usually the only one. Otherwise it stores a task, and
 //! the leader proposes [`ContinueCleanup`] until no task is left. A new leader continues where the previous one stopped.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::suspensions;
 use crate::bus::eviction;
 use crate::chat::{files, push};
 pub use crate::deletion::steps::CleanupRow;
 use crate::deletion::steps::{ROOMS_PER_STEP_MAX, next_task, step};
-use crate::engine::apply::{Applied, Context, Guests, Properties, Rules, Swept};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::STEPWISE_DELETION;
-use crate::engine::view::View;
-use crate::ids::SpaceId;
-use crate::lists::audit::Audit;
-use crate::lists::keys::{KeyGroup, at};
 use crate::policy::look_alikes;
 use crate::{matrix, undo};
 
@@ -29,6 +21,7 @@ pub struct ContinueCleanup {}
 
 impl Rules for ContinueCleanup {
     const PROPERTIES: Properties = Properties::new(STEPWISE_DELETION, Guests::Refused).long().frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -1,7 +1,5 @@
 //! The list of all commands.
 
-use bincode::{Decode, Encode};
-
 use crate::access::event_ids::EventId;
 use crate::accounts::blocks::BlockUser;
 use crate::accounts::bot_keys::{AddKey, NoteKeyUse, RevokeKey};
@@ -55,21 +53,15 @@ use crate::deletion::users::DeleteUser;
 use crate::disk_erasure::{EraseDisks, PrepareDiskErasure};
 use crate::enforcement::{NoteAccounts, WaiveAccounts};
 use crate::engine::apply::{
-    Acquired, AppliedAny, Changed, CommandProperties, Context, Deleted, DirectRoom, Guests, Idempotent, Joined,
-    Properties, Renewed, ReplayContext, Response, Rules, SendResponse, SessionCreated, Swept, TypedCommand,
-    VersionRaised,
+    Acquired, AppliedAny, CommandProperties, DirectRoom, Joined, Renewed, Response, SendResponse, SessionCreated,
+    TypedCommand, VersionRaised,
 };
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::view::View;
+use crate::engine::prelude::*;
 use crate::entity::{Message, Room, User};
 use crate::feeds::audit::{KeepAudit, NoteAudit};
 use crate::feeds::journal::{KeepPlace, TrimJournal};
-use crate::lists::audit::{Audit, AuditDetail};
 use crate::lists::cleanup::ContinueCleanup;
-use crate::lists::refusals::Refusal;
 use crate::lists::refusals::restrictions::Restriction;
-use crate::lists::responses::StoredResult;
 use crate::lists::timers::Tick;
 use crate::lists::upgrades::RaiseVersion;
 use crate::matrix::{
@@ -148,6 +140,12 @@ macro_rules! commands {
             pub(crate) fn properties(&self) -> Properties {
                 match self {
                     $(Command::$command(_) => <$command as Rules>::PROPERTIES,)*
+                }
+            }
+
+            pub(crate) fn in_matrix(&self) -> InMatrix {
+                match self {
+                    $(Command::$command(_) => <$command as Rules>::IN_MATRIX,)*
                 }
             }
 

@@ -1,18 +1,12 @@
 //! The conditions that a request can have.
 
 use crate::bus::locks;
-use crate::engine::apply::Context;
-use crate::engine::rejection::Stop;
-use crate::engine::view::View;
-use crate::ids::Revision;
-use crate::lists::refusals::{PrivilegedAction, Refusal};
+use crate::engine::prelude::*;
 
 impl<V: View> Context<'_, V> {
     /// Checks the caller and the conditions of a command that the leader proposes by itself, as root.
     pub(crate) fn check_sweep(&self) -> Result<(), Stop> {
-        if !self.caller.is_root() {
-            return Err(PrivilegedAction::Sweep.into());
-        }
+        PrivilegedAction::Sweep.only_if(self.caller.is_root())?;
         self.check_conditions(None)
     }
 

@@ -3,11 +3,8 @@
 
 use crate::chat::posting::UpdatePosting;
 use crate::engine::command::Patch;
-use crate::engine::read::Reader;
-use crate::engine::rejection::split_fatal;
+use crate::engine::prelude::*;
 use crate::feeds::audit::AuditResult;
-use crate::ids::UserId;
-use crate::lists::keys::at;
 use crate::{Command, Envelope, Fatal, Identity, UpdateUser, UserRole, View};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

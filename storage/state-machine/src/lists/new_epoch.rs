@@ -22,15 +22,12 @@ use crate::bus::records::RecordTimerRow;
 use crate::chat::calls::CallRow;
 use crate::chat::streaming::StreamingRow;
 use crate::engine::apply::dedup;
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::rows::{ExpiryRow, JournalStartRow, Row, SystemRow, TimersRow};
+use crate::engine::prelude::*;
+use crate::engine::rows::{ExpiryRow, JournalStartRow, SystemRow, TimersRow};
 use crate::engine::version::JOURNAL;
-use crate::engine::view::{Change, Overlay, View, successor};
-use crate::ids::{Epoch, Revision, RoomId, SpaceId, UserId};
-use crate::lists::keys::{Expiring, Key, KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
-use crate::lists::responses::StoredResult;
+use crate::engine::view::{Change, Overlay};
+use crate::ids::Epoch;
+use crate::lists::keys::{Expiring, Key};
 
 /// Lock waiters and timers are processed in batches of this size, so that memory stays bounded.
 const BATCH_ROWS: usize = 1000;

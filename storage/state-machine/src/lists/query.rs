@@ -2,12 +2,9 @@
 
 use crate::accounts::confirmation;
 use crate::engine::command::Caller;
-use crate::engine::query::{AnyQuery, Query, QueryContext, QueryResult, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop, split_fatal};
+use crate::engine::prelude::*;
+use crate::engine::query::{AnyQuery, Query, QueryResult};
 use crate::engine::rows::SystemRow;
-use crate::engine::view::View;
-use crate::ids::SpaceId;
 use crate::names;
 
 /// Answers from one view. A refusal is in the answer; an error means that the state is damaged or

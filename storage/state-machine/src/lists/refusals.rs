@@ -19,7 +19,7 @@ use crate::bus::txn::operation_name;
 use crate::chat::refusal::ChatRefusal;
 use crate::engine::codec::Since;
 use crate::engine::file_id::FileId;
-use crate::engine::rejection::{Cause, Code, Rejection};
+use crate::engine::rejection::{Cause, Code, Rejection, Stop};
 use crate::engine::version::REPEATABLE_REFUSALS;
 use crate::ids::{FencingToken, Position, Revision, Seq};
 use crate::policy::quota::Quota;
@@ -829,6 +829,11 @@ impl RoomAction {
 }
 
 impl PrivilegedAction {
+    /// Refuses the action unless it is `allowed`.
+    pub(crate) fn only_if(self, allowed: bool) -> Result<(), Stop> {
+        if allowed { Ok(()) } else { Err(self.into()) }
+    }
+
     fn text(self) -> &'static str {
         match self {
             PrivilegedAction::CreateUser => "only admins and root may create users",

@@ -1,13 +1,11 @@
 //! What a deletion retains of a room, a user and a membership.
 
-use bincode::{Decode, Encode};
-
 use crate::access::history::MatrixMemberRow;
 use crate::accounts::suspensions::SuspensionRow;
 use crate::bus::consumers::RetainedQueue;
-use crate::engine::rows::{MemberRow, RoomNameRow, RoomRow, RoomTailRow, UserRow};
+use crate::engine::prelude::*;
 use crate::engine::view::Pair;
-use crate::ids::{Epoch, Revision};
+use crate::ids::Epoch;
 use crate::matrix::rows::MatrixReceiptsRow;
 use crate::matrix::undo::RetainedListing;
 

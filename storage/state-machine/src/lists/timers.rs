@@ -1,21 +1,15 @@
 //! What happens when each kind of item in the expiry queue is due.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::sessions;
 use crate::bus::{elections, locks, records, services};
 use crate::chat::rooms::retained;
 use crate::chat::{calls, streaming};
 use crate::engine::apply::context::{Applied, Context};
-use crate::engine::apply::{Guests, Properties, Rules};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::rows::TimersRow;
 use crate::engine::version::{BUS, LOCKS_SESSIONS_EDITS};
-use crate::engine::view::View;
 use crate::limits::TICK_SWEPT_MAX;
-use crate::lists::audit::Audit;
-use crate::lists::keys::{Expiring, KeyGroup, RowKey, at};
-use crate::lists::responses::Swept;
+use crate::lists::keys::Expiring;
 use crate::matrix::mirror;
 
 /// The command that removes a bounded number of expired items from the expiry queue. The leader proposes it as root.
@@ -27,6 +21,7 @@ impl Rules for Tick {
     const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Refused)
         .long()
         .frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -1,25 +1,18 @@
 //! What raising the cluster version does, and which version a command needs.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::former_accounts;
 use crate::chat::push;
-use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules, VersionRaised};
+use crate::engine::apply::VersionRaised;
 use crate::engine::codec;
 use crate::engine::command::{Caller, Envelope};
-use crate::engine::rejection::{Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::rows::{JournalStartRow, VersionRow};
 use crate::engine::version::{
     DEVICE_OPTIONS, FORMER_ACCOUNTS, JOURNAL, KIND_INDEX, LOCKS_SESSIONS_EDITS, POLICY, VERSION_FIRST,
 };
-use crate::engine::view::View;
 use crate::feeds::audit::Note;
 use crate::feeds::changes;
-use crate::lists::audit::Audit;
 use crate::lists::commands::Command;
-use crate::lists::keys::at;
-use crate::lists::refusals::{PrivilegedAction, Refusal};
-use crate::lists::responses::StoredResult;
 use crate::policy::look_alikes;
 
 /// Raises the cluster version to any higher number, even one that this build does not know. A node whose build does not
@@ -31,6 +24,7 @@ pub struct RaiseVersion {
 
 impl Rules for RaiseVersion {
     const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Refused).long();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -42,9 +36,7 @@ impl Rules for RaiseVersion {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<VersionRaised>, Stop> {
-        if !context.caller.is_root() {
-            return Err(PrivilegedAction::RaiseVersion.into());
-        }
+        PrivilegedAction::RaiseVersion.only_if(context.caller.is_root())?;
         context.check_conditions(None)?;
         let (version, to) = (context.version, self.to);
         if to <= version {

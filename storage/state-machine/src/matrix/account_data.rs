@@ -1,21 +1,13 @@
 //! What a user's clients store for each other: account data, tags, and which rooms the user has forgotten.
 
-use bincode::{Decode, Encode};
-
 use super::content;
 use super::rows::AccountDataRow;
 use crate::access::event_kinds::TAG;
 use crate::access::history::{MatrixMemberRow, Membership};
 use crate::access::room_state;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::rejection::{Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
-use crate::engine::view::View;
-use crate::ids::RoomId;
-use crate::lists::audit::Audit;
-use crate::lists::keys::at;
 use crate::lists::refusals::matrix::MatrixRefusal;
-use crate::lists::touched::Touched;
 
 /// The maximum size of one item. The list of direct rooms is the largest that clients store.
 pub(crate) const ITEM_BYTES_MAX: usize = 256 << 10;
@@ -55,7 +47,8 @@ impl PutAccountData {
 }
 
 impl Rules for PutAccountData {
-    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).of_matrix();
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -129,7 +122,8 @@ impl ForgetRoom {
 }
 
 impl Rules for ForgetRoom {
-    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).of_matrix();
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
 
     fn audit(&self) -> Audit {
         Audit::NONE

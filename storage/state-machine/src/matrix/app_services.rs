@@ -4,26 +4,17 @@
 
 use std::fmt;
 
-use bincode::{Decode, Encode};
-
 use super::{content, run_native, users};
 use crate::access::event_ids::{EventId, Point};
 use crate::access::room_state;
 use crate::accounts::factors;
 use crate::accounts::users::CreateUser;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
-use crate::engine::view::View;
 use crate::entity::UserRole;
-use crate::ids::{Epoch, Revision, RoomId, TokenHash, UserId};
+use crate::ids::Epoch;
 use crate::limits::NAME_BYTES_MAX;
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::keys::{KeyGroup, at};
 use crate::lists::refusals::matrix::MatrixRefusal;
-use crate::lists::touched::Touched;
 use crate::names;
 
 /// The maximum number of services, and of the namespaces of one.
@@ -176,6 +167,7 @@ impl PutAppService {
 
 impl Rules for PutAppService {
     const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         let action = match self.registration.is_some() {
@@ -306,6 +298,7 @@ impl AddServiceUser {
 
 impl Rules for AddServiceUser {
     const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -342,6 +335,7 @@ impl AdvanceAppService {
 
 impl Rules for AdvanceAppService {
     const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -1,6 +1,5 @@
 //! Creates a Matrix room. It is a native room of the kind `group`, whose rules are its power levels and join rules.
 
-use bincode::{Decode, Encode};
 use serde_json::Value;
 
 use super::send::{self, SendEvent};
@@ -12,17 +11,10 @@ use crate::access::history::Membership;
 use crate::access::{levels, room_state};
 use crate::chat::members;
 use crate::chat::rooms::CreateRoom;
-use crate::engine::apply::{Api, Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::codec::Since;
-use crate::engine::rejection::{Code, Rejection, Stop};
-use crate::engine::rows::RoomNameRow;
+use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
-use crate::engine::view::View;
 use crate::entity::RoomKind;
-use crate::lists::audit::Audit;
-use crate::lists::keys::at;
 use crate::lists::refusals::matrix::MatrixRefusal;
-use crate::lists::responses::StoredResult;
 use crate::policy::{enforce, quota};
 
 /// The maximum number of state events and invitations of a new room.
@@ -32,7 +24,7 @@ pub(super) const NAME_PREFIX: &str = "matrix:";
 
 /// Refuses a user's native room that would look like a Matrix room.
 pub(crate) fn check_native_name<V: View>(context: &Context<'_, V>, name: &str) -> Result<(), Stop> {
-    let is_reserved = name.starts_with(NAME_PREFIX) && context.api() == Api::Native && !context.caller.is_admin();
+    let is_reserved = name.starts_with(NAME_PREFIX) && !context.writes_own_events() && !context.caller.is_admin();
     MatrixRefusal::ReservedName.unless(!is_reserved || context.read().row(at::Matrix {})?.is_none())
 }
 
@@ -63,7 +55,8 @@ impl CreateMatrixRoom {
 }
 
 impl Rules for CreateMatrixRoom {
-    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long().of_matrix();
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long();
+    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
 
     fn audit(&self) -> Audit {
         Audit::NONE

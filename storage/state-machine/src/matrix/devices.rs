@@ -9,24 +9,14 @@ pub(crate) mod key_changes;
 pub(crate) mod keys;
 pub(crate) mod to_device;
 
-use bincode::{Decode, Encode};
-
-use super::rows::scan_group;
 use super::{pushers, run_native};
 use crate::accounts::confirmation::CONFIRMED_MS;
 use crate::accounts::sessions::row::SessionRow;
 use crate::accounts::sessions::{self, EndOneSession};
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
-use crate::engine::view::View;
 use crate::fields;
-use crate::ids::{Revision, TokenHash, UserId};
 use crate::limits::USER_SESSIONS_MAX;
-use crate::lists::audit::Audit;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::policy::quota;
 
@@ -86,7 +76,7 @@ pub(super) fn id_of_caller<V: View + ?Sized>(read: &Reader<'_, V>, who: &Authent
 
 pub(super) fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<(String, DeviceRow)>, Fatal> {
     let with_id = |key: &[u8], row| Ok((at::MatrixDevice::decode(key)?.device.to_owned(), row));
-    scan_group(read, &KeyGroup::of::<at::MatrixDevice>(user), DEVICES_MAX, with_id)
+    read.map_group(&KeyGroup::of::<at::MatrixDevice>(user), DEVICES_MAX, with_id)
 }
 
 /// Returns the caller's device. A session without one, such as the key of a bot, gets one now.
@@ -242,10 +232,8 @@ pub enum EditDevices {
 }
 
 impl Rules for EditDevices {
-    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed)
-        .long()
-        .frees_space()
-        .of_matrix();
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long().frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -313,7 +301,8 @@ impl NoteSync {
 }
 
 impl Rules for NoteSync {
-    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).frees_space().of_matrix();
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -1,28 +1,20 @@
 //! Aliases of rooms, and the directory of published rooms. A native room that anybody may join needs neither: it is
 //! published, and its name is an alias.
 
-use bincode::{Decode, Encode};
 use serde_json::Value;
 
 use super::NativeRoom;
 use super::content::{self, ID_BYTES_MAX};
-use super::rows::{AliasRow, PublishedRow, RoomAliasRow, scan_group};
+use super::rows::{AliasRow, PublishedRow, RoomAliasRow};
 use super::timeline::Timeline;
 use crate::access::event_ids;
 use crate::access::event_kinds::CANONICAL_ALIAS;
 use crate::access::levels::Power;
 use crate::access::room_state::{self, state_content};
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
-use crate::engine::view::View;
-use crate::ids::RoomId;
-use crate::lists::audit::Audit;
-use crate::lists::keys::{KeyGroup, RowKey, at};
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::lists::refusals::restrictions::Restriction;
-use crate::lists::touched::Touched;
 use crate::names;
 use crate::policy::quota;
 
@@ -46,7 +38,8 @@ impl PutAlias {
 }
 
 impl Rules for PutAlias {
-    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Refused).of_matrix();
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -91,7 +84,7 @@ pub(super) fn resolve<V: View + ?Sized>(read: &Reader<'_, V>, alias: &str) -> Re
 
 pub(super) fn aliases_of<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Vec<String>, Fatal> {
     let alias = |key: &[u8], _: RoomAliasRow| Ok(at::RoomAlias::decode(key)?.alias.to_owned());
-    scan_group(read, &KeyGroup::of::<at::RoomAlias>(room), ROOM_ALIASES_MAX, alias)
+    read.map_group(&KeyGroup::of::<at::RoomAlias>(room), ROOM_ALIASES_MAX, alias)
 }
 
 pub(super) fn add_alias<V: View>(context: &mut Context<'_, V>, room: RoomId, alias: &str) -> Result<(), Stop> {
@@ -196,7 +189,8 @@ impl PublishRoom {
 }
 
 impl Rules for PublishRoom {
-    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Refused).of_matrix();
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -5,28 +5,18 @@
 
 use std::ops::Range;
 
-use bincode::{Decode, Encode};
-
 use super::rows::MatrixBackfillRow;
 use super::timeline::Timeline;
 use super::users;
 use crate::access::room_state::MatrixRow;
 use crate::chat::reactions;
 use crate::chat::receipts::ReadState;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::codec::Since;
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::{MemberRow, Row};
+use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
-use crate::engine::view::{Pair, View, successor};
-use crate::ids::{RoomId, UserId};
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::keys::{Key, KeyGroup, RowKey, at};
+use crate::engine::view::Pair;
+use crate::lists::keys::Key;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::lists::refusals::moderation::ModerationRefusal;
-use crate::lists::touched::Touched;
 
 /// With this limit, every user id fits into the specification's 255 bytes.
 pub(super) const SERVER_NAME_BYTES_MAX: usize = 100;
@@ -51,6 +41,7 @@ impl EnableMatrix {
 
 impl Rules for EnableMatrix {
     const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Refused).long();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::EnableMatrix).name(&self.server_name)

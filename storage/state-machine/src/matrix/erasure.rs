@@ -8,14 +8,9 @@ use super::rows::{AccountDataRow, OriginalRow, RelatedRow};
 use super::timeline::{Timeline, redacted_content};
 use crate::access::event_kinds::{AVATAR, NAME, REDACTION, TOPIC};
 use crate::access::room_state::{self, StoredContent, TimelineRow};
-use crate::engine::apply::Context;
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::rows::Row;
-use crate::engine::view::View;
+use crate::engine::prelude::*;
 use crate::entity::RoomKind;
-use crate::ids::UserId;
-use crate::lists::keys::{Key, at};
+use crate::lists::keys::Key;
 
 /// The erased users who have a Matrix id, each with that id and the one that replaces it.
 pub(crate) struct ErasedIds(Vec<(UserId, String, String)>);

@@ -9,12 +9,8 @@ use crate::access::room_state;
 use crate::chat::files::{self, File, MESSAGE_FILES_MAX};
 use crate::chat::mentions::{self, Mentions};
 use crate::chat::messages::KIND_SYSTEM;
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::rows::{MessageHead, MessageRow};
-use crate::engine::view::View;
-use crate::ids::{RoomId, Seq};
-use crate::lists::keys::{RowKey, at};
+use crate::engine::prelude::*;
+use crate::engine::rows::MessageHead;
 
 /// The length of an edit's `body`, which only clients that do not know edits show.
 const EDIT_FALLBACK_BYTES_MAX: usize = 200;

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::rows::{OriginalRow, PublishedRow, scan_group};
+use super::rows::{OriginalRow, PublishedRow};
 use super::timeline::Timeline;
 use super::{devices, directory, enable, erasure, messages, undo, users};
 use crate::access::event_ids::{EventId, Point};
@@ -14,17 +14,11 @@ use crate::access::levels;
 use crate::access::room_state::{self, MatrixUserRow, Relation, state_content};
 use crate::accounts::retained::is_retained;
 use crate::chat::{pins, reactions};
-use crate::engine::apply::{Api, Context, timers};
-use crate::engine::codec::Since;
-use crate::engine::rejection::Fatal;
-use crate::engine::rows::{MessageRow, RoomRow, UserRoomRow};
+use crate::engine::apply::timers;
+use crate::engine::prelude::*;
 use crate::engine::version::UNDO;
-use crate::engine::view::View;
 use crate::entity::{Role, RoomKind};
-use crate::ids::{Revision, RoomId, Seq, UserId};
-use crate::lists::changes::Change;
-use crate::lists::keys::{Expiring, KeyGroup, at};
-use crate::lists::touched::Touched;
+use crate::lists::keys::Expiring;
 
 /// The maximum number of rooms that are told of a new profile. The user's other rooms keep the earlier one.
 const PROFILE_ROOMS_MAX: usize = 1000;
@@ -48,6 +42,8 @@ pub(crate) fn follow<V: View>(context: &mut Context<'_, V>, change: Change<'_>) 
         Change::BeforeRoomDeletion(room) => room_deleted(context, room),
         Change::MemberChanged(room, user) => member_changed(context, room, user),
         Change::BeforeEdit(room, seq, after) => before_edit(context, room, seq, after),
+        // The end of the streaming is the only edit that clients get.
+        Change::Streamed => Ok(()),
         Change::BeforeRedaction(room, seq) => before_redaction(context, room, seq),
         Change::ReactionChanged { own, key, there } => {
             open(context, own.room)?.map_or(Ok(()), |mut timeline| timeline.mirror_reaction(own, key, there))
@@ -74,14 +70,14 @@ pub(super) fn open<'c, 'a, V: View>(
     context: &'c mut Context<'a, V>,
     room: RoomId,
 ) -> Result<Option<Timeline<'c, 'a, V>>, Fatal> {
-    match context.api() {
-        Api::Native => Timeline::open(context, room),
-        Api::Matrix => Ok(None),
+    match context.writes_own_events() {
+        true => Ok(None),
+        false => Timeline::open(context, room),
     }
 }
 
 fn room_created<V: View>(context: &mut Context<'_, V>, room: RoomId, members: &[UserId]) -> Result<(), Fatal> {
-    if context.api() == Api::Matrix || context.read().row(at::Matrix {})?.is_none() {
+    if context.writes_own_events() || context.read().row(at::Matrix {})?.is_none() {
         return Ok(());
     }
     let row = context.read().room(room)?;
@@ -164,7 +160,7 @@ fn profile_changed<V: View>(context: &mut Context<'_, V>, user: UserId) -> Resul
     }
     let read = context.read();
     let (profile, group) = (users::profile(&read, user)?, KeyGroup::of::<at::UserRoom>(user));
-    for room in scan_group(&read, &group, PROFILE_ROOMS_MAX, |_, row: UserRoomRow| Ok(row.room))? {
+    for room in read.map_group(&group, PROFILE_ROOMS_MAX, |_, row: UserRoomRow| Ok(row.room))? {
         if let Some(mut timeline) = Timeline::open(context, room)? {
             timeline.sender = user;
             timeline.put_member(user, Membership::Join, profile.clone())?;

@@ -1,18 +1,13 @@
 //! A user's changes to the push rules. They are an item of the account data, which has a list of the user's own rules for
 //! each kind, and the changed fields of default rules under [`DEFAULTS`]. The nodes know the default rules.
 
-use bincode::{Decode, Encode};
 use serde_json::Value;
 
 use super::{PutAccountData, account_data, content};
 use crate::access::event_kinds::PUSH_RULES;
 use crate::access::room_state;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::rejection::{Code, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
-use crate::engine::view::View;
-use crate::lists::audit::Audit;
-use crate::lists::keys::at;
 use crate::lists::refusals::matrix::MatrixRefusal;
 
 /// The kinds of rules, in the order in which they are tried.
@@ -88,7 +83,8 @@ impl EditPushRule {
 }
 
 impl Rules for EditPushRule {
-    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).of_matrix();
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -2,18 +2,11 @@
 
 use std::fmt;
 
-use bincode::{Decode, Encode};
-
 use super::devices::{self, key_changes};
 use super::{content, users};
 use crate::access::room_state;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
-use crate::engine::view::View;
-use crate::ids::{Revision, TokenHash, UserId};
-use crate::lists::audit::Audit;
-use crate::lists::keys::at;
 use crate::lists::refusals::matrix::MatrixRefusal;
 
 /// The maximum number of a user's pushers, and of the users who share one phone. A further pusher is refused.
@@ -75,7 +68,8 @@ impl EditPusher {
 }
 
 impl Rules for EditPusher {
-    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).of_matrix();
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
 
     fn audit(&self) -> Audit {
         Audit::NONE

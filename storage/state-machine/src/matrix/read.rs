@@ -26,18 +26,13 @@ pub use self::events::{Event, EventPage};
 pub use self::room::{OwnMembership, RoomView};
 pub use self::state::StateScope;
 pub use self::unread::UnreadCount;
-use super::rows::{AccountDataRow, PublishedRow, scan_group};
+use super::rows::{AccountDataRow, PublishedRow};
 use super::{directory, users};
 use crate::access::event_kinds::{AVATAR, CANONICAL_ALIAS, CREATE, ENCRYPTION, GUEST_ACCESS, JOIN_RULES, NAME, TOPIC};
 use crate::access::history::{MatrixMemberRow, Membership};
 use crate::access::room_state::{self, state_content};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::MemberRow;
-use crate::engine::view::View;
-use crate::ids::{Position, Revision, RoomId, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::engine::prelude::*;
+use crate::ids::Position;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::lists::refusals::restrictions::Restriction;
 use crate::policy::enforce;
@@ -167,12 +162,9 @@ impl Snapshot<'_> {
             let kind = at::AccountData::decode(key)?.kind;
             Ok((row.rev > since).then(|| (kind.to_owned(), row.content)))
         };
-        let items = scan_group(
-            &self.read,
-            &KeyGroup::of::<at::AccountData>((self.who.id, room)),
-            usize::MAX,
-            item,
-        )?;
+        let items = self
+            .read
+            .map_group(&KeyGroup::of::<at::AccountData>((self.who.id, room)), usize::MAX, item)?;
         Ok(items.into_iter().flatten().collect())
     }
 
@@ -187,12 +179,8 @@ impl Snapshot<'_> {
     /// Returns every room that the caller has a member event in, also the forgotten and the deleted ones.
     fn member_rows(&self) -> Result<Vec<(RoomId, MatrixMemberRow)>, Fatal> {
         let with_room = |key: &[u8], row| Ok((at::MatrixMember::decode(key)?.room, row));
-        scan_group(
-            &self.read,
-            &KeyGroup::of::<at::MatrixMember>(self.who.id),
-            usize::MAX,
-            with_room,
-        )
+        self.read
+            .map_group(&KeyGroup::of::<at::MatrixMember>(self.who.id), usize::MAX, with_room)
     }
 
     pub fn joined_rooms(&self) -> Result<Vec<RoomId>, Fatal> {
@@ -209,9 +197,9 @@ impl Snapshot<'_> {
     pub fn native_direct_rooms(&self) -> Result<Vec<(RoomId, String)>, Fatal> {
         let mut rooms = Vec::new();
         for (room, _) in self.member_rows()?.into_iter().filter(|(_, row)| row.is_direct) {
-            let members = scan_group(&self.read, &KeyGroup::of::<at::Member>(room), 2, |_, row: MemberRow| {
-                Ok(row.user)
-            })?;
+            let members =
+                self.read
+                    .map_group(&KeyGroup::of::<at::Member>(room), 2, |_, row: MemberRow| Ok(row.user))?;
             for user in members.into_iter().filter(|user| *user != self.who.id) {
                 rooms.push((room, self.user_id(user)?));
             }
@@ -239,12 +227,9 @@ impl Snapshot<'_> {
     pub fn public_rooms(&self) -> Result<Vec<PublicRoom>, Stop> {
         Restriction::PublicRooms.unless(self.who.rights.public_rooms)?;
         let room_of = |key: &[u8], _: PublishedRow| Ok(at::Published::decode(key)?.room);
-        let rooms = scan_group(
-            &self.read,
-            &KeyGroup::all::<at::Published>(),
-            PUBLISHED_ROOMS_MAX,
-            room_of,
-        )?;
+        let rooms = self
+            .read
+            .map_group(&KeyGroup::all::<at::Published>(), PUBLISHED_ROOMS_MAX, room_of)?;
         rooms.into_iter().map(|room| Ok(self.public_room(room)?)).collect()
     }
 

@@ -1,6 +1,5 @@
 //! Read receipts and the fully-read marker. Only a public receipt moves the native read position, which everybody sees.
 
-use bincode::{Decode, Encode};
 use serde_json::json;
 
 use super::rows::Receipt;
@@ -11,16 +10,9 @@ use crate::access::event_kinds::FULLY_READ;
 use crate::chat::history::visibility;
 use crate::chat::receipts::{self, PutReceipts, RECEIPT_BROADCAST_MEMBERS_MAX};
 use crate::chat::threads::{ReadThread, last_reply_through};
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
-use crate::engine::view::View;
-use crate::ids::{RoomId, Seq, UserId};
-use crate::lists::audit::Audit;
-use crate::lists::keys::at;
 use crate::lists::refusals::matrix::MatrixRefusal;
-use crate::lists::touched::Touched;
 
 /// The maximum number of a member's receipts in a room: one for each thread and type. A new one replaces the oldest.
 const MEMBER_RECEIPTS_MAX: usize = 20;
@@ -40,7 +32,8 @@ pub struct PutReadMarkers {
 }
 
 impl Rules for PutReadMarkers {
-    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).of_matrix();
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
 
     fn audit(&self) -> Audit {
         Audit::NONE

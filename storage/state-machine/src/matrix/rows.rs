@@ -1,17 +1,9 @@
 //! The rows that only the Matrix API reads. Those that decide rights are in [`crate::access`].
 
-use bincode::{Decode, Encode};
-
 use crate::access::event_ids::Point;
 pub use crate::access::history::Membership;
 use crate::access::room_state::Transaction;
-use crate::engine::codec::Since;
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::rows::Row;
-use crate::engine::view::View;
-use crate::ids::{Revision, RoomId, UserId};
-use crate::lists::keys::KeyGroup;
+use crate::engine::prelude::*;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct MatrixBackfillRow {
@@ -97,13 +89,3 @@ pub(crate) struct RoomAliasRow {}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct PublishedRow {}
-
-/// Returns the first `limit` rows of a group. `item` gets each encoded key with its row.
-pub(super) fn scan_group<R: Row, T, V: View + ?Sized>(
-    read: &Reader<'_, V>,
-    group: &KeyGroup,
-    limit: usize,
-    item: impl Fn(&[u8], R) -> Result<T, Fatal>,
-) -> Result<Vec<T>, Fatal> {
-    read.map_rows(group.range(read.space), false, limit, item)
-}

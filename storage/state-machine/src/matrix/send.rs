@@ -5,7 +5,6 @@ mod message;
 mod redaction;
 mod state;
 
-use bincode::{Decode, Encode};
 use serde_json::Value;
 
 pub(crate) use self::state::STATE_BYTES_MAX;
@@ -15,18 +14,10 @@ use super::{NativeRoom, devices, users};
 use crate::access::event_ids::{EventId, Point};
 use crate::access::event_kinds::{CREATE, MEMBER, MESSAGE, REDACTION};
 use crate::access::room_state::{self, Transaction};
-use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
-use crate::engine::view::View;
 use crate::fields;
-use crate::ids::{RoomId, TokenHash};
-use crate::lists::audit::Audit;
-use crate::lists::keys::{KeyGroup, at};
-use crate::lists::refusals::Refusal;
 use crate::lists::refusals::matrix::MatrixRefusal;
-use crate::lists::responses::StoredResult;
 
 /// A transaction id is remembered for the rest of its day and the next one, on the replicated clock.
 const DAY_MS: u64 = 24 * 3_600_000;
@@ -119,7 +110,8 @@ impl SendEvent {
 }
 
 impl Rules for SendEvent {
-    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).of_matrix();
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
 
     fn audit(&self) -> Audit {
         Audit::NONE

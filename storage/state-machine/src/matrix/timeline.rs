@@ -11,14 +11,8 @@ use crate::access::room_state::{
     self, Relation, RoomStateRow, StoredContent, TimelineRow, Transaction, state_event, state_name,
 };
 use crate::chat::history::visibility::first_seq_from;
-use crate::engine::apply::Context;
-use crate::engine::codec::Since;
-use crate::engine::rejection::Fatal;
-use crate::engine::view::View;
+use crate::engine::prelude::*;
 use crate::entity::RoomKind;
-use crate::ids::{Revision, RoomId, Seq, UserId};
-use crate::lists::keys::at;
-use crate::lists::touched::Touched;
 
 /// What a state event counts for beside its type, key and content.
 const STATE_OVERHEAD_BYTES: usize = 256;

@@ -1,7 +1,6 @@
 //! The Matrix side of [undoing a deletion](crate::undo). A room's deletion and its return have no events: `/sync` tells
 //! each member of them. A deleted user has left with an event, and so returns with one.
 
-use bincode::{Decode, Encode};
 use serde_json::{Value, json};
 
 use super::devices::key_changes;
@@ -12,16 +11,8 @@ use crate::access::event_ids::Point;
 use crate::access::event_kinds::MEMBER;
 use crate::access::history::{MatrixMemberRow, Membership, Stay};
 use crate::access::room_state::{self, state_event};
-use crate::engine::apply::Context;
-use crate::engine::codec::Since;
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::RoomRow;
-use crate::engine::view::View;
+use crate::engine::prelude::*;
 use crate::entity::Role;
-use crate::ids::{RoomId, UserId};
-use crate::lists::keys::at;
-use crate::lists::touched::Touched;
 
 /// How Matrix clients found a room before it was deleted.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]

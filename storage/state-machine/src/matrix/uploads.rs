@@ -1,15 +1,10 @@
 //! Uploads of Matrix clients. The server cannot see which files encrypted messages and custom events name. So an upload
 //! stays, readable by every user who knows its random id, until its sender puts it into a plain message.
 
-use bincode::{Decode, Encode};
-
 use crate::chat::files;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
 use crate::engine::file_id::FileId;
-use crate::engine::rejection::{Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
-use crate::engine::view::View;
-use crate::lists::audit::Audit;
 
 /// Keeps a file that the caller has just uploaded, although nothing refers to it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -25,7 +20,8 @@ impl KeepUpload {
 }
 
 impl Rules for KeepUpload {
-    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).of_matrix();
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
 
     fn audit(&self) -> Audit {
         Audit::NONE

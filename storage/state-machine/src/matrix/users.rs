@@ -7,13 +7,8 @@ use super::app_services;
 use super::rows::LocalpartRow;
 use crate::access::event_ids::{self, is_user_id_byte, local_part, media_uri};
 use crate::access::room_state::{self, DELETED, MatrixUserRow};
-use crate::engine::apply::Context;
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::view::View;
-use crate::ids::{TokenHash, UserId};
+use crate::engine::prelude::*;
 use crate::limits::NAME_BYTES_MAX;
-use crate::lists::keys::at;
 
 pub(super) fn hash(text: &str) -> TokenHash {
     TokenHash(Blake2b256::digest(text).into())

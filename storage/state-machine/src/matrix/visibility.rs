@@ -7,10 +7,7 @@ use crate::access::event_kinds::ENCRYPTION;
 use crate::access::history::MatrixRoomRow;
 use crate::access::room_state::state_event;
 use crate::chat::history::visibility::may_hide;
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::view::View;
-use crate::ids::{RoomId, SpaceId};
+use crate::engine::prelude::*;
 
 /// Applies the `m.room.history_visibility` event at `point`. An unknown value counts as the strictest one.
 pub(super) fn change(row: &mut MatrixRoomRow, point: Point, content: &Value) {

@@ -3,30 +3,15 @@
 //! The room's name row, which every request reads anyway, has a flag for bans. Rooms without bans therefore need no
 //! extra lookup.
 
-use bincode::{Decode, Encode};
-
 pub use crate::access::bans::BanRow;
 use crate::access::bans::bans_of;
 use crate::access::roles::RoomAccess;
 use crate::accounts::former_accounts;
 use crate::chat::{invitations, members};
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::codec::Since;
+use crate::engine::prelude::*;
 use crate::engine::private_events::{self, PrivateEvent};
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, list};
-use crate::engine::read::ResolvedUser;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{RoomNameRow, Row};
 use crate::engine::version::MODERATION;
-use crate::engine::view::View;
 use crate::entity::RoomKind;
-use crate::ids::UserId;
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::changes::Change;
-use crate::lists::events::EventBody;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
-use crate::lists::touched::Touched;
 use crate::{fields, names};
 
 /// Bans a user from a room, or lifts the ban. Owners and moderators may ban non-members and plain members. A banned
@@ -48,6 +33,7 @@ pub struct NewBan {
 
 impl Rules for BanUser {
     const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Refused).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         let action = match self.ban.is_some() {

@@ -3,24 +3,12 @@
 //! There may be many messages, so the request is stored as a task, and the leader redacts them one by one
 //! ([`crate::RedactMessage`]). A new leader continues where the previous one stopped.
 
-use bincode::{Decode, Encode};
-
 use crate::access::roles::RoomAccess;
 use crate::chat::history::visit_messages;
 pub use crate::chat::messages::sender::Sender;
 use crate::chat::reactions::{RemoveReaction, keys_of};
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules, Swept};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::prelude::*;
 use crate::engine::version::{MODERATION, REACTION_REMOVAL};
-use crate::engine::view::View;
-use crate::ids::{Revision, RoomId, Seq, SpaceId, UserId};
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::{PrivilegedAction, Refusal};
-use crate::lists::touched::Touched;
 use crate::names;
 use crate::policy::enforce;
 
@@ -59,6 +47,7 @@ impl Rules for RedactAllOf {
     const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Allowed)
         .frees_space()
         .in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::RedactAllOf)
@@ -90,8 +79,7 @@ impl Rules for RedactAllOf {
         RoomAccess::of(&read, &context.caller, &self.room, &found)?.check_redact(own)?;
         context.check_conditions(Some(read.tail(room)?.rev))?;
         let sender = sender?;
-        let range = KeyGroup::of::<at::Purge>(room).range(context.space);
-        let before = context.state.scan(&range.start, &range.end, false, PURGES_MAX)?;
+        let before = context.read().pairs(&KeyGroup::of::<at::Purge>(room), PURGES_MAX)?;
         if before.len() == PURGES_MAX {
             let mut done = None;
             for (key, value) in &before {
@@ -212,6 +200,7 @@ pub struct AdvanceRedactions {
 
 impl Rules for AdvanceRedactions {
     const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -222,9 +211,7 @@ impl Rules for AdvanceRedactions {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
-        if !context.caller.is_root() {
-            return Err(PrivilegedAction::AdvanceRedactions.into());
-        }
+        PrivilegedAction::AdvanceRedactions.only_if(context.caller.is_root())?;
         context.check_conditions(None)?;
         let Self {
             room,
@@ -282,13 +269,11 @@ impl TypedQuery for ListRedactions {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Redactions>, Stop> {
-        let found = read.require_room(who, &self.room)?;
-        read.check_room_access(who, &self.room, &found)?;
+        let found = read.accessible_room(who, &self.room)?;
         let moderates = RoomAccess::of(read, who, &self.room, &found)?
             .check_redact(false)
             .is_ok();
-        let range = KeyGroup::of::<at::Purge>(found.room).range(read.space);
-        let rows = read.view.scan(&range.start, &range.end, false, PURGES_MAX)?;
+        let rows = read.pairs(&KeyGroup::of::<at::Purge>(found.room), PURGES_MAX)?;
         let mut shown = Vec::new();
         for (key, value) in rows {
             let row = PurgeRow::from_bytes(&value).map_err(Fatal::from)?;

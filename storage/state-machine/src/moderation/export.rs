@@ -2,16 +2,11 @@
 
 use crate::chat::files::{File, FileRow};
 use crate::chat::reactions;
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MessageRevisionRow, MessageRow, MessageRowRef, Row};
+use crate::engine::prelude::*;
+use crate::engine::rows::{MessageRevisionRow, MessageRowRef};
 use crate::engine::version::ERASURE;
-use crate::engine::view::successor;
 use crate::entity::{Message, MessageRevision};
-use crate::ids::{Seq, UserId};
-use crate::lists::keys::{Key, KeyGroup, at};
-use crate::lists::refusals::Refusal;
+use crate::lists::keys::Key;
 use crate::moderation::reports::{Report, ReportRow};
 use crate::names;
 

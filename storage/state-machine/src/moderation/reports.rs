@@ -3,24 +3,11 @@
 //! Admins see all reports. A room's moderators see those of their room, without the reporter's name. Anybody can own a
 //! room, so moderators can only take a report off their own list, and never see those about their own messages.
 
-use bincode::{Decode, Encode};
-
 use crate::access::roles::RoomAccess;
 use crate::accounts::erased;
-use crate::engine::apply::{Applied, Changed, Context, Deleted, Guests, Properties, Rules};
-use crate::engine::codec::Since;
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MessageRow, Row};
+use crate::engine::prelude::*;
 use crate::engine::version::{MODERATION, MODERATION_TOOLS};
-use crate::engine::view::View;
 use crate::entity::{Message, RoomKind};
-use crate::ids::{Revision, RoomId, Seq, UserId};
-use crate::lists::audit::{Audit, AuditAction, AuditDetail};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::{PrivilegedAction, Refusal};
-use crate::lists::touched::Touched;
 use crate::policy::quota;
 use crate::{fields, names};
 
@@ -59,6 +46,7 @@ pub struct ReportMessage {
 
 impl Rules for ReportMessage {
     const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Allowed).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::CreateReport).room(&self.room).message(self.seq)
@@ -121,6 +109,7 @@ impl Rules for CloseReport {
     const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Refused)
         .frees_space()
         .in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::CloseReport).with(AuditDetail::Report(self.report))
@@ -132,9 +121,7 @@ impl Rules for CloseReport {
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
         let rev = self.report;
-        if !context.caller.is_admin() {
-            return Err(PrivilegedAction::SeeReports.into());
-        }
+        PrivilegedAction::SeeReports.only_if(context.caller.is_admin())?;
         let row = context
             .read()
             .row(at::Report { rev })?
@@ -169,6 +156,7 @@ impl DismissReport {
 
 impl Rules for DismissReport {
     const PROPERTIES: Properties = Properties::new(MODERATION_TOOLS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         let report = AuditDetail::Report(self.report);
@@ -249,8 +237,7 @@ fn moderated_room<V: View + ?Sized>(
     who: &AuthenticatedCaller,
     name: &str,
 ) -> Result<RoomId, Stop> {
-    let found = read.require_room(who, name)?;
-    read.check_room_access(who, name, &found)?;
+    let found = read.accessible_room(who, name)?;
     RoomAccess::of(read, who, name, &found)?.check_reports()?;
     Ok(found.room)
 }
@@ -319,9 +306,7 @@ impl TypedQuery for ListReports {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
-        if !who.is_admin() {
-            return Err(PrivilegedAction::SeeReports.into());
-        }
+        PrivilegedAction::SeeReports.only_if(who.is_admin())?;
         let after = self.after.map(|rev| at::Report { rev }.encode(read.space));
         let report = |key: &[u8], value: &[u8]| {
             let row = ReportRow::from_bytes(value)?;

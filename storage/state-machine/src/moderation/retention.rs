@@ -6,28 +6,17 @@
 
 use std::collections::BTreeMap;
 
-use bincode::{Decode, Encode};
-
 use crate::chat::history::search;
 use crate::chat::rooms::retained;
 use crate::chat::rooms::retention::HOUR_MS;
 pub use crate::chat::rooms::retention::{RetentionIndexRow, RetentionPatch, check};
 use crate::chat::uncounted::Uncounted;
 use crate::chat::{files, mentions, threads};
-use crate::engine::apply::{Applied, Context, Guests, Properties, Rules, Swept};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{FeedRow, MessageRow, RoomTailRow, Row};
+use crate::engine::prelude::*;
+use crate::engine::rows::FeedRow;
 use crate::engine::version::MODERATION;
-use crate::engine::view::View;
 use crate::entity::Retention;
-use crate::ids::{Revision, RoomId, Seq, SpaceId};
-use crate::lists::audit::Audit;
-use crate::lists::changes::Change;
-use crate::lists::events::EventBody;
-use crate::lists::keys::{self, KeyGroup, RowKey, at};
-use crate::lists::refusals::PrivilegedAction;
-use crate::lists::touched::Touched;
+use crate::lists::keys;
 
 /// The maximum number of messages that one command removes.
 const TRIMMED_MAX: u64 = 1000;
@@ -147,6 +136,7 @@ pub struct TrimRoom {
 
 impl Rules for TrimRoom {
     const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Refused).long().frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -157,9 +147,7 @@ impl Rules for TrimRoom {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Swept>, Stop> {
-        if !context.caller.is_root() {
-            return Err(PrivilegedAction::TrimRoom.into());
-        }
+        PrivilegedAction::TrimRoom.only_if(context.caller.is_root())?;
         context.check_conditions(None)?;
         retained::open(context, self.room, |context| self.trim(context))
     }

@@ -1,13 +1,7 @@
 //! Decides what a caller's rights allow. Every user or room that a request names passes
 //! [`may_find`] or [`may_find_room`].
 
-use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
-use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::{Row, UserRoomRow, UserRow};
-use crate::engine::view::View;
-use crate::ids::{RoomId, UserId};
-use crate::lists::keys::{KeyGroup, at};
-use crate::lists::refusals::Refusal;
+use crate::engine::prelude::*;
 use crate::lists::refusals::restrictions::Restriction;
 use crate::policy;
 use crate::policy::UserSearch;
@@ -76,10 +70,7 @@ fn shares_a_room<V: View + ?Sized>(
         return Ok(false);
     };
     for (one, (two, two_name)) in [(who.id, (user, &other.name)), (user, (who.id, &who.name))] {
-        let range = KeyGroup::of::<at::UserRoom>(one).range(read.space);
-        let rooms = read
-            .view
-            .scan(&range.start, &range.end, false, SHARED_ROOMS_SEARCHED_MAX)?;
+        let rooms = read.pairs(&KeyGroup::of::<at::UserRoom>(one), SHARED_ROOMS_SEARCHED_MAX)?;
         for (_, value) in &rooms {
             let room = UserRoomRow::from_bytes(value)?.room;
             if read.member(room, two, two_name)?.is_some() && read.has_room(room)? {

@@ -4,20 +4,12 @@
 //! names under every policy, because the policy can change. Display names need not be unique, so they are compared only
 //! with the reserved words and with the names of admins.
 
-use bincode::{Decode, Encode};
 use blake2::{Blake2b256, Digest};
 use unicode_normalization::UnicodeNormalization;
 
-use crate::engine::apply::Context;
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop, split_fatal};
-use crate::engine::rows::{Row, UserNameRow};
+use crate::engine::prelude::*;
+use crate::engine::rows::UserNameRow;
 use crate::engine::version::POLICY;
-use crate::engine::view::View;
-use crate::ids::{TokenHash, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::PrivilegedAction;
 use crate::lists::refusals::moderation::ModerationRefusal;
 use crate::policy;
 
@@ -85,8 +77,7 @@ pub(crate) fn check<V: View + ?Sized>(
     let Some(shown) = display_name.or(name).map(comparable) else {
         return Ok(());
     };
-    let range = KeyGroup::all::<at::Admin>().range(read.space);
-    for (key, _) in read.view.scan(&range.start, &range.end, false, ADMINS_COMPARED_MAX)? {
+    for (key, _) in read.pairs(&KeyGroup::all::<at::Admin>(), ADMINS_COMPARED_MAX)? {
         let admin = read.user(at::Admin::decode(&key)?.user)?;
         if comparable(&admin.name) == shown || comparable(&admin.display_name) == shown {
             return Err(ModerationRefusal::LookAlikeName.into());
@@ -131,9 +122,7 @@ impl TypedQuery for CheckSignUpNames {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<(), Stop> {
-        if !who.is_root() {
-            return Err(PrivilegedAction::CreateUser.into());
-        }
+        PrivilegedAction::CreateUser.only_if(who.is_root())?;
         // The command answers for a name that exists, because the request may be a repetition.
         if policy::current(read)?.users.look_alike_names || read.user_named(&self.user)?.is_some() {
             return Ok(());

@@ -1,15 +1,8 @@
 //! Counts what a user does against the limits of their rights. A period begins with the first action that is counted in
 //! it, and is measured on the replicated clock. Nothing is stored for an action without a limit.
 
-use bincode::{Decode, Encode};
-
-use crate::engine::apply::Context;
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::Stop;
+use crate::engine::prelude::*;
 use crate::engine::rights::Rights;
-use crate::engine::view::View;
-use crate::lists::keys::at;
-use crate::lists::refusals::Refusal;
 
 const MINUTE_MS: u64 = 60_000;
 const DAY_MS: u64 = 24 * 60 * MINUTE_MS;

@@ -1,24 +1,13 @@
 //! Retained memberships. A membership is retained when its room or its user is deleted, and returns once both exist
 //! again. There can be too many for one command, so the leader's cleanup does the steps after the first.
 
-use bincode::{Decode, Encode};
-
 use crate::access::levels;
 use crate::chat::members;
 use crate::chat::receipts::ReadState;
 use crate::deletion::rooms;
-use crate::engine::apply::Context;
-use crate::engine::codec::Since;
-use crate::engine::rejection::Fatal;
-use crate::engine::rows::{MemberRow, RoomTailRow, Row, UserRoomRow, UserRow};
-use crate::engine::view::{View, successor};
+use crate::engine::prelude::*;
 use crate::entity::{Role, RoomKind};
-use crate::ids::{RoomId, Seq, UserId};
-use crate::lists::changes::Change;
-use crate::lists::events::EventBody;
-use crate::lists::keys::{KeyGroup, RowKey, at};
 use crate::lists::retained::{RetainedMemberRow, RetainedUserRoomRow};
-use crate::lists::touched::Touched;
 
 /// The number of memberships in one step. It is small, so that other writes do not wait long.
 const STEP_MEMBERSHIPS_MAX: usize = 500;

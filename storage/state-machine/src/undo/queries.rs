@@ -1,15 +1,9 @@
 //! What admins read about the deletions that can be undone.
 
 use super::{DeletionRow, Subject, UndoRow, check_admin, current};
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
-use crate::engine::view::View;
+use crate::engine::prelude::*;
 use crate::entity::RoomKind;
 use crate::feeds::audit::AuditDetail;
-use crate::ids::{Revision, RoomId, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
 
 /// Reads how long deletions can be undone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -8,13 +8,7 @@ use crate::bus::hooks;
 use crate::chat::files::{self, RetainedAvatar};
 use crate::chat::invitations;
 use crate::deletion::users::delete_private_rows;
-use crate::engine::apply::Context;
-use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::UserRow;
-use crate::engine::view::View;
-use crate::ids::UserId;
-use crate::lists::changes::Change;
-use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::engine::prelude::*;
 use crate::lists::refusals::moderation::ModerationRefusal;
 use crate::lists::retained::RetainedUserRow;
 

@@ -1,26 +1,18 @@
 //! Begins, prolongs and ends sessions, for all commands that sign a user in or out.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::bot_keys::USER_KEYS_MAX;
 use crate::accounts::grants::{self, GrantedSessionRow};
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::sessions::row::{SessionRow, UserSessionRow};
 use crate::accounts::{devices, suspensions};
-use crate::engine::apply::{Applied, Context, SessionCreated, timers};
-use crate::engine::codec::Since;
+use crate::engine::apply::{SessionCreated, timers};
+use crate::engine::prelude::*;
 use crate::engine::private_events::{self, PrivateEvent};
-use crate::engine::read::{AuthenticatedCaller, Reader, ResolvedUser};
-use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::{Row, TimersRow};
-use crate::engine::view::View;
-use crate::ids::{Revision, TokenHash, UserId};
+use crate::engine::rows::TimersRow;
 use crate::limits::USER_SESSIONS_MAX;
-use crate::lists::changes::{Change, PendingChange};
+use crate::lists::changes::PendingChange;
 use crate::lists::events::Topic;
-use crate::lists::keys::{Expiring, KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
-use crate::lists::touched::Touched;
+use crate::lists::keys::Expiring;
 
 /// The expiry time of a key that does not expire. It has no timer.
 pub(crate) const NEVER: u64 = u64::MAX;
@@ -310,10 +302,10 @@ pub(crate) fn rows_of<V: View + ?Sized>(
 
 /// Returns all of the user's sessions and keys, oldest first.
 fn sessions_of<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<(Revision, TokenHash)>, Fatal> {
-    let range = KeyGroup::of::<at::UserSession>(user).range(read.space);
-    let index = read
-        .view
-        .scan(&range.start, &range.end, false, USER_SESSIONS_MAX + USER_KEYS_MAX)?;
+    let index = read.pairs(
+        &KeyGroup::of::<at::UserSession>(user),
+        USER_SESSIONS_MAX + USER_KEYS_MAX,
+    )?;
     let decoded = index.iter().map(|(key, value)| {
         let UserSessionRow { token } = UserSessionRow::from_bytes(value)?;
         Ok((at::UserSession::decode(key)?.began, token))

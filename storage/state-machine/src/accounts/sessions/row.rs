@@ -1,11 +1,8 @@
 //! The rows of sessions.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::grants::Grantor;
 use crate::accounts::sessions::SessionTerms;
-use crate::engine::codec::Since;
-use crate::ids::{Revision, TokenHash, UserId};
+use crate::engine::prelude::*;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct SessionRow {

@@ -2,16 +2,9 @@
 
 use super::{Queue, QueueKind, QueueRefusal, QueueRow, RetainedQueue, all, delete};
 use crate::chat::rooms::retained::returning_member;
-use crate::engine::apply::Context;
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::BOTS;
-use crate::engine::view::View;
 use crate::feeds::changes::{ChangeKind, ChangeSelector};
-use crate::ids::{Revision, RoomId, UserId};
-use crate::lists::keys::at;
-use crate::lists::refusals::Refusal;
-use crate::lists::touched::Touched;
 
 /// The kinds of change that a bot's group can deliver.
 pub(crate) const KINDS: [ChangeKind; 7] = [

@@ -1,19 +1,10 @@
 //! Dead letters: changes whose delivery has failed too often.
 
-use bincode::{Decode, Encode};
-
 use super::window::{Pending, WindowRow};
 use super::{DELIVERIES_MAX, PENDING_MAX, Queue, QueueRefusal, check_range};
-use crate::engine::apply::{Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::prelude::*;
 use crate::engine::version::BUS;
-use crate::engine::view::View;
-use crate::ids::{Position, Revision};
-use crate::lists::audit::Audit;
-use crate::lists::keys::{KeyGroup, at};
-use crate::lists::refusals::Refusal;
-use crate::lists::responses::StoredResult;
+use crate::ids::Position;
 
 /// The maximum number of dead letters per queue. At the limit, the oldest one is dropped.
 pub const DEAD_MAX: u64 = 10_000;
@@ -52,10 +43,10 @@ pub(super) fn add_dead_letters<V: View>(
 }
 
 fn oldest<V: View>(context: &Context<'_, V>, queue: Revision, limit: usize) -> Result<Vec<Pending>, Fatal> {
-    let range = KeyGroup::of::<at::Dead>(queue).range(context.space);
-    let pairs = context.state.scan(&range.start, &range.end, false, limit)?;
-    let decoded = pairs.iter().map(|(_, value)| Ok(DeadRow::from_bytes(value)?.failed));
-    decoded.collect()
+    let group = KeyGroup::of::<at::Dead>(queue);
+    context
+        .read()
+        .map_group(&group, limit, |_, row: DeadRow| Ok(row.failed))
 }
 
 fn remove<V: View>(context: &mut Context<'_, V>, queue: Revision, window: &mut WindowRow, dead: &Pending) {
@@ -83,6 +74,7 @@ pub struct Requeued {
 
 impl Rules for Requeue {
     const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).long().frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -5,22 +5,14 @@
 
 use std::collections::BTreeSet;
 
-use bincode::{Decode, Encode};
-
 use super::window::{Delivery, DeliveryId, Lost, Nack, Runner, WindowRow};
 use super::{Queue, QueueKind, QueueRefusal, QueueRow, VISIBILITY_MS, check_range, dead, retained};
 use crate::bus::hooks;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::{BOTS, BUS};
-use crate::engine::view::View;
 use crate::feeds::changes::{self, ScanProgress, Start};
 use crate::fields;
-use crate::ids::{Position, Revision};
-use crate::lists::audit::Audit;
-use crate::lists::keys::at;
+use crate::ids::Position;
 
 /// The maximum number of deliveries that one `TakeDeliveries` command leases.
 pub const DELIVERIES_MAX: u32 = 1000;
@@ -65,6 +57,7 @@ impl Rules for TakeDeliveries {
     // The command needs no extra disk space, because it overwrites the existing row with the queue's pending
     // changes.
     const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).long().frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -197,6 +190,7 @@ pub struct SettleDeliveries {
 
 impl Rules for SettleDeliveries {
     const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -257,6 +251,7 @@ impl AckDeliveries {
 
 impl Rules for AckDeliveries {
     const PROPERTIES: Properties = Properties::new(BOTS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -296,6 +291,7 @@ impl ExtendDeliveries {
 
 impl Rules for ExtendDeliveries {
     const PROPERTIES: Properties = Properties::new(BOTS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -1,19 +1,12 @@
 //! Queries about consumer groups and hooks.
 
-use bincode::{Decode, Encode};
-
 use super::window::{Counters, Lost, Pending};
 use super::{DeadRow, Queue, QueueKind, QueueRow, dead};
 use crate::bus::hooks::Hook;
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, is_long, list};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
-use crate::engine::view::View;
+use crate::engine::prelude::*;
 use crate::feeds::changes::{ChangeSelector, Item};
 use crate::feeds::journal::sort_key;
-use crate::ids::{Position, Revision};
-use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::ids::Position;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct QueueInfo {

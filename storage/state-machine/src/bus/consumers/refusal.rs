@@ -1,11 +1,8 @@
 //! The refusals of consumer groups and hooks.
 
-use bincode::{Decode, Encode};
-
 use super::{Queue, QueueKind};
-use crate::engine::rejection::{Code, Stop};
+use crate::engine::prelude::*;
 use crate::ids::Position;
-use crate::lists::refusals::Refusal;
 
 /// The reason why a request about a consumer group, a hook or an incoming hook was refused. The value is stored, so
 /// variant tags are never reused, and a variant's fields never change.

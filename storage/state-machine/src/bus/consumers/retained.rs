@@ -1,14 +1,9 @@
 //! The queues of [retained](crate::undo) rooms and users. The row of such a queue moves into that of its room or user.
 //! Its window and its dead letters stay under the queue's id, where no reader finds them.
 
-use bincode::{Decode, Encode};
-
 use super::{QUEUES_MAX, Queue, QueueKind, QueueRow, all, delete, notify_changed, save};
-use crate::engine::apply::Context;
-use crate::engine::rejection::Fatal;
-use crate::engine::view::View;
+use crate::engine::prelude::*;
 use crate::ids::Position;
-use crate::lists::keys::{KeyGroup, at};
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct RetainedQueue {

@@ -1,18 +1,11 @@
 //! Breaking a lock: forcibly taking it from all its holders. The lock stores the reason, so that the former holders can
 //! be told.
 
-use bincode::{Decode, Encode};
-
 use super::rows::LockRow;
 use super::{find, grant_to_waiters, holders, must_lock, remove_exclusive_holder, save, sharing};
-use crate::engine::apply::{Applied, Context, Deleted, Guests, Properties, Rules};
-use crate::engine::codec::Since;
-use crate::engine::rejection::{Code, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::BUS;
-use crate::engine::view::View;
-use crate::ids::{FencingToken, LockId, UserId};
-use crate::lists::audit::{Audit, AuditAction, AuditDetail};
-use crate::lists::refusals::Refusal;
+use crate::ids::{FencingToken, LockId};
 use crate::{fields, names};
 
 pub const REASON_BYTES_MAX: usize = 256;
@@ -55,6 +48,7 @@ impl Rules for BreakLock {
         .long()
         .frees_space()
         .in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::BreakLock).with(AuditDetail::Lock(self.lock.clone()))

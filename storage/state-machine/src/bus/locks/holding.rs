@@ -2,19 +2,13 @@
 
 use super::rows::{HolderRow, LockNameRow, LockRow};
 use super::{LockMode, SHARERS_MAX, sharing, waiting};
-use crate::engine::apply::{Context, timers};
-use crate::engine::codec::Since;
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::apply::timers;
+use crate::engine::prelude::*;
 use crate::engine::rows::TimersRow;
-use crate::engine::view::View;
-use crate::ids::{FencingToken, LockId, Revision, UserId};
+use crate::ids::{FencingToken, LockId};
 use crate::limits::{FREE_LOCK_TTL_MS, LOCKS_MAX};
 use crate::lists::events::Topic;
-use crate::lists::keys::{Expiring, at};
-use crate::lists::refusals::Refusal;
-use crate::lists::responses::StoredResult;
-use crate::lists::touched::Touched;
+use crate::lists::keys::Expiring;
 use crate::planted::{Bug, is_planted};
 
 pub(super) fn find<V: View + ?Sized>(read: &Reader<'_, V>, name: &str) -> Result<Option<(LockId, LockRow)>, Fatal> {

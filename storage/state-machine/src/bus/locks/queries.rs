@@ -3,16 +3,11 @@
 
 use super::rows::{HolderRow, LockNameRow, LockRow};
 use super::{LockBroken, LockMode, SHARERS_LISTED_MAX, sharing};
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit, list};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{Row, SystemRow};
-use crate::engine::view::View;
+use crate::engine::prelude::*;
+use crate::engine::rows::SystemRow;
 use crate::entity::{Lock, LockHolder, LockWait, LockWaiter};
-use crate::ids::{LockId, Revision, SpaceId};
+use crate::ids::LockId;
 use crate::limits::LOCK_WAITERS_LISTED_MAX;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
 use crate::names;
 use crate::policy::enforce;
 

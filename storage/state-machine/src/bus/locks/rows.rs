@@ -1,16 +1,9 @@
 //! The rows of locks and their waiters.
 
-use bincode::{Decode, Encode};
-
 use crate::bus::locks::{Break, Sharers};
-use crate::engine::codec::Since;
 use crate::engine::command::WaiterNode;
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::rows::Row;
-use crate::engine::view::View;
-use crate::ids::{FencingToken, LockId, Revision, RunId, UserId, WaiterId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::engine::prelude::*;
+use crate::ids::{FencingToken, LockId, RunId, WaiterId};
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct LockRow {
@@ -91,10 +84,8 @@ impl<V: View + ?Sized> Reader<'_, V> {
         }
         .encode(self.space);
         let to = KeyGroup::of::<at::Waiter>(lock).range(self.space).end;
-        let queue = self.view.scan(&from, &to, false, limit)?;
-        let decoded = queue
-            .iter()
-            .map(|(key, value)| Ok((at::Waiter::decode(key)?.since, WaiterRow::from_bytes(value)?)));
-        decoded.collect()
+        self.map_rows(from..to, false, limit, |key, row: WaiterRow| {
+            Ok((at::Waiter::decode(key)?.since, row))
+        })
     }
 }

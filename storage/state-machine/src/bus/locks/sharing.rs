@@ -1,21 +1,14 @@
 //! Shared locks. Each shared holder (sharer) has its own row, token and entry in the expiry queue, so the cost of a
 //! renewal does not depend on the number of sharers.
 
-use bincode::{Decode, Encode};
-
 use super::rows::{HolderRow, LockRow};
 use super::{AcquireLock, acquire, grant_to_waiters, must_lock, save};
-use crate::engine::apply::{Acquired, Applied, Context, Guests, Idempotent, Properties, ReplayContext, Rules, timers};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::apply::{Acquired, timers};
+use crate::engine::prelude::*;
 use crate::engine::version::BUS;
-use crate::engine::view::View;
-use crate::ids::{FencingToken, LockId, Revision};
-use crate::lists::audit::Audit;
+use crate::ids::{FencingToken, LockId};
 use crate::lists::events::Topic;
-use crate::lists::keys::{Expiring, KeyGroup, RowKey, at};
-use crate::lists::responses::StoredResult;
+use crate::lists::keys::Expiring;
 use crate::policy::enforce;
 
 /// The maximum number of sharers of one lock. At the limit, further requests wait as for a held lock. One command may
@@ -38,6 +31,7 @@ pub struct ShareLock {
 
 impl Rules for ShareLock {
     const PROPERTIES: Properties = Properties::new(BUS, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -138,9 +132,9 @@ pub(super) fn first<V: View + ?Sized>(
     }
     let from = at::Sharer { lock, token }.encode(read.space);
     let to = KeyGroup::of::<at::Sharer>(lock).range(read.space).end;
-    let rows = read.view.scan(&from, &to, false, limit.min(count as usize))?;
-    let holders = rows.iter().map(|(_, value)| Ok(SharerRow::from_bytes(value)?.holder));
-    holders.collect()
+    read.map_rows(from..to, false, limit.min(count as usize), |_, row: SharerRow| {
+        Ok(row.holder)
+    })
 }
 
 pub(super) fn all<V: View + ?Sized>(

@@ -2,23 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use bincode::{Decode, Encode};
-
 use super::rows::{HolderRow, LockRow, NodeWaiterRow, WaiterRow};
 use super::{AcquireLock, LockMode, find, grant_to_waiters, held_refusal, must_lock, release, save, sharing};
-use crate::engine::apply::{Applied, Context, Guests, Properties, ReplayContext, Rules, Swept, dedup, timers};
+use crate::engine::apply::{dedup, timers};
 use crate::engine::command::WaiterNode;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::prelude::*;
 use crate::engine::version::LOCKS_SESSIONS_EDITS;
-use crate::engine::view::{Pair, View, successor};
-use crate::ids::{FencingToken, LockId, Revision, RunId, WaiterId};
+use crate::engine::view::Pair;
+use crate::ids::{FencingToken, LockId, RunId, WaiterId};
 use crate::limits::{LOCK_WAITERS_MAX, TICK_SWEPT_MAX};
-use crate::lists::audit::Audit;
 use crate::lists::events::Topic;
-use crate::lists::keys::{Expiring, KeyGroup, RowKey, at};
-use crate::lists::refusals::PrivilegedAction;
-use crate::lists::responses::StoredResult;
+use crate::lists::keys::Expiring;
 use crate::names;
 
 /// Cancels the lock request with this waiter id because its client has disconnected. The request stops waiting, or
@@ -34,6 +28,7 @@ pub struct AbandonLock {
 
 impl Rules for AbandonLock {
     const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -61,6 +56,7 @@ impl Rules for DropWaiters {
     const PROPERTIES: Properties = Properties::new(LOCKS_SESSIONS_EDITS, Guests::Refused)
         .long()
         .frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -157,9 +153,7 @@ fn abandon<V: View>(context: &mut Context<'_, V>, command: &AbandonLock) -> Resu
         waiter: gone,
         since,
     } = command;
-    if !context.caller.is_root() {
-        return Err(PrivilegedAction::AbandonLock.into());
-    }
+    PrivilegedAction::AbandonLock.only_if(context.caller.is_root())?;
     context.check_conditions(None)?;
     let done = Applied::new(Swept { more: false });
     let Some((id, mut row)) = find(&context.read(), name)? else {
@@ -195,9 +189,7 @@ fn abandon<V: View>(context: &mut Context<'_, V>, command: &AbandonLock) -> Resu
 
 fn drop_waiters<V: View>(context: &mut Context<'_, V>, command: &DropWaiters) -> Result<Applied<Swept>, Stop> {
     let DropWaiters { node, except } = *command;
-    if !context.caller.is_root() {
-        return Err(PrivilegedAction::DropWaiters.into());
-    }
+    PrivilegedAction::DropWaiters.only_if(context.caller.is_root())?;
     context.check_conditions(None)?;
     let mut range = KeyGroup::of::<at::HomeWaiter>(node).range(context.space);
     let mut homes = Vec::<Pair>::new().into_iter();

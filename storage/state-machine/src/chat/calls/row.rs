@@ -1,17 +1,12 @@
 //! The stored state of a room's latest call, how it ends, and how its message shows it.
 
-use bincode::{Decode, Encode};
-
 use super::{PARTICIPANT_TTL_MS, RING_MS};
 use crate::chat::edits;
 use crate::chat::refusal::ChatRefusal;
-use crate::engine::apply::{Context, timers};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::view::View;
+use crate::engine::apply::timers;
+use crate::engine::prelude::*;
 use crate::entity::RoomKind;
-use crate::ids::{Revision, RoomId, Seq, UserId};
-use crate::lists::keys::{Expiring, at};
+use crate::lists::keys::Expiring;
 
 pub(crate) const KIND_CALL: &str = "call";
 /// The message names at most this many users who were in the call. Later ones are left out.

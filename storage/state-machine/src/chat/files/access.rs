@@ -5,15 +5,8 @@ use super::references::{FILE_ROOMS_MAX, FileRoomRow};
 use super::{File, FileRow, LinkKey};
 use crate::access::history::Floor;
 use crate::engine::file_id::FileId;
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Rejection, Stop, split_fatal};
-use crate::engine::rows::Row;
-use crate::engine::view::View;
+use crate::engine::prelude::*;
 use crate::entity::UserRole;
-use crate::ids::{RoomId, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetFile {
@@ -132,11 +125,7 @@ pub(super) fn may_read_as_user<V: View + ?Sized>(
         role: UserRole::User,
         ..who.clone()
     };
-    let range = KeyGroup::of::<at::FileRoom>(row.file.id).range(read.space);
-    for (key, value) in read
-        .view
-        .scan(&range.start, &range.end, false, FILE_ROOMS_MAX as usize)?
-    {
+    for (key, value) in read.pairs(&KeyGroup::of::<at::FileRoom>(row.file.id), FILE_ROOMS_MAX as usize)? {
         let room = at::FileRoom::decode(&key)?.room;
         // Skip a deleted room. It stays in the file's list of rooms until a `SweepFiles` command removes it.
         let Some(room) = read.row(at::Room { room })? else {

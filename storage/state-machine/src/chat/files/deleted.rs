@@ -2,21 +2,11 @@
 //! against its sender's quota until it leaves the queue, so that uploading and deleting cannot fill the disks.
 //! The scheduled backups find the contents here that were deleted before they were copied.
 
-use bincode::{Decode, Encode};
-
 use super::FileRow;
 use super::sweep::{SWEPT_MAX, remove_released};
 use crate::chat::contents::{Content, Digest};
-use crate::engine::apply::{Applied, Context, Guests, Properties, Rules, Swept};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::prelude::*;
 use crate::engine::version::PROMPT_FILE_REMOVAL;
-use crate::engine::view::{View, successor};
-use crate::ids::{Revision, SpaceId, UserId};
-use crate::lists::audit::Audit;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::touched::Touched;
 
 /// How long a file stays in the queue at least, on the replicated clock.
 pub const QUEUED_MS: u64 = 60_000;
@@ -138,6 +128,7 @@ impl Rules for FreeFileSpace {
     const PROPERTIES: Properties = Properties::new(PROMPT_FILE_REMOVAL, Guests::Refused)
         .long()
         .frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -1,21 +1,12 @@
 //! Counts the references to a file from messages (per room) and from avatars. A file without references is queued for
 //! removal.
 
-use bincode::{Decode, Encode};
-
 use super::access::{may_read, may_read_as_user};
 use super::{FileRow, UNREFERENCED_TTL_MS, pack, unpack};
 use crate::access::history::Floor;
-use crate::engine::apply::Context;
-use crate::engine::codec::Since;
 use crate::engine::file_id::FileId;
-use crate::engine::rejection::{Fatal, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::{AVATAR_ACCESS, DISK_ERASURE, FILES};
-use crate::engine::view::View;
-use crate::ids::{RoomId, Seq};
-use crate::lists::keys::{KeyGroup, at};
-use crate::lists::refusals::Refusal;
-use crate::lists::touched::Touched;
 
 /// The maximum number of rooms that may refer to one file. It bounds the cost of an access check. Further rooms are
 /// refused.

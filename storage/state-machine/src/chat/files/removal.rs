@@ -4,27 +4,16 @@
 //! to the file are then searched, backwards from the last message that named it. The first step is usually the only one. The leader proposes the
 //! others (`lists/cleanup.rs`).
 
-use bincode::{Decode, Encode};
-
 use super::{File, FileRoomRow, FileRow, access, deleted, pack, references, unpack};
 use crate::accounts::blocks;
 use crate::chat::contents::{self, Content, Digest};
 use crate::chat::edits;
 use crate::chat::rooms::retained;
-use crate::engine::apply::{Applied, Context, Deleted, Guests, Properties, Rules};
 use crate::engine::file_id::FileId;
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MessageRow, MessageRowRef, Row};
+use crate::engine::prelude::*;
+use crate::engine::rows::MessageRowRef;
 use crate::engine::version::ERASURE;
-use crate::engine::view::View;
-use crate::ids::{RoomId, Seq};
-use crate::lists::audit::{Audit, AuditAction};
-use crate::lists::changes::Change;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
 use crate::lists::refusals::moderation::ModerationRefusal;
-use crate::lists::touched::Touched;
 
 /// The number of messages that one step reads. Each may have 80 KiB.
 const MESSAGES_PER_STEP_MAX: usize = 200;
@@ -69,6 +58,7 @@ impl DeleteFile {
 
 impl Rules for DeleteFile {
     const PROPERTIES: Properties = Properties::new(ERASURE, Guests::Allowed).long().frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::DeleteFile).name(self.file)
@@ -101,11 +91,7 @@ fn check_not_blocked<V: View + ?Sized>(
     who: &AuthenticatedCaller,
     file: FileId,
 ) -> Result<(), Stop> {
-    let range = KeyGroup::of::<at::FileRoom>(file).range(read.space);
-    for (key, value) in read
-        .view
-        .scan(&range.start, &range.end, false, references::FILE_ROOMS_MAX as usize)?
-    {
+    for (key, value) in read.pairs(&KeyGroup::of::<at::FileRoom>(file), references::FILE_ROOMS_MAX as usize)? {
         let room = at::FileRoom::decode(&key)?.room;
         if let Some(row) = read.row(at::Room { room })?
             && !FileRoomRow::from_bytes(&value).map_err(Fatal::from)?.is_forwarded.0

@@ -1,17 +1,8 @@
 //! Releases the files of deleted rooms, and removes files without references.
 
-use bincode::{Decode, Encode};
-
 use super::{references, removal};
-use crate::engine::apply::{Applied, Context, Guests, Properties, Rules, Swept};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::FILES;
-use crate::engine::view::View;
-use crate::ids::SpaceId;
-use crate::lists::audit::Audit;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::touched::Touched;
 
 /// The maximum number of files that one command releases, and also the maximum that it removes.
 pub(super) const SWEPT_MAX: usize = 256;
@@ -22,6 +13,7 @@ pub struct SweepFiles;
 
 impl Rules for SweepFiles {
     const PROPERTIES: Properties = Properties::new(FILES, Guests::Refused).long().frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -2,12 +2,10 @@
 
 use std::ops::Range;
 
-use crate::engine::rejection::Fatal;
-use crate::engine::rows::{FeedRow, MessageRowRef, Row};
-use crate::engine::view::View;
+use crate::engine::prelude::*;
+use crate::engine::rows::{FeedRow, MessageRowRef};
 use crate::entity::{Message, MessageRef};
-use crate::ids::{Epoch, Revision, RoomId, Seq, SpaceId, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::ids::Epoch;
 
 /// The maximum number of room events that [`StoredPage::edited_since`] scans. Most events are joins, leaves and
 /// reactions. If the scan reaches the limit, that method assumes that a message was edited.

@@ -2,12 +2,7 @@
 
 use crate::access::event_ids::Point;
 use crate::chat::history::search;
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::rows::RoomTailRow;
-use crate::engine::view::View;
-use crate::ids::{RoomId, Seq};
-use crate::lists::keys::at;
+use crate::engine::prelude::*;
 
 /// Returns the first message that does not end before the point, or the seq after the last message.
 pub(crate) fn first_seq_from<V: View + ?Sized>(

@@ -1,9 +1,6 @@
 //! Names the user whose messages or reactions are removed.
 
-use bincode::{Decode, Encode};
-
-use crate::ids::UserId;
-use crate::lists::audit::AuditDetail;
+use crate::engine::prelude::*;
 
 /// The user whose messages are redacted.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

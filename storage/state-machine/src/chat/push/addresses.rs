@@ -4,18 +4,12 @@
 //! Only exclusive devices are in the index, and only they can lose their address. So a user cannot take away a web hook
 //! that many users share, and a registration changes the devices of at most one other user.
 
-use bincode::{Decode, Encode};
 use blake2::{Blake2b256, Digest};
 
 use super::{devices, has_devices};
 use crate::accounts::devices::{Device, of_user};
-use crate::engine::apply::Context;
-use crate::engine::rejection::Fatal;
+use crate::engine::prelude::*;
 use crate::engine::version::DEVICE_OPTIONS;
-use crate::engine::view::View;
-use crate::ids::{Revision, TokenHash, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::touched::Touched;
 
 /// The number of users whose existing devices one step adds to the index.
 const USERS_PER_STEP_MAX: usize = 200;

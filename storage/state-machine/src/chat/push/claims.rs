@@ -1,18 +1,9 @@
 //! Tracks how far push notifications have been handled. Before a node sends notifications, it claims them by advancing
 //! a stored cursor past them, so nothing is sent twice.
 
-use bincode::{Decode, Encode};
-
 use super::check_root;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::NOTIFICATIONS;
-use crate::engine::view::View;
-use crate::ids::{Revision, Seq, SpaceId, UserId};
-use crate::lists::audit::Audit;
-use crate::lists::keys::at;
-use crate::lists::refusals::Refusal;
 
 /// A position in the sequence of all push notifications. It is finer than a revision, because one revision can hold a
 /// batch of messages, and each message can notify every member of the room.
@@ -79,6 +70,7 @@ pub struct ClaimDue {
 
 impl Rules for ClaimDue {
     const PROPERTIES: Properties = Properties::new(NOTIFICATIONS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

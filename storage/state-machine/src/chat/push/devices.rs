@@ -1,24 +1,12 @@
 //! The devices on which a user is notified. A device is deleted with the session that registered it, so a lost phone
 //! that is signed out from elsewhere shows no more messages.
 
-use bincode::{Decode, Encode};
-
 use super::{addresses, check_root, claims, outbox, settings};
 use crate::accounts::authentication::check_has_feed;
 use crate::accounts::devices::of_user;
 pub use crate::accounts::devices::{Device, DevicesRow, Target, WebPushKeys};
-use crate::engine::apply::{Applied, Changed, Context, Deleted, Guests, Properties, Rules};
-use crate::engine::codec::Since;
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::{DEVICE_OPTIONS, NOTIFICATIONS};
-use crate::engine::view::View;
-use crate::ids::{Revision, UserId};
-use crate::lists::audit::Audit;
-use crate::lists::keys::at;
-use crate::lists::refusals::Refusal;
-use crate::lists::touched::Touched;
 use crate::names;
 
 /// The maximum number of devices per user. A further one is refused.
@@ -35,6 +23,7 @@ pub struct PutDevice {
 
 impl Rules for PutDevice {
     const PROPERTIES: Properties = Properties::new(NOTIFICATIONS, Guests::Allowed).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -87,6 +76,7 @@ impl RegisterDevice {
 
 impl Rules for RegisterDevice {
     const PROPERTIES: Properties = Properties::new(DEVICE_OPTIONS, Guests::Allowed).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -149,6 +139,7 @@ pub struct ForgetDevice {
 
 impl Rules for ForgetDevice {
     const PROPERTIES: Properties = Properties::new(NOTIFICATIONS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

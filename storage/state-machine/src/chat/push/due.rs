@@ -4,8 +4,6 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use bincode::{Decode, Encode};
-
 use super::devices::Endpoints;
 use super::{NotifyLevel, PushCursor, QuietHours, Target, check_root, has_devices};
 use crate::accounts::blocks;
@@ -13,18 +11,11 @@ use crate::chat::calls::{self, CallRow, KIND_CALL};
 use crate::chat::messages::KIND_SYSTEM;
 use crate::chat::receipts::{ReadState, is_counted};
 use crate::chat::{files, mentions, threads};
-use crate::engine::apply::Context;
 use crate::engine::journal;
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MemberRow, MessageRow, RoomRow, RoomTailRow, Row};
+use crate::engine::prelude::*;
 use crate::engine::streaming::Streaming;
-use crate::engine::view::View;
 use crate::entity::RoomKind;
-use crate::ids::{Position, Revision, RoomId, Seq, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::touched::Touched;
+use crate::ids::Position;
 
 /// The maximum number of journal changes that one query reads.
 const CHANGES_MAX: usize = 8192;
@@ -328,8 +319,7 @@ impl Room {
             return self.members(read);
         }
         let members = usize::try_from(self.tail.members).unwrap_or(usize::MAX);
-        let range = KeyGroup::all::<at::Eager>().range(read.space);
-        let eager = read.view.scan(&range.start, &range.end, false, members)?;
+        let eager = read.pairs(&KeyGroup::all::<at::Eager>(), members)?;
         *looks += eager.len();
         let mut listeners = Vec::new();
         if eager.len() < members {

@@ -3,16 +3,9 @@
 
 use std::fmt;
 
-use bincode::{Decode, Encode};
-
 use super::check_root;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::rejection::{Code, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::NOTIFICATIONS;
-use crate::engine::view::View;
-use crate::lists::audit::Audit;
-use crate::lists::keys::at;
 
 /// The maximum size of the key. A P-256 key takes 138 bytes.
 const KEY_BYTES_MAX: usize = 512;
@@ -40,6 +33,7 @@ pub struct KeepPushKey {
 
 impl Rules for KeepPushKey {
     const PROPERTIES: Properties = Properties::new(NOTIFICATIONS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -2,19 +2,10 @@
 //!
 //! A claim adds them, and the leader removes them once their delivery has ended. The next leader sends what is left.
 
-use bincode::{Decode, Encode};
-
 use super::due::AGE_MS_MAX;
 use super::{ClaimDue, Due, PushCursor, check_root};
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
-use crate::engine::rows::Row;
+use crate::engine::prelude::*;
 use crate::engine::version::DEVICE_OPTIONS;
-use crate::engine::view::{View, successor};
-use crate::ids::{RoomId, UserId};
-use crate::lists::audit::Audit;
-use crate::lists::keys::{KeyGroup, RowKey, at};
 
 /// How long after its claim a notification in the outbox may still be sent.
 pub const OUTBOX_TTL_MS: u64 = AGE_MS_MAX;
@@ -76,6 +67,7 @@ impl ClaimIntoOutbox {
 
 impl Rules for ClaimIntoOutbox {
     const PROPERTIES: Properties = Properties::new(DEVICE_OPTIONS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -118,6 +110,7 @@ impl SettleOutbox {
 
 impl Rules for SettleOutbox {
     const PROPERTIES: Properties = Properties::new(DEVICE_OPTIONS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

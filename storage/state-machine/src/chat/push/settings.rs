@@ -1,17 +1,8 @@
 //! A user's push settings: which messages cause notifications, and the quiet hours.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::authentication::check_has_feed;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::NOTIFICATIONS;
-use crate::engine::view::View;
-use crate::ids::{Revision, UserId};
-use crate::lists::audit::Audit;
-use crate::lists::keys::at;
-use crate::lists::touched::Touched;
 
 const DAY_MINUTES: u16 = 24 * 60;
 const TIME_ZONE_BYTES_MAX: usize = 64;
@@ -102,6 +93,7 @@ pub struct PutNotifications {
 
 impl Rules for PutNotifications {
     const PROPERTIES: Properties = Properties::new(NOTIFICATIONS, Guests::Allowed).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE

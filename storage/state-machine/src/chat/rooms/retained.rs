@@ -1,12 +1,6 @@
 //! Reaches the rooms whose deletion can still be undone.
 
-use crate::engine::apply::Context;
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::rows::{MemberRow, RoomRow, RoomTailRow};
-use crate::engine::view::View;
-use crate::ids::{RoomId, UserId};
-use crate::lists::keys::at;
+use crate::engine::prelude::*;
 
 /// Returns the rows of a room that exists or is retained.
 pub(crate) fn find<V: View + ?Sized>(

@@ -1,15 +1,9 @@
 //! The retention limits of a room. [`crate::moderation::retention`] removes the messages beyond them.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::users::patch;
-use crate::engine::apply::Context;
 use crate::engine::command::Patch;
-use crate::engine::rejection::{Code, Rejection};
-use crate::engine::view::View;
+use crate::engine::prelude::*;
 use crate::entity::Retention;
-use crate::ids::RoomId;
-use crate::lists::keys::at;
 
 pub(crate) const HOUR_MS: u64 = 3_600_000;
 

@@ -6,23 +6,12 @@
 
 use std::collections::BTreeSet;
 
-use bincode::{Decode, Encode};
-
 use super::mark_room;
 use crate::access::bans;
 use crate::chat::mentions;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MemberRow, MessageRow, RoomNameRow, Row};
+use crate::engine::prelude::*;
 use crate::engine::version::FOLLOWED_THREADS;
-use crate::engine::view::View;
 use crate::entity::RoomKind;
-use crate::ids::{RoomId, Seq, UserId};
-use crate::lists::audit::Audit;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
-use crate::lists::touched::Touched;
 use crate::names;
 
 /// A thread from before cluster version 5 gets its followers from this many of its newest replies. The search also
@@ -62,6 +51,7 @@ impl FollowThread {
 
 impl Rules for FollowThread {
     const PROPERTIES: Properties = Properties::new(FOLLOWED_THREADS, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -144,8 +134,7 @@ pub(super) fn add_first_followers<V: View>(
     let (read, room) = (context.read(), found.room);
     let mut users = BTreeSet::new();
     if found.kind == RoomKind::Direct {
-        let range = KeyGroup::of::<at::Member>(room).range(read.space);
-        for (_, value) in read.view.scan(&range.start, &range.end, false, 2)? {
+        for (_, value) in read.pairs(&KeyGroup::of::<at::Member>(room), 2)? {
             users.insert(MemberRow::from_bytes(&value)?.user);
         }
     }

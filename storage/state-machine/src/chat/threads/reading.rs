@@ -2,24 +2,12 @@
 
 use std::ops::Range;
 
-use bincode::{Decode, Encode};
-
 use super::{ReplyRow, ThreadRow, require_thread};
 use crate::access::bans;
 use crate::chat::mentions::{self, MessageLocation};
 use crate::chat::receipts::ReadState;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MemberRow, RoomTailRow, Row};
+use crate::engine::prelude::*;
 use crate::engine::version::RECEIPTS;
-use crate::engine::view::View;
-use crate::ids::{RoomId, Seq, UserId};
-use crate::lists::audit::Audit;
-use crate::lists::changes::Change;
-use crate::lists::keys::{RowKey, at};
-use crate::lists::refusals::Refusal;
-use crate::lists::touched::Touched;
 use crate::names;
 
 /// Each time a member reads a thread, this many of the member's oldest receipts and followed threads are checked. Those
@@ -154,6 +142,7 @@ pub struct ReadThread {
 
 impl Rules for ReadThread {
     const PROPERTIES: Properties = Properties::new(RECEIPTS, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -4,19 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::erased::ERASED_NAME;
 use crate::chat::messages::KIND_DEFAULT;
 use crate::chat::uncounted::Uncounted;
-use crate::engine::apply::Context;
-use crate::engine::codec::Since;
-use crate::engine::rejection::Fatal;
+use crate::engine::prelude::*;
 use crate::engine::version::FOLLOWED_THREADS;
-use crate::engine::view::View;
 use crate::entity::Message;
-use crate::ids::{Revision, RoomId, Seq};
-use crate::lists::keys::{self, RowKey, at};
+use crate::lists::keys;
 
 /// What a thread keeps of a root message that retention has removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]

@@ -8,13 +8,7 @@ use super::reading::last_reply_through;
 use super::{LastReplyRow, ListThreads, Thread, ThreadReadRow, ThreadRow, render};
 use crate::chat::mentions::MENTIONS_COUNTED_MAX;
 use crate::chat::uncounted::Uncounted;
-use crate::engine::query::{ListPage, QueryContext, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MemberRow, Row};
-use crate::engine::view::View;
-use crate::ids::{RoomId, Seq, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::engine::prelude::*;
 
 /// A member's unread replies in a room are counted in this many of the newest threads that the member follows. Older
 /// ones count only while they are among this many threads of the room with the latest replies.
@@ -172,8 +166,7 @@ impl TypedQuery for ListUnreadThreads {
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
         let (name, limit) = (&self.0.room, self.0.limit as usize);
-        let found = read.require_room(who, name)?;
-        read.check_room_access(who, name, &found)?;
+        let found = read.accessible_room(who, name)?;
         let (room, mut by_last_reply) = (found.room, BTreeMap::new());
         if let Some(member) = read.member(room, who.id, &who.name)? {
             let mut threads = unread_replies(read, room, &member)?;

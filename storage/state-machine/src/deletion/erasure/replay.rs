@@ -4,12 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::EraseUser;
 use crate::accounts::erased::{ERASED_NAME, ErasureRow, Proof, is_erased};
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::rows::{MessageRowRef, Row};
-use crate::engine::view::View;
-use crate::ids::{SpaceId, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::engine::prelude::*;
+use crate::engine::rows::MessageRowRef;
 
 /// Returns the users who are erased or are being erased, each with the time at which that was done.
 pub fn erased_users(view: &dyn View) -> Result<BTreeMap<UserId, Option<u64>>, Fatal> {

@@ -4,18 +4,11 @@
 //! So other writes wait only for a few changes at a time, and followers read nothing else. The position is part of the
 //! state, so a new leader continues where the previous one stopped.
 
-use bincode::{Decode, Encode};
-
 use crate::chat::rooms::retained;
-use crate::engine::apply::{Applied, Context, Guests, Properties, Rules, Swept};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::ERASURE;
-use crate::engine::view::{View, successor};
 use crate::feeds::audit;
-use crate::ids::{Revision, SpaceId, UserId};
-use crate::lists::audit::Audit;
-use crate::lists::keys::{self, Key, KeyGroup, RowKey, at};
+use crate::lists::keys::{self, Key};
 use crate::lists::traces::{self, Targets};
 
 /// The maximum number of users that one scan erases. Further ones wait for the next scan.
@@ -63,6 +56,7 @@ struct Step {
 
 impl Rules for ContinueErasure {
     const PROPERTIES: Properties = Properties::new(ERASURE, Guests::Refused).long().frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::NONE

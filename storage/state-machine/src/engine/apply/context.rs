@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use super::rules::Api;
+use super::rules::InMatrix;
 use crate::engine::codec::{self, Since};
 use crate::engine::command::Conditions;
 use crate::engine::read::{AuthenticatedCaller, Reader};
@@ -37,7 +37,9 @@ pub(crate) struct Context<'a, V: View> {
     /// The deleted room that the command is changing, of which no reader is told: see [`crate::chat::rooms::retained::open`].
     pub(crate) retained_room: Option<RoomId>,
     pub(crate) conditions: Conditions,
-    api: Api,
+    in_matrix: InMatrix,
+    /// The number of changes of rooms that the command has announced. Only debug builds count them.
+    pub(crate) announced: usize,
     /// Whether the command has changed anything in its current revision, `rev`.
     changed: bool,
     /// Whether the command has changed anything in one of its earlier revisions.
@@ -52,7 +54,7 @@ pub(crate) struct RequestInfo {
     pub(crate) conditions: Conditions,
     pub(crate) key: Option<String>,
     pub(crate) request_id: String,
-    pub(crate) api: Api,
+    pub(crate) in_matrix: InMatrix,
 }
 
 /// The effects of a successful command, which the function `apply` still has to store or pass on.
@@ -109,32 +111,20 @@ pub(crate) struct AppliedAny {
 
 impl<'a, V: View> Context<'a, V> {
     pub(crate) fn new(state: &'a mut Overlay<V>, space: SpaceId, request: RequestInfo, now: StartState) -> Self {
-        let RequestInfo {
-            who,
-            conditions,
-            key,
-            request_id,
-            api,
-        } = request;
-        let StartState {
-            rev,
-            system,
-            version,
-            wall_ms,
-        } = now;
         Self {
             state,
             space,
-            caller: who,
-            rev,
-            wall_ms,
-            system,
-            version,
-            key,
-            request_id,
-            api,
+            caller: request.who,
+            rev: now.rev,
+            wall_ms: now.wall_ms,
+            system: now.system,
+            version: now.version,
+            key: request.key,
+            request_id: request.request_id,
+            in_matrix: request.in_matrix,
+            announced: 0,
             retained_room: None,
-            conditions,
+            conditions: request.conditions,
             changed: false,
             changed_before: false,
             persists_clock: false,
@@ -151,7 +141,14 @@ impl<'a, V: View> Context<'a, V> {
             return Err(Refusal::VersionTooLow { needed, version }.into());
         }
         command.check_rights(&self.caller)?;
-        command.apply(self, keep)
+        if !cfg!(debug_assertions) {
+            return command.apply(self, keep);
+        }
+        let (name, declared) = (command.name(), command.in_matrix());
+        let (emitted, announced) = (self.emitted.events.len(), self.announced);
+        let applied = command.apply(self, keep)?;
+        declared.assert_holds(name, &self.emitted.events[emitted..], self.announced > announced);
+        Ok(applied)
     }
 
     /// Ends the last revision of a successful command and returns the command's effects.
@@ -182,9 +179,9 @@ impl<'a, V: View> Context<'a, V> {
         }
     }
 
-    /// Returns the API of the envelope's command, also while that runs other commands.
-    pub(crate) fn api(&self) -> Api {
-        self.api
+    /// Returns whether the envelope's command writes its own Matrix events, also while it runs other commands.
+    pub(crate) fn writes_own_events(&self) -> bool {
+        self.in_matrix == InMatrix::OwnEvents
     }
 
     /// Returns whether the command has changed anything in its current revision.

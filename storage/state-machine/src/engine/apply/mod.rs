@@ -32,8 +32,8 @@ pub use crate::lists::responses::{
     Sent, SentBatch, SessionCreated, ShareRenewed, Swept, VersionRaised,
 };
 pub(crate) use context::{Applied, AppliedAny, Context};
-pub(crate) use rules::{Api, Guests, Idempotent, Properties, ReplayContext, Rules};
 pub use rules::{CommandProperties, TypedCommand};
+pub(crate) use rules::{Guests, Idempotent, InMatrix, Properties, ReplayContext, Rules};
 
 /// Returns the space's replicated clock. A new leader adds its own monotonic time to this value.
 pub fn elapsed_ms<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<u64, Fatal> {

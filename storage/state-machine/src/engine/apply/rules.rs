@@ -1,5 +1,5 @@
 //! The traits that commands implement. A new command does not compile until its author has decided its
-//! cluster version, its audit record, and whether guests may use it.
+//! cluster version, its audit record, whether guests may use it, and what Matrix clients see of it.
 
 use super::context::{Applied, Context};
 use crate::engine::read::{AuthenticatedCaller, Reader};
@@ -8,6 +8,7 @@ use crate::engine::view::{Overlay, View};
 use crate::ids::SpaceId;
 use crate::lists::audit::Audit;
 use crate::lists::commands::Command;
+use crate::lists::events::{Event, EventBody};
 use crate::lists::refusals::Refusal;
 use crate::lists::responses::{Changed, Deleted, Response, StoredResult};
 
@@ -35,13 +36,34 @@ pub(crate) enum Guests {
     Refused,
 }
 
-/// The API that a command belongs to. It decides who writes the Matrix events.
+/// What Matrix clients see of a command in their rooms. Debug builds hold each command to it: see [`Context::run`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Api {
-    /// The events follow from the changes that the command announces.
-    Native,
-    /// The command writes its own events, also for the native commands that it runs.
-    Matrix,
+pub(crate) enum InMatrix {
+    /// The command emits no event of a room, and announces no change of one.
+    Nothing,
+    /// They see the messages that the command sends, and the events that follow from the changes that it announces.
+    Changes,
+    /// A command of the Matrix API writes its own events, also for the native commands that it runs.
+    OwnEvents,
+}
+
+impl InMatrix {
+    /// Panics if what a command has done contradicts this declaration.
+    pub(super) fn assert_holds(self, command: &str, emitted: &[Event], has_announced: bool) {
+        // A timeline reads new messages from their rows, so they need no announcement.
+        let is_send = |event: &Event| matches!(event.body, EventBody::Messages { .. });
+        match self {
+            Self::Nothing => assert!(
+                emitted.is_empty() && !has_announced,
+                "{command} changes a room, so it must declare `InMatrix::Changes`"
+            ),
+            Self::Changes => assert!(
+                has_announced || emitted.iter().all(is_send),
+                "{command} emits an event of a room, so it must announce a change"
+            ),
+            Self::OwnEvents => {}
+        }
+    }
 }
 
 /// What a command declares about itself.
@@ -49,7 +71,6 @@ pub(crate) enum Api {
 pub(crate) struct Properties {
     pub(crate) public: CommandProperties,
     pub(crate) guests: Guests,
-    pub(crate) api: Api,
     in_transactions: bool,
 }
 
@@ -63,7 +84,6 @@ impl Properties {
                 frees_space: false,
             },
             guests,
-            api: Api::Native,
             in_transactions: false,
         }
     }
@@ -85,16 +105,11 @@ impl Properties {
         self.in_transactions = true;
         self
     }
-
-    /// See [`Api::Matrix`].
-    pub(crate) const fn of_matrix(mut self) -> Self {
-        self.api = Api::Matrix;
-        self
-    }
 }
 
 pub(crate) trait Rules: TypedCommand {
     const PROPERTIES: Properties;
+    const IN_MATRIX: InMatrix;
 
     fn audit(&self) -> Audit;
 
@@ -172,5 +187,36 @@ impl<V: View> ReplayContext<'_, V> {
             view: &*self.state,
             space: self.space,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ids::{Revision, RoomId};
+
+    const ROOM_CHANGED: Event = Event {
+        space: SpaceId::MAIN,
+        room: RoomId(1),
+        rev: Revision(1),
+        body: EventBody::Room,
+    };
+
+    #[test]
+    #[should_panic(expected = "must declare")]
+    fn a_command_that_declares_nothing_may_not_emit() {
+        InMatrix::Nothing.assert_holds("Test", &[ROOM_CHANGED], false);
+    }
+
+    #[test]
+    #[should_panic(expected = "must declare")]
+    fn a_command_that_declares_nothing_may_not_announce() {
+        InMatrix::Nothing.assert_holds("Test", &[], true);
+    }
+
+    #[test]
+    #[should_panic(expected = "must announce")]
+    fn an_event_needs_an_announcement() {
+        InMatrix::Changes.assert_holds("Test", &[ROOM_CHANGED], false);
     }
 }

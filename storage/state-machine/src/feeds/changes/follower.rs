@@ -4,8 +4,7 @@
 use super::{ChangeKind, ChangeSelector, Filter, index, kind_from_journal, kind_in_room, room_of};
 use crate::bus::consumers::{Queue, TAKE_SCAN_MAX};
 use crate::engine::apply::Outcome;
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::lists::events::Topic;
 
 /// The interval, in revisions, at which a follower of one room is woken even if that room has not changed. The follower

@@ -4,17 +4,9 @@
 
 use std::collections::BTreeSet;
 
-use bincode::{Decode, Encode};
-
 use super::{ChangeKind, Filter, kind_of};
-use crate::engine::apply::Context;
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::rows::Row;
-use crate::engine::view::{Overlay, View};
-use crate::ids::{Revision, SpaceId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::touched::Touched;
+use crate::engine::prelude::*;
+use crate::engine::view::Overlay;
 
 /// The number of revisions in a block. Stored keys depend on it.
 const BLOCK: u64 = 64;

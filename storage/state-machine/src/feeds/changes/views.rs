@@ -5,15 +5,9 @@ use crate::access::history::Floor;
 use crate::bus::consumers::bots;
 use crate::bus::records::{self, Record};
 use crate::chat::receipts::MemberReceipts;
-use crate::engine::query::{QueryContext, TypedQuery, is_long};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::view::View;
+use crate::engine::prelude::*;
 use crate::entity::User;
 use crate::feeds::stream::{RoomChangeBody, feed_event_at};
-use crate::ids::{Revision, RoomId, UserId};
-use crate::lists::keys::at;
-use crate::lists::touched::Touched;
 
 /// The size limit of a response. The change that reaches the limit is still included.
 const BYTES_MAX: usize = 4 << 20;

@@ -3,14 +3,9 @@
 use std::collections::BTreeSet;
 
 use crate::engine::journal;
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{RoomRow, Row, UserRow};
+use crate::engine::prelude::*;
 use crate::feeds::changes::{ChangeKind, index};
-use crate::ids::{Epoch, Position, Revision, RoomId, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::PrivilegedAction;
-use crate::lists::touched::Touched;
+use crate::ids::{Epoch, Position};
 
 /// The number of users or rooms after which a step ends.
 const NAMES_PER_STEP_MAX: usize = 2000;
@@ -86,9 +81,7 @@ impl TypedQuery for GetNameChanges {
 
     fn answer(&mut self, state: &QueryContext<'_>) -> Result<NameChanges, Stop> {
         let QueryContext { read, who, system } = state;
-        if !who.is_root() {
-            return Err(PrivilegedAction::ListAllRooms.into());
-        }
+        PrivilegedAction::ListAllRooms.only_if(who.is_root())?;
         let start = journal::start(read.view, read.space)?;
         let usable = self.progress.filter(|progress| {
             let is_in_journal = start.is_some_and(|start| (start..=system.revision).contains(&progress.revision));

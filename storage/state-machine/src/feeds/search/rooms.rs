@@ -2,12 +2,8 @@
 
 use crate::attributes;
 use crate::chat::rooms::ListRooms;
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit};
-use crate::engine::rejection::{Rejection, Stop};
-use crate::engine::rows::RoomRow;
+use crate::engine::prelude::*;
 use crate::entity::Room;
-use crate::ids::RoomId;
-use crate::lists::keys::at;
 use crate::lists::refusals::restrictions::Restriction;
 
 /// A page of filtered rooms ends after this many rooms, or bytes of titles and attributes, have been read.

@@ -6,14 +6,9 @@ use std::ops::Range;
 use crate::chat::files;
 use crate::chat::rooms::retained;
 use crate::engine::journal;
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::rows::{JournalRow, MessageRowRef, Row};
+use crate::engine::prelude::*;
+use crate::engine::rows::{JournalRow, MessageRowRef};
 use crate::engine::streaming::Streaming;
-use crate::engine::view::View;
-use crate::ids::{Revision, RoomId, Seq, SpaceId, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::touched::Touched;
 
 /// The maximum number of rows of the journal of changes that are read from one view of the state.
 const ROWS_AT_ONCE: usize = 256;

@@ -3,12 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::accounts::users::render;
-use crate::engine::query::{ListPage, QueryContext, TypedQuery, check_limit};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MemberRow, Row, UserRoomRow};
+use crate::engine::prelude::*;
 use crate::entity::User;
-use crate::ids::{RoomId, UserId};
-use crate::lists::keys::{KeyGroup, at};
 use crate::policy::UserSearch;
 use crate::policy::enforce::SHARED_ROOMS_SEARCHED_MAX;
 

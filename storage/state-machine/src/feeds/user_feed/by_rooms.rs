@@ -9,16 +9,10 @@ use super::{
 use crate::access::history::Floor;
 use crate::chat::receipts::{MemberReceipts, RECEIPT_BROADCAST_MEMBERS_MAX, unread};
 use crate::engine::journal;
+use crate::engine::prelude::*;
 use crate::engine::private_events::{self, PrivateEvent};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::{AuthenticatedCaller, Reader};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{MemberRow, RoomTailRow, Row};
-use crate::engine::view::View;
 use crate::feeds::stream::{Item, feed_items, first_message, message_items};
-use crate::ids::{Position, Revision, RoomId, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::refusals::Refusal;
+use crate::ids::Position;
 
 /// The number of items read from a room at a time. Most rooms have few new ones.
 const ITEMS_PER_READ: usize = 16;
@@ -242,8 +236,7 @@ impl Merge {
         if tail.members > RECEIPT_BROADCAST_MEMBERS_MAX {
             return Ok(());
         }
-        let range = KeyGroup::of::<at::Member>(room).range(read.space);
-        for (n, (key, value)) in (1..).zip(read.view.scan(&range.start, &range.end, false, usize::MAX)?) {
+        for (n, (key, value)) in (1..).zip(read.pairs(&KeyGroup::of::<at::Member>(room), usize::MAX)?) {
             let (at::Member { user, .. }, row) = (RowKey::decode(&key)?, MemberRow::from_bytes(&value)?);
             if row.receipt_rev.0 > after.revision {
                 let body = FeedEventBody::Receipt {

@@ -7,12 +7,10 @@
 use std::collections::BTreeMap;
 
 use super::{FeedEventBody, FeedPage};
+use crate::engine::prelude::*;
 use crate::engine::private_events::{PrivateEvent, PrivateEventRow};
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::rows::{DeletedRoomRow, Row};
-use crate::ids::{Position, Revision, RoomId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::engine::rows::DeletedRoomRow;
+use crate::ids::Position;
 
 /// The number of the newest private events, and of the newest deleted large rooms, that are searched for departures.
 /// An older departure is only reported in its place.

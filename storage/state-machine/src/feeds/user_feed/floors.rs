@@ -7,11 +7,7 @@ use std::collections::BTreeMap;
 use super::{Audience, FeedEvent, JournalStep};
 use crate::access::history::Floor;
 use crate::chat::history::visibility;
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::view::View;
-use crate::ids::{RoomId, Seq, UserId};
-use crate::lists::touched::Touched;
+use crate::engine::prelude::*;
 
 /// The number of members whose floors a query that must be quick may read.
 const QUICK_MEMBERS_MAX: usize = 64;

@@ -7,11 +7,7 @@ use super::Audience;
 use crate::chat::receipts::QUICK_COUNTS_MAX;
 use crate::chat::threads;
 use crate::engine::journal::Change;
-use crate::engine::read::Reader;
-use crate::engine::rejection::Fatal;
-use crate::engine::view::View;
-use crate::ids::{Revision, UserId};
-use crate::lists::touched::Touched;
+use crate::engine::prelude::*;
 
 /// A journal item, named by its revision and its index in that revision.
 pub(super) type Item = (Revision, usize);

@@ -2,10 +2,7 @@
 
 use super::{FeedPage, GetFeed};
 use crate::chat::receipts::QUICK_COUNTS_MAX;
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::rejection::{Rejection, Stop};
-use crate::ids::{Revision, RoomId, UserId};
-use crate::lists::touched::Touched;
+use crate::engine::prelude::*;
 
 /// Returns whether a journal item can give an event to a user who is in these rooms, sorted by id.
 pub fn may_concern(touched: Touched, user: UserId, rooms: &[RoomId]) -> bool {

@@ -1,18 +1,12 @@
 //! Cross-signing: a user's three signing keys, and the signatures by which users vouch for devices and for each other.
 
-use bincode::{Decode, Encode};
 use serde_json::Value;
 
 use super::key_changes;
 use super::keys::{SIGNED_BYTES_MAX, add_signatures, keep_signatures, signed_part};
 use crate::access::room_state;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::rejection::{Code, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
-use crate::engine::view::View;
-use crate::ids::{Revision, UserId};
-use crate::lists::audit::Audit;
-use crate::lists::keys::at;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::content;
 use crate::policy::quota;
@@ -46,7 +40,8 @@ pub struct PutSigningKeys {
 }
 
 impl Rules for PutSigningKeys {
-    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long().of_matrix();
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long();
+    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -118,7 +113,8 @@ impl AddSignatures {
 }
 
 impl Rules for AddSignatures {
-    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long().of_matrix();
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long();
+    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
 
     fn audit(&self) -> Audit {
         Audit::NONE

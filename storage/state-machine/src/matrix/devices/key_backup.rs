@@ -2,16 +2,9 @@
 //!
 //! No sync shows a backup, so its changes take no revision.
 
-use bincode::{Decode, Encode};
-
 use crate::access::room_state;
-use crate::engine::apply::{Applied, Context, Guests, Properties, Rules};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
-use crate::engine::view::{View, successor};
-use crate::ids::{SpaceId, UserId};
-use crate::lists::audit::Audit;
-use crate::lists::keys::{KeyGroup, RowKey, at};
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::content;
 use crate::policy::quota;
@@ -141,7 +134,8 @@ pub struct KeyBackupState {
 }
 
 impl Rules for EditKeyBackup {
-    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long().of_matrix();
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long();
+    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -1,20 +1,11 @@
 //! Records whose devices or keys have changed, in each Matrix room of that user. So a sync finds these changes with the
 //! room's other changes. Native rooms are never encrypted, and get no such rows.
 
-use bincode::{Decode, Encode};
-
 use crate::access::history::{MatrixMemberRow, Membership};
-use crate::engine::apply::Context;
-use crate::engine::rejection::Fatal;
-use crate::engine::rows::UserRoomRow;
-use crate::engine::view::View;
-use crate::ids::UserId;
+use crate::engine::prelude::*;
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
-use crate::lists::keys::{KeyGroup, RowKey, at};
-use crate::lists::touched::Touched;
 use crate::matrix::PutAccountData;
 use crate::matrix::create::NAME_PREFIX;
-use crate::matrix::rows::scan_group;
 use crate::matrix::timeline::Timeline;
 
 /// The maximum number of rooms that are told. Members of the user's further rooms miss the change.
@@ -36,7 +27,7 @@ pub(crate) fn announce<V: View>(context: &mut Context<'_, V>, user: UserId) -> R
     let invited = |key: &[u8], row: MatrixMemberRow| {
         Ok((row.membership == Membership::Invite).then_some(at::MatrixMember::decode(key)?.room))
     };
-    let known = scan_group(&read, &KeyGroup::of::<at::MatrixMember>(user), ROOMS_MAX, invited)?;
+    let known = read.map_group(&KeyGroup::of::<at::MatrixMember>(user), ROOMS_MAX, invited)?;
     rooms.extend(known.into_iter().flatten().take(ROOMS_MAX - rooms.len()));
     let earlier = std::mem::replace(&mut account.keys_rev, rev);
     context.put(at::MatrixUser { user }, &account);

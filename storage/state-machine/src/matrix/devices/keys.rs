@@ -1,17 +1,11 @@
 //! A device's public keys: its identity, and the one-time and fallback keys with which others start a session with it.
 
-use bincode::{Decode, Encode};
 use serde_json::Value;
 
 use super::key_changes;
 use crate::access::room_state;
-use crate::engine::apply::{Applied, Changed, Context, Guests, Properties, Rules};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
-use crate::engine::view::View;
-use crate::ids::{Revision, UserId};
-use crate::lists::audit::Audit;
-use crate::lists::keys::at;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::{content, devices, users};
 use crate::policy::quota;
@@ -91,7 +85,8 @@ pub struct UploadKeys {
 }
 
 impl Rules for UploadKeys {
-    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long().of_matrix();
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long();
+    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -250,10 +245,8 @@ pub struct ClaimedKeys {
 }
 
 impl Rules for ClaimKeys {
-    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed)
-        .long()
-        .frees_space()
-        .of_matrix();
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long().frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -2,17 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use bincode::{Decode, Encode};
-
 use super::key_changes;
 use crate::access::event_ids::Point;
-use crate::engine::apply::{Applied, Context, Guests, Properties, Rules};
-use crate::engine::rejection::{Code, Fatal, Rejection, Stop};
+use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
-use crate::engine::view::View;
-use crate::ids::{Revision, UserId};
-use crate::lists::audit::Audit;
-use crate::lists::keys::at;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::content::{self, EVENT_BYTES_MAX};
 use crate::matrix::{devices, send, users};
@@ -80,7 +73,8 @@ pub struct SentToDevices {
 }
 
 impl Rules for SendToDevices {
-    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long().of_matrix();
+    const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed).long();
+    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
 
     fn audit(&self) -> Audit {
         Audit::NONE

@@ -9,17 +9,11 @@ use crate::access::event_kinds::MEMBER;
 use crate::access::room_state::{self, RoomStateRow, state_name};
 use crate::accounts::blocks;
 use crate::chat::push;
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::MemberRow;
-use crate::engine::view::successor;
+use crate::engine::prelude::*;
 use crate::feeds::journal;
-use crate::ids::{Position, Revision, RoomId, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::ids::Position;
 use crate::lists::refusals::matrix::MatrixRefusal;
-use crate::lists::touched::Touched;
 use crate::matrix::pushers::PushersRow;
-use crate::matrix::rows::scan_group;
 
 /// The number of revisions that one query reads from the journal.
 const REVISIONS_MAX: usize = 200;
@@ -133,14 +127,11 @@ impl Snapshot<'_> {
         let (read, mut found) = (&self.read, BTreeSet::new());
         let members = read.row(at::RoomTail { room })?.map_or(0, |tail| tail.members as usize);
         let user_of = |key: &[u8], _: PushersRow| Ok(at::Pushers::decode(key)?.user);
-        let mut users = scan_group(read, &KeyGroup::all::<at::Pushers>(), members, user_of)?;
+        let mut users = read.map_group(&KeyGroup::all::<at::Pushers>(), members, user_of)?;
         if users.len() == members {
-            users = scan_group(
-                read,
-                &KeyGroup::of::<at::Member>(room),
-                usize::MAX,
-                |_, row: MemberRow| Ok(row.user),
-            )?;
+            users = read.map_group(&KeyGroup::of::<at::Member>(room), usize::MAX, |_, row: MemberRow| {
+                Ok(row.user)
+            })?;
         }
         for user in users {
             if read.row(at::MatrixMember { user, room })?.is_some() && read.row(at::Pushers { user })?.is_some() {

@@ -5,16 +5,11 @@ use std::collections::BTreeSet;
 
 use super::Snapshot;
 use crate::engine::journal;
-use crate::engine::query::{QueryContext, TypedQuery};
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Fatal, Rejection, Stop};
-use crate::engine::view::View;
-use crate::ids::{Position, Revision, RoomId, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::engine::prelude::*;
+use crate::ids::Position;
 use crate::lists::refusals::matrix::MatrixRefusal;
-use crate::lists::touched::Touched;
 use crate::matrix::PutAccountData;
-use crate::matrix::rows::{AccountDataRow, scan_group};
+use crate::matrix::rows::AccountDataRow;
 
 /// The number of revisions that one query reads from the journal.
 const REVISIONS_MAX: usize = 500;
@@ -141,7 +136,7 @@ impl Snapshot<'_> {
         }
         let changed =
             |key: &[u8], row: AccountDataRow| Ok((row.rev > since).then_some(at::AccountData::decode(key)?.room));
-        let with_data = scan_group(read, &KeyGroup::of::<at::AccountData>(me), usize::MAX, changed)?;
+        let with_data = read.map_group(&KeyGroup::of::<at::AccountData>(me), usize::MAX, changed)?;
         let mut rooms: BTreeSet<RoomId> = with_data.into_iter().flatten().collect();
         // The caller's keys or inbox may have changed.
         rooms.insert(PutAccountData::GLOBAL);

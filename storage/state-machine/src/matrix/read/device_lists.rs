@@ -7,11 +7,8 @@ use crate::access::event_ids::Point;
 use crate::access::event_kinds::{ENCRYPTION, MEMBER};
 use crate::access::history::Membership;
 use crate::access::room_state;
-use crate::engine::rejection::Fatal;
-use crate::ids::{Revision, RoomId, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::engine::prelude::*;
 use crate::matrix::devices::cross_signing::UserSignatureRow;
-use crate::matrix::rows::scan_group;
 use crate::matrix::{PutAccountData, users};
 
 /// A user who joins an unencrypted room is told of its members only if it has at most this many.
@@ -73,7 +70,9 @@ impl Snapshot<'_> {
             let signed = |key: &[u8], row: UserSignatureRow| {
                 Ok((row.rev > since).then_some(at::UserSignature::decode(key)?.other))
             };
-            let others = scan_group(&self.read, &KeyGroup::of::<at::UserSignature>(user), usize::MAX, signed)?;
+            let others = self
+                .read
+                .map_group(&KeyGroup::of::<at::UserSignature>(user), usize::MAX, signed)?;
             found.changed.extend(others.into_iter().flatten());
         }
         Ok(())

@@ -3,10 +3,7 @@
 use super::Snapshot;
 use crate::access::event_ids::Point;
 use crate::accounts::factors;
-use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::view::successor;
-use crate::ids::{Revision, TokenHash, UserId};
-use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::engine::prelude::*;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::devices::cross_signing::{self, SigningKeys};
 use crate::matrix::devices::key_backup::{BackupKey, BackupKeyRow, BackupScope, BackupVersion};

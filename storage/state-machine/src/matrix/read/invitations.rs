@@ -8,9 +8,8 @@ use crate::access::event_ids::Point;
 use crate::access::event_kinds::{MEMBER, POWER_LEVELS};
 use crate::access::levels;
 use crate::access::room_state::{self, TimelineRow, state_event};
-use crate::engine::rejection::Fatal;
+use crate::engine::prelude::*;
 use crate::entity::Role;
-use crate::lists::keys::at;
 
 /// The caller's role according to one event of the power levels.
 pub(super) struct RoleSince {

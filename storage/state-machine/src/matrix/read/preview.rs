@@ -7,9 +7,7 @@ use crate::access::history::Membership;
 use crate::access::room_state::RoomStateRow;
 use crate::access::rooms::may_join_restricted;
 use crate::accounts::blocks;
-use crate::engine::rejection::{Fatal, split_fatal};
-use crate::ids::{RoomId, UserId};
-use crate::lists::keys::{RowKey, at};
+use crate::engine::prelude::*;
 
 impl Snapshot<'_> {
     /// Returns a room that the caller is in, is invited to, may join or may read.

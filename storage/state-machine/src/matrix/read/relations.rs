@@ -7,9 +7,7 @@ use crate::access::event_ids::Point;
 use crate::access::room_state::Relation;
 use crate::chat::history::visibility;
 use crate::chat::threads::LastReplyRow;
-use crate::engine::rejection::Fatal;
-use crate::ids::Seq;
-use crate::lists::keys::at;
+use crate::engine::prelude::*;
 use crate::matrix::messages;
 use crate::matrix::timeline::related_key;
 

@@ -19,11 +19,8 @@ use crate::access::event_ids::{EventId, Point};
 use crate::access::event_kinds::{AVATAR, CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, MEMBER, NAME, TOPIC};
 use crate::access::history::{MatrixRoomRow, Membership};
 use crate::access::room_state::state_event;
-use crate::engine::rejection::{Fatal, Stop, split_fatal};
-use crate::engine::rows::RoomTailRow;
+use crate::engine::prelude::*;
 use crate::entity::Role;
-use crate::ids::{Revision, RoomId, Seq};
-use crate::lists::keys::at;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::{NativeRoom, directory, messages};
 

@@ -6,9 +6,7 @@ use super::{Event, RoomView};
 use crate::access::event_ids::Point;
 use crate::access::event_kinds::MEMBER;
 use crate::access::room_state::{RoomStateRow, state_name};
-use crate::engine::rejection::Fatal;
-use crate::ids::UserId;
-use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::engine::prelude::*;
 use crate::matrix::users;
 
 /// A part of a room's state.

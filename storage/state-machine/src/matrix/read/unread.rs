@@ -4,13 +4,10 @@ use super::RoomView;
 use crate::access::event_ids::{EventId, Point};
 use crate::chat::receipts::{self, RECEIPT_BROADCAST_MEMBERS_MAX};
 use crate::chat::threads;
-use crate::engine::codec::Since;
-use crate::engine::rejection::Fatal;
-use crate::ids::Revision;
-use crate::lists::keys::{KeyGroup, RowKey, at};
+use crate::engine::prelude::*;
 use crate::matrix::messages;
 use crate::matrix::receipts::{MAIN, last_seq_through};
-use crate::matrix::rows::{MatrixReceiptsRow, Receipt, scan_group};
+use crate::matrix::rows::{MatrixReceiptsRow, Receipt};
 
 /// The caller's unread messages in a room or in one of its threads.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -34,7 +31,7 @@ impl RoomView<'_> {
         };
         let with_user = |key: &[u8], row: MatrixReceiptsRow| Ok((at::MatrixReceipts::decode(key)?.user, row.0));
         let mut found = Vec::new();
-        for (user, receipts) in scan_group(read, &group, usize::MAX, with_user)? {
+        for (user, receipts) in read.map_group(&group, usize::MAX, with_user)? {
             for receipt in receipts
                 .into_iter()
                 .filter(|it| it.rev > since && (!it.is_private || user == me))
