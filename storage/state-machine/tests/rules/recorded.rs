@@ -87,8 +87,8 @@ fn the_recorded_log_reaches_every_command() {
     }
     assert!(
         missing.is_empty(),
-        "these commands never succeed in the recorded log: {missing:?}. Write a script for them, and run the \
-         tests with UPDATE_RECORDED=1."
+        "these commands never succeed in the recorded log: {missing:?}. Write a script for them \
+         (docs/ADDING.md), and run the tests with UPDATE_RECORDED=1."
     );
 }
 

@@ -14,6 +14,7 @@ pub(crate) mod consumers;
 mod enforcement;
 mod engine;
 mod erasure;
+pub(crate) mod examples;
 mod feeds;
 mod matrix;
 mod matrix_devices;

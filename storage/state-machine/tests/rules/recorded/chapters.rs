@@ -23,6 +23,17 @@ pub(super) fn record() -> Vec<(String, Vec<Entry>)> {
         let commands = scripts::commands(&std::fs::read_to_string(path).unwrap());
         chapters.push((name, keyed(commands)));
     }
+    // An example gets a chapter only if no script has its command.
+    let entries = chapters.iter().flat_map(|(_, entries)| entries);
+    let covered: Vec<&str> = entries
+        .flat_map(|(_, commands)| commands)
+        .map(|it| it.command.name())
+        .collect();
+    for example in scripts::examples::all() {
+        if !covered.contains(&example.command.as_str()) {
+            chapters.push((example.command, keyed(scripts::commands(&example.script))));
+        }
+    }
     chapters.push(("random".to_owned(), histories(random::history())));
     chapters.push(("random-talk".to_owned(), histories(random::message_history())));
     chapters.push(("fields".to_owned(), keyed(fields())));

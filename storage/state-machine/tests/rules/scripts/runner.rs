@@ -15,8 +15,8 @@ use quorate_state_machine::{
 };
 
 use super::{
-    accounts, backups, bucket_files, bus, calls, chat, consumers, enforcement, engine, erasure, feeds, matrix,
-    matrix_devices, moderation, push, sign_in, streaming, undo, word,
+    accounts, backups, bucket_files, bus, calls, chat, consumers, enforcement, engine, erasure, examples, feeds,
+    matrix, matrix_devices, moderation, push, sign_in, streaming, undo, word,
 };
 use crate::line::{Line, Part};
 use crate::moderation::undo::undelete;
@@ -48,6 +48,7 @@ const COMMAND_VERBS: &[ParseCommand] = &[
     undo::command,
     backups::command,
     enforcement::command,
+    examples::command,
 ];
 const QUERY_VERBS: &[RunQuery] = &[
     accounts::query,
