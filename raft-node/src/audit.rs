@@ -14,7 +14,7 @@ pub(crate) mod output;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_service::replica::{ReplicaError, WriteOptions};
+use quorate_service::replica::ReplicaError;
 use quorate_state_machine::engine::version::AUDIT;
 use quorate_state_machine::feeds::audit::{self, AuditPage};
 use quorate_state_machine::feeds::journal;
@@ -27,7 +27,6 @@ use tokio_util::sync::CancellationToken;
 
 pub use self::output::{Output, Stalled, Target};
 use crate::node::NodeCore;
-use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
 
 /// The number of records per read, about 100 kB.
 const RECORDS_PER_READ: usize = 256;
@@ -215,12 +214,8 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     async fn save_audit_cursor(&self, node: u64, position: Option<Position>) -> Result<(), ReplicaError> {
-        let command = internal_command(Command::KeepAudit(KeepAudit { node, position }), INTERNAL_REQUEST_ID).encode();
-        let options = WriteOptions {
-            deadline: (Instant::now() + SAVE_TIMEOUT).into_std(),
-            redirect: false,
-        };
-        let outcome = self.write_command(command.into(), options).await?;
+        let command = Command::KeepAudit(KeepAudit { node, position });
+        let outcome = self.write_own(command, SAVE_TIMEOUT).await?;
         if let Err(refused) = outcome.response {
             tracing::error!(reason = %refused.detail, "failed to save the audit cursor (how far the audit log has been written)");
         }

@@ -2,15 +2,17 @@
 //! registry that the API serves.
 
 pub(crate) mod peers;
+mod register;
 pub mod root_token;
 pub(crate) mod settings;
 
 use std::time::Duration;
 
 use prometheus::{
-    Gauge, Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGauge, IntGaugeVec, Opts, Registry,
+    Gauge, Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGauge, IntGaugeVec, Registry,
 };
 
+pub(crate) use self::register::Register;
 pub use crate::released::metrics_names::*;
 
 /// Returns buckets that double from 0.1 ms to about 6.5 s.
@@ -97,10 +99,10 @@ pub struct AliasedGauge {
 }
 
 impl AliasedGauge {
-    fn new(name: &str, before: &str, help: &str) -> prometheus::Result<Self> {
+    fn new(registry: &Registry, name: &str, before: &str, help: &str) -> prometheus::Result<Self> {
         Ok(Self {
-            now: IntGauge::new(name, help)?,
-            before: IntGauge::new(before, format!("The same as {name}."))?,
+            now: registry.gauge(name, help)?,
+            before: registry.gauge(before, &format!("The same as {name}."))?,
         })
     }
 
@@ -113,171 +115,159 @@ impl AliasedGauge {
 impl Metrics {
     pub fn new(registry: &Registry) -> prometheus::Result<Self> {
         let metrics = Self {
-            has_leader: IntGauge::new(
+            has_leader: registry.gauge(
                 "quorate_server_has_leader",
                 "1 if this node has had recent contact with a leader.",
             )?,
-            is_leader: IntGauge::new(
+            is_leader: registry.gauge(
                 "quorate_server_is_leader",
                 "1 if this node leads and a majority has recently confirmed it.",
             )?,
-            leader_changes: IntCounter::new(
+            leader_changes: registry.counter(
                 "quorate_server_leader_changes_total",
                 "Leader changes seen by this node.",
             )?,
-            term: IntGauge::new("quorate_raft_term", "Current Raft term.")?,
-            last_log_index: IntGauge::new(
+            term: registry.gauge("quorate_raft_term", "Current Raft term.")?,
+            last_log_index: registry.gauge(
                 "quorate_raft_last_log_index",
                 "Index of the last entry in this node's log.",
             )?,
-            committed_index: IntGauge::new(
+            committed_index: registry.gauge(
                 "quorate_raft_committed_index",
                 "Index of the last entry that this node knows to be committed.",
             )?,
-            applied_index: IntGauge::new(
+            applied_index: registry.gauge(
                 "quorate_raft_applied_index",
                 "Index of the last entry applied on this node.",
             )?,
             proposals: ProposalMetrics {
-                committed: IntCounter::new(
+                committed: registry.counter(
                     "quorate_proposals_committed_total",
                     "Commands proposed by this node that were committed and applied.",
                 )?,
-                failed: IntCounterVec::new(
-                    Opts::new(
-                        "quorate_proposals_failed_total",
-                        "Commands that this node accepted but failed to commit, by reason.",
-                    ),
+                failed: registry.counters(
+                    "quorate_proposals_failed_total",
+                    "Commands that this node accepted but failed to commit, by reason.",
                     &["reason"],
                 )?,
-                pending: IntGauge::new(
+                pending: registry.gauge(
                     "quorate_proposals_pending",
                     "Commands waiting at this node to be committed.",
                 )?,
-                packed: Histogram::with_opts(
-                    HistogramOpts::new("quorate_proposal_commands", "Commands packed into one Raft entry.")
-                        .buckets(prometheus::exponential_buckets(1.0, 2.0, 11)?),
+                packed: registry.histogram(
+                    "quorate_proposal_commands",
+                    "Commands packed into one Raft entry.",
+                    prometheus::exponential_buckets(1.0, 2.0, 11)?,
                 )?,
-                queued: Histogram::with_opts(
-                    HistogramOpts::new(
-                        "quorate_proposal_queue_seconds",
-                        "Time that a command waited at this node until it was put into an entry.",
-                    )
-                    .buckets(prometheus::exponential_buckets(0.0005, 2.0, 14)?),
+                queued: registry.histogram(
+                    "quorate_proposal_queue_seconds",
+                    "Time that a command waited at this node until it was put into an entry.",
+                    prometheus::exponential_buckets(0.0005, 2.0, 14)?,
                 )?,
             },
             apply: ApplyMetrics {
-                entries: IntCounter::new("quorate_apply_entries_total", "Entries applied on this node.")?,
-                commands: IntCounter::new(
+                entries: registry.counter("quorate_apply_entries_total", "Entries applied on this node.")?,
+                commands: registry.counter(
                     "quorate_apply_commands_total",
                     "Commands applied on this node, refused ones included.",
                 )?,
-                seconds: Histogram::with_opts(
-                    HistogramOpts::new("quorate_apply_seconds", "Time to apply one batch of entries.")
-                        .buckets(seconds_buckets()),
+                seconds: registry.histogram(
+                    "quorate_apply_seconds",
+                    "Time to apply one batch of entries.",
+                    seconds_buckets(),
                 )?,
             },
             peers: PeerMetrics {
-                round_trip: HistogramVec::new(
+                round_trip: registry.add(HistogramVec::new(
                     HistogramOpts::new(
                         "quorate_peer_round_trip_seconds",
                         "Round trips on the control connection to a peer.",
                     )
                     .buckets(seconds_buckets()),
                     &["peer"],
-                )?,
-                in_flight: IntGaugeVec::new(
-                    Opts::new(
-                        "quorate_peer_appends_in_flight",
-                        "Appends to a peer in flight when the last one was sent.",
-                    ),
+                )?)?,
+                in_flight: registry.gauges(
+                    "quorate_peer_appends_in_flight",
+                    "Appends to a peer in flight when the last one was sent.",
                     &["peer"],
                 )?,
-                in_flight_max: IntGaugeVec::new(
-                    Opts::new(
-                        "quorate_peer_appends_in_flight_max",
-                        "The most appends to a peer that were in flight at once.",
-                    ),
+                in_flight_max: registry.gauges(
+                    "quorate_peer_appends_in_flight_max",
+                    "The most appends to a peer that were in flight at once.",
                     &["peer"],
                 )?,
             },
             fsync: FsyncMetrics {
-                seconds: Histogram::with_opts(
-                    HistogramOpts::new("quorate_log_fsync_seconds", "Time of one synced write of the log.")
-                        .buckets(seconds_buckets()),
+                seconds: registry.histogram(
+                    "quorate_log_fsync_seconds",
+                    "Time of one synced write of the log.",
+                    seconds_buckets(),
                 )?,
-                entries: IntCounter::new(
+                entries: registry.counter(
                     "quorate_log_synced_entries_total",
                     "Log entries synced to disk. Divide by the number of fsyncs for the mean group commit size.",
                 )?,
             },
-            disk_bytes: IntGaugeVec::new(Opts::new("quorate_disk_bytes", "Bytes on disk, by purpose."), &["of"])?,
-            kept_bytes: IntGaugeVec::new(
-                Opts::new("quorate_kept_bytes", "Bytes in caches and memtables, by kind."),
-                &["of"],
-            )?,
-            disk_free_bytes: IntGauge::new(
+            disk_bytes: registry.gauges("quorate_disk_bytes", "Bytes on disk, by purpose.", &["of"])?,
+            kept_bytes: registry.gauges("quorate_kept_bytes", "Bytes in caches and memtables, by kind.", &["of"])?,
+            disk_free_bytes: registry.gauge(
                 "quorate_disk_free_bytes",
                 "Bytes free on the data directory's file system.",
             )?,
-            read_index_rounds: IntCounter::new(
+            read_index_rounds: registry.counter(
                 "quorate_read_index_rounds_total",
                 "Rounds that confirmed the leader for linearizable reads; many reads share one.",
             )?,
-            memory_bytes: IntGauge::new("process_resident_memory_bytes", "Resident memory of this process.")?,
-            stderr_lines_dropped: IntCounter::new(
+            memory_bytes: registry.gauge("process_resident_memory_bytes", "Resident memory of this process.")?,
+            stderr_lines_dropped: registry.counter(
                 "quorate_stderr_lines_dropped_total",
                 "Log lines that were dropped because nobody read standard error fast enough.",
             )?,
-            disk_low: IntGauge::new(
+            disk_low: registry.gauge(
                 "quorate_disk_low",
                 "1 if less space is free than --disk-free-min: writes may be refused with 507.",
             )?,
-            audit_stalled_seconds: IntGauge::new(
+            audit_stalled_seconds: registry.gauge(
                 "quorate_audit_stalled_seconds",
                 "Seconds that the current write to the --audit output has been blocked; 0 if none is.",
             )?,
-            log_retained_bytes: IntGauge::new(
+            log_retained_bytes: registry.gauge(
                 "quorate_log_retained_bytes",
                 "Bytes of the entries that the log still has; bounded by --log-bytes-max.",
             )?,
             snapshot_sent_bytes: AliasedGauge::new(
+                registry,
                 "quorate_snapshot_sent_bytes",
                 "quorate_snapshot_sent_bytes_total",
                 "Bytes of snapshots sent to other nodes.",
             )?,
             snapshot_received_bytes: AliasedGauge::new(
+                registry,
                 "quorate_snapshot_received_bytes",
                 "quorate_snapshot_received_bytes_total",
                 "Bytes of snapshots received from other nodes.",
             )?,
             verify: VerifyMetrics {
-                compared: IntCounter::new(
+                compared: registry.counter(
                     "quorate_state_compared_total",
                     "Comparisons of all nodes' states that this node made as the leader.",
                 )?,
-                differs: IntGaugeVec::new(
-                    Opts::new(
-                        "quorate_state_differs",
-                        "1 for a node whose state was outvoted or disputed in this node's last comparison.",
-                    ),
+                differs: registry.gauges(
+                    "quorate_state_differs",
+                    "1 for a node whose state was outvoted or disputed in this node's last comparison.",
                     &["node"],
                 )?,
             },
             elections: ElectionMetrics {
-                won: IntCounterVec::new(
-                    Opts::new(
-                        "quorate_elections_won_total",
-                        "Elections that this node won, by cause: the previous leader was silent for the election \
-                         time-out, it handed over, or its process was gone.",
-                    ),
+                won: registry.counters(
+                    "quorate_elections_won_total",
+                    "Elections that this node won, by cause: the previous leader was silent for the election \
+                     time-out, it handed over, or its process was gone.",
                     &["cause"],
                 )?,
-                lost: IntCounterVec::new(
-                    Opts::new(
-                        "quorate_leaders_lost_total",
-                        "Leaders whose process this node found to be gone, by evidence (refused, restarted or silent).",
-                    ),
+                lost: registry.counters(
+                    "quorate_leaders_lost_total",
+                    "Leaders whose process this node found to be gone, by evidence (refused, restarted or silent).",
                     &["sign"],
                 )?,
             },
@@ -292,90 +282,25 @@ impl Metrics {
         for sign in ["refused", "restarted", "silent"] {
             metrics.elections.lost.with_label_values(&[sign]).inc_by(0);
         }
-        let Self {
-            proposals,
-            apply,
-            peers,
-            fsync,
-            verify,
-            elections,
-            ..
-        } = &metrics;
-        let collectors: [Box<dyn prometheus::core::Collector>; _] = [
-            Box::new(metrics.has_leader.clone()),
-            Box::new(metrics.is_leader.clone()),
-            Box::new(metrics.leader_changes.clone()),
-            Box::new(metrics.term.clone()),
-            Box::new(metrics.last_log_index.clone()),
-            Box::new(metrics.committed_index.clone()),
-            Box::new(metrics.applied_index.clone()),
-            Box::new(proposals.committed.clone()),
-            Box::new(proposals.failed.clone()),
-            Box::new(proposals.pending.clone()),
-            Box::new(proposals.packed.clone()),
-            Box::new(proposals.queued.clone()),
-            Box::new(apply.entries.clone()),
-            Box::new(apply.commands.clone()),
-            Box::new(apply.seconds.clone()),
-            Box::new(peers.round_trip.clone()),
-            Box::new(peers.in_flight.clone()),
-            Box::new(peers.in_flight_max.clone()),
-            Box::new(fsync.seconds.clone()),
-            Box::new(fsync.entries.clone()),
-            Box::new(metrics.disk_bytes.clone()),
-            Box::new(metrics.kept_bytes.clone()),
-            Box::new(metrics.disk_free_bytes.clone()),
-            Box::new(metrics.read_index_rounds.clone()),
-            Box::new(metrics.memory_bytes.clone()),
-            Box::new(metrics.stderr_lines_dropped.clone()),
-            Box::new(metrics.disk_low.clone()),
-            Box::new(metrics.audit_stalled_seconds.clone()),
-            Box::new(metrics.log_retained_bytes.clone()),
-            Box::new(metrics.snapshot_sent_bytes.now.clone()),
-            Box::new(metrics.snapshot_sent_bytes.before.clone()),
-            Box::new(metrics.snapshot_received_bytes.now.clone()),
-            Box::new(metrics.snapshot_received_bytes.before.clone()),
-            Box::new(verify.compared.clone()),
-            Box::new(verify.differs.clone()),
-            Box::new(elections.won.clone()),
-            Box::new(elections.lost.clone()),
-            Box::new(build_info()?),
-            Box::new(quick_build()?),
-            Box::new(start_time()?),
-        ];
-        for collector in collectors {
-            registry.register(collector)?;
-        }
+        describe_process(registry)?;
         Ok(metrics)
     }
 }
 
-fn build_info() -> prometheus::Result<IntGaugeVec> {
-    let info = IntGaugeVec::new(
-        Opts::new(
-            "quorate_build_info",
-            "1, labelled with the version and the commit of this build.",
-        ),
-        &["version", "commit"],
-    )?;
+/// Registers the metrics that never change.
+fn describe_process(registry: &Registry) -> prometheus::Result<()> {
+    let help = "1, labelled with the version and the commit of this build.";
+    let info = registry.gauges("quorate_build_info", help, &["version", "commit"])?;
     let build = crate::this_build::get();
     info.with_label_values(&[&build.version, &build.commit]).set(1);
-    Ok(info)
-}
 
-fn quick_build() -> prometheus::Result<IntGauge> {
-    let quick = IntGauge::new("quorate_quick_build", "1 if this build is not optimised, otherwise 0.")?;
+    let quick = registry.gauge("quorate_quick_build", "1 if this build is not optimised, otherwise 0.")?;
     quick.set(quorate_cli::QUICK_BUILD.into());
-    Ok(quick)
-}
 
-fn start_time() -> prometheus::Result<Gauge> {
-    let start = Gauge::new(
-        "process_start_time_seconds",
-        "When this process started, in seconds since 1970.",
-    )?;
+    let help = "When this process started, in seconds since 1970.";
+    let start = registry.add(Gauge::new("process_start_time_seconds", help)?)?;
     start.set(crate::clock::wall_ms() as f64 / 1000.0);
-    Ok(start)
+    Ok(())
 }
 
 impl ApplyMetrics {

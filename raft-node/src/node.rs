@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
+use anyhow::Context;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use openraft::ReadPolicy;
@@ -28,11 +29,11 @@ use quorate_state_machine::feeds::audit;
 use quorate_state_machine::moderation::checks;
 use quorate_state_machine::planted::{Bug, is_planted};
 use quorate_state_machine::{
-    AnyQuery, Command, Envelope, Outcome, Position, Revision, RunId, SpaceId, Topic, WaiterNode,
+    AnyQuery, Command, Envelope, Fatal, Outcome, Position, Revision, RunId, SpaceId, Topic, View, WaiterNode,
 };
-use quorate_storage::block_in_place_if;
 use quorate_storage::log::LogId;
 use quorate_storage::state::StateStore;
+use quorate_storage::{block_in_place, block_in_place_if};
 use tokio::sync::{broadcast, watch};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -65,6 +66,7 @@ use crate::peers::gossip::Gossip;
 use crate::peers::{MemberList, Pool, Purpose};
 use crate::raft::compaction::trigger::CompactionTrigger;
 use crate::raft::forwarded::ForwardedWrites;
+use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
 use crate::raft::proposer::{ProposeError, Proposer};
 use crate::raft::read_index::{ReadIndex, ReadIndexError, round_timeout};
 use crate::raft::server_changes::ServerChanges;
@@ -167,6 +169,27 @@ pub struct NodeCore<S: StateStore> {
 }
 
 impl<S: StateStore> NodeCore<S> {
+    /// Spawns a task whose panic stops the node.
+    pub(crate) fn spawn(&self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
+        crate::tasks::spawn_critical(name, self.on_fatal.clone(), task);
+    }
+
+    /// Reads the state. If that fails, stops the node and returns `None`.
+    pub(crate) fn read_or_stop<T>(&self, read: impl FnOnce(&dyn View) -> Result<T, Fatal>) -> Option<T> {
+        let found = self.state.read(read);
+        found.map_err(|error| (self.on_fatal)(error.to_string())).ok()
+    }
+
+    /// Like [`Self::read_or_stop`], for a read that may take long.
+    pub(crate) fn scan_or_stop<T>(&self, read: impl FnOnce(&dyn View) -> Result<T, Fatal>) -> Option<T> {
+        block_in_place(|| self.read_or_stop(read))
+    }
+
+    pub(crate) async fn is_initialized(&self) -> anyhow::Result<bool> {
+        let asked = self.raft.is_initialized().await;
+        asked.context("failed to ask the Raft core whether the cluster is initialised")
+    }
+
     /// Returns whether this store has neither log entries nor a vote, and so has never been part of a cluster.
     pub fn is_empty(&self) -> bool {
         let metrics = self.raft.metrics();
@@ -179,6 +202,16 @@ impl<S: StateStore> NodeCore<S> {
     pub(crate) async fn write_command(&self, command: Bytes, options: WriteOptions) -> Result<Outcome, ReplicaError> {
         self.write_until(command, options, || self.stopping.is_cancelled())
             .await
+    }
+
+    /// Writes a command of this node itself, through whichever node leads.
+    pub(crate) async fn write_own(&self, command: Command, within: Duration) -> Result<Outcome, ReplicaError> {
+        let options = WriteOptions {
+            deadline: (Instant::now() + within).into_std(),
+            redirect: false,
+        };
+        let command = internal_command(command, INTERNAL_REQUEST_ID).encode();
+        self.write_command(command.into(), options).await
     }
 
     /// Writes a command, retrying until the deadline. Fails with `ShuttingDown` once `is_over` returns true.

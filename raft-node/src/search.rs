@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use prometheus::{IntCounter, IntGauge, Registry};
+use prometheus::Registry;
 use quorate_search::{Options, Search, SearchIndexer, Source};
 use quorate_state_machine::View;
 use quorate_storage::block_in_place;
@@ -13,7 +13,7 @@ use quorate_storage::node_dir::NodeDir;
 use quorate_storage::state::StateStore;
 
 use crate::config::Config;
-use crate::metrics::Metrics;
+use crate::metrics::{Metrics, Register};
 use crate::node::NodeCore;
 
 const METRICS_INTERVAL: Duration = Duration::from_secs(1);
@@ -63,21 +63,16 @@ impl<S: StateStore> Source for NodeSource<S> {
 }
 
 fn export_metrics(search: Search, registry: &Registry, metrics: &Metrics) -> prometheus::Result<()> {
-    let gauge = |name: &str, help: &str| {
-        let gauge = IntGauge::new(name, help)?;
-        registry.register(Box::new(gauge.clone())).map(|()| gauge)
-    };
-    let built = gauge("quorate_search_built", "1 if the search index is built and open.")?;
-    let messages = gauge("quorate_search_messages", "Messages in the search index.")?;
-    let behind = gauge(
+    let built = registry.gauge("quorate_search_built", "1 if the search index is built and open.")?;
+    let messages = registry.gauge("quorate_search_messages", "Messages in the search index.")?;
+    let behind = registry.gauge(
         "quorate_search_behind_changes",
         "Changes that the search index has not seen yet.",
     )?;
-    let failures = IntCounter::new(
+    let failures = registry.counter(
         "quorate_search_failures_total",
         "Times that the search index was closed or discarded.",
     )?;
-    registry.register(Box::new(failures.clone()))?;
     let disk = metrics.disk_bytes.with_label_values(&["search"]);
     tokio::spawn(async move {
         loop {

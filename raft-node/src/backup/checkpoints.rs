@@ -116,12 +116,7 @@ impl Backups {
     }
 
     pub(crate) fn files_lost(&self, id: &str) -> u64 {
-        let held = self.held();
-        let reader = held
-            .iter()
-            .find(|held| held.id == id)
-            .and_then(|held| held.reader.as_ref());
-        let archive = reader.and_then(|reader| reader.archive.as_ref());
+        let archive = self.update(id, |held| held.reader.as_ref()?.archive.clone()).flatten();
         archive.map_or(0, |archive| archive.lost().len() as u64)
     }
 

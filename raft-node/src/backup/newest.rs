@@ -6,11 +6,12 @@ use std::time::Instant;
 
 use anyhow::Context;
 use jiff::Timestamp;
-use prometheus::{IntGaugeVec, Opts, Registry};
+use prometheus::{IntGaugeVec, Registry};
 use quorate_state_machine::{Fatal, GetData, ListData, View};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_128;
 
+use crate::metrics::Register;
 use crate::raft::internal_command::query_as_root;
 
 /// The prefix of the user-data keys that hold these records.
@@ -60,20 +61,17 @@ pub struct BackupGauges {
 
 impl BackupGauges {
     pub fn new(registry: &Registry) -> anyhow::Result<Self> {
-        let gauge = |name: &str, help: &str| {
-            let gauge = IntGaugeVec::new(Opts::new(name, help), &["place"])?;
-            registry.register(Box::new(gauge.clone()))?;
-            Ok::<_, prometheus::Error>(gauge)
-        };
         let gauges = || {
             Ok::<_, prometheus::Error>(Self {
-                taken: gauge(
+                taken: registry.gauges(
                     "quorate_backup_taken_timestamp_seconds",
                     "When the newest complete backup at a destination was taken, in seconds since 1970. 0 if all have failed.",
+                    &["place"],
                 )?,
-                every: gauge(
+                every: registry.gauges(
                     "quorate_backup_every_seconds",
                     "The intended interval between backups to a destination, in seconds.",
+                    &["place"],
                 )?,
                 now: Vec::new(),
             })

@@ -63,12 +63,7 @@ pub(crate) async fn join_as<S: StateStore>(
     tls: &Tls,
     on_cluster_id: OnClusterId,
 ) -> anyhow::Result<()> {
-    if core
-        .raft
-        .is_initialized()
-        .await
-        .context("failed to ask the Raft core whether the cluster is initialised")?
-    {
+    if core.is_initialized().await? {
         return Ok(());
     }
     let mut endpoints = endpoints.to_vec();

@@ -131,17 +131,9 @@ impl<S: StateStore> NodeCore<S> {
         let (answers, ..) = tokio::join!(self.poll_members_within(within), reports, builds, health);
         self.builds.note_versions(&answers);
         let leader = self.live_leader();
-        let changes = answers
-            .values()
-            .flatten()
-            .find(|answer| Some(answer.id) == leader)
-            .map(|answer| answer.changes.clone())
-            .unwrap_or_default();
-        let leader_last = answers
-            .values()
-            .flatten()
-            .find(|answer| Some(answer.id) == leader)
-            .map(|answer| answer.last_log);
+        let of_leader = answers.values().flatten().find(|answer| Some(answer.id) == leader);
+        let changes = of_leader.map(|answer| answer.changes.clone()).unwrap_or_default();
+        let leader_last = of_leader.map(|answer| answer.last_log);
         let nodes: Vec<ClusterNode> = members
             .iter()
             .map(|(id, member)| {

@@ -15,7 +15,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use prometheus::{IntGauge, Registry};
+use prometheus::Registry;
 use quorate_state_machine::disk_erasure::{self, DiskErasure};
 use quorate_state_machine::{Revision, SpaceId};
 use quorate_storage::block_in_place;
@@ -26,8 +26,9 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use self::progress::Finished;
+use crate::metrics::Register;
 use crate::node::NodeCore;
-use crate::tasks::{run_blocking_io, spawn_critical};
+use crate::tasks::run_blocking_io;
 
 /// How often a step checks a condition that it waits for.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
@@ -53,11 +54,10 @@ impl Eraser {
         within: Duration,
         registry: &Registry,
     ) -> prometheus::Result<DropGuard> {
-        let overdue = IntGauge::new(
+        let overdue = registry.gauge(
             "quorate_disk_erasure_overdue",
             "1 if this node is late with erasing deleted data from its disk.",
         )?;
-        registry.register(Box::new(overdue.clone()))?;
         if let Some((request, installed)) = block_in_place(|| dir.erased()) {
             core.erasure.finish(Finished { request, installed });
         }
@@ -70,10 +70,9 @@ impl Eraser {
             within,
             exiting: exiting.clone(),
         });
-        let on_fatal = || core.on_fatal.clone();
-        spawn_critical("scheduling erasures", on_fatal(), eraser.clone().keep_schedule(overdue));
-        spawn_critical("expiring old data", on_fatal(), eraser.clone().expire_aside());
-        spawn_critical("erasing deleted data", on_fatal(), eraser.keep_erasing());
+        core.spawn("scheduling erasures", eraser.clone().keep_schedule(overdue));
+        core.spawn("expiring old data", eraser.clone().expire_aside());
+        core.spawn("erasing deleted data", eraser.keep_erasing());
         Ok(exiting.drop_guard())
     }
 
@@ -131,8 +130,7 @@ impl Eraser {
 impl<S: StateStore> NodeCore<S> {
     /// Returns the latest request in this node's state. If the state cannot be read, stops the node and returns `None`.
     pub(crate) fn disk_erasure(&self) -> Option<DiskErasure> {
-        let read = self.state.read(|view| disk_erasure::current(view, SpaceId::MAIN));
-        read.map_err(|error| (self.on_fatal)(error.to_string())).ok()
+        self.read_or_stop(|view| disk_erasure::current(view, SpaceId::MAIN))
     }
 
     pub(crate) fn erasure_age(&self, request: &DiskErasure) -> Duration {

@@ -13,8 +13,6 @@ use quorate_state_machine::disk_erasure::{DiskErasure, EraseDisks};
 use quorate_state_machine::engine::version::{DISK_ERASURE, UNDO};
 use quorate_state_machine::undo::{self, ExpireDeletions};
 use quorate_state_machine::{Revision, SpaceId};
-use quorate_storage::block_in_place;
-use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 
 use super::Eraser;
@@ -24,7 +22,7 @@ impl Eraser {
     pub(super) async fn keep_schedule(self: Arc<Self>, overdue: IntGauge) {
         while let Some(request) = self.next_poll().await {
             let (applied, finished) = (*self.core.applied.borrow(), Revision(self.core.finished_erasure()));
-            let is_old = self.age(&request) >= self.within / 4;
+            let is_old = self.core.erasure_age(&request) >= self.within / 4;
             let has_missed_one = request.is_scheduled && finished < request.previous;
             overdue.set(i64::from(has_missed_one || is_old && finished < request.requested));
 
@@ -34,7 +32,7 @@ impl Eraser {
             let Some(purged_in) = self.expire_deletions().await else {
                 return;
             };
-            if self.age(&request) >= interval(self.within, &request, purged_in)
+            if self.core.erasure_age(&request) >= interval(self.within, &request, purged_in)
                 && needs_another(&request, applied.revision)
             {
                 let mut command = EraseDisks::default();
@@ -53,13 +51,10 @@ impl Eraser {
             within_ms_max: (self.within / 2).as_millis() as u64,
             is_disk_low: self.core.disk.is_any_voter_low(),
         };
-        let read = block_in_place(|| {
-            self.core.state.read(|view| {
-                let is_due = command.is_due(view, SpaceId::MAIN, applied.estimated_ms(), wall_ms)?;
-                undo::current(view, SpaceId::MAIN).map(|undo| (is_due, undo.purged_in))
-            })
-        });
-        let (is_due, purged_in) = read.map_err(|error| (self.core.on_fatal)(error.to_string())).ok()?;
+        let (is_due, purged_in) = self.core.scan_or_stop(|view| {
+            let is_due = command.is_due(view, SpaceId::MAIN, applied.estimated_ms(), wall_ms)?;
+            undo::current(view, SpaceId::MAIN).map(|undo| (is_due, undo.purged_in))
+        })?;
         if is_due
             && applied.version >= UNDO
             && self.core.propose_own(command.into()).await.is_some()
@@ -72,12 +67,12 @@ impl Eraser {
 
     /// Returns whether it is this node's turn. It does not wait for an admin's request, or if it has missed a request.
     pub(super) fn may_start(&self, request: &DiskErasure, finished: Revision) -> bool {
-        finished < request.previous || self.age(request) >= self.turn(request)
+        finished < request.previous || self.core.erasure_age(request) >= self.turn(request)
     }
 
     /// Returns when this node stops waiting for the backups and for nodes that catch up.
     pub(super) fn waits_end(&self, request: &DiskErasure) -> Instant {
-        Instant::now() + (self.turn(request) + wait_max(self.within)).saturating_sub(self.age(request))
+        Instant::now() + (self.turn(request) + wait_max(self.within)).saturating_sub(self.core.erasure_age(request))
     }
 
     /// Returns the age of a request at which this node starts.
@@ -87,10 +82,6 @@ impl Eraser {
             .keys()
             .filter(|id| request.is_scheduled && **id < self.core.book.id);
         (self.within / 8).mul_f64(earlier.count() as f64 / members.len().max(1) as f64)
-    }
-
-    fn age(&self, request: &DiskErasure) -> Duration {
-        self.core.erasure_age(request)
     }
 }
 

@@ -14,7 +14,6 @@ use tokio::sync::watch;
 use super::Files;
 use super::reading::{Missing, Sources};
 use crate::peers::files::FileReply;
-use crate::tasks::spawn_critical;
 
 /// The maximum number of copies that run at once. Further copy requests are refused, and the requester retries.
 const COPIES_MAX: usize = 64;
@@ -78,7 +77,7 @@ impl<S: StateStore> Files<S> {
             }
             let begin = || {
                 let (files, (tell, outcome)) = (self.clone(), watch::channel(None));
-                spawn_critical("copying a file", self.core.on_fatal.clone(), async move {
+                self.core.spawn("copying a file", async move {
                     let copied = files.fetch(content, from).await;
                     files.copies.running().remove(&content.digest);
                     tell.send_replace(Some(copied));

@@ -32,7 +32,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt, stream};
 use openraft::async_runtime::WatchReceiver;
-use prometheus::{IntCounter, IntGauge, Registry};
+use prometheus::{IntGauge, Registry};
 use quorate_service::files::store::{FileStore, Pieces, PutError};
 use quorate_service::replica::ReplicaError;
 use quorate_state_machine::bucket_files::Bucket;
@@ -47,11 +47,10 @@ use self::bucket::BucketState;
 use self::bucket::client::BucketClient;
 use self::copying::Copies;
 use self::erasure::PendingUploads;
-use crate::metrics::Metrics;
+use crate::metrics::{Metrics, Register};
 use crate::node::NodeCore;
 use crate::peers::files::{FileReply, FileRequest};
 use crate::peers::frame::{Purpose, Reply, Request};
-use crate::tasks::spawn_critical;
 
 /// The number of file contents that are listed per read of the state.
 const PAGE: usize = 256;
@@ -81,21 +80,18 @@ impl<S: StateStore> Files<S> {
         registry: &Registry,
         metrics: &Metrics,
     ) -> prometheus::Result<()> {
-        let missing = IntGauge::new(
+        let missing = registry.gauge(
             "quorate_files_missing",
             "Files that this node lacks and has failed to get from the others.",
         )?;
-        registry.register(Box::new(missing.clone()))?;
-        let errors = IntCounter::new(
+        let errors = registry.counter(
             "quorate_files_bucket_errors_total",
             "Requests to the bucket of files that have failed.",
         )?;
-        registry.register(Box::new(errors.clone()))?;
-        let failing = IntGauge::new(
+        let failing = registry.gauge(
             "quorate_files_bucket_failing",
             "1 if this node's last check of the bucket of files has failed.",
         )?;
-        registry.register(Box::new(failing.clone()))?;
         let files = Arc::new(Self {
             core: core.clone(),
             dir,
@@ -108,26 +104,13 @@ impl<S: StateStore> Files<S> {
         });
         let is_first = core.files.set(Arc::downgrade(&files)).is_ok();
         assert!(is_first, "file storage is started only once");
-        let on_fatal = || core.on_fatal.clone();
-        spawn_critical("getting missing files", on_fatal(), files.clone().run_backfill());
-        spawn_critical("checking files", on_fatal(), files.clone().keep_checking());
-        spawn_critical(
-            "watching the bucket",
-            on_fatal(),
-            files.clone().keep_watching_bucket(failing),
-        );
-        spawn_critical("moving files", on_fatal(), files.clone().keep_moving());
-        spawn_critical(
-            "deleting files from the bucket",
-            on_fatal(),
-            files.clone().keep_deleting(),
-        );
-        spawn_critical(
-            "removing deleted files",
-            on_fatal(),
-            files.clone().keep_removing_deleted(),
-        );
-        spawn_critical("removing unreferenced files", on_fatal(), files.keep_sweeping());
+        core.spawn("getting missing files", files.clone().run_backfill());
+        core.spawn("checking files", files.clone().keep_checking());
+        core.spawn("watching the bucket", files.clone().keep_watching_bucket(failing));
+        core.spawn("moving files", files.clone().keep_moving());
+        core.spawn("deleting files from the bucket", files.clone().keep_deleting());
+        core.spawn("removing deleted files", files.clone().keep_removing_deleted());
+        core.spawn("removing unreferenced files", files.keep_sweeping());
         Ok(())
     }
 

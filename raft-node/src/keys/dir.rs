@@ -39,10 +39,17 @@ pub struct KeyOptions {
 }
 
 impl KeyOptions {
-    /// Returns whether the client port has another certificate than the one that the node issues.
+    /// Returns whether the client port has the certificate that the node issues and renews.
+    pub fn issues_client_certificate(&self, config: &Config) -> bool {
+        let files = config.tls.client.as_ref();
+        files.is_some_and(|files| files.cert == self.dir.join(NODE_CERTIFICATE))
+    }
+
+    /// Returns whether the client port has a certificate from outside this directory. One that `quorate cert` has put
+    /// here is of the cluster's authority too.
     pub fn has_foreign_certificate(&self, config: &Config) -> bool {
         let files = config.tls.client.as_ref();
-        files.is_some_and(|files| files.cert != self.dir.join(NODE_CERTIFICATE))
+        files.is_some_and(|files| !files.cert.starts_with(&self.dir))
     }
 }
 

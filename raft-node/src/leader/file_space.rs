@@ -5,9 +5,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use quorate_state_machine::SpaceId;
 use quorate_state_machine::chat::files::deleted::FreeFileSpace;
-use quorate_state_machine::engine::apply::{Response, Swept};
 use quorate_state_machine::engine::version::PROMPT_FILE_REMOVAL;
-use quorate_storage::block_in_place;
 use quorate_storage::state::StateStore;
 
 use crate::node::NodeCore;
@@ -27,17 +25,13 @@ impl<S: StateStore> NodeCore<S> {
         }
         command.backup_age_ms = self.oldest_backup_age_ms().await;
         if self.has_work_for(command) {
-            while let Some(Ok(Response::Swept(Swept { more: true }))) = self.propose_own(command.into()).await {}
+            self.sweep(command.into()).await;
         }
     }
 
     fn has_work_for(&self, command: FreeFileSpace) -> bool {
         let now = *self.applied.borrow();
-        let look = || {
-            self.state
-                .read(|view| command.is_due(view, SpaceId::MAIN, now.estimated_ms()))
-        };
-        let is_due = block_in_place(look).inspect_err(|error| (self.on_fatal)(error.to_string()));
+        let is_due = self.scan_or_stop(|view| command.is_due(view, SpaceId::MAIN, now.estimated_ms()));
         now.version >= PROMPT_FILE_REMOVAL && is_due.unwrap_or(false)
     }
 

@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use quorate_state_machine::feeds::journal;
 use quorate_state_machine::{Command, SpaceId, TrimJournal};
-use quorate_storage::block_in_place_if;
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 
@@ -48,15 +47,8 @@ impl<S: StateStore> NodeCore<S> {
     async fn trim_journal(&self, bounds: JournalBounds) {
         let age_max_ms = u64::try_from(bounds.age_max.as_millis()).unwrap_or(u64::MAX);
         let before_ms = self.applied.borrow().estimated_ms().saturating_sub(age_max_ms);
-        let look = || {
-            self.state
-                .read(|view| journal::trim_target(view, SpaceId::MAIN, before_ms, bounds.changes_max))
-        };
-        let through = match block_in_place_if(true, look) {
-            Ok(Some(through)) => through,
-            Ok(None) => return,
-            Err(error) => return (self.on_fatal)(error.to_string()),
-        };
+        let target = self.scan_or_stop(|view| journal::trim_target(view, SpaceId::MAIN, before_ms, bounds.changes_max));
+        let Some(Some(through)) = target else { return };
         let command = internal_command(Command::TrimJournal(TrimJournal { through }), INTERNAL_REQUEST_ID).encode();
         match self
             .proposer

@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_service::replica::{ReplicaError, WriteOptions};
+use quorate_service::replica::ReplicaError;
 use quorate_state_machine::bus::locks;
 use quorate_state_machine::engine::apply::{Response, Swept};
 use quorate_state_machine::engine::version::LOCKS_SESSIONS_EDITS;
-use quorate_state_machine::{Command, DropWaiters, Fatal, RunId, SpaceId};
+use quorate_state_machine::{Command, DropWaiters, Outcome, RunId, SpaceId};
 use quorate_storage::state::StateStore;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -44,10 +44,7 @@ impl AbsentNodes {
             self.silent.clear();
             return;
         }
-        let homes = match core.nodes_with_waiters() {
-            Ok(homes) => homes,
-            Err(error) => return (core.on_fatal)(error.to_string()),
-        };
+        let Some(homes) = core.nodes_with_waiters() else { return };
         let answers = |node: &u64| matches!(member_poll.get(node), Some(Some(_)));
         self.silent.retain(|node, _| homes.contains(node) && !answers(node));
         for node in homes.into_iter().filter(|node| !answers(node)) {
@@ -79,12 +76,10 @@ pub async fn drop_orphaned_waiters_at_start<S: StateStore>(core: Arc<NodeCore<S>
     if !core.catch_up_unless_stopping().await {
         return;
     }
-    match core.nodes_with_waiters() {
-        // The lock waiters of this node may belong to the current process or to an earlier one. The command drops only
-        // those of earlier processes.
-        Ok(homes) if homes.contains(&node) => drop_waiters_of_earlier_runs(core, node, run).await,
-        Ok(_) => {}
-        Err(error) => (core.on_fatal)(error.to_string()),
+    // The lock waiters of this node may belong to the current process or to an earlier one. The command drops only
+    // those of earlier processes.
+    if core.nodes_with_waiters().is_some_and(|homes| homes.contains(&node)) {
+        drop_waiters_of_earlier_runs(core, node, run).await;
     }
 }
 
@@ -99,13 +94,8 @@ async fn drop_waiters_of_node<S: StateStore>(core: Arc<NodeCore<S>>, node: u64) 
     loop {
         let deadline = Instant::now() + DROP_TIMEOUT;
         match core.proposer.propose(command.clone().into(), deadline).await {
-            Ok(outcome) => match outcome.response {
-                Ok(Response::Swept(Swept { more: true })) => {}
-                Ok(_) => return,
-                Err(refused) => {
-                    return tracing::error!(reason = %refused.detail, "failed to remove a node's waiting lock requests");
-                }
-            },
+            Ok(outcome) if has_more(&outcome) => {}
+            Ok(_) => return,
             Err(error) => return tracing::debug!(?error, node, "failed to remove a node's waiting lock requests"),
         }
     }
@@ -115,20 +105,11 @@ async fn drop_waiters_of_node<S: StateStore>(core: Arc<NodeCore<S>>, node: u64) 
 /// retried until it is applied. That is safe, because it never affects the waiters of the current process.
 async fn drop_waiters_of_earlier_runs<S: StateStore>(core: Arc<NodeCore<S>>, node: u64, run: RunId) {
     let except = Some(run);
-    let command = internal_command(Command::DropWaiters(DropWaiters { node, except }), INTERNAL_REQUEST_ID).encode();
     loop {
-        let options = WriteOptions {
-            deadline: Instant::now().into_std() + DROP_TIMEOUT,
-            redirect: false,
-        };
-        match core.write_command(command.clone().into(), options).await {
-            Ok(outcome) => match outcome.response {
-                Ok(Response::Swept(Swept { more: true })) => {}
-                Ok(_) => return,
-                Err(refused) => {
-                    return tracing::error!(reason = %refused.detail, "failed to remove a node's waiting lock requests");
-                }
-            },
+        let command = Command::DropWaiters(DropWaiters { node, except });
+        match core.write_own(command, DROP_TIMEOUT).await {
+            Ok(outcome) if has_more(&outcome) => {}
+            Ok(_) => return,
             Err(ReplicaError::ShuttingDown) => return,
             Err(error) => {
                 tracing::warn!(%error, "failed to drop the lock waiters of an earlier run of this node, trying again");
@@ -138,8 +119,16 @@ async fn drop_waiters_of_earlier_runs<S: StateStore>(core: Arc<NodeCore<S>>, nod
     }
 }
 
+/// Returns whether more waiters are left to drop. Logs a refusal.
+fn has_more(outcome: &Outcome) -> bool {
+    if let Err(refused) = &outcome.response {
+        tracing::error!(reason = %refused.detail, "failed to remove a node's waiting lock requests");
+    }
+    matches!(outcome.response, Ok(Response::Swept(Swept { more: true })))
+}
+
 impl<S: StateStore> NodeCore<S> {
-    fn nodes_with_waiters(&self) -> Result<Vec<u64>, Fatal> {
-        self.state.read(|view| locks::nodes_with_waiters(&view, SpaceId::MAIN))
+    fn nodes_with_waiters(&self) -> Option<Vec<u64>> {
+        self.read_or_stop(|view| locks::nodes_with_waiters(&view, SpaceId::MAIN))
     }
 }

@@ -15,9 +15,8 @@ use quorate_state_machine::engine::apply::{Response, Swept};
 use quorate_state_machine::moderation::bulk_redactions::{RedactionStep, next_task};
 use quorate_state_machine::moderation::{retention, suspensions};
 use quorate_state_machine::{
-    AdvanceRedactions, Command, Fatal, RedactMessage, Revision, RoomId, SpaceId, SweepFiles, TrimRoom,
+    AdvanceRedactions, Command, RedactMessage, Revision, RoomId, SpaceId, SweepFiles, TrimRoom,
 };
-use quorate_storage::block_in_place_if;
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 
@@ -67,8 +66,7 @@ pub(crate) async fn enforce_retention<S: StateStore>(core: Arc<NodeCore<S>>) {
         if let Some(request) = erasure
             && core.erase_reaction_keys(request, &mut reaction_scan).await
         {
-            let prepare = PrepareDiskErasure::new(request);
-            while let Some(Ok(Response::Swept(Swept { more: true }))) = core.propose_own(prepare.into()).await {}
+            core.sweep(PrepareDiskErasure::new(request).into()).await;
         }
     }
 }
@@ -76,14 +74,8 @@ pub(crate) async fn enforce_retention<S: StateStore>(core: Arc<NodeCore<S>>) {
 impl<S: StateStore> NodeCore<S> {
     /// Redacts the next batch of messages. Returns whether more work may be ready.
     async fn redact_next(&self) -> bool {
-        let look = || self.state.read(|view| next_task(view, SpaceId::MAIN, MESSAGES_AT_ONCE));
-        let task = match block_in_place_if(true, look) {
-            Ok(Some(task)) => task,
-            Ok(None) => return false,
-            Err(error) => {
-                (self.on_fatal)(error.to_string());
-                return false;
-            }
+        let Some(Some(task)) = self.scan_or_stop(|view| next_task(view, SpaceId::MAIN, MESSAGES_AT_ONCE)) else {
+            return false;
         };
         let RedactionStep {
             room,
@@ -120,14 +112,8 @@ impl<S: StateStore> NodeCore<S> {
     /// Does the next step of the scan for erased users. Returns whether more work is ready.
     async fn erase_next(&self) -> bool {
         let (began, now_ms) = (Instant::now(), self.applied.borrow().estimated_ms());
-        let look = || self.state.read(|view| erasure::next_step(view, SpaceId::MAIN, now_ms));
-        let step = match block_in_place_if(true, look) {
-            Ok(Some(step)) => step,
-            Ok(None) => return false,
-            Err(error) => {
-                (self.on_fatal)(error.to_string());
-                return false;
-            }
+        let Some(Some(step)) = self.scan_or_stop(|view| erasure::next_step(view, SpaceId::MAIN, now_ms)) else {
+            return false;
         };
         self.take_step(step.into(), began).await
     }
@@ -143,48 +129,32 @@ impl<S: StateStore> NodeCore<S> {
     /// Does the next step of the work that earlier commands have left. Returns whether more work is ready.
     async fn clean_up_next(&self) -> bool {
         let now_ms = self.applied.borrow().estimated_ms();
-        let is_due = self.state.read(|view| {
-            Ok::<_, Fatal>(
-                cleanup::is_due(view, SpaceId::MAIN)? || suspensions::is_expiry_due(view, SpaceId::MAIN, now_ms)?,
-            )
+        let is_due = self.read_or_stop(|view| {
+            Ok(cleanup::is_due(view, SpaceId::MAIN)? || suspensions::is_expiry_due(view, SpaceId::MAIN, now_ms)?)
         });
-        match is_due {
-            Ok(true) => {}
-            Ok(false) => return false,
-            Err(error) => {
-                (self.on_fatal)(error.to_string());
-                return false;
-            }
-        }
-        self.take_step(ContinueCleanup::default().into(), Instant::now()).await
+        is_due == Some(true) && self.take_step(ContinueCleanup::default().into(), Instant::now()).await
     }
 
     /// Continues to erase the keys of removed reactions for a request to erase the disks. Returns whether that is done.
     /// The scan begins when the deletions under way are finished, because they can remove reactions.
     async fn erase_reaction_keys(&self, request: Revision, progress: &mut Option<(Revision, Scan)>) -> bool {
-        let fail = |error: Fatal| {
-            (self.on_fatal)(error.to_string());
-            false
-        };
         let scan = match progress {
             Some((of, scan)) if *of == request => scan,
-            _ => match self.state.read(|view| is_deleting(&view, SpaceId::MAIN)) {
-                Ok(false) => &mut progress.insert((request, Scan::default())).1,
-                Ok(true) => return false,
-                Err(error) => return fail(error),
+            _ => match self.read_or_stop(|view| is_deleting(&view, SpaceId::MAIN)) {
+                Some(false) => &mut progress.insert((request, Scan::default())).1,
+                Some(true) | None => return false,
             },
         };
         let until = Instant::now() + SCAN_TURN;
         while !scan.is_finished() && Instant::now() < until {
             let (began, mut next) = (Instant::now(), scan.clone());
-            match block_in_place_if(true, || self.state.read(|view| next.step(view, SpaceId::MAIN))) {
-                Ok(None) => {}
-                Ok(Some(step)) => {
-                    if self.propose_own(step.into()).await.is_none() {
-                        return false;
-                    }
-                }
-                Err(error) => return fail(error),
+            let Some(step) = self.scan_or_stop(|view| next.step(view, SpaceId::MAIN)) else {
+                return false;
+            };
+            if let Some(step) = step
+                && self.propose_own(step.into()).await.is_none()
+            {
+                return false;
             }
             *scan = next;
             tokio::time::sleep(began.elapsed().min(POLL_INTERVAL)).await;
@@ -196,18 +166,11 @@ impl<S: StateStore> NodeCore<S> {
         let mut after: Option<RoomId> = None;
         loop {
             let now_ms = self.applied.borrow().estimated_ms();
-            let look = || {
-                self.state
-                    .read(|view| retention::rooms_to_trim(view, SpaceId::MAIN, now_ms, after, ROOMS_AT_ONCE))
-            };
-            let (rooms, last) = match block_in_place_if(true, look) {
-                Ok(found) => found,
-                Err(error) => return (self.on_fatal)(error.to_string()),
-            };
+            let found =
+                self.scan_or_stop(|view| retention::rooms_to_trim(view, SpaceId::MAIN, now_ms, after, ROOMS_AT_ONCE));
+            let Some((rooms, last)) = found else { return };
             for room in rooms {
-                while let Some(Ok(Response::Swept(Swept { more: true }))) =
-                    self.propose_own(Command::TrimRoom(TrimRoom { room })).await
-                {}
+                self.sweep(Command::TrimRoom(TrimRoom { room })).await;
             }
             match last {
                 Some(last) => after = Some(last),
@@ -218,13 +181,14 @@ impl<S: StateStore> NodeCore<S> {
 
     async fn sweep_files(&self) {
         let now_ms = self.applied.borrow().estimated_ms();
-        let look = || self.state.read(|view| files::is_sweep_due(view, SpaceId::MAIN, now_ms));
-        match block_in_place_if(true, look) {
-            Ok(true) => {}
-            Ok(false) => return,
-            Err(error) => return (self.on_fatal)(error.to_string()),
+        if self.scan_or_stop(|view| files::is_sweep_due(view, SpaceId::MAIN, now_ms)) == Some(true) {
+            self.sweep(SweepFiles.into()).await;
         }
-        while let Some(Ok(Response::Swept(Swept { more: true }))) = self.propose_own(SweepFiles.into()).await {}
+    }
+
+    /// Repeats a command for as long as it reports more work.
+    pub(super) async fn sweep(&self, command: Command) {
+        while let Some(Ok(Response::Swept(Swept { more: true }))) = self.propose_own(command.clone()).await {}
     }
 
     /// Proposes a command as this node. Returns `None` if it is not known to have been carried out or refused.

@@ -33,7 +33,6 @@ use crate::raft::events::{follow_membership, follow_removals, watch_core};
 use crate::raft::heartbeats::send_heartbeats;
 use crate::raft::snapshots::Snapshots;
 use crate::skipping::resolving::resolve_stalls;
-use crate::tasks::spawn_critical;
 
 /// What the background tasks need in addition to the node itself.
 pub(crate) struct BackgroundTasks<L, S> {
@@ -61,83 +60,64 @@ impl<L: LogStore, S: StateStore> BackgroundTasks<L, S> {
         };
         let election_max = Duration::from_millis(config.election_timeout_max_ms);
 
-        begin(
-            core,
+        core.spawn(
             "following the membership",
             follow_membership(node(), self.on_cluster_id),
         );
-        begin(core, "sending heartbeats", send_heartbeats(node()));
-        begin(core, "following removals", follow_removals(node()));
-        begin(core, "collecting reports", collect_reports_regularly(node()));
-        begin(
-            core,
-            "watching for a refusal",
-            exit_when_refused(node(), self.dir.clone()),
-        );
+        core.spawn("sending heartbeats", send_heartbeats(node()));
+        core.spawn("following removals", follow_removals(node()));
+        core.spawn("collecting reports", collect_reports_regularly(node()));
+        core.spawn("watching for a refusal", exit_when_refused(node(), self.dir.clone()));
         if let Some(dir) = self.dir {
-            begin(core, "storing notes on peers", notes::keep_stored(node(), dir));
+            core.spawn("storing notes on peers", notes::keep_stored(node(), dir));
         }
-        begin(core, "looking for a leader", log_unreachable_peers(node()));
-        begin(core, "watching the leader", watch_leader(node()));
+        core.spawn("looking for a leader", log_unreachable_peers(node()));
+        core.spawn("watching the leader", watch_leader(node()));
         if core.pool.transport.is_slow_to_open() {
-            begin(core, "keeping connections ready", keep_connections_open(node()));
+            core.spawn("keeping connections ready", keep_connections_open(node()));
         }
-        begin(
-            core,
+        core.spawn(
             "watching the disk's space",
             watch_space(node(), self.free_bytes, config.disk_free_min),
         );
-        begin(
-            core,
+        core.spawn(
             "watching for a disk that hangs",
             watch_hangs(node(), self.oldest_unsynced, election_max),
         );
-        begin(
-            core,
-            "keeping the membership",
-            drive_membership_changes(node(), self.own),
-        );
-        begin(core, "comparing writes", compare_writes(node()));
+        core.spawn("keeping the membership", drive_membership_changes(node(), self.own));
+        core.spawn("comparing writes", compare_writes(node()));
         let abandoned = core.pool.transfers.clone().discard_abandoned(core.incoming_dir.clone());
-        begin(core, "removing abandoned snapshots", abandoned);
+        core.spawn("removing abandoned snapshots", abandoned);
         tokio::spawn(watch_core(node()));
         if core.integrity.lacks_state {
             return;
         }
 
-        begin(
-            core,
+        core.spawn(
             "keeping the log bounded",
             keep_log_bounded(node(), self.log, self.snapshots, log_bounds),
         );
-        begin(core, "resolving failed commands", resolve_stalls(node()));
-        begin(core, "polling the members", poll_members_while_leading(node()));
-        begin(core, "cleaning up expired items", sweep_expired(node()));
-        begin(
-            core,
+        core.spawn("resolving failed commands", resolve_stalls(node()));
+        core.spawn("polling the members", poll_members_while_leading(node()));
+        core.spawn("cleaning up expired items", sweep_expired(node()));
+        core.spawn(
             "keeping the journal bounded",
             keep_journal_bounded(node(), journal_bounds),
         );
-        begin(core, "sending gossip", send_gossip(node()));
-        begin(core, "releasing old backups", release_expired_backups(node()));
-        begin(core, "enforcing retention", enforce_retention(node()));
-        begin(
-            core,
+        core.spawn("sending gossip", send_gossip(node()));
+        core.spawn("releasing old backups", release_expired_backups(node()));
+        core.spawn("enforcing retention", enforce_retention(node()));
+        core.spawn(
             "comparing the states",
             compare_at_marks(node(), self.verify_metrics.clone()),
         );
         if config.verify_interval_s > 0 {
             let every = Duration::from_secs(config.verify_interval_s);
-            begin(
-                core,
+            core.spawn(
                 "beginning comparisons",
                 verify_periodically(node(), every, self.verify_metrics),
             );
         }
         tokio::spawn(drop_orphaned_waiters_at_start(node()));
     }
-}
-
-fn begin<S: StateStore>(core: &NodeCore<S>, name: &'static str, duty: impl Future<Output = ()> + Send + 'static) {
-    spawn_critical(name, core.on_fatal.clone(), duty);
 }

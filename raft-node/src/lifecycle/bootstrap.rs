@@ -33,12 +33,7 @@ const LOG_INTERVAL: Duration = Duration::from_secs(5);
 /// Initialises the cluster if this node has the lowest id. Returns when that is done or there is nothing to do. An
 /// error means that this node must not run.
 pub async fn bootstrap<S: StateStore>(core: Arc<NodeCore<S>>, initial: &[InitialMember]) -> anyhow::Result<()> {
-    if core
-        .raft
-        .is_initialized()
-        .await
-        .context("failed to ask the Raft core whether the cluster is initialised")?
-    {
+    if core.is_initialized().await? {
         return Ok(());
     }
     let lowest = initial

@@ -19,7 +19,6 @@ use crate::keys::{renewal, sharing};
 use crate::node::NodeCore;
 use crate::peers::tls::Tls;
 use crate::peers::transport::{BoxLink, SharedTransport, Tcp};
-use crate::tasks::spawn_critical;
 
 pub(super) struct Encryption {
     pub(super) client: Option<ServerTls>,
@@ -56,7 +55,7 @@ impl Encryption {
         };
         let tasks = keys.map(|keys| {
             metrics.set_renewed("peer", keys.lifetime);
-            if client.is_some() && !keys.has_foreign_certificate(config) {
+            if keys.issues_client_certificate(config) {
                 metrics.set_renewed("client", keys.lifetime);
             }
             let https = client.as_ref().zip(keys.domain.clone()).map(|(client, domain)| {
@@ -110,6 +109,6 @@ impl KeyTasks {
             tasks.push(sharing::keep_ordering(core.clone(), https, keys).boxed());
         }
         let all = core.stopping.clone().run_until_cancelled_owned(join_all(tasks));
-        spawn_critical("keeping the certificates", core.on_fatal.clone(), all.map(drop));
+        core.spawn("keeping the certificates", all.map(drop));
     }
 }

@@ -1,9 +1,10 @@
 //! Metrics about this node's peers: which are barred from the cluster, how far this node's clock is from theirs, and
 //! how many of their host names do not resolve.
 
-use prometheus::{Gauge, IntGauge, IntGaugeVec, Opts, Registry};
+use prometheus::{Gauge, IntGauge, IntGaugeVec, Registry};
 use quorate_storage::state::StateStore;
 
+use crate::metrics::Register;
 use crate::node::NodeCore;
 
 pub(crate) struct PeerGauges {
@@ -17,28 +18,23 @@ pub(crate) struct PeerGauges {
 
 impl PeerGauges {
     pub(crate) fn new(registry: &Registry) -> prometheus::Result<Self> {
-        let refused = Opts::new(
-            "quorate_peer_refused",
-            "1 if the peer's data was rolled back, or has writes that the cluster lost. The peer must be replaced.",
-        );
-        let gauges = Self {
-            refused: IntGaugeVec::new(refused, &["peer"])?,
-            clock_offset: Gauge::new(
+        Ok(Self {
+            refused: registry.gauges(
+                "quorate_peer_refused",
+                "1 if the peer's data was rolled back, or has writes that the cluster lost. The peer must be replaced.",
+                &["peer"],
+            )?,
+            clock_offset: registry.add(Gauge::new(
                 "quorate_clock_offset_seconds",
                 "How far this machine's clock is ahead of the median of all nodes' clocks.",
-            )?,
-            unresolved: IntGauge::new(
+            )?)?,
+            unresolved: registry.gauge(
                 "quorate_peer_names_unresolved",
                 "Number of peer host names whose last look-up failed.",
             )?,
-            is_replica: IntGauge::new("quorate_server_is_replica", "1 if this node is a read replica.")?,
+            is_replica: registry.gauge("quorate_server_is_replica", "1 if this node is a read replica.")?,
             peers: Vec::new(),
-        };
-        registry.register(Box::new(gauges.refused.clone()))?;
-        registry.register(Box::new(gauges.clock_offset.clone()))?;
-        registry.register(Box::new(gauges.unresolved.clone()))?;
-        registry.register(Box::new(gauges.is_replica.clone()))?;
-        Ok(gauges)
+        })
     }
 
     pub(crate) fn update<S: StateStore>(&mut self, core: &NodeCore<S>) {

@@ -1,6 +1,6 @@
 //! Metrics that show how a node is set up, so that `quorate doctor` and alerts can compare the nodes.
 
-use prometheus::{IntGauge, IntGaugeVec, Opts, Registry};
+use prometheus::Registry;
 use quorate_api::KeySource;
 use quorate_api::Limits;
 use quorate_client::secret;
@@ -9,19 +9,18 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::config::Config;
 use crate::lifecycle::descriptors;
 use crate::lifecycle::serve::RunOptions;
-use crate::metrics::root_token;
+use crate::metrics::{Register, root_token};
 
 pub(crate) fn register(config: &Config, options: &RunOptions, registry: &Registry) -> prometheus::Result<()> {
-    let opts = Opts::new(
+    let settings = registry.gauges(
         "quorate_setting_info",
         "Always 1. The labels are a setting that must be the same on all nodes, and its value. A list is shown as a digest.",
-    );
-    let settings = IntGaugeVec::new(opts, &["name", "value"])?;
+        &["name", "value"],
+    )?;
     let erase_within = ("erase-within", format!("{}s", options.erase_within.as_secs()));
     for (name, value) in shared_settings(config, options).into_iter().chain([erase_within]) {
         settings.with_label_values(&[name, &value]).set(1);
     }
-    registry.register(Box::new(settings))?;
     root_token::register(registry)?;
 
     for (name, help, value) in [
@@ -36,9 +35,8 @@ pub(crate) fn register(config: &Config, options: &RunOptions, registry: &Registr
             descriptors::required_limit(&Limits::for_connections(options.connections_max)),
         ),
     ] {
-        let gauge = IntGauge::new(name, help)?;
+        let gauge = registry.gauge(name, help)?;
         gauge.set(i64::try_from(value).unwrap_or(i64::MAX));
-        registry.register(Box::new(gauge))?;
     }
     Ok(())
 }

@@ -164,9 +164,10 @@ pub async fn handshake_outgoing(
     };
     wire.send(encode(Kind::PEER_HELLO, &hello)).await?;
     let welcome = receive(&mut wire).await?;
-    let confirmed = match welcome {
-        HelloReply::AcceptedV4 { confirmed, .. } => Some(confirmed),
-        _ => None,
+    let (run, confirmed) = match welcome {
+        HelloReply::AcceptedV4 { run, confirmed, .. } => (Some(run), Some(confirmed)),
+        HelloReply::Met { run, .. } => (Some(run), None),
+        _ => (None, None),
     };
     let greeted = match welcome {
         HelloReply::Refused {
@@ -186,21 +187,14 @@ pub async fn handshake_outgoing(
             store_id,
             cluster_id,
             empty,
-        } => PeerInfo {
-            id,
-            store_id,
-            cluster_id,
-            empty,
-            protocol,
-            run: None,
-        },
-        HelloReply::Met {
+        }
+        | HelloReply::Met {
             protocol,
             id,
             store_id,
             cluster_id,
             empty,
-            run,
+            ..
         }
         | HelloReply::AcceptedV4 {
             protocol,
@@ -208,7 +202,6 @@ pub async fn handshake_outgoing(
             store_id,
             cluster_id,
             empty,
-            run,
             ..
         } => PeerInfo {
             id,
@@ -216,7 +209,7 @@ pub async fn handshake_outgoing(
             cluster_id,
             empty,
             protocol,
-            run: Some(run),
+            run,
         },
     };
     if !(PROTOCOL_MIN..=PROTOCOL_MAX).contains(&greeted.protocol) {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use prometheus::{IntCounter, IntGauge, IntGaugeVec, Opts, Registry};
+use prometheus::Registry;
 use quorate_storage::block_in_place;
 use quorate_storage::node_dir::{NodeDir, RepairHistory};
 use quorate_storage::state::RocksState;
@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::clock::wall_ms;
+use crate::metrics::Register;
 use crate::node::NodeCore;
 use crate::peers::integrity::Verdict;
 
@@ -75,32 +76,22 @@ fn is_overdue(last: Instant, interval: Duration) -> bool {
 impl Sources {
     /// Registers the metrics, and starts the task that updates them.
     pub(crate) fn spawn(mut self, registry: &Registry) -> prometheus::Result<()> {
-        let gauge = |name, help| {
-            let gauge = IntGauge::new(name, help)?;
-            registry.register(Box::new(gauge.clone())).map(|()| gauge)
-        };
-        let counter = |name, help| {
-            let counter = IntCounter::new(name, help)?;
-            registry.register(Box::new(counter.clone())).map(|()| counter)
-        };
-        let flags = FLAGS.iter().map(|(name, help, read)| Ok((gauge(*name, *help)?, *read)));
+        let flags = FLAGS
+            .iter()
+            .map(|(name, help, read)| Ok((registry.gauge(name, help)?, *read)));
         let flags = flags.collect::<prometheus::Result<Vec<_>>>()?;
-        let labelled = |name: &str, help: &str, label: &str| {
-            let gauges = IntGaugeVec::new(Opts::new(name, help), &[label])?;
-            registry.register(Box::new(gauges.clone())).map(|()| gauges)
-        };
         let help = "Repairs of this node's data in the last 24 hours.";
-        let last_day = labelled("quorate_repairs_last_day", help, "cause")?;
-        let repairs = counter(
+        let last_day = registry.gauges("quorate_repairs_last_day", help, &["cause"])?;
+        let repairs = registry.counter(
             "quorate_repairs_total",
             "Repairs of this node's data, also before its last start.",
         )?;
-        let scrubs = counter(
+        let scrubs = registry.counter(
             "quorate_scrubs_total",
             "Times that this node has read its whole log and state.",
         )?;
         let help = "Commands of the last 24 hours that the cluster has skipped, because their rules failed.";
-        let skipped = labelled("quorate_commands_skipped_last_day", help, "kind")?;
+        let skipped = registry.gauges("quorate_commands_skipped_last_day", help, &["kind"])?;
         let mut counts = BTreeMap::new();
         let mut update = move |sources: &Self| {
             counts.values_mut().for_each(|count| *count = 0);

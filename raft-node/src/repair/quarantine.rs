@@ -12,7 +12,6 @@ use tokio::time::sleep;
 use super::opening::Mode;
 use super::{Restart, marker};
 use crate::node::NodeCore;
-use crate::tasks::spawn_critical;
 
 type Core = Arc<NodeCore<RocksState>>;
 
@@ -23,24 +22,14 @@ const HAND_OVER_INTERVAL: Duration = Duration::from_millis(20);
 const REPLY_TIME: Duration = Duration::from_millis(100);
 
 pub(crate) fn spawn(core: &Core, dir: Arc<NodeDir>, mode: &Mode, restart: Arc<Restart>) {
-    let on_fatal = || core.on_fatal.clone();
     if let Mode::Quarantined(..) = mode {
-        spawn_critical("handing leadership over", on_fatal(), hand_over_at_once(core.clone()));
-        spawn_critical(
-            "asking for a refill",
-            on_fatal(),
-            restart_when_refilled(core.clone(), restart),
-        );
+        core.spawn("handing leadership over", hand_over_at_once(core.clone()));
+        core.spawn("asking for a refill", restart_when_refilled(core.clone(), restart));
         return;
     }
-    spawn_critical(
-        "copying the membership",
-        on_fatal(),
-        keep_applied_copied(core.clone(), dir),
-    );
-    spawn_critical(
+    core.spawn("copying the membership", keep_applied_copied(core.clone(), dir));
+    core.spawn(
         "watching for a quarantine",
-        on_fatal(),
         restart_into_quarantine(core.clone(), restart),
     );
     if let Mode::Refilled = mode {

@@ -18,7 +18,6 @@ use super::{RepairOptions, cause, marker, record};
 use crate::config::Config;
 use crate::disk_erasure::log::discard_log;
 use crate::node::NodeCore;
-use crate::tasks::spawn_critical;
 
 /// The rate of a scrub. It is higher only if the scrub would otherwise take longer than [`DURATION_MAX`].
 const BYTES_PER_S: u64 = 32 << 20;
@@ -51,7 +50,7 @@ pub(crate) fn spawn(
         scrubbed_at: scrubber.scrubbed_at.subscribe(),
     };
     if !options.scrub_interval.is_zero() && !core.integrity.lacks_state {
-        spawn_critical("checking the disk", core.on_fatal.clone(), scrubber.run());
+        core.spawn("checking the disk", scrubber.run());
     }
     sources.spawn(registry)
 }

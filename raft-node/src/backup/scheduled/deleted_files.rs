@@ -37,8 +37,9 @@ impl<S: StateStore> NodeCore<S> {
                 .read_once(|view| deleted::contents_after(view, SpaceId::MAIN, copied));
             next.is_ok_and(|(contents, more)| !contents.is_empty() || more.is_some())
         };
+        let wait_max = self.erasure.wait_max.get();
         request.unprepared() > Some(copied)
-            && Some(&self.erasure_age(&request)) < self.erasure.wait_max.get()
+            && wait_max.is_some_and(|max| self.erasure_age(&request) < *max)
             && (self.newest_file() > Some(copied) || block_in_place(has_deleted))
     }
 

@@ -12,7 +12,6 @@ use std::time::Duration;
 use futures::FutureExt;
 use prometheus::Registry;
 use quorate_cli::terminal::exit::Failure;
-use quorate_service::replica::WriteOptions;
 use quorate_state_machine::backups::{BackupsRow, ClaimBackups, Schedule};
 use quorate_storage::log::DiskLog;
 use quorate_storage::state::RocksState;
@@ -24,8 +23,6 @@ use super::progress::{Status, Step};
 use super::worker::{Node, Worker};
 use crate::backup::repository::Repository;
 use crate::node::NodeCore;
-use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
-use crate::tasks::spawn_critical;
 
 /// How often the state is read, and the worker is asked.
 const TICK: Duration = Duration::from_millis(500);
@@ -65,7 +62,7 @@ pub(crate) fn start(
     let run = async move {
         stopping.run_until_cancelled(Box::pin(duty.run(gauges))).await;
     };
-    spawn_critical("backing up", core.on_fatal.clone(), run);
+    core.spawn("backing up", run);
     Ok(exiting.drop_guard())
 }
 
@@ -222,11 +219,6 @@ async fn claim(node: &Node, row: &BackupsRow, schedule: &Schedule) -> Result<(),
         node: core.book.id,
         from: row.worker,
     };
-    let options = WriteOptions {
-        deadline: std::time::Instant::now() + CLAIM_TIMEOUT,
-        redirect: false,
-    };
-    let command = internal_command(command.into(), INTERNAL_REQUEST_ID).encode();
-    let written = core.write_command(command.into(), options).await;
+    let written = core.write_own(command.into(), CLAIM_TIMEOUT).await;
     written.map(drop).map_err(Failure::local)
 }

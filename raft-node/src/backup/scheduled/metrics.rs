@@ -1,9 +1,10 @@
 //! The metrics of the schedule. Every node exports the worker's progress, so an alert fires also if the worker is gone.
 
-use prometheus::{IntGaugeVec, Opts, Registry};
+use prometheus::{IntGaugeVec, Registry};
 use quorate_state_machine::backups::Schedule;
 
 use super::progress::{Status, Step};
+use crate::metrics::Register;
 
 pub(super) struct ScheduleGauges {
     restorable: IntGaugeVec,
@@ -16,30 +17,26 @@ pub(super) struct ScheduleGauges {
 
 impl ScheduleGauges {
     pub(super) fn new(registry: &Registry) -> prometheus::Result<Self> {
-        let gauge = |name: &str, help: &str, label: &str| {
-            let gauge = IntGaugeVec::new(Opts::new(name, help), &[label])?;
-            registry.register(Box::new(gauge.clone())).map(|()| gauge)
-        };
         Ok(Self {
-            restorable: gauge(
+            restorable: registry.gauges(
                 "quorate_backup_restorable_timestamp_seconds",
                 "The newest time that the scheduled backups can restore, in seconds since 1970. 0 if none is known.",
-                "place",
+                &["place"],
             )?,
-            base: gauge(
+            base: registry.gauges(
                 "quorate_backup_base_timestamp_seconds",
                 "When the newest base of the scheduled backups was taken, in seconds since 1970. 0 if none is known.",
-                "place",
+                &["place"],
             )?,
-            proven: gauge(
+            proven: registry.gauges(
                 "quorate_backup_proven_timestamp_seconds",
                 "When a trial restore of the scheduled backups last succeeded, in seconds since 1970. 0 if none is known.",
-                "place",
+                &["place"],
             )?,
-            failing: gauge(
+            failing: registry.gauges(
                 "quorate_backup_failing",
                 "1 if this node's last attempt at a step of the scheduled backups has failed.",
-                "step",
+                &["step"],
             )?,
             place: None,
         })

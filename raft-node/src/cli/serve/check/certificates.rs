@@ -28,7 +28,7 @@ pub(super) fn check(config: &Config, keys: Option<&KeyOptions>, findings: &mut F
     });
     // The node issues this certificate when it starts.
     if let Some(files) = &config.tls.client
-        && keys.is_none_or(|keys| keys.has_foreign_certificate(config))
+        && !keys.is_some_and(|keys| keys.issues_client_certificate(config))
     {
         client(config, files, authorities, findings);
     }
