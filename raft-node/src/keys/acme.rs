@@ -77,20 +77,18 @@ pub(super) async fn order<'a>(
 async fn finalize(order: &mut Order, request: &[u8]) -> Result<String, Error> {
     let began = Instant::now();
     loop {
-        let attempt = match order.refresh().await.map(|state| state.status) {
-            Ok(OrderStatus::Ready) => match order.finalize_csr(request).await {
+        let mut status = order.refresh().await.map(|state| state.status);
+        if let Ok(OrderStatus::Ready) = status {
+            status = match order.finalize_csr(request).await {
                 Err(error) if is_refusal(&error) => return Err(error),
-                submitted => submitted,
-            },
-            refreshed => refreshed.map(drop),
+                submitted => submitted.map(|()| OrderStatus::Processing),
+            };
+        }
+        let chain = match status {
+            Ok(_) => order.poll_certificate(&POLLING).await,
+            Err(error) => Err(error),
         };
-        let error = match attempt {
-            Ok(()) => match order.poll_certificate(&POLLING).await {
-                Ok(chain) => return Ok(chain),
-                Err(error) => error,
-            },
-            Err(error) => error,
-        };
+        let Err(error) = chain else { return chain };
         if order.state().status == OrderStatus::Invalid || began.elapsed() >= FINALIZE_TIMEOUT {
             return Err(error);
         }

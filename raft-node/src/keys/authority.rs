@@ -5,7 +5,7 @@
 
 use std::fs::{self, OpenOptions};
 use std::io::Write;
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -210,6 +210,11 @@ fn valid_for(params: &mut CertificateParams, lifetime: Duration) {
 
 /// Writes a file atomically, replacing any existing one.
 pub fn write(file: &Path, content: impl AsRef<[u8]>, mode: u32) -> anyhow::Result<()> {
+    write_for_group(file, content.as_ref(), mode, None)
+}
+
+/// Like [`write()`], and lets `group` read the file, whatever the umask is.
+pub fn write_for_group(file: &Path, content: &[u8], mode: u32, group: Option<u32>) -> anyhow::Result<()> {
     let new = file.with_extension("new");
     let written = || {
         // An interrupted run may have left this file, and its mode may let others read it.
@@ -218,7 +223,11 @@ pub fn write(file: &Path, content: impl AsRef<[u8]>, mode: u32) -> anyhow::Resul
         }
         let mut options = OpenOptions::new();
         let mut file_new = options.write(true).create_new(true).mode(mode).open(&new)?;
-        file_new.write_all(content.as_ref())?;
+        if group.is_some() {
+            fchown(&file_new, None, group)?;
+            file_new.set_permissions(fs::Permissions::from_mode(mode | 0o040))?;
+        }
+        file_new.write_all(content)?;
         file_new.sync_all()?;
         fs::rename(&new, file)?;
         fs::File::open(std::path::absolute(file)?.with_file_name(""))?.sync_all()

@@ -13,7 +13,7 @@ use quorate_cli::terminal::output::Output;
 use quorate_client::secret;
 use quorate_storage::node_dir::NodeDir;
 use raft_node::enrolment::protocol::file_settings;
-use raft_node::keys::authority::{KEY_MODE, write};
+use raft_node::keys::authority::{KEY_MODE, write, write_for_group};
 use toml::{Table, Value};
 
 use crate::cli::serve::settings::{parse_file, table};
@@ -129,22 +129,10 @@ impl Layout {
             self.write(&file, content)?;
             *path = file.display().to_string();
         }
-        self.write_config(&table::commented(settings))
-    }
-
-    /// Root's commands read the files that the configuration names, so the service must not be able to change it.
-    fn write_config(&self, text: &str) -> anyhow::Result<()> {
-        let Some(owner) = &self.owner else {
-            return self.write(&self.config, text);
-        };
-        let draft = self.config.with_extension("draft");
-        create_parent(&draft)?;
-        write(&draft, text, KEY_MODE)?;
-        lchown(&draft, None, Some(owner.gid.as_raw()))
-            .and_then(|()| fs::set_permissions(&draft, Permissions::from_mode(0o640)))
-            .and_then(|()| fs::rename(&draft, &self.config))
-            .and_then(|()| File::open(self.config.with_file_name(""))?.sync_all())
-            .with_context(|| format!("failed to write {}", self.config.display()))
+        // Root's commands read the files that the configuration names, so the service must not be able to change it.
+        let group = self.owner.as_ref().map(|owner| owner.gid.as_raw());
+        create_parent(&self.config)?;
+        write_for_group(&self.config, table::commented(settings).as_bytes(), KEY_MODE, group)
     }
 
     /// Adds the directories and the operator's settings, and checks the result as `quorate serve` does.
