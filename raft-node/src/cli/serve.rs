@@ -117,6 +117,7 @@ impl Serve {
             logging::parse_filter(filter.as_deref()).map_err(Failure::Usage)?;
             if options.replace_if_empty {
                 config.id = self_replacement::successor_in_directory(&config).unwrap_or(config.id);
+                advice.extend(check::new_id_warning(&config, options.keys.as_ref()));
             }
             return check::run(&config, options.keys.as_ref(), advice, output);
         }

@@ -71,6 +71,8 @@ async fn three_commands_make_a_cluster_that_outlives_its_first_machine() {
     // The first node's settings name only itself, and still it must not begin a second cluster.
     one.kill().await;
     std::fs::remove_dir_all(one.path("data")).unwrap();
+    let checked = one.run("serve --check").await;
+    assert!(checked.contains("under a new id"), "{checked}");
     one.node.start().unwrap();
     one.wait_roles("2 voter, 3 voter, 101 voter").await;
 

@@ -9,7 +9,7 @@ use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::{Output, escape_text};
 use quorate_client::secret::redact;
 use raft_node::config::Config;
-use raft_node::keys::dir::KeyOptions;
+use raft_node::keys::dir::{KeyOptions, member_urls};
 use serde::Serialize;
 
 /// The results of the check. Each text names the setting, the problem, and how to fix it.
@@ -35,6 +35,19 @@ impl Findings {
     fn record_error<T>(&mut self, setting: &str, result: Result<T, String>) -> Option<T> {
         result.map_err(|why| self.error(format!("{setting}: {why}"))).ok()
     }
+}
+
+/// Returns the warning for a node with `--replace-if-empty` that has no data. Only a directory of keys shows whether it
+/// has been a member.
+pub(super) fn new_id_warning(config: &Config, keys: Option<&KeyOptions>) -> Option<String> {
+    let may_be_member = keys.is_none_or(|keys| member_urls(&keys.dir).is_ok_and(|urls| !urls.is_empty()));
+    (may_be_member && !config.data_dir.join("IDENTITY").exists()).then(|| {
+        format!(
+            "data-dir: {} has no data. If this node has been a member, it joins again under a new id: mount its \
+             disk, unless that is lost",
+            config.data_dir.display()
+        )
+    })
 }
 
 pub(super) fn run(
