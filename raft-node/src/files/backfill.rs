@@ -94,7 +94,9 @@ impl<S: StateStore> Files<S> {
     pub(super) async fn run_backfill(self: Arc<Self>) {
         let completeness = &self.completeness;
         let (mut walk, mut rested, mut trimmed) = (Scan::default(), Instant::now(), Instant::now());
-        let mut named = Vec::new();
+        let (named, to_name) = watch::channel(Vec::new());
+        self.core
+            .spawn("naming lost files", self.clone().keep_naming_lost(to_name));
         loop {
             let began = Instant::now();
             // Read the revision first, so that the place is at least as new.
@@ -126,9 +128,8 @@ impl<S: StateStore> Files<S> {
                     "uploaded files are missing here: this node could not copy them from the other nodes"
                 );
             }
-            if walk.lost.iter().any(|digest| !named.contains(digest)) {
-                named.clone_from(&walk.lost);
-                self.log_lost(walk.lost.clone()).await;
+            if walk.lost.iter().any(|digest| !named.borrow().contains(digest)) {
+                named.send_replace(walk.lost.clone());
             }
             self.missing.set(walk.missing.into());
             *completeness.last_error.lock().expect("no panic while the lock is held") =
@@ -176,16 +177,19 @@ impl<S: StateStore> Files<S> {
         }
     }
 
-    async fn log_lost(&self, digests: Vec<Digest>) {
-        let state = self.core.state.clone();
-        let find = move || state.read_once(|view| files::with_contents(view, SpaceId::MAIN, &digests, NAMED_MAX));
-        match self.on_disk(move |_| find().map_err(io::Error::other)).await {
-            Ok(ids) if ids.is_empty() => {}
-            Ok(ids) => {
-                let ids = ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
-                tracing::warn!(ids, "most nodes lack these uploaded files, so they may be lost");
+    /// Logs the ids of the files with these contents. That reads the rows of all files, so no copy waits for it.
+    async fn keep_naming_lost(self: Arc<Self>, mut lost: watch::Receiver<Vec<Digest>>) {
+        while lost.changed().await.is_ok() {
+            let (state, digests) = (self.core.state.clone(), lost.borrow_and_update().clone());
+            let find = move || state.read_once(|view| files::with_contents(view, SpaceId::MAIN, &digests, NAMED_MAX));
+            match self.on_disk(move |_| find().map_err(io::Error::other)).await {
+                Ok(ids) if ids.is_empty() => {}
+                Ok(ids) => {
+                    let ids = ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
+                    tracing::warn!(ids, "most nodes lack these uploaded files, so they may be lost");
+                }
+                Err(error) => tracing::warn!(%error, "failed to look up the lost files"),
             }
-            Err(error) => tracing::warn!(%error, "failed to look up the lost files"),
         }
     }
 

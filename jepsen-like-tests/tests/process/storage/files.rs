@@ -166,9 +166,14 @@ async fn a_new_node_votes_when_it_has_all_files_that_are_not_lost() {
         assert!(files.iter().rev().all(|file| is_stored(node.data(), &file.bytes)));
     }
     wait_missing(&cluster, replacements + 3, 1.0).await;
-    let log = cluster.node(replacements + 3).process().log_since(0);
-    let names_it = |line: &str| line.contains("may be lost") && line.contains(&lost.id);
-    assert!(log.lines().any(names_it), "the log must name the lost file: {log}");
+    let is_named = async || {
+        let log = cluster.node(replacements + 3).process().log_since(0);
+        let names_it = |line: &str| line.contains("may be lost") && line.contains(&lost.id);
+        log.lines().any(names_it).then_some(()).ok_or(log)
+    };
+    eventually("the log names the lost file", WAIT_LIMIT, is_named)
+        .await
+        .unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -189,6 +194,9 @@ async fn files_are_restored_from_a_backup_and_recovered_from_one_directory() {
     quorate(&old, &["backup", "create", path_str(&destination)], 0).await;
     let verified = quorate(&old, &["backup", "verify", path_str(&destination)], 0).await;
     assert!(verified.stdout.contains("1 of 3 files were lost"), "{verified:?}");
+    assert!(verified.stderr.contains("would lack uploaded files: 1"), "{verified:?}");
+    let strict = ["backup", "verify", path_str(&destination), "--require-all-files"];
+    quorate(&old, &strict, 1).await;
     let backup = fs::read_dir(&destination).unwrap().next().unwrap().unwrap().path();
     let last_piece = fs::read_dir(backup)
         .unwrap()
@@ -201,7 +209,7 @@ async fn files_are_restored_from_a_backup_and_recovered_from_one_directory() {
 
     let [restored, recovered] = ["restored", "recovered"].map(|name| new_cluster_folder(old.folder().join(name), 1, 3));
     let into = restored.join("node-1");
-    quorate(
+    let said = quorate(
         &old,
         &[
             "backup",
@@ -213,6 +221,7 @@ async fn files_are_restored_from_a_backup_and_recovered_from_one_directory() {
         0,
     )
     .await;
+    assert!(said.stdout.contains("1 of 3 files were lost"), "{said:?}");
     large.wait_everywhere(&old).await;
     small.wait_everywhere(&old).await;
     let left = old.node(old.leader().await.unwrap());
@@ -233,6 +242,8 @@ async fn files_are_restored_from_a_backup_and_recovered_from_one_directory() {
             file.wait_everywhere(&new).await;
             file.assert_served(&new).await;
         }
+        // The padding in the backup must not become the file's content.
+        new.expect(1, download(&lost.id), 404).await.unwrap();
     }
 
     // Restore one room into a cluster that has never seen the room's files.

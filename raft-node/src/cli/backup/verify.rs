@@ -25,6 +25,9 @@ pub(crate) struct Verify {
     /// files [default: the system's temporary directory]
     #[arg(long, value_name = "DIR")]
     work_dir: Option<PathBuf>,
+    /// Exit with 1 if the backup lacks uploaded files, even those that were lost before they were backed up
+    #[arg(long)]
+    require_all_files: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -53,6 +56,16 @@ impl Verify {
             let (size, warning) = (format_size(verified.bytes), verified.contents.warning());
             format!("{}: whole{until}, {size}{warning}", verified.backup)
         })?;
+        if let lost @ 1.. = verified.contents.files_lost {
+            let why = format!("a restore of {} would lack uploaded files: {lost}", verified.backup);
+            if self.require_all_files {
+                return Err(Failure::damaged(why));
+            }
+            output.warn(
+                "files_lost",
+                &format!("{why}. With --require-all-files, this is an error"),
+            );
+        }
         match source.stops_at_gap() {
             true => Err(Failure::damaged("the newest writes cannot be restored".to_owned())),
             false => Ok(()),

@@ -242,7 +242,7 @@ async fn an_erased_user_is_erased_again_and_leaves_the_place_with_the_old_bases(
         .await
         .unwrap();
     quorate(cluster, &["backup", "unschedule"], 0).await;
-    site.backup("verify", &[], 0).await;
+    site.backup("verify", &["--require-all-files"], 0).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
