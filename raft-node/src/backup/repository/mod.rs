@@ -35,7 +35,7 @@ use super::destination::Destination;
 
 const PREFIX: &str = "quorate-cluster-";
 const IDENTITY: &str = "cluster.json";
-/// The head has a new file each day, because some stores limit the versions of one object to 10,000.
+/// The head has a new file each hour, because some stores limit the versions of one object to 10,000.
 const HEADS: &str = "heads";
 /// The version of the stored format.
 const VERSION: u32 = 1;
@@ -185,7 +185,7 @@ impl Repository {
 
     /// Writes the head. `previous` is the one that this worker wrote last.
     pub(crate) async fn put_head(&self, head: Head, previous: Option<Head>) -> Result<(), Failure> {
-        let name_of = |head: Head| format!("{}.json", head.complete_ms / (24 * 3_600_000));
+        let name_of = |head: Head| format!("{}.json", head.complete_ms / 3_600_000);
         let own = name_of(head);
         self.put_json(&format!("{HEADS}/{own}"), &head).await?;
         if previous.is_none_or(|previous| name_of(previous) != own) {

@@ -8,6 +8,7 @@ use quorate_state_machine::PackedEntry;
 use quorate_state_machine::engine::skipped::Skipped;
 use quorate_storage::log::{LogId, Record};
 
+use super::timeline::Chain;
 use super::{Repository, numbers};
 use crate::raft::membership::to_entry;
 use crate::raft::state_machine::packed;
@@ -73,6 +74,17 @@ impl Repository {
 
     pub(crate) async fn put_segment(&self, segment: Segment, entries: &Vec<Entry>) -> Result<(), Failure> {
         self.put_value(&segment.path(), entries).await
+    }
+
+    /// Ends a chain before a gap with an empty segment. It keeps the idle time after the last entry, which only the
+    /// head has recorded so far.
+    pub(crate) async fn put_end(&self, chain: &Chain) -> Result<(), Failure> {
+        let end = Segment {
+            first: chain.last_index + 1,
+            last: chain.last_index,
+            complete_ms: chain.complete_ms,
+        };
+        self.put_segment(end, &Vec::new()).await
     }
 
     pub(crate) async fn entries(&self, segment: Segment) -> Result<Vec<Entry>, Failure> {

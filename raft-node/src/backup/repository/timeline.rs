@@ -188,7 +188,7 @@ mod tests {
 
     #[test]
     fn no_restore_crosses_a_gap() {
-        let timeline = timeline(&[2, 8], &[(1, 4), (6, 9), (11, 12)], Some((12, 500)));
+        let mut timeline = timeline(&[2, 8], &[(1, 4), (6, 9), (11, 12)], Some((12, 500)));
         assert_eq!(timeline.spans(), [20..=40, 80..=90]);
         assert!(timeline.ends_with_gap());
         for ms in [41, 79, 91, 500] {
@@ -196,5 +196,13 @@ mod tests {
         }
         assert_eq!(bases_for(&timeline, Until::Latest), [8]);
         assert_eq!(bases_for(&timeline, Until::Revision(7)), [2]);
+
+        let end = Segment {
+            first: 5,
+            last: 4,
+            complete_ms: 45,
+        };
+        timeline.segments.insert(1, end);
+        assert_eq!(timeline.spans(), [20..=45, 80..=90], "an empty segment adds idle time");
     }
 }

@@ -27,7 +27,7 @@ impl Worker<'_> {
     /// Ends if the repository is gone.
     pub(super) async fn keep_writing_head(&self) -> Result<Infallible, Failure> {
         let (mut listed, mut written) = (None, None::<(Head, Instant)>);
-        let mut listed_at = Instant::now();
+        let (mut listed_at, mut idle_index) = (Instant::now(), None);
         self.await_copied(|copied| copied.complete_ms > 0).await;
         loop {
             let mut pause = INTERVAL;
@@ -46,11 +46,17 @@ impl Worker<'_> {
                         .filter(|ms| *ms > 0 && ms + USUAL_LAG_MS < copied.complete_ms),
                     erased: listed.as_ref().map_or(0, BTreeSet::len),
                 };
+                // Only the head records idle time. The first is written at once, because somebody may wait for it.
+                let is_idle = self.recorded_ms.load(Ordering::Relaxed) < head.complete_ms;
+                let is_urgent = has_added || is_idle && idle_index != Some(head.index);
                 // A node that is cut off from the cluster has no news, and must not overwrite its successor's head.
-                if written.is_none_or(|(last, at)| last != head && (has_added || at.elapsed() >= HEAD_EVERY)) {
+                if written.is_none_or(|(last, at)| last != head && (is_urgent || at.elapsed() >= HEAD_EVERY)) {
                     self.core.check_repository(&self.repository, self.schedule).await?;
                     self.repository.put_head(head, written.map(|(last, _)| last)).await?;
                     self.core.scheduled.status().progress.head_ms = Some(head.complete_ms);
+                    self.recorded_ms.fetch_max(head.complete_ms, Ordering::Relaxed);
+                    self.publish_restorable();
+                    idle_index = is_idle.then_some(head.index);
                     written = Some((head, Instant::now()));
                     // Somebody may have removed a mark.
                     if listed_at.elapsed() >= LIST_EVERY {

@@ -1,6 +1,7 @@
 //! Copies the applied entries of the log to the place.
 
 use std::convert::Infallible;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use quorate_cli::terminal::exit::Failure;
@@ -93,6 +94,7 @@ impl Worker<'_> {
                 complete_ms: complete_ms.unwrap_or(copied.complete_ms),
             };
             self.repository.put_segment(segment, &entries).await?;
+            self.recorded_ms.store(segment.complete_ms, Ordering::Relaxed);
             (copied.next, copied.complete_ms) = (last + 1, segment.complete_ms);
             self.advance(copied.next, copied.complete_ms);
         }

@@ -108,6 +108,7 @@ impl Worker<'_> {
         self.damaged().clear();
         self.copied.send_modify(|copied| copied.has_base = true);
         self.uploads_ms.fetch_max(base.taken_ms, Ordering::Relaxed);
+        self.recorded_ms.fetch_max(base.taken_ms, Ordering::Relaxed);
         self.publish_restorable();
         let seconds = began.elapsed().as_secs();
         tracing::info!(

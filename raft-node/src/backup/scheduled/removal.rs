@@ -74,7 +74,9 @@ impl Worker<'_> {
         let Some(oldest) = self.confirm_bases(bases).await?.first().copied() else {
             return Ok(());
         };
-        let segments = repository.segments(0..oldest.index + 1).await?;
+        let mut segments = repository.segments(0..oldest.index + 1).await?;
+        // An empty segment right after the base holds the end of its time.
+        segments.retain(|segment| segment.first <= oldest.index);
         self.remove_files(segments.iter().map(|it| (None, it.path())).collect())
             .await?;
 

@@ -104,6 +104,8 @@ pub(super) struct Worker<'a> {
     pub(super) uploads_revision: AtomicU64,
     /// The files that were uploaded before this time are stored.
     pub(super) uploads_ms: AtomicU64,
+    /// The newest time that a segment, a base or the head names. A restore refuses later ones, even if nobody wrote.
+    pub(super) recorded_ms: AtomicU64,
     /// While a removal runs: the contents that were uploaded since it began, which it must spare.
     pub(super) spared: Mutex<Option<HashSet<Name>>>,
     /// The contents that a proof has found damaged. The lock is never held across an await.
@@ -133,6 +135,7 @@ impl<'a> Worker<'a> {
                 return Err(lacks_next_entries());
             }
             if !is_whole || !has_entries {
+                repository.put_end(found).await?;
                 let after = found.last_index;
                 tracing::warn!(after, "the log of the backups has a gap, so a new base is made");
                 chain = None;
@@ -156,6 +159,7 @@ impl<'a> Worker<'a> {
             copied: watch::Sender::new(copied),
             uploads_revision: AtomicU64::new(stored.unwrap_or(applied.revision.0)),
             uploads_ms: AtomicU64::new(lagging_ms.unwrap_or(copied.complete_ms)),
+            recorded_ms: AtomicU64::new(copied.complete_ms),
             spared: Mutex::default(),
             damaged: Default::default(),
         })
@@ -176,7 +180,8 @@ impl<'a> Worker<'a> {
     pub(super) fn publish_restorable(&self) {
         let (copied, uploads_ms) = (*self.copied.borrow(), self.uploads_ms.load(Ordering::Relaxed));
         if copied.has_base && uploads_ms > 0 {
-            self.core.scheduled.status().progress.restorable_ms = Some(copied.complete_ms.min(uploads_ms));
+            let log_ms = copied.complete_ms.min(self.recorded_ms.load(Ordering::Relaxed));
+            self.core.scheduled.status().progress.restorable_ms = Some(log_ms.min(uploads_ms));
         }
     }
 

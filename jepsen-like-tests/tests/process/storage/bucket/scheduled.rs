@@ -53,7 +53,12 @@ async fn the_log_outlasts_an_outage_within_its_bound_and_has_a_gap_beyond_it() {
             .matches("took a snapshot")
             .count()
     };
+    let mut promised = Value::Null;
     for (mib, expected) in [(2, 1), (5, 2)] {
+        if expected == 2 {
+            // The gap follows some idle time, which no entry of the log records.
+            site.backed_up(1).await;
+        }
         store.handle(|_, _, _| Handling::S3Error(503, "the store is down"));
         quorate_torture::chat::fill(cluster, 1, "tea", mib << 20, mib)
             .await
@@ -62,7 +67,7 @@ async fn the_log_outlasts_an_outage_within_its_bound_and_has_a_gap_beyond_it() {
         for _ in 0..70 {
             site.say(1, "during the outage").await;
         }
-        site.wait_for(1, "it is reported", |it| fails_at(it, "log", "")).await;
+        promised = site.wait_for(1, "it is reported", |it| fails_at(it, "log", "")).await["restorable_until"].take();
         let before = snapshots();
         cluster.take_snapshot(1).await.unwrap();
         let is_cut = async || (snapshots() > before).then_some(()).ok_or("no snapshot");
@@ -73,9 +78,18 @@ async fn the_log_outlasts_an_outage_within_its_bound_and_has_a_gap_beyond_it() {
         site.backed_up(1).await;
         assert_eq!(spans().await, expected, "after {mib} MiB");
     }
-    store
-        .quorate(cluster, &["backup", "verify", DESTINATION, "--key-file", &site.key], 0)
-        .await;
+    for until in [promised.as_str().unwrap(), "latest"] {
+        let verify = [
+            "backup",
+            "verify",
+            DESTINATION,
+            "--key-file",
+            &site.key,
+            "--until",
+            until,
+        ];
+        store.quorate(cluster, &verify, 0).await;
+    }
 }
 
 async fn whole_hall(cluster: &Cluster) -> Vec<Value> {
