@@ -1,4 +1,6 @@
-//! The commands for users, chat and the bus, as the program's parser lists them.
+//! The commands that need only a client, as the program's parser lists them.
+
+use std::time::Duration;
 
 use clap::Subcommand;
 
@@ -8,11 +10,11 @@ use crate::chat::{
     check, edit, export, file, history, inbox, moderation, pins, reactions, receipts, redact, revisions, room, search,
     send, tail, threads,
 };
-use crate::cluster::{enforcement, matrix};
+use crate::cluster::{doctor, enforcement, matrix, status};
 use crate::global::{DEFAULT_TIMEOUT, Global, UNATTENDED_TIMEOUT, block_on};
 use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
-use crate::{import, undo};
+use crate::{bench, import, undo};
 
 // `quorate --help` shows the commands in this order, so a new command goes beside those of its group.
 #[derive(Debug, Subcommand)]
@@ -238,6 +240,30 @@ impl ClientCommand {
                 block_on(import.run(global.client(UNATTENDED_TIMEOUT)?, output))
             }
             Self::Export(export) => block_on(export.run(global.client(UNATTENDED_TIMEOUT)?, output)),
+        }
+    }
+}
+
+// The help shows these among the commands that run and change nodes.
+#[derive(Debug, Subcommand)]
+pub enum ClusterCommand {
+    /// Show the cluster's nodes, its leader, and each node's replication progress
+    Status(status::Status),
+    /// Check all nodes, and report problems and how to fix them
+    Doctor(doctor::Doctor),
+    /// Benchmark a running cluster: sends, reads, streams, locks and failover
+    #[command(subcommand)]
+    Bench(Box<bench::Bench>),
+}
+
+impl ClusterCommand {
+    pub fn execute(self, global: Global, output: &Output) -> Result<(), Failure> {
+        const SHORT_TIMEOUT: Duration = Duration::from_secs(5);
+        let timeout = global.timeout;
+        match self {
+            Self::Status(status) => block_on(status.run(global.client(SHORT_TIMEOUT)?, timeout, output)),
+            Self::Doctor(doctor) => block_on(doctor.run(global.client(SHORT_TIMEOUT)?, output)),
+            Self::Bench(bench) => bench.run(global, output),
         }
     }
 }

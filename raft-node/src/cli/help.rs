@@ -45,7 +45,7 @@ mod tests {
 
     #[test]
     fn the_help_lists_every_command_once_and_under_a_heading() {
-        let mut program = crate::cli::definition();
+        let mut program = in_groups(crate::cli::definition());
         let names: Vec<_> = program.get_subcommands().map(|it| it.get_name().to_owned()).collect();
         let help = program.render_help().to_string();
         let (commands, options) = help.split_once("Options of every command:").expect(&help);

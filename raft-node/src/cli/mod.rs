@@ -17,13 +17,10 @@ mod setup;
 mod upgrade;
 
 use std::process::ExitCode;
-use std::time::Duration;
 
 use clap::parser::ValueSource;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use quorate_cli::bench;
-use quorate_cli::cluster::{doctor, status};
-use quorate_cli::commands::ClientCommand;
+use quorate_cli::commands::{ClientCommand, ClusterCommand};
 use quorate_cli::global::{DEFAULT_TIMEOUT, Global, UNATTENDED_TIMEOUT, block_on, first_token};
 use quorate_cli::terminal::exit::{self, Failure};
 use quorate_cli::terminal::output::{Format, Output};
@@ -80,10 +77,8 @@ enum Command {
     Join(setup::join::Join),
     /// Run a node
     Serve(Box<serve::Serve>),
-    /// Show the cluster's nodes, its leader, and each node's replication progress
-    Status(status::Status),
-    /// Check all nodes, and report problems and how to fix them
-    Doctor(doctor::Doctor),
+    #[command(flatten)]
+    Cluster(ClusterCommand),
     /// List, add, replace and remove nodes, transfer leadership, and take snapshots
     #[command(subcommand)]
     Node(node::Node),
@@ -92,9 +87,6 @@ enum Command {
     Upgrade(upgrade::Upgrade),
     /// Create TLS certificates: your own certificate authority (CA), and a certificate for each node
     Cert(cert::Cert),
-    /// Benchmark a running cluster: sends, reads, streams, locks and failover
-    #[command(subcommand)]
-    Bench(bench::Bench),
     /// Back up a running cluster, and verify and restore backups
     #[command(subcommand)]
     Backup(backup::Backup),
@@ -116,10 +108,10 @@ enum Command {
 
 impl Command {
     fn calls_cluster(&self) -> bool {
-        use Command::{Backup, Bench, Client, Doctor, Erase, Node, Status, Upgrade};
+        use Command::{Backup, Client, Cluster, Erase, Node, Upgrade};
         matches!(
             self,
-            Backup(_) | Bench(_) | Client(_) | Doctor(_) | Erase(_) | Node(_) | Status(_) | Upgrade(_)
+            Backup(_) | Client(_) | Cluster(_) | Erase(_) | Node(_) | Upgrade(_)
         )
     }
 }
@@ -134,6 +126,8 @@ pub(crate) fn run() -> ExitCode {
         });
     }
     let matches = definition().try_get_matches();
+    // Clap returns the help as an error. Only then is it worth the time to group the commands.
+    let matches = matches.or_else(|_| help::in_groups(definition()).try_get_matches());
     let has_endpoints = matches
         .as_ref()
         .is_ok_and(|it| it.value_source("endpoints") != Some(ValueSource::DefaultValue));
@@ -161,7 +155,7 @@ fn definition() -> clap::Command {
         });
         command.mut_subcommands(hidden)
     }
-    help::in_groups(hidden(Cli::command()))
+    hidden(Cli::command())
 }
 
 fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
@@ -171,11 +165,6 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
         Command::Init(init) => block_on(Box::pin(init.run(output))),
         Command::Join(join) => block_on(Box::pin(join.run(global.timeout, output))),
         Command::Serve(serve) => serve.run(global.ca_file, output),
-        Command::Status(status) => {
-            let timeout = global.timeout;
-            block_on(status.run(global.client(Duration::from_secs(5))?, timeout, output))
-        }
-        Command::Doctor(doctor) => block_on(doctor.run(global.client(Duration::from_secs(5))?, output)),
         Command::Node(node) => {
             if global.idempotency_key.is_some() {
                 return Err(Failure::Usage(
@@ -194,11 +183,11 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
         Command::Backup(backup) => block_on(backup.run(global.client(UNATTENDED_TIMEOUT)?, output)),
         Command::Recover(recover) => block_on(Box::pin(recover.run(output))),
         Command::Cert(cert) => cert.run(output),
-        Command::Bench(bench) => {
-            // Every connection needs a file descriptor. If the limit cannot be raised, failed connections are counted
-            // as errors of the run.
+        Command::Cluster(command) => {
+            // Every connection of a benchmark needs a file descriptor. If the limit cannot be raised, failed connections
+            // are counted as errors of the run.
             let _ = raft_node::lifecycle::descriptors::raise();
-            bench.run(global, output)
+            command.execute(global, output)
         }
         Command::Man(man) => man.run(definition(), output),
         Command::Completions { shell } => {
