@@ -17,14 +17,14 @@ use reqwest::header::{CONTENT_LENGTH, CONTENT_TYPE, HeaderMap, HeaderName, RETRY
 
 use crate::client::Client;
 use crate::error::Error;
-use crate::route::resolver::Silent;
+use crate::route::resolver::AddressOrder;
 use crate::route::{Choice, Hints, backoff};
 use crate::tls;
-use crate::wire::{Cluster, Problem};
+use crate::wire::{Cluster, GET_CLUSTER, Problem};
 use final_error::{LastFailures, error_after_refusal, error_without_session, give_up};
 pub(crate) use limits::Limits;
 use probes::{LIVENESS_PROBES, READINESS_PROBES};
-pub(crate) use request::Request;
+pub(crate) use request::{Request, RetryPolicy};
 pub(crate) use session::RenewingSession;
 
 /// The maximum size of a response body: a page of 500 messages of 64 KiB, with space for JSON escapes.
@@ -243,8 +243,8 @@ impl Client {
         if let Some(lock) = self.limits.if_lock.as_ref().filter(|_| request.is_write()) {
             builder = builder.header(limits::IF_LOCK, lock);
         }
-        if let Some((media_type, body)) = &request.body {
-            builder = builder.header(CONTENT_TYPE, *media_type).body(body.clone());
+        if let Some(body) = &request.json {
+            builder = builder.header(CONTENT_TYPE, "application/json").body(body.clone());
         }
         if let Some(uploading) = &request.upload {
             let body = match Box::pin(uploading.body()).await {
@@ -256,7 +256,13 @@ impl Client {
         }
         let received = AtomicUsize::new(0);
         let exchange = async {
-            let mut response = match self.shared.resolver.exchange(Silent::Avoid).send(builder).await {
+            let mut response = match self
+                .shared
+                .resolver
+                .exchange(AddressOrder::SilentLast)
+                .send(builder)
+                .await
+            {
                 Ok(response) => response,
                 // If the connection was never established, the request cannot have been applied.
                 Err(error) => {
@@ -335,7 +341,7 @@ impl Client {
     /// does not update this client's list of nodes. With [`Client::with_jwt_source`], any node checks the session first.
     pub async fn cluster_at(&self, url: &str) -> Result<Cluster, Error> {
         self.check_session().await?;
-        let body = self.request_once(url, &Request::read("/v1/cluster".to_owned())).await?;
+        let body = self.request_once(url, &Request::read(GET_CLUSTER.path)).await?;
         decode(&body, false)
     }
 

@@ -7,8 +7,8 @@ use reqwest::Url;
 use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue};
 
 use crate::attempt::{Limits, RenewingSession};
+use crate::endpoint::path;
 use crate::error::Error;
-use crate::path;
 use crate::route::Route;
 use crate::route::resolver::Resolver;
 use crate::secret;

@@ -21,8 +21,7 @@ pub struct Download {
 }
 
 impl Download {
-    pub(crate) async fn begin(client: Client, path: String) -> Result<Self, Error> {
-        let request = Request::read(path);
+    pub(crate) async fn begin(client: Client, request: Request) -> Result<Self, Error> {
         let opened = client.open(&request).await?;
         let (Some(bytes), Some(tag)) = (opened.response.content_length(), opened.response.headers().get(ETAG)) else {
             return Err(bad("the download has no Content-Length or no ETag header"));

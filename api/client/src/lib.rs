@@ -22,11 +22,12 @@ mod client;
 mod consumer;
 mod discovery;
 mod download;
+#[doc(hidden)]
+pub mod endpoint;
 mod error;
 mod heartbeat;
 mod lock;
 mod node_at;
-mod path;
 mod reading;
 mod route;
 pub mod secret;

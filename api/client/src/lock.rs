@@ -2,14 +2,14 @@
 
 use std::time::{Duration, Instant};
 
-use reqwest::Method;
-
-use crate::attempt::{Request, decode};
-use crate::calls::{json, list};
+use crate::attempt::RetryPolicy;
 use crate::client::Client;
+use crate::endpoint::Json;
 use crate::error::Error;
-use crate::path::{path, with_query};
-use crate::wire::{AcquireLock, HeldLock, Lock, LockList, LockStatus, LockStatusList, RenewLock};
+use crate::wire::{
+    ACQUIRE_LOCK, AcquireLock, GET_LOCK, HeldLock, LIST_LOCKS, Lock, LockList, LockStatus, LockStatusList,
+    RELEASE_LOCK, RENEW_LOCK, RenewLock,
+};
 
 /// The client requests the lock again only if at least this much of the caller's waiting time is left.
 const WAIT_MIN: Duration = Duration::from_millis(100);
@@ -33,7 +33,6 @@ impl Client {
     /// idempotency key. With your own key, the call is refused with `lock_lost` if an earlier attempt got the lock and
     /// has since lost it.
     pub async fn acquire_lock(&self, lock: &str, wanted: &AcquireLock) -> Result<HeldLock, Error> {
-        let path = path(&["locks", lock])?;
         let begun = Instant::now();
         let wait = Duration::from_millis(wanted.wait_ms.unwrap_or(0));
         let until = begun + wait + self.options.deadline;
@@ -46,9 +45,7 @@ impl Client {
                 wait_ms: (!left.is_zero()).then_some(u64::try_from(left.as_millis()).unwrap_or(u64::MAX)),
                 ..wanted.clone()
             };
-            let request = Request::write(Method::PUT, path.clone(), Some(json(&body)), self.next_key()).waiting(left);
-            let answer = self.execute(&request).await;
-            let answer = answer.and_then(|bytes| decode::<HeldLock>(&bytes, true));
+            let answer = self.call(ACQUIRE_LOCK, [&lock])?.json(&body).waiting(left).await;
             let error = match answer {
                 // An earlier attempt got the lock, but it may have been released when that attempt disconnected. Renew
                 // it to find out.
@@ -90,13 +87,8 @@ impl Client {
     /// Renewing twice is harmless, so no idempotency key is sent unless you set one. If you change `ttl_ms` between
     /// renewals, note that a delayed earlier attempt can apply its old value again.
     pub async fn renew_lock(&self, lock: &str, token: u64, ttl_ms: Option<u64>) -> Result<HeldLock, Error> {
-        let body = Some(json(&RenewLock { token, ttl_ms }));
-        let path = path(&["locks", lock, "renew"])?;
-        let request = match &self.key {
-            Some(key) => Request::write(Method::POST, path, body, key.clone()),
-            None => Request::renewal(path, body),
-        };
-        decode(&self.execute(&request).await?, true)
+        let request = self.call(RENEW_LOCK, [&lock])?.json(&RenewLock { token, ttl_ms });
+        request.own_key_or(RetryPolicy::Renewal).await
     }
 
     /// Releases the lock. The call is refused with `lock_lost` if the lock is no longer held with this token.
@@ -104,12 +96,8 @@ impl Client {
     /// No idempotency key is sent unless you set one. Without a key, `lock_lost` after an attempt whose response was
     /// lost counts as a successful release.
     pub async fn release_lock(&self, lock: &str, token: u64) -> Result<(), Error> {
-        let path = with_query(path(&["locks", lock])?, &[("token", Some(token.to_string()))]);
-        let request = match &self.key {
-            Some(key) => Request::write(Method::DELETE, path, None, key.clone()),
-            None => Request::release(path),
-        };
-        self.execute(&request).await.map(drop)
+        let request = self.call(RELEASE_LOCK, [&lock])?.query("token", [token]);
+        request.own_key_or(RetryPolicy::Release).await
     }
 
     /// Tries briefly to release a lock that will not be returned to the caller. If that fails, the lock expires.
@@ -126,22 +114,23 @@ impl Client {
     /// Returns a lock's holders and waiters. The call is refused with `not_found` if the lock has not been used for a
     /// day, or ever.
     pub async fn lock(&self, lock: &str) -> Result<Lock, Error> {
-        self.read(path(&["locks", lock])?).await
+        self.call(GET_LOCK, [&lock])?.answer_as::<Json<_>>().await
     }
 
     /// Returns one page of locks, sorted by name. `limit` is 1 to 500.
     pub async fn locks(&self, limit: u32, cursor: Option<&str>) -> Result<LockList, Error> {
-        self.read(list(path(&["locks"])?, limit, cursor)).await
+        let request = self.call(LIST_LOCKS, [])?.page(limit, cursor);
+        request.answer_as::<Json<_>>().await
     }
 
     /// Like [`Client::lock`], but also returns the number of holders, the waiters' modes, and who last broke the lock.
     pub async fn lock_status(&self, lock: &str) -> Result<LockStatus, Error> {
-        self.read(path(&["locks", lock])?).await.map(with_holder_count)
+        self.call(GET_LOCK, [&lock])?.await.map(with_holder_count)
     }
 
     /// Like [`Client::locks`], but with the extra fields of `lock_status`.
     pub async fn lock_statuses(&self, limit: u32, cursor: Option<&str>) -> Result<LockStatusList, Error> {
-        let page: LockStatusList = self.read(list(path(&["locks"])?, limit, cursor)).await?;
+        let page = self.call(LIST_LOCKS, [])?.page(limit, cursor).await?;
         Ok(LockStatusList {
             locks: page.locks.into_iter().map(with_holder_count).collect(),
             ..page
@@ -151,10 +140,9 @@ impl Client {
     /// Forcibly takes the lock from all its holders, so that the next waiter gets it. Requires an admin or a service.
     /// The holders get the `reason` (1 to 256 bytes) at their next renewal, and may keep working until then.
     pub async fn break_lock(&self, lock: &str, reason: &str) -> Result<(), Error> {
-        let query = [("force", Some("true".to_owned())), ("reason", Some(reason.to_owned()))];
         // Use an idempotency key, or a retry could evict the next holder too.
-        self.write_no_content(Method::DELETE, with_query(path(&["locks", lock])?, &query))
-            .await
+        let request = self.call(RELEASE_LOCK, [&lock])?;
+        request.query("force", [true]).query("reason", [reason]).await
     }
 }
 

@@ -8,11 +8,11 @@ use serde::de::DeserializeOwned;
 
 use crate::attempt::Request;
 use crate::client::Client;
+use crate::endpoint::path::with_query;
 use crate::error::Error;
-use crate::path::{path, with_query};
 use crate::route::backoff;
 use crate::sse::{Decoder, Frame};
-use crate::wire::{Edited, FeedExtra, Message, Problem, Redacted};
+use crate::wire::{Edited, FeedExtra, Message, Problem, Redacted, STREAM_ALL, STREAM_ROOM};
 
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 
@@ -79,7 +79,7 @@ impl Client {
     /// # Errors
     /// [`Error::Invalid`] if the room name or position is malformed.
     pub fn stream(&self, room: &str, from: StreamFrom) -> Result<RoomStream, Error> {
-        self.follow(path(&["rooms", room, "stream"])?, from)
+        self.follow(self.call(STREAM_ROOM, [&room])?.request.path, from)
     }
 }
 
@@ -99,7 +99,7 @@ impl Client {
         let from = position.map_or(StreamFrom::Now, |position| StreamFrom::Position(position.to_owned()));
         let names: Vec<&str> = extras.iter().map(|extra| extra.name()).collect();
         let with = Some(names.join(",")).filter(|with| !with.is_empty());
-        self.follow(with_query(path(&["stream"])?, &[("with", with)]), from)
+        self.follow(self.call(STREAM_ALL, [])?.query("with", with).request.path, from)
     }
 
     pub(crate) fn follow(&self, path: String, from: StreamFrom) -> Result<RoomStream, Error> {
@@ -181,10 +181,10 @@ impl RoomStream {
             tokio::time::sleep(backoff(self.empty_connections, rand::random_range(0.0..=1.0))).await;
         }
         let after = match (&self.position, &self.from) {
-            (None, StreamFrom::AfterSeq(seq)) => Some(seq.to_string()),
+            (None, StreamFrom::AfterSeq(seq)) => Some(seq),
             _ => None,
         };
-        let mut request = Request::read(with_query(self.path.clone(), &[("after", after)]))
+        let mut request = Request::read(with_query(self.path.clone(), "after", after))
             .header(ACCEPT, HeaderValue::from_static("text/event-stream"));
         if let Some(position) = &self.position {
             let value = HeaderValue::from_str(position).map_err(|_| {

@@ -6,9 +6,8 @@ use serde::de::DeserializeOwned;
 
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::stream::{EventBody, RoomStream, StreamFrom};
-use crate::wire::{Election, LockStatus};
+use crate::wire::{Election, LockStatus, STREAM_ELECTION, STREAM_LOCK};
 
 /// A watcher of a lock or an election, created by [`Client::watch_lock`] or [`Client::watch_election`].
 #[derive(Debug)]
@@ -21,11 +20,11 @@ pub struct Watch<T> {
 /// These methods send no request until [`Watch::next`] is called. They return [`Error::Invalid`] for a malformed name.
 impl Client {
     pub fn watch_lock(&self, lock: &str) -> Result<Watch<LockStatus>, Error> {
-        self.watch(path(&["locks", lock, "stream"])?, "lock")
+        self.watch(self.call(STREAM_LOCK, [&lock])?.request.path, "lock")
     }
 
     pub fn watch_election(&self, election: &str) -> Result<Watch<Election>, Error> {
-        self.watch(path(&["elections", election, "stream"])?, "election")
+        self.watch(self.call(STREAM_ELECTION, [&election])?.request.path, "election")
     }
 
     fn watch<T>(&self, path: String, event: &'static str) -> Result<Watch<T>, Error> {

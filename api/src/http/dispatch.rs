@@ -2,6 +2,8 @@
 
 use std::net::IpAddr;
 
+use axum::response::Response;
+use http::StatusCode;
 use quorate_service::admission::client_address;
 use quorate_service::admission::offload::Offload;
 use quorate_service::context::Request;
@@ -12,6 +14,7 @@ use quorate_state_machine::engine::apply::Response as Done;
 use quorate_state_machine::{Caller, Code, Command, TypedCommand, TypedQuery};
 
 use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
 use crate::http::request::{Call, ReadIntent, WriteIntent};
 
 impl Request for Call {
@@ -47,6 +50,16 @@ impl Call {
         command: C,
     ) -> Result<Committed<C::Answer>, Problem> {
         Ok(self.write_any(intent, command.into()).await?.into_typed::<C>()?)
+    }
+
+    /// Like `write`, and responds with 204.
+    pub(crate) async fn write_no_content(
+        &self,
+        intent: WriteIntent,
+        command: impl TypedCommand,
+    ) -> Result<Response, Problem> {
+        let committed = self.write(intent, command).await?;
+        Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
     }
 
     /// Like `write`, but validates the command first, so that invalid values do not cost a log entry.

@@ -1,11 +1,12 @@
 //! Declares the contract of a route.
 //!
-//! Every route has an `Operation` (see `routes`). The middleware reads its `RouteKind`, the handler reads its query
-//! parameters, and `openapi` documents it for callers. The parts that all reads, all writes or all probes share are
-//! added here, so a declaration lists only what is specific to its route.
+//! Every route has an `Operation` (see `routes`), which takes its method, path, request and answer from an `Endpoint`.
+//! The middleware reads its `RouteKind`, the handler reads its query parameters, and `openapi` documents it for callers.
+//! The parts that all reads, all writes or all probes share are added here, so a route lists only what is its own.
 
 use http::Method;
 use http::header::{self, HeaderName};
+use quorate_client::endpoint::{Endpoint, Json};
 use quorate_service::admission::concurrency::Class;
 use quorate_service::admission::rate_limit::{RATE_LIMIT, RATE_LIMIT_POLICY};
 use quorate_service::error::Kind;
@@ -81,6 +82,7 @@ pub(crate) struct Operation {
     pub(crate) query: Vec<Parameter>,
     pub(crate) headers: Vec<HeaderName>,
     pub(crate) body: Option<SchemaOf>,
+    answer: Option<SchemaOf>,
     pub(crate) responses: Vec<ResponseSpec>,
     pub(crate) errors: Vec<Kind>,
     /// Whether the operation may be used inside a transaction.
@@ -219,6 +221,46 @@ fn schema_of<T: JsonSchema>(generator: &mut SchemaGenerator) -> Schema {
     generator.subschema_for::<T>()
 }
 
+/// The request or the answer of an endpoint.
+trait Payload {
+    const SCHEMA: Option<SchemaOf> = None;
+}
+
+impl Payload for () {}
+
+impl<T: JsonSchema> Payload for Json<T> {
+    const SCHEMA: Option<SchemaOf> = Some(schema_of::<T>);
+}
+
+/// An [`Endpoint`] with schemas in place of its types.
+#[derive(Default)]
+pub(crate) struct AnyEndpoint {
+    name: &'static str,
+    method: Method,
+    path: &'static str,
+    body: Option<SchemaOf>,
+    answer: Option<SchemaOf>,
+}
+
+impl<Body: Payload, Answer: Payload, const N: usize> From<Endpoint<Body, Answer, N>> for AnyEndpoint {
+    fn from(endpoint: Endpoint<Body, Answer, N>) -> Self {
+        Self {
+            name: endpoint.name,
+            method: endpoint.method,
+            path: endpoint.path,
+            body: Body::SCHEMA,
+            answer: Answer::SCHEMA,
+        }
+    }
+}
+
+/// Turns `LIST_PINS` into `listPins`.
+fn camel_case(name: &str) -> String {
+    let mut words = name.split('_');
+    let first = words.next().unwrap_or_default().to_lowercase();
+    words.fold(first, |id, word| id + &word[..1] + &word[1..].to_lowercase())
+}
+
 /// Errors that any route can return.
 const COMMON_ERRORS: [Kind; 2] = [Kind::BadRequest, Kind::Internal];
 
@@ -248,9 +290,17 @@ const WRITE_ERRORS: [Kind; 7] = [
 ];
 
 impl Operation {
-    /// Declares a `GET` that reads at the consistency level that the caller requests.
-    pub(crate) fn read(path: &'static str, id: &str, summary: &'static str) -> Self {
-        let mut this = Self::new(Method::GET, path, RouteKind::Read, id, summary);
+    /// Declares a read at the consistency level that the caller requests if the method is `GET`, and otherwise a write.
+    pub(crate) fn new(endpoint: impl Into<AnyEndpoint>, summary: &'static str) -> Self {
+        let endpoint = endpoint.into();
+        match endpoint.method {
+            Method::GET => Self::read(endpoint, summary),
+            _ => Self::write(endpoint, summary),
+        }
+    }
+
+    fn read(endpoint: AnyEndpoint, summary: &'static str) -> Self {
+        let mut this = Self::of_kind(endpoint, RouteKind::Read, summary);
         this.query.push(LEVEL);
         this.headers.extend([X_USER, REQUEST_TIMEOUT_MS, X_MIN_POSITION]);
         this.errors(&ADMISSION_ERRORS)
@@ -258,9 +308,8 @@ impl Operation {
             .with_path_errors()
     }
 
-    /// Declares a write. It takes no body unless [`Self::json`] or a similar method adds one.
-    pub(crate) fn write(method: Method, path: &'static str, id: &str, summary: &'static str) -> Self {
-        let mut this = Self::new(method, path, RouteKind::Write(BodyKind::Unused), id, summary);
+    fn write(endpoint: AnyEndpoint, summary: &'static str) -> Self {
+        let mut this = Self::of_kind(endpoint, RouteKind::Write(BodyKind::Unused), summary);
         this.query.push(REDIRECT);
         this.headers.extend([
             X_USER,
@@ -273,81 +322,74 @@ impl Operation {
         this.errors(&ADMISSION_ERRORS).errors(&WRITE_ERRORS).with_path_errors()
     }
 
-    /// Declares a `PUT` of ephemeral data, such as typing, which is sent to other users but not stored.
-    pub(crate) fn ephemeral(path: &'static str, id: &str, summary: &'static str) -> Self {
-        let mut this = Self::new(Method::PUT, path, RouteKind::Write(BodyKind::Unused), id, summary);
+    /// Declares a request that writes nothing to the log before it answers, such as typing or asking for a challenge.
+    pub(crate) fn ephemeral(endpoint: impl Into<AnyEndpoint>, summary: &'static str) -> Self {
+        let mut this = Self::of_kind(endpoint.into(), RouteKind::Write(BodyKind::Unused), summary);
         this.headers.extend([X_USER, REQUEST_TIMEOUT_MS]);
         this.errors(&ADMISSION_ERRORS)
             .errors(&[Kind::BodyTimeout, Kind::TooLarge])
             .with_path_errors()
     }
 
-    /// Declares a `POST` that writes nothing to the log before it answers, such as a signal or a request for a challenge.
-    pub(crate) fn ephemeral_post(path: &'static str, id: &str, summary: &'static str) -> Self {
-        let mut this = Self::ephemeral(path, id, summary);
-        this.method = Method::POST;
-        this.errors(&[Code::Conflict])
-    }
-
     /// Declares a `GET` that is served even when the node is overloaded.
-    pub(crate) fn probe(path: &'static str, id: &str, summary: &'static str) -> Self {
-        Self::new(Method::GET, path, RouteKind::Probe, id, summary)
+    pub(crate) fn probe(endpoint: impl Into<AnyEndpoint>, summary: &'static str) -> Self {
+        Self::of_kind(endpoint.into(), RouteKind::Probe, summary)
     }
 
     /// Declares a `GET` that a browser opens without a token, and that sends it on to another site.
-    pub(crate) fn navigation(path: &'static str, id: &str, summary: &'static str) -> Self {
-        let this = Self::probe(path, id, summary).class(Class::Read).with_path_errors();
+    pub(crate) fn navigation(endpoint: impl Into<AnyEndpoint>, summary: &'static str) -> Self {
+        let this = Self::probe(endpoint, summary).class(Class::Read).with_path_errors();
         let this = this.errors(&UNAVAILABLE).errors(&[Code::RateLimited, Code::Conflict]);
         this.add_response(303, Content::Nothing, &[header::LOCATION])
     }
 
-    pub(crate) fn post(path: &'static str, id: &str, summary: &'static str) -> Self {
-        Self::write(Method::POST, path, id, summary)
-    }
-
-    pub(crate) fn put(path: &'static str, id: &str, summary: &'static str) -> Self {
-        Self::write(Method::PUT, path, id, summary)
-    }
-
-    pub(crate) fn patch(path: &'static str, id: &str, summary: &'static str) -> Self {
-        Self::write(Method::PATCH, path, id, summary)
-    }
-
-    pub(crate) fn delete(path: &'static str, id: &str, summary: &'static str) -> Self {
-        Self::write(Method::DELETE, path, id, summary)
-    }
-
     /// Creates a placeholder for requests that match no route. It is not documented, but uses the same middleware.
     pub(crate) fn unmatched(label: &'static str) -> Self {
-        Self::new(Method::GET, label, RouteKind::Probe, "", "")
+        Self {
+            path: label,
+            ..Self::probe(AnyEndpoint::default(), "")
+        }
     }
 
-    fn new(method: Method, path: &'static str, rule: RouteKind, id: &str, summary: &'static str) -> Self {
-        // Aliases under the `/api/` prefix need their own operation id.
-        let suffix = if path.starts_with("/api/") { "UnderApi" } else { "" };
+    fn of_kind(endpoint: AnyEndpoint, rule: RouteKind, summary: &'static str) -> Self {
         let (class, rate) = match rule {
             RouteKind::Probe => (None, RatePolicy::Unlimited),
             RouteKind::Read => (Some(Class::Read), RatePolicy::User),
             RouteKind::Write(_) => (Some(Class::Write), RatePolicy::User),
         };
-        Self {
-            method,
-            path,
+        let this = Self {
+            method: endpoint.method,
+            path: endpoint.path,
             rule,
             class,
             rate,
             takes_subprotocol_token: false,
-            id: format!("{id}{suffix}"),
+            id: camel_case(endpoint.name),
             tag: "",
             summary,
             description: "",
             segments: Vec::new(),
             query: Vec::new(),
             headers: vec![X_REQUEST_ID],
-            body: None,
+            body: endpoint.body,
+            answer: endpoint.answer,
             responses: Vec::new(),
             errors: COMMON_ERRORS.to_vec(),
             allowed_in_transactions: false,
+        };
+        match this.body {
+            Some(_) => this.with_body(BodyKind::Json),
+            None => this,
+        }
+    }
+
+    /// Sets the section. If no response is declared, adds 200 with the endpoint's answer, or 204 if it has none.
+    pub(crate) fn finish(mut self, tag: &'static str) -> Self {
+        self.tag = tag;
+        match self.answer {
+            _ if !self.responses.is_empty() => self,
+            Some(_) => self.responds(200),
+            None => self.no_content(),
         }
     }
 
@@ -426,17 +468,19 @@ impl Operation {
         self
     }
 
-    pub(crate) fn json<T: JsonSchema>(self) -> Self {
-        self.with_body(BodyKind::Json, schema_of::<T>)
+    /// Makes the JSON body optional. An empty body counts as an empty object.
+    pub(crate) fn optional_body(self) -> Self {
+        self.with_body(BodyKind::OptionalJson)
     }
 
-    /// Declares an optional JSON body. An empty body counts as an empty object.
-    pub(crate) fn optional_json<T: JsonSchema>(self) -> Self {
-        self.with_body(BodyKind::OptionalJson, schema_of::<T>)
+    pub(crate) fn merge_patch(self) -> Self {
+        self.with_body(BodyKind::MergePatch)
     }
 
-    pub(crate) fn merge_patch<T: JsonSchema>(self) -> Self {
-        self.with_body(BodyKind::MergePatch, schema_of::<T>)
+    /// Describes a body that the client passes on as a `Value`.
+    pub(crate) fn body_schema<T: JsonSchema>(mut self) -> Self {
+        self.body = Some(schema_of::<T>);
+        self
     }
 
     /// Declares an upload. Uploads support neither conditions nor redirects, because the client would learn of a failed
@@ -450,9 +494,8 @@ impl Operation {
         self.class(Class::Upload).without_redirect()
     }
 
-    fn with_body(mut self, rule: BodyKind, schema: SchemaOf) -> Self {
+    fn with_body(mut self, rule: BodyKind) -> Self {
         self.rule = RouteKind::Write(rule);
-        self.body = Some(schema);
         self.errors(&[Kind::UnsupportedMediaType])
     }
 
@@ -498,13 +541,13 @@ impl Operation {
     }
 
     /// Adds a JSON response without an ETag.
-    pub(crate) fn responds<T: JsonSchema>(self, status: u16) -> Self {
-        self.add_response(status, Content::Json(schema_of::<T>), &[])
+    pub(crate) fn responds(self, status: u16) -> Self {
+        self.add_answer(status, &[])
     }
 
     /// Adds a 200 response with an entity and its ETag. A read also gets `If-None-Match` and a 304 response.
-    pub(crate) fn entity<T: JsonSchema>(self) -> Self {
-        let this = self.add_response(200, Content::Json(schema_of::<T>), &[header::ETAG]);
+    pub(crate) fn entity(self) -> Self {
+        let this = self.add_answer(200, &[header::ETAG]);
         if this.rule == RouteKind::Read {
             this.header(header::IF_NONE_MATCH)
                 .add_response(304, Content::Nothing, &[header::ETAG])
@@ -515,13 +558,13 @@ impl Operation {
 
     /// Adds a 200 response with an entity whose JSON changes over time while its ETag stays the same. Such a route
     /// never responds with 304.
-    pub(crate) fn volatile_entity<T: JsonSchema>(self) -> Self {
-        self.add_response(200, Content::Json(schema_of::<T>), &[header::ETAG])
+    pub(crate) fn volatile_entity(self) -> Self {
+        self.add_answer(200, &[header::ETAG])
     }
 
     /// Adds a 201 response with a new entity, its ETag and its location.
-    pub(crate) fn created<T: JsonSchema>(self) -> Self {
-        self.add_response(201, Content::Json(schema_of::<T>), &[header::ETAG, header::LOCATION])
+    pub(crate) fn created(self) -> Self {
+        self.add_answer(201, &[header::ETAG, header::LOCATION])
     }
 
     pub(crate) fn no_content(self) -> Self {
@@ -539,9 +582,8 @@ impl Operation {
     }
 
     /// Adds a response with one page of a list, and the `limit` and `cursor` parameters.
-    pub(crate) fn list<T: JsonSchema>(self) -> Self {
-        self.query(&[LIMIT, CURSOR])
-            .add_response(200, Content::Json(schema_of::<T>), &[header::LINK])
+    pub(crate) fn list(self) -> Self {
+        self.query(&[LIMIT, CURSOR]).add_answer(200, &[header::LINK])
     }
 
     pub(crate) fn text(self, media_type: &'static str) -> Self {
@@ -580,9 +622,10 @@ impl Operation {
         self.add_response(200, Content::Json(|_| json_schema!({"type": "object"})), &[])
     }
 
-    /// Adds an event stream as the response. `Events` lists its events.
-    pub(crate) fn events<Events: JsonSchema>(self) -> Self {
-        self.add_response(200, Content::Events(schema_of::<Events>), &[X_ACCEL_BUFFERING])
+    /// Adds an event stream as the response. The endpoint's answer lists its events.
+    pub(crate) fn events(self) -> Self {
+        let events = self.answer.expect("the endpoint declares its events");
+        self.add_response(200, Content::Events(events), &[X_ACCEL_BUFFERING])
     }
 
     /// Adds an upgrade to a WebSocket. `Requests` and `Answers` describe the frames of the client and of the server.
@@ -593,6 +636,11 @@ impl Operation {
             answers: schema_of::<Answers>,
         };
         self.add_response(101, frames, &[])
+    }
+
+    fn add_answer(self, status: u16, headers: &[HeaderName]) -> Self {
+        let answer = self.answer.expect("the endpoint declares an answer");
+        self.add_response(status, Content::Json(answer), headers)
     }
 
     /// Adds a response with the given headers, plus the standard headers for this kind of route.

@@ -12,12 +12,17 @@ use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
 use crate::openapi::DOCS_POLICY;
 
+quorate_client::endpoints! {
+    OPENAPI: GET "/openapi.json";
+    DOCS: GET "/docs";
+}
+
 pub(super) fn routes(table: Table) -> Table {
     let (document, page) = (Arc::clone(&table.description), Arc::clone(&table.description));
     table
         .section("Description")
         .add(
-            Operation::probe("/openapi.json", "openapi", "Get this API's OpenAPI 3.1 document").any_json(),
+            Operation::probe(OPENAPI, "Get this API's OpenAPI 3.1 document").any_json(),
             move |call: Call| {
                 let document = Arc::clone(&document);
                 async move {
@@ -30,7 +35,7 @@ pub(super) fn routes(table: Table) -> Table {
             },
         )
         .add(
-            Operation::probe("/docs", "docs", "Get the API reference as HTML").text("text/html; charset=utf-8"),
+            Operation::probe(DOCS, "Get the API reference as HTML").text("text/html; charset=utf-8"),
             move |call: Call| {
                 let page = Arc::clone(&page);
                 async move {

@@ -95,10 +95,7 @@ impl Table {
     }
 
     fn add_boxed(mut self, operation: Operation, handler: Handler) -> Self {
-        let operation = Arc::new(Operation {
-            tag: self.tag,
-            ..operation
-        });
+        let operation = Arc::new(operation.finish(self.tag));
         assert_eq!(
             operation.class == Some(Class::Admin),
             operation.path.starts_with("/v1/cluster") || operation.path.starts_with("/v1/backup"),

@@ -24,38 +24,31 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Undo")
         .add(
-            Operation::read(
-                "/v1/deletions",
-                "listDeletions",
+            Operation::new(
+                wire::LIST_DELETIONS,
                 "List the deleted rooms and users that can come back",
             )
             .errors(&[Code::Forbidden])
-            .list::<wire::DeletionList>(),
+            .list(),
             list,
         )
         .add(
-            Operation::post(
-                "/v1/deletions/{deletion}/undelete",
-                "undelete",
-                "Bring a deleted room or user back",
-            )
-            .segment::<wire::schema::Rev>("deletion", "The number of the deletion.")
-            .optional_json::<wire::Undeletion>()
-            .errors(&[Code::Forbidden, Code::AlreadyExists, Code::Conflict])
-            .no_content(),
+            Operation::new(wire::UNDELETE, "Bring a deleted room or user back")
+                .segment::<wire::schema::Rev>("deletion", "The number of the deletion.")
+                .optional_body()
+                .errors(&[Code::Forbidden, Code::AlreadyExists, Code::Conflict]),
             undelete,
         )
         .add(
-            Operation::read("/v1/undo", "getUndo", "Show how long a deletion can be undone")
-                .responds::<wire::Undo>(200)
-                .errors(&[Code::Forbidden]),
+            Operation::new(wire::GET_UNDO, "Show how long a deletion can be undone").errors(&[Code::Forbidden]),
             get,
         )
         .add(
-            Operation::put("/v1/undo", "setUndo", "Set how long a deletion can be undone")
-                .json::<wire::NewUndo>()
-                .errors(&[Code::Forbidden, Code::Conflict, Code::Invalid])
-                .no_content(),
+            Operation::new(wire::SET_UNDO, "Set how long a deletion can be undone").errors(&[
+                Code::Forbidden,
+                Code::Conflict,
+                Code::Invalid,
+            ]),
             put,
         )
 }
@@ -126,6 +119,5 @@ async fn get(call: Call) -> Result<Response, Problem> {
 
 async fn put(call: Call) -> Result<Response, Problem> {
     let wire::NewUndo { within_ms, .. } = call.json()?;
-    let committed = call.write(call.write_intent()?, SetUndo { within_ms }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(call.write_intent()?, SetUndo { within_ms }).await
 }

@@ -80,29 +80,38 @@ fn hashed_name(name: &str) -> Option<&'static str> {
     names.find(|name| name.starts_with(stem) && name.ends_with(extension))
 }
 
+quorate_client::endpoints! {
+    PAGE: GET "/";
+    PAGE_SCRIPT: GET "/page/app.js";
+    PAGE_WORKER: GET "/page/worker.js";
+    PAGE_STYLE: GET "/page/app.css";
+    PAGE_ICON: GET "/page/icon.svg";
+    CLIENT_SCRIPT: GET "/client.mjs";
+    PAGE_FILE: GET "/page/{asset}";
+}
+
 pub(super) fn routes(mut table: Table) -> Table {
     table = table.section("Page").add(
-        Operation::probe("/", "page", "The chat page for browsers").text("text/html; charset=utf-8"),
+        Operation::probe(PAGE, "The chat page for browsers").text("text/html; charset=utf-8"),
         index,
     );
-    for (path, id, summary) in [
-        ("/page/app.js", "pageScript", "The page's script"),
-        ("/page/worker.js", "pageWorker", "The page's service worker"),
-        ("/page/app.css", "pageStyle", "The page's style sheet"),
-        ("/page/icon.svg", "pageIcon", "The page's icon"),
+    for (endpoint, summary) in [
+        (PAGE_SCRIPT, "The page's script"),
+        (PAGE_WORKER, "The page's service worker"),
+        (PAGE_STYLE, "The page's style sheet"),
+        (PAGE_ICON, "The page's icon"),
         (
-            "/client.mjs",
-            "clientScript",
+            CLIENT_SCRIPT,
             "The client for JavaScript: a module for browsers and Node.js",
         ),
     ] {
-        let name = path.rsplit('/').next().unwrap_or_default();
+        let name = endpoint.path.rsplit('/').next().unwrap_or_default();
         let name = hashed_name(name).unwrap_or(name);
-        let operation = Operation::probe(path, id, summary).asset(media_type(name).expect("the type is listed"));
+        let operation = Operation::probe(endpoint, summary).asset(media_type(name).expect("the type is listed"));
         table = table.add(operation, move |call: Call| async move { asset(&call, name) });
     }
     table.add(
-        Operation::probe("/page/{asset}", "pageFile", "Another file of the page")
+        Operation::probe(PAGE_FILE, "Another file of the page")
             .segment::<String>("asset", "The file's name, which differs between builds.")
             .asset("*/*"),
         async |call: Call| asset(&call, &call.text("asset")?),

@@ -7,8 +7,8 @@ use reqwest::header::HeaderName;
 use super::{OpenResponse, ReadMode, Request};
 use crate::breaker::Breaker;
 use crate::client::Client;
+use crate::endpoint::path::encode;
 use crate::error::Error;
-use crate::path::encode;
 
 pub(super) const IF_LOCK: HeaderName = HeaderName::from_static("if-lock");
 

@@ -12,7 +12,7 @@ use reqwest::header::{CONNECTION, HeaderMap, HeaderName, HeaderValue};
 use super::{BODY_BYTES_MAX, Request, cause, hints, outcome};
 use crate::client::Client;
 use crate::error::Error;
-use crate::route::resolver::Silent;
+use crate::route::resolver::AddressOrder;
 
 /// The header that names the node that a request is for, so that other nodes can refuse it.
 const FOR_NODE: HeaderName = HeaderName::from_static("x-quorate-for-node");
@@ -84,9 +84,9 @@ impl Client {
             }
             let may_have_been_silent = misses >= MISSES_BEFORE_SILENT_ADDRESSES;
             let treatment = if may_have_been_silent {
-                Silent::Try
+                AddressOrder::Unchanged
             } else {
-                Silent::Avoid
+                AddressOrder::SilentLast
             };
             let mut exchange = self.shared.resolver.exchange(treatment);
             let sent = tokio::time::timeout(silence_max, exchange.send(builder)).await;

@@ -11,6 +11,7 @@ use super::{Request, hints};
 use crate::client::Client;
 use crate::error::Error;
 use crate::route::{Choice, Hints};
+use crate::wire::{LIVEZ, READYZ};
 
 /// The health checks sent to a node during a slow request. If they fail, the request moves to another node.
 pub(super) struct Probes {
@@ -29,7 +30,7 @@ pub(super) struct Probes {
 /// without a leader cannot serve such a request. They tolerate enough failures that a normal failover does not abort
 /// the request.
 pub(super) const READINESS_PROBES: Probes = Probes {
-    path: "/readyz",
+    path: READYZ.path,
     pause: Duration::from_secs(2),
     time: Duration::from_secs(2),
     failed_max: 3,
@@ -38,7 +39,7 @@ pub(super) const READINESS_PROBES: Probes = Probes {
 /// The health checks for ordinary requests, which usually take milliseconds. A node that is busy or electing a leader
 /// still passes them. A paused process fails the first one about when the cluster has replaced it as the leader.
 pub(super) const LIVENESS_PROBES: Probes = Probes {
-    path: "/livez",
+    path: LIVEZ.path,
     pause: Duration::from_millis(200),
     time: Duration::from_millis(300),
     failed_max: 2,
@@ -89,7 +90,7 @@ impl Client {
                     }
                 }
             }
-            let (asks, request) = (self.with_times(time, time), Request::read(probes.path.to_owned()));
+            let (asks, request) = (self.with_times(time, time), Request::read(probes.path));
             match asks.request_once(&node.url, &request).await {
                 Ok(_) => failures = 0,
                 Err(error) if probes.any_answer && has_response(&error) => failures = 0,

@@ -14,11 +14,11 @@ use crate::upload::Uploading;
 pub(crate) struct Request {
     pub(super) method: Method,
     /// The percent-encoded path and query.
-    pub(super) path: String,
-    pub(super) body: Option<(&'static str, Bytes)>,
-    /// A streamed upload, sent instead of `body`.
+    pub(crate) path: String,
+    pub(crate) json: Option<Bytes>,
+    /// A streamed upload, sent instead of `json`.
     pub(super) upload: Option<Arc<Uploading>>,
-    retry_policy: RetryPolicy,
+    pub(crate) retry_policy: RetryPolicy,
     pub(super) headers: HeaderMap,
     /// How long the request asks the node to wait, in addition to the processing time.
     pub(super) wait: Duration,
@@ -26,7 +26,7 @@ pub(crate) struct Request {
 
 /// The effect of retrying a request.
 #[derive(Debug, Clone)]
-enum RetryPolicy {
+pub(crate) enum RetryPolicy {
     /// A read, which is always safe to retry.
     Read,
     /// A write with an idempotency key. It is applied once, and a retry gets the original response.
@@ -46,76 +46,20 @@ enum RetryPolicy {
 }
 
 impl Request {
-    pub(crate) fn read(path: String) -> Self {
-        Self {
-            method: Method::GET,
-            path,
-            body: None,
-            retry_policy: RetryPolicy::Read,
-            headers: HeaderMap::new(),
-            wait: Duration::ZERO,
-            upload: None,
-        }
-    }
-
-    /// Creates an idempotent write that is not a command in the Raft log, and so has no idempotency key.
-    pub(crate) fn idempotent(method: Method, path: String, body: Option<(&'static str, Bytes)>) -> Self {
+    pub(crate) fn new(method: Method, path: String, retry_policy: RetryPolicy) -> Self {
         Self {
             method,
             path,
-            body,
-            retry_policy: RetryPolicy::Idempotent,
+            json: None,
+            retry_policy,
             headers: HeaderMap::new(),
             wait: Duration::ZERO,
             upload: None,
         }
     }
 
-    pub(crate) fn write(method: Method, path: String, body: Option<(&'static str, Bytes)>, key: String) -> Self {
-        Self {
-            method,
-            path,
-            body,
-            retry_policy: RetryPolicy::Keyed(key),
-            headers: HeaderMap::new(),
-            wait: Duration::ZERO,
-            upload: None,
-        }
-    }
-
-    pub(crate) fn sign_out(path: String) -> Self {
-        Self {
-            retry_policy: RetryPolicy::SignOut,
-            ..Self::idempotent(Method::DELETE, path, None)
-        }
-    }
-
-    pub(crate) fn renewal(path: String, body: Option<(&'static str, Bytes)>) -> Self {
-        Self {
-            retry_policy: RetryPolicy::Renewal,
-            ..Self::idempotent(Method::POST, path, body)
-        }
-    }
-
-    pub(crate) fn release(path: String) -> Self {
-        Self {
-            retry_policy: RetryPolicy::Release,
-            ..Self::idempotent(Method::DELETE, path, None)
-        }
-    }
-
-    pub(crate) fn unrepeatable(path: String, body: (&'static str, Bytes)) -> Self {
-        Self {
-            retry_policy: RetryPolicy::Never,
-            ..Self::idempotent(Method::POST, path, Some(body))
-        }
-    }
-
-    pub(crate) fn unrepeatable_put(path: String, body: (&'static str, Bytes)) -> Self {
-        Self {
-            method: Method::PUT,
-            ..Self::unrepeatable(path, body)
-        }
+    pub(crate) fn read(path: impl Into<String>) -> Self {
+        Self::new(Method::GET, path.into(), RetryPolicy::Read)
     }
 
     pub(super) fn is_repeatable(&self) -> bool {
@@ -132,12 +76,6 @@ impl Request {
         self
     }
 
-    /// Makes a read use `POST`.
-    pub(crate) fn posted(mut self) -> Self {
-        self.method = Method::POST;
-        self
-    }
-
     /// Waits until an attempt has timed out. For an upload, only time without progress counts.
     pub(super) async fn overdue(&self, budget: Duration) {
         match &self.upload {
@@ -151,7 +89,7 @@ impl Request {
         self
     }
 
-    pub(super) fn is_write(&self) -> bool {
+    pub(crate) fn is_write(&self) -> bool {
         !matches!(self.retry_policy, RetryPolicy::Read)
     }
 

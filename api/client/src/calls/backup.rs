@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use crate::attempt::{Request, decode};
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::{path, with_query};
 use crate::reading::Level;
 
 /// A copy of the store's state that one node holds for a limited time. Its files are concatenated and split into pieces
@@ -78,21 +77,24 @@ pub const SHA256_HEADER: &str = "x-quorate-sha256";
 /// The response header that counts the uploaded files which the node has found lost while it served the backup.
 pub const FILES_LOST_HEADER: &str = "x-quorate-files-lost";
 
+crate::endpoints! {
+    pub BEGIN_BACKUP: GET "/v1/backup" -> Backup;
+    pub GET_BACKUP_CHECK: GET "/v1/backup/{backup}" -> BackupCheck;
+    pub GET_BACKUP_PIECE: GET "/v1/backup/{backup}/{piece}";
+}
+
 impl Client {
     /// Asks a node to take a backup of its current state and hold it for download. Requires root. This can take several
     /// seconds, so set [`Options::attempt`](crate::Options::attempt) high enough.
     pub async fn begin_backup(&self, level: Level) -> Result<Backup, Error> {
-        let level = match level {
-            Level::Linearizable => None,
-            Level::Local => Some("local".to_owned()),
-        };
-        self.read(with_query(path(&["backup"])?, &[("level", level)])).await
+        let level = (level == Level::Local).then_some("local");
+        self.call(BEGIN_BACKUP, [])?.query("level", level).await
     }
 
     /// Asks the node that holds a backup how far it has checked it. Fails like [`Client::backup_piece`].
     pub async fn backup_check(&self, node: u64, backup: &str) -> Result<BackupCheck, Error> {
         let (_, body) = self
-            .request_node(node, &Request::read(path(&["backup", backup])?))
+            .request_node(node, &self.call(GET_BACKUP_CHECK, [&backup])?.request)
             .await?;
         decode(&body, false)
     }
@@ -113,19 +115,21 @@ impl Client {
         backup: &str,
         piece: u64,
     ) -> Result<(BackupPiece, u64), Error> {
-        self.piece_at(node, path(&["backup", backup, &piece.to_string()])?)
+        self.piece_at(node, self.call(GET_BACKUP_PIECE, [&backup, &piece])?.request)
             .await
     }
 
     /// Like [`Client::backup_piece`], for the index of the backup's uploaded files. It has 40 bytes for each content:
     /// its SHA-256, and its length in big-endian order. Pieces beyond its end are empty.
     pub async fn backup_index_piece(&self, node: u64, backup: &str, piece: u64) -> Result<BackupPiece, Error> {
-        let path = path(&["backup", backup, &piece.to_string()])?;
-        Ok(self.piece_at(node, format!("{path}?index=true")).await?.0)
+        let request = self
+            .call(GET_BACKUP_PIECE, [&backup, &piece])?
+            .query("index", [true])
+            .request;
+        Ok(self.piece_at(node, request).await?.0)
     }
 
-    async fn piece_at(&self, node: u64, path: String) -> Result<(BackupPiece, u64), Error> {
-        let request = Request::read(path);
+    async fn piece_at(&self, node: u64, request: Request) -> Result<(BackupPiece, u64), Error> {
         let (headers, bytes) = self.request_node(node, &request).await?;
         let header = |name| headers.get(name).and_then(|value| value.to_str().ok());
         let lost = header(FILES_LOST_HEADER).and_then(|count| count.parse().ok());

@@ -1,13 +1,10 @@
 //! The schedule by which the cluster backs itself up.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::json;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::schema;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -77,21 +74,25 @@ pub struct BackupProblem {
     pub detail: String,
 }
 
+crate::endpoints! {
+    pub SCHEDULE_BACKUPS: PUT "/v1/cluster/backups" (NewBackupSchedule);
+    pub UNSCHEDULE_BACKUPS: DELETE "/v1/cluster/backups";
+    pub GET_BACKUPS: GET "/v1/cluster/backups" -> Backups;
+}
+
 impl Client {
     /// Makes the cluster back itself up, or changes its schedule. Root only.
     pub async fn schedule_backups(&self, schedule: &NewBackupSchedule) -> Result<(), Error> {
-        self.write_body_no_content(Method::PUT, path(&["cluster", "backups"])?, json(schedule))
-            .await
+        self.call(SCHEDULE_BACKUPS, [])?.json(schedule).await
     }
 
     /// Ends the schedule. The backups stay at their place. Root only.
     pub async fn unschedule_backups(&self) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["cluster", "backups"])?)
-            .await
+        self.call(UNSCHEDULE_BACKUPS, [])?.await
     }
 
     /// Returns the schedule, and what can be restored. Admins only.
     pub async fn backups(&self) -> Result<Backups, Error> {
-        self.read(path(&["cluster", "backups"])?).await
+        self.call(GET_BACKUPS, [])?.await
     }
 }

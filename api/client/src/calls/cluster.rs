@@ -1,15 +1,12 @@
 //! The cluster and its nodes.
 
-use reqwest::Method;
 use reqwest::header::DATE;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::json;
 use crate::attempt::{Request, decode};
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::{path, with_query};
 use crate::wire::{present, schema};
 
 /// The result of one node's readiness check (`/readyz`).
@@ -244,10 +241,32 @@ impl Finding {
     }
 }
 
+/// An empty JSON object.
+#[doc(hidden)]
+#[derive(Debug, Default, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Nothing {}
+
+crate::endpoints! {
+    pub LIVEZ: GET "/livez";
+    pub READYZ: GET "/readyz";
+    pub METRICS: GET "/metrics";
+    pub ADD_NODE: POST "/v1/cluster/nodes" (NewNode) -> Change;
+    pub ADD_REPLICA: POST "/v1/cluster/replicas" (NewNode) -> Change;
+    pub PROMOTE_REPLICA: POST "/v1/cluster/nodes/{id}/promote" (Promotion) -> Change;
+    pub REFILL_NODE: POST "/v1/cluster/nodes/{id}/refill" (Refill) -> Nothing;
+    pub SKIP_COMMAND: POST "/v1/cluster/skip" (Skip);
+    pub REMOVE_NODE: DELETE "/v1/cluster/nodes/{id}";
+    pub GET_CLUSTER: GET "/v1/cluster" -> Cluster;
+    pub TRANSFER_LEADERSHIP: POST "/v1/cluster/transfer" (Transfer) -> NewLeader;
+    pub TAKE_SNAPSHOT: POST "/v1/cluster/snapshot" (Nothing) -> Nothing;
+    pub VERIFY_CLUSTER: GET "/v1/cluster/verify" -> Verification;
+}
+
 impl Client {
     /// Returns the cluster as seen by the first node that responds, and adds the nodes' URLs to this client.
     pub async fn cluster(&self) -> Result<Cluster, Error> {
-        let cluster: Cluster = self.read(path(&["cluster"])?).await?;
+        let cluster = self.call(GET_CLUSTER, [])?.await?;
         self.shared.route().learn(&cluster);
         Ok(cluster)
     }
@@ -255,53 +274,44 @@ impl Client {
     /// Starts adding or replacing a node, and returns the progress. Repeating the call for a change that is running or
     /// finished is harmless.
     pub async fn add_node(&self, node: &NewNode) -> Result<Change, Error> {
-        let request = Request::idempotent(Method::POST, path(&["cluster", "nodes"])?, Some(json(node)));
-        decode(&self.execute(&request).await?, true)
+        self.call(ADD_NODE, [])?.json(node).idempotent().await
     }
 
     /// Like [`Client::add_node`], for a read replica. `replaces` may name another read replica.
     pub async fn add_replica(&self, node: &NewNode) -> Result<Change, Error> {
-        let request = Request::idempotent(Method::POST, path(&["cluster", "replicas"])?, Some(json(node)));
-        decode(&self.execute(&request).await?, true)
+        self.call(ADD_REPLICA, [])?.json(node).idempotent().await
     }
 
     /// Starts making a read replica a voter, in place of the voter that it `replaces`, and returns the progress.
     /// Repeating the call is harmless.
     pub async fn promote(&self, id: u64, replaces: Option<u64>) -> Result<Change, Error> {
-        let path = path(&["cluster", "nodes", &id.to_string(), "promote"])?;
-        let request = Request::idempotent(Method::POST, path, Some(json(&Promotion { replaces })));
-        decode(&self.execute(&request).await?, true)
+        let body = Promotion { replaces };
+        self.call(PROMOTE_REPLICA, [&id])?.json(&body).idempotent().await
     }
 
     /// Starts replacing a node's state with that of the voter `from`, by default the leader's. The node's
     /// [`ClusterNode::data`] is `quarantined` until it has the new state.
     pub async fn refill(&self, id: u64, from: Option<u64>) -> Result<(), Error> {
-        let path = path(&["cluster", "nodes", &id.to_string(), "refill"])?;
-        let request = Request::idempotent(Method::POST, path, Some(json(&Refill { from })));
-        self.execute(&request).await.map(drop)
+        let request = self.call(REFILL_NODE, [&id])?.json(&Refill { from });
+        request.idempotent().answer_as::<()>().await
     }
 
     /// Makes the cluster skip the commands of this log entry that it cannot apply, although they may have been
     /// acknowledged. Only root may do this.
     pub async fn skip(&self, entry: u64) -> Result<(), Error> {
-        let request = Request::idempotent(Method::POST, path(&["cluster", "skip"])?, Some(json(&Skip { entry })));
-        self.execute(&request).await.map(drop)
+        self.call(SKIP_COMMAND, [])?.json(&Skip { entry }).idempotent().await
     }
 
     /// Removes a node, and returns once the removal is committed.
     pub async fn remove_node(&self, id: u64) -> Result<(), Error> {
-        let path = path(&["cluster", "nodes", &id.to_string()])?;
-        let request = Request::idempotent(Method::DELETE, path, None);
-        self.execute(&request).await.map(drop)
+        self.call(REMOVE_NODE, [&id])?.idempotent().await
     }
 
     /// Transfers leadership to the voter `to`, and returns the new leader's id. `None` chooses the voter with the most
     /// up-to-date log.
     pub async fn transfer(&self, to: Option<u64>) -> Result<u64, Error> {
-        let body = json(&Transfer { to });
-        let request = Request::idempotent(Method::POST, path(&["cluster", "transfer"])?, Some(body));
-        let NewLeader { leader } = decode(&self.execute(&request).await?, true)?;
-        Ok(leader)
+        let request = self.call(TRANSFER_LEADERSHIP, [])?.json(&Transfer { to });
+        Ok(request.idempotent().await?.leader)
     }
 
     /// Asks one node to start a snapshot. Behind a load balancer, call [`Client::find_node`] first.
@@ -309,54 +319,51 @@ impl Client {
     /// # Errors
     /// [`Error::Invalid`] if this client does not know the node's URL. Call [`Client::cluster`] first.
     pub async fn snapshot(&self, node: u64) -> Result<(), Error> {
-        let request = Request::idempotent(Method::POST, path(&["cluster", "snapshot"])?, None);
+        let request = self.call(TAKE_SNAPSHOT, [])?.idempotent().request;
         self.request_node(node, &request).await.map(drop)
     }
 
     /// Finds and remembers a URL that reaches this node, which may be a load balancer's. Returns the response's `Date`
     /// header, which shows the clock of the node or of a proxy in front of it.
     pub async fn find_node(&self, node: u64) -> Result<Option<String>, Error> {
-        let (headers, _) = self.request_node(node, &Request::read(path(&["cluster"])?)).await?;
+        let (headers, _) = self.request_node(node, &Request::read(GET_CLUSTER.path)).await?;
         Ok(headers.get(DATE).and_then(|date| date.to_str().ok()).map(str::to_owned))
     }
 
     /// Returns the cluster as seen by this node. Call [`Client::cluster`] first, so that the client knows the node's
     /// URL.
     pub async fn cluster_as_seen_by(&self, node: u64) -> Result<Cluster, Error> {
-        let (_, body) = self.request_node(node, &Request::read(path(&["cluster"])?)).await?;
+        let (_, body) = self.request_node(node, &Request::read(GET_CLUSTER.path)).await?;
         decode(&body, false)
     }
 
     /// Returns this node's metrics in the Prometheus text format. Call [`Client::cluster`] first.
     pub async fn metrics_of(&self, node: u64) -> Result<String, Error> {
-        let (_, body) = self.request_node(node, &Request::read("/metrics".to_owned())).await?;
+        let (_, body) = self.request_node(node, &Request::read(METRICS.path)).await?;
         Ok(String::from_utf8_lossy(&body).into_owned())
     }
 
     /// Checks that this node is ready; otherwise the error gives the reason. Call [`Client::cluster`] first.
     pub async fn readiness_of(&self, node: u64) -> Result<(), Error> {
-        self.request_node(node, &Request::read("/readyz".to_owned()))
-            .await
-            .map(drop)
+        self.request_node(node, &Request::read(READYZ.path)).await.map(drop)
     }
 
     /// Asks every node to hash its state at the same log entry, and compares the hashes. The call waits for the slowest
     /// node, so set [`Options::attempt`](crate::Options::attempt) high enough.
     pub async fn verify(&self) -> Result<Verification, Error> {
-        self.read(path(&["cluster", "verify"])?).await
+        self.call(VERIFY_CLUSTER, [])?.await
     }
 
     /// Goes on waiting for the comparison whose unfinished result had this `index`.
     #[doc(hidden)]
     pub async fn verify_since(&self, index: u64) -> Result<Verification, Error> {
-        let query = [("since", Some(index.to_string()))];
-        self.read(with_query(path(&["cluster", "verify"])?, &query)).await
+        self.call(VERIFY_CLUSTER, [])?.query("since", [index]).await
     }
 
     /// Checks the readiness of all known endpoints concurrently, without retries, and returns a result for each.
     pub async fn readyz(&self) -> Vec<Readiness> {
         let asked = self.endpoints().into_iter().map(|endpoint| async {
-            let answer = self.request_once(&endpoint, &Request::read("/readyz".to_owned())).await;
+            let answer = self.request_once(&endpoint, &Request::read(READYZ.path)).await;
             Readiness {
                 ready: answer.map(drop).map_err(|error| error.to_string()),
                 endpoint,

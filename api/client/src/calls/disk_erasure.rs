@@ -1,12 +1,11 @@
 //! Erasing deleted data from the nodes' disks.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
+use crate::wire::Nothing;
 
 /// How far the nodes have erased deleted data from their disks.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -31,14 +30,19 @@ pub struct NodeErasure {
     pub detail: Option<String>,
 }
 
+crate::endpoints! {
+    pub ERASE_DISKS: POST "/v1/cluster/erase" (Nothing);
+    pub GET_DISK_ERASURE: GET "/v1/cluster/erase" -> DiskErasure;
+}
+
 impl Client {
     /// Asks all nodes to erase from their disks what has been deleted so far, and returns at once. Admins only.
     pub async fn erase_disks(&self) -> Result<(), Error> {
-        self.write_no_content(Method::POST, path(&["cluster", "erase"])?).await
+        self.execute(&self.call(ERASE_DISKS, [])?.request).await.map(drop)
     }
 
     /// Returns how far each node has erased its disk. Admins only.
     pub async fn disk_erasure(&self) -> Result<DiskErasure, Error> {
-        self.read(path(&["cluster", "erase"])?).await
+        self.call(GET_DISK_ERASURE, [])?.await
     }
 }

@@ -1,13 +1,10 @@
 //! Whether the cluster requires all nodes to run with accounts on.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
@@ -26,15 +23,19 @@ pub struct NewAuthRule {
     pub waived: bool,
 }
 
+crate::endpoints! {
+    pub GET_AUTH_RULE: GET "/v1/cluster/auth" -> AuthRule;
+    pub SET_AUTH_RULE: PUT "/v1/cluster/auth" (NewAuthRule);
+}
+
 impl Client {
     /// Returns whether the cluster requires accounts. Admins only.
     pub async fn auth_rule(&self) -> Result<AuthRule, Error> {
-        self.read(path(&["cluster", "auth"])?).await
+        self.call(GET_AUTH_RULE, [])?.await
     }
 
     /// Allows nodes to serve without accounts, or takes that back. Admins only.
     pub async fn waive_auth(&self, waived: bool) -> Result<(), Error> {
-        self.write_body_no_content(Method::PUT, path(&["cluster", "auth"])?, json(&NewAuthRule { waived }))
-            .await
+        self.call(SET_AUTH_RULE, [])?.json(&NewAuthRule { waived }).await
     }
 }

@@ -1,13 +1,10 @@
 //! Where the contents of files are kept.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::json;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
@@ -33,16 +30,20 @@ pub struct NewFileStore {
     pub store: String,
 }
 
+crate::endpoints! {
+    pub SET_FILE_STORE: PUT "/v1/cluster/files" (NewFileStore);
+    pub GET_FILE_STORE: GET "/v1/cluster/files" -> FileStore;
+}
+
 impl Client {
     /// Chooses where files are kept: `nodes`, or `s3://BUCKET/PREFIX`. The files then move in the background. Root only.
     pub async fn set_file_store(&self, store: &str) -> Result<(), Error> {
-        let (path, store) = (path(&["cluster", "files"])?, store.to_owned());
-        self.write_body_no_content(Method::PUT, path, json(&NewFileStore { store }))
-            .await
+        let store = store.to_owned();
+        self.call(SET_FILE_STORE, [])?.json(&NewFileStore { store }).await
     }
 
     /// Returns where files are kept. Admins only.
     pub async fn file_store(&self) -> Result<FileStore, Error> {
-        self.read(path(&["cluster", "files"])?).await
+        self.call(GET_FILE_STORE, [])?.await
     }
 }

@@ -1,13 +1,10 @@
 //! Enabling the Matrix API, and registering its application services.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::json;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{present, schema};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -105,32 +102,37 @@ pub struct AppServiceList {
     pub services: Vec<AppService>,
 }
 
+crate::endpoints! {
+    pub PUT_APP_SERVICE: PUT "/v1/matrix/services/{service}" (NewAppService);
+    pub DELETE_APP_SERVICE: DELETE "/v1/matrix/services/{service}";
+    pub LIST_APP_SERVICES: GET "/v1/matrix/services" -> AppServiceList;
+    pub ENABLE_MATRIX: POST "/v1/matrix" (NewMatrix);
+    pub GET_MATRIX: GET "/v1/matrix" -> MatrixStatus;
+}
+
 impl Client {
     /// Enables the Matrix API. The leader then prepares the existing rooms in the background. Admins only.
     pub async fn enable_matrix(&self, server_name: &str) -> Result<(), Error> {
-        let (path, server_name) = (path(&["matrix"])?, server_name.to_owned());
-        self.write_body_no_content(Method::POST, path, json(&NewMatrix { server_name }))
-            .await
+        let server_name = server_name.to_owned();
+        self.call(ENABLE_MATRIX, [])?.json(&NewMatrix { server_name }).await
     }
 
     pub async fn matrix_status(&self) -> Result<MatrixStatus, Error> {
-        self.read(path(&["matrix"])?).await
+        self.call(GET_MATRIX, [])?.await
     }
 
     /// Registers an application service, or replaces its registration. Admins only.
     pub async fn put_app_service(&self, id: &str, service: &NewAppService) -> Result<(), Error> {
-        self.write_body_no_content(Method::PUT, path(&["matrix", "services", id])?, json(service))
-            .await
+        self.call(PUT_APP_SERVICE, [&id])?.json(service).await
     }
 
     /// Removes an application service. Its users and rooms stay. Admins only.
     pub async fn delete_app_service(&self, id: &str) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["matrix", "services", id])?)
-            .await
+        self.call(DELETE_APP_SERVICE, [&id])?.await
     }
 
     /// Returns the application services. Admins only.
     pub async fn app_services(&self) -> Result<AppServiceList, Error> {
-        self.read(path(&["matrix", "services"])?).await
+        self.call(LIST_APP_SERVICES, [])?.await
     }
 }

@@ -1,13 +1,10 @@
 //! Undoing the deletion of a room or a user.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::calls::{json, list};
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{present, schema};
 
 /// The deletion of a room or a user, which can still be undone.
@@ -72,30 +69,32 @@ pub struct NewUndo {
     pub within_ms: u64,
 }
 
+crate::endpoints! {
+    pub LIST_DELETIONS: GET "/v1/deletions" -> DeletionList;
+    pub UNDELETE: POST "/v1/deletions/{deletion}/undelete" (Undeletion);
+    pub GET_UNDO: GET "/v1/undo" -> Undo;
+    pub SET_UNDO: PUT "/v1/undo" (NewUndo);
+}
+
 impl Client {
     /// Returns one page of the deletions that can be undone. Admins only. `limit` is 1 to 500.
     pub async fn deletions(&self, limit: u32, cursor: Option<&str>) -> Result<DeletionList, Error> {
-        self.read(list(path(&["deletions"])?, limit, cursor)).await
+        self.call(LIST_DELETIONS, [])?.page(limit, cursor).await
     }
 
     /// Brings a deleted room or user back, under its old name unless `name` is given. Admins only.
     pub async fn undelete(&self, deletion: u64, name: Option<&str>) -> Result<(), Error> {
-        let (path, name) = (
-            path(&["deletions", &deletion.to_string(), "undelete"])?,
-            name.map(str::to_owned),
-        );
-        self.write_body_no_content(Method::POST, path, json(&Undeletion { name }))
-            .await
+        let name = name.map(str::to_owned);
+        self.call(UNDELETE, [&deletion])?.json(&Undeletion { name }).await
     }
 
     /// Returns how long a deletion can be undone. Admins only.
     pub async fn undo(&self) -> Result<Undo, Error> {
-        self.read(path(&["undo"])?).await
+        self.call(GET_UNDO, [])?.await
     }
 
     /// Sets how long a deletion can be undone. Admins only.
     pub async fn set_undo(&self, within_ms: u64) -> Result<(), Error> {
-        self.write_body_no_content(Method::PUT, path(&["undo"])?, json(&NewUndo { within_ms }))
-            .await
+        self.call(SET_UNDO, [])?.json(&NewUndo { within_ms }).await
     }
 }

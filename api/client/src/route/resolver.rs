@@ -17,19 +17,19 @@ const SILENCE_MIN: Duration = Duration::from_millis(250);
 const AVOID_FOR: Duration = Duration::from_secs(10);
 
 tokio::task_local! {
-    static RUNNING: Arc<Connection>;
+    static CURRENT_LOOKUP: Arc<Lookup>;
 }
 
 /// How a request treats the addresses that were silent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Silent {
-    Avoid,
-    Try,
+pub(crate) enum AddressOrder {
+    SilentLast,
+    Unchanged,
 }
 
 /// What a request and the resolver tell each other.
-struct Connection {
-    silent: Silent,
+struct Lookup {
+    order: AddressOrder,
     /// The address that is tried first. It is set only if the name has other addresses.
     address: OnceLock<SocketAddr>,
 }
@@ -61,11 +61,11 @@ impl Resolver {
         self.first.store(rand::random(), Ordering::Relaxed);
     }
 
-    pub(crate) fn exchange(&self, silent: Silent) -> Exchange<'_> {
+    pub(crate) fn exchange(&self, order: AddressOrder) -> Exchange<'_> {
         let address = OnceLock::new();
         Exchange {
             silent: &self.silent,
-            connection: Arc::new(Connection { silent, address }),
+            lookup: Arc::new(Lookup { order, address }),
             unanswered_since: None,
         }
     }
@@ -74,27 +74,27 @@ impl Resolver {
 /// Sends one request. If it is dropped without a response, the resolver avoids the request's address.
 pub(crate) struct Exchange<'a> {
     silent: &'a SilentAddresses,
-    connection: Arc<Connection>,
+    lookup: Arc<Lookup>,
     unanswered_since: Option<Instant>,
 }
 
 impl Exchange<'_> {
     pub(crate) async fn send(&mut self, request: RequestBuilder) -> reqwest::Result<Response> {
         self.unanswered_since = Some(Instant::now());
-        let response = RUNNING.scope(self.connection.clone(), request.send()).await?;
+        let response = CURRENT_LOOKUP.scope(self.lookup.clone(), request.send()).await?;
         self.unanswered_since = None;
         Ok(response)
     }
 
     /// Returns whether the request has made a new connection to a name that has several addresses.
     pub(crate) fn has_other_addresses(&self) -> bool {
-        self.connection.address.get().is_some()
+        self.lookup.address.get().is_some()
     }
 }
 
 impl Drop for Exchange<'_> {
     fn drop(&mut self) {
-        if let Some(&address) = self.connection.address.get()
+        if let Some(&address) = self.lookup.address.get()
             && self
                 .unanswered_since
                 .is_some_and(|since| since.elapsed() >= SILENCE_MIN)
@@ -112,12 +112,12 @@ impl Resolve for Resolver {
         let ordered = move |mut all: Vec<SocketAddr>| -> Addrs {
             let skipped = first % all.len().max(1);
             all.rotate_left(skipped);
-            if RUNNING.try_with(|it| it.silent) != Ok(Silent::Try) {
+            if CURRENT_LOOKUP.try_with(|it| it.order) != Ok(AddressOrder::Unchanged) {
                 let silent = silent.recent();
                 all.sort_by_key(|address| silent.iter().position(|(other, _)| other == address));
             }
             if let [address, _, ..] = all[..] {
-                _ = RUNNING.try_with(|it| it.address.set(address));
+                _ = CURRENT_LOOKUP.try_with(|it| it.address.set(address));
             }
             Box::new(all.into_iter())
         };

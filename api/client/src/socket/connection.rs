@@ -11,8 +11,8 @@ use tokio_tungstenite::{WebSocketStream, client_async};
 
 use crate::route::Hints;
 use crate::tls::{self, Line, Trust};
-use crate::wire::Problem;
 use crate::wire::socket::{Hello, SUBPROTOCOL};
+use crate::wire::{OPEN_SOCKET, Problem};
 
 pub(super) struct Connection {
     stream: WebSocketStream<Line>,
@@ -55,7 +55,7 @@ impl Connection {
                     &tls::explain(&error).unwrap_or_else(|| error.to_string()),
                 )
             })?;
-        let target = format!("ws{}/v1/ws", url.strip_prefix("http").unwrap_or(url));
+        let target = format!("ws{}{}", url.strip_prefix("http").unwrap_or(url), OPEN_SOCKET.path);
         let mut request = target
             .into_client_request()
             .map_err(|error| failed("the node's address is not a URL", &error))?;

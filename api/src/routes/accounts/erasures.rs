@@ -25,13 +25,12 @@ const ID: Parameter = Parameter::optional(
 
 pub(super) fn routes(table: Table) -> Table {
     table.add(
-        Operation::read(
-            "/v1/erasures",
-            "listErasures",
+        Operation::new(
+            wire::LIST_ERASURES,
             "List the running and the finished erasures of users",
         )
         .errors(&[Code::Forbidden])
-        .list::<wire::ErasureList>()
+        .list()
         .query(&[ID]),
         list,
     )

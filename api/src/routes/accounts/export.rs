@@ -9,6 +9,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use futures::StreamExt;
 use http::{HeaderValue, Method, StatusCode, header};
+use quorate_client::wire;
 use quorate_service::context::Context;
 use quorate_service::dispatch::Consistency;
 use quorate_service::files::download;
@@ -51,14 +52,10 @@ type Zip = ZipWriter<StreamWriter<BufWriter<Pieces>>>;
 
 pub(super) fn routes(table: Table) -> Table {
     table.add(
-        Operation::read(
-            "/v1/users/{user}/export",
-            "exportUser",
-            "Download all that is stored about a user",
-        )
-        .description("For that user and for admins. If the export fails after it has begun, the connection is cut.")
-        .errors(&[Code::Forbidden, Code::Conflict])
-        .zip(),
+        Operation::new(wire::EXPORT_USER, "Download all that is stored about a user")
+            .description("For that user and for admins. If the export fails after it has begun, the connection is cut.")
+            .errors(&[Code::Forbidden, Code::Conflict])
+            .zip(),
         export,
     )
 }

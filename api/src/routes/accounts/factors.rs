@@ -37,75 +37,51 @@ struct Confirmation {
 }
 
 pub(super) fn routes(table: Table) -> Table {
-    const FACTORS: &str = "/v1/users/{user}/factors";
     table
         .section("Second factors")
         .add(
-            Operation::read(FACTORS, "getFactors", "Show a user's second factors")
-                .description("For the user, admins and root.")
-                .responds::<wire::Factors>(200),
+            Operation::new(wire::GET_FACTORS, "Show a user's second factors")
+                .description("For the user, admins and root."),
             get,
         )
         .add(
-            Operation::delete(FACTORS, "removeFactors", "Remove all second factors of a user")
+            Operation::new(wire::REMOVE_FACTORS, "Remove all second factors of a user")
                 .description("For the user, admins and root. It needs a confirmed session.")
-                .errors(&[Code::Conflict])
-                .no_content(),
+                .errors(&[Code::Conflict]),
             async |call: Call| remove(&call, Some(call.name("user")?), Factor::All).await,
         )
         .add(
-            Operation::ephemeral_post(
-                "/v1/me/totp/begin",
-                "beginTotp",
-                "Get a secret for an authenticator app",
-            )
-            .description("It needs a confirmed session, and stores nothing.")
-            .responds::<wire::TotpSetup>(200),
+            Operation::ephemeral(wire::BEGIN_TOTP, "Get a secret for an authenticator app")
+                .errors(&[Code::Conflict])
+                .description("It needs a confirmed session, and stores nothing."),
             begin_totp,
         )
         .add(
-            Operation::put(
-                "/v1/me/totp",
-                "putTotp",
-                "Make an authenticator app the caller's second factor",
-            )
-            .description("It replaces an earlier app, and needs a confirmed session.")
-            .without_idempotency_key()
-            .json::<wire::NewTotp>()
-            .errors(&[Code::Conflict, Code::Invalid])
-            .responds::<wire::RecoveryCodes>(200),
+            Operation::new(wire::PUT_TOTP, "Make an authenticator app the caller's second factor")
+                .description("It replaces an earlier app, and needs a confirmed session.")
+                .without_idempotency_key()
+                .errors(&[Code::Conflict, Code::Invalid]),
             put_totp,
         )
         .add(
-            Operation::delete("/v1/me/totp", "removeTotp", "Remove the caller's authenticator app")
+            Operation::new(wire::REMOVE_TOTP, "Remove the caller's authenticator app")
                 .description("It needs a confirmed session.")
-                .errors(&[Code::NotFound, Code::Conflict])
-                .no_content(),
+                .errors(&[Code::NotFound, Code::Conflict]),
             async |call: Call| remove(&call, None, Factor::Totp).await,
         )
         .add(
-            Operation::post(
-                "/v1/me/recovery-codes",
-                "replaceRecoveryCodes",
-                "Replace the caller's recovery codes",
-            )
-            .description("It needs a confirmed session.")
-            .without_idempotency_key()
-            .errors(&[Code::NotFound, Code::Conflict])
-            .responds::<wire::RecoveryCodes>(200),
+            Operation::new(wire::REPLACE_RECOVERY_CODES, "Replace the caller's recovery codes")
+                .description("It needs a confirmed session.")
+                .without_idempotency_key()
+                .errors(&[Code::NotFound, Code::Conflict]),
             replace_codes,
         )
         .add(
-            Operation::post(
-                "/v1/me/confirmation",
-                "confirmSession",
-                "Confirm the session for five minutes",
-            )
-            .description("Send it after a refusal whose `cause` is `confirmation`. A wrong code gets 403.")
-            .without_idempotency_key()
-            .json::<Confirmation>()
-            .errors(&[Code::NotFound, Code::Conflict])
-            .no_content(),
+            Operation::new(wire::CONFIRM_SESSION, "Confirm the session for five minutes")
+                .description("Send it after a refusal whose `cause` is `confirmation`. A wrong code gets 403.")
+                .without_idempotency_key()
+                .body_schema::<Confirmation>()
+                .errors(&[Code::NotFound, Code::Conflict]),
             confirm,
         )
 }
@@ -127,10 +103,8 @@ pub(super) fn render(factors: &Factors) -> Object {
 }
 
 pub(super) async fn remove(call: &Call, user: Option<String>, factor: Factor) -> Result<Response, Problem> {
-    let committed = call
-        .write(call.write_intent()?, RemoveFactor::new(user, factor))
-        .await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(call.write_intent()?, RemoveFactor::new(user, factor))
+        .await
 }
 
 async fn begin_totp(call: Call) -> Result<Response, Problem> {

@@ -31,34 +31,29 @@ const SUBJECT: Parameter = Parameter::required(
 );
 
 pub(super) fn routes(table: Table) -> Table {
-    const IDENTITIES: &str = "/v1/users/{user}/identities";
     table
         .section("Sessions")
         .add(
-            Operation::read(IDENTITIES, "listIdentities", "List a user's external identities")
+            Operation::new(wire::LIST_IDENTITIES, "List a user's external identities")
                 .description("For the user, admins and root.")
-                .responds::<wire::IdentityList>(200)
                 .errors(&[Code::Forbidden]),
             list,
         )
         .add(
-            Operation::post(IDENTITIES, "addIdentity", "Link an external identity to a user")
+            Operation::new(wire::ADD_IDENTITY, "Link an external identity to a user")
                 .description(
                     "Users prove the identity with a JWT. Admins and root may give the issuer and subject instead. \
                      It needs a confirmed session.",
                 )
-                .json::<wire::NewIdentity>()
                 .errors(&[Kind::from(Code::Forbidden), Code::Conflict.into(), Kind::NotReady])
-                .no_content()
                 .also_in_transactions(),
             add,
         )
         .add(
-            Operation::delete(IDENTITIES, "removeIdentity", "Unlink an external identity from a user")
+            Operation::new(wire::REMOVE_IDENTITY, "Unlink an external identity from a user")
                 .description("The user's sessions stay valid. Your own identity needs a confirmed session.")
                 .query(&[ISSUER, SUBJECT])
                 .errors(&[Code::Forbidden, Code::Conflict])
-                .no_content()
                 .also_in_transactions(),
             remove,
         )
@@ -116,8 +111,7 @@ pub(super) async fn add(call: Call) -> Result<Response, Problem> {
     };
     identity.check().map_err(Problem::refused)?;
     let link = LinkIdentity { user, identity, proven };
-    let committed = call.write(intent, link).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, link).await
 }
 
 pub(super) async fn remove(call: Call) -> Result<Response, Problem> {
@@ -133,8 +127,7 @@ pub(super) async fn remove(call: Call) -> Result<Response, Problem> {
         subject: named("subject")?,
     };
     identity.check().map_err(Problem::refused)?;
-    let committed = call.write(intent, UnlinkIdentity { user, identity }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, UnlinkIdentity { user, identity }).await
 }
 
 fn check_size(jwt: &str) -> Result<(), Problem> {

@@ -16,33 +16,29 @@ use crate::render::time;
 use crate::routes::Table;
 
 pub(super) fn routes(table: Table) -> Table {
-    const KEYS: &str = "/v1/users/{user}/keys";
     table
         .section("Sessions")
         .add(
-            Operation::post(KEYS, "createKey", "Create a key for a program")
+            Operation::new(wire::CREATE_KEY, "Create a key for a program")
                 .description(
                     "For the user, admins and root. It needs a confirmed session. The key is a bearer token that acts \
                      as the user, and is shown only once.",
                 )
                 .without_idempotency_key()
-                .json::<wire::NewKey>()
                 .errors(&[Code::Conflict])
-                .responds::<wire::CreatedKey>(201),
+                .responds(201),
             create,
         )
         .add(
-            Operation::read(KEYS, "listKeys", "List a user's keys")
-                .description("For the user, admins and root. Oldest first. Tokens are not included.")
-                .responds::<wire::KeyList>(200),
+            Operation::new(wire::LIST_KEYS, "List a user's keys")
+                .description("For the user, admins and root. Oldest first. Tokens are not included."),
             list,
         )
         .add(
-            Operation::delete("/v1/users/{user}/keys/{key}", "revokeKey", "Revoke a key")
+            Operation::new(wire::REVOKE_KEY, "Revoke a key")
                 .description("Its token is refused from then on, and its open streams end.")
                 .segment::<u64>("key", "The key's number.")
-                .errors(&[Code::Conflict])
-                .no_content(),
+                .errors(&[Code::Conflict]),
             revoke,
         )
 }
@@ -75,8 +71,7 @@ async fn list(call: Call) -> Result<Response, Problem> {
 async fn revoke(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let command = RevokeKey::new(call.name("user")?, Revision(call.seq("key")?.0));
-    let committed = call.write(intent, command).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, command).await
 }
 
 pub(super) fn render(key: &BotKey) -> Object {

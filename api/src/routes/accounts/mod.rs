@@ -17,10 +17,7 @@ pub(super) mod users;
 use super::Table;
 
 pub(super) fn routes(mut table: Table) -> Table {
-    // The user routes are served and documented under both `/v1` and `/api`.
-    for (all, one) in [("/v1/users", "/v1/users/{user}"), ("/api/users", "/api/users/{user}")] {
-        table = users::routes(table, all, one);
-    }
+    table = users::routes(table);
     table = suspensions::routes(table);
     table = erasures::routes(table);
     table = export::routes(table);

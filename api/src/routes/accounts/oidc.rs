@@ -27,38 +27,33 @@ const CHALLENGE: Parameter = Parameter::optional(
 );
 const ISSUER: &str = "The issuer's name, as `GET /v1/sign-in` lists it.";
 
+quorate_client::endpoints! {
+    BEGIN_SIGN_IN: GET "/v1/sign-in/{issuer}";
+    FINISH_SIGN_IN: GET "/v1/sign-in/{issuer}/callback";
+}
+
 pub(super) fn routes(table: Table) -> Table {
     table
         .section("Sessions")
         .add(
-            Operation::probe("/v1/sign-in", "listSignInMethods", "List the ways to sign in")
-                .description("Needs no token.")
-                .responds::<wire::SignInMethods>(200),
+            Operation::probe(wire::LIST_SIGN_IN_METHODS, "List the ways to sign in").description("Needs no token."),
             methods,
         )
         .add(
-            Operation::navigation(
-                "/v1/sign-in/{issuer}",
-                "beginSignIn",
-                "Send a browser to an OpenID Connect provider",
-            )
-            .description("The browser must open it at `--public-url`, because it gets a cookie for the callback.")
-            .segment::<String>("issuer", ISSUER)
-            .query(&[RETURN_TO, CHALLENGE]),
+            Operation::navigation(BEGIN_SIGN_IN, "Send a browser to an OpenID Connect provider")
+                .description("The browser must open it at `--public-url`, because it gets a cookie for the callback.")
+                .segment::<String>("issuer", ISSUER)
+                .query(&[RETURN_TO, CHALLENGE]),
             begin,
         )
         .add(
-            Operation::navigation(
-                "/v1/sign-in/{issuer}/callback",
-                "finishSignIn",
-                "Take a browser back from a provider",
-            )
-            .description(
-                "The redirect URI to register at the provider. It sends the browser to `return_to` with \
+            Operation::navigation(FINISH_SIGN_IN, "Take a browser back from a provider")
+                .description(
+                    "The redirect URI to register at the provider. It sends the browser to `return_to` with \
                      `#quorate_ticket=…`. `POST /v1/sessions` exchanges the ticket for a session, or says why the \
                      sign-in failed. Providers add their own query parameters, so unknown ones are ignored.",
-            )
-            .segment::<String>("issuer", ISSUER),
+                )
+                .segment::<String>("issuer", ISSUER),
             callback,
         )
 }

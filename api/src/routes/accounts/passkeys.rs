@@ -68,76 +68,57 @@ struct PasskeySession {
     device: Option<String>,
 }
 
+quorate_client::endpoints! {
+    BEGIN_PASSKEY: POST "/v1/me/passkeys/begin" -> PasskeyOptions;
+    ADD_PASSKEY: POST "/v1/me/passkeys/finish" (NewPasskey) -> wire::RecoveryCodes;
+    LIST_PASSKEYS: GET "/v1/me/passkeys" -> wire::PasskeyList;
+    BEGIN_CONFIRMATION: POST "/v1/me/confirmation/begin" -> PasskeyOptions;
+    BEGIN_PASSKEY_SIGN_IN: POST "/v1/sessions/passkey/begin" (PasskeyStart) -> PasskeyOptions;
+    SIGN_IN_WITH_PASSKEY: POST "/v1/sessions/passkey/finish" (PasskeySession) -> wire::Session;
+}
+
 pub(super) fn routes(table: Table) -> Table {
-    let finish = |path, id, summary| {
-        let operation = Operation::post(path, id, summary).without_idempotency_key();
-        operation.errors(&[Code::Conflict])
-    };
     table
         .section("Second factors")
         .add(
-            Operation::ephemeral_post(
-                "/v1/me/passkeys/begin",
-                "beginPasskey",
-                "Get a challenge for a new passkey",
-            )
-            .description("It needs a confirmed session.")
-            .responds::<PasskeyOptions>(200),
+            Operation::ephemeral(BEGIN_PASSKEY, "Get a challenge for a new passkey")
+                .errors(&[Code::Conflict])
+                .description("It needs a confirmed session."),
             begin_registration,
         )
         .add(
-            finish("/v1/me/passkeys/finish", "addPasskey", "Add a passkey of the caller")
-                .json::<NewPasskey>()
-                .responds::<wire::RecoveryCodes>(200),
+            Operation::new(ADD_PASSKEY, "Add a passkey of the caller")
+                .without_idempotency_key()
+                .errors(&[Code::Conflict]),
             finish_registration,
         )
+        .add(Operation::new(LIST_PASSKEYS, "List the caller's passkeys"), list)
         .add(
-            Operation::read("/v1/me/passkeys", "listPasskeys", "List the caller's passkeys")
-                .responds::<wire::PasskeyList>(200),
-            list,
-        )
-        .add(
-            Operation::delete(
-                "/v1/me/passkeys/{id}",
-                "removePasskey",
-                "Remove one of the caller's passkeys",
-            )
-            .description("It needs a confirmed session.")
-            .segment::<u64>("id", "The passkey's number.")
-            .errors(&[Code::Conflict])
-            .no_content(),
+            Operation::new(wire::REMOVE_PASSKEY, "Remove one of the caller's passkeys")
+                .description("It needs a confirmed session.")
+                .segment::<u64>("id", "The passkey's number.")
+                .errors(&[Code::Conflict]),
             async |call: Call| factors::remove(&call, None, Factor::Passkey(Revision(call.seq("id")?.0))).await,
         )
         .add(
-            Operation::ephemeral_post(
-                "/v1/me/confirmation/begin",
-                "beginConfirmation",
-                "Get a challenge to confirm the session",
-            )
-            .responds::<PasskeyOptions>(200),
+            Operation::ephemeral(BEGIN_CONFIRMATION, "Get a challenge to confirm the session")
+                .errors(&[Code::Conflict]),
             begin_confirmation,
         )
         .section("Sessions")
         .add(
-            Operation::ephemeral_post(
-                "/v1/sessions/passkey/begin",
-                "beginPasskeySignIn",
-                "Get a challenge to sign in with a passkey",
-            )
-            .rate(RatePolicy::SignIn)
-            .optional_json::<PasskeyStart>()
-            .responds::<PasskeyOptions>(200),
+            Operation::ephemeral(BEGIN_PASSKEY_SIGN_IN, "Get a challenge to sign in with a passkey")
+                .errors(&[Code::Conflict])
+                .rate(RatePolicy::SignIn)
+                .optional_body(),
             begin_sign_in,
         )
         .add(
-            finish(
-                "/v1/sessions/passkey/finish",
-                "signInWithPasskey",
-                "Sign in with a passkey",
-            )
-            .rate(RatePolicy::SignIn)
-            .json::<PasskeySession>()
-            .responds::<wire::Session>(201),
+            Operation::new(SIGN_IN_WITH_PASSKEY, "Sign in with a passkey")
+                .without_idempotency_key()
+                .errors(&[Code::Conflict])
+                .rate(RatePolicy::SignIn)
+                .responds(201),
             finish_sign_in,
         )
 }

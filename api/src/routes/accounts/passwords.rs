@@ -24,53 +24,37 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Sessions")
         .add(
-            Operation::post(
-                "/v1/users/{user}/sessions",
-                "openSession",
-                "Sign a user in without a password",
-            )
-            .description("For admins and root. Meant for an app's back end that authenticates its users itself.")
-            .without_idempotency_key()
-            .optional_json::<wire::OpenSession>()
-            .responds::<wire::Session>(201)
-            .errors(&[Code::Forbidden, Code::Conflict]),
+            Operation::new(wire::OPEN_SESSION, "Sign a user in without a password")
+                .description("For admins and root. Meant for an app's back end that authenticates its users itself.")
+                .without_idempotency_key()
+                .optional_body()
+                .responds(201)
+                .errors(&[Code::Forbidden, Code::Conflict]),
             open,
         )
         .add(
-            Operation::post(
-                "/v1/users/{user}/password-reset",
-                "allowPassword",
-                "Create a password reset token",
-            )
-            .description(
-                "For admins and root. The token works once. It expires after a day, or when a new one is made.",
-            )
-            .without_idempotency_key()
-            .responds::<wire::PasswordToken>(201)
-            .errors(&[Code::Forbidden, Code::Conflict]),
+            Operation::new(wire::ALLOW_PASSWORD, "Create a password reset token")
+                .description(
+                    "For admins and root. The token works once. It expires after a day, or when a new one is made.",
+                )
+                .without_idempotency_key()
+                .responds(201)
+                .errors(&[Code::Forbidden, Code::Conflict]),
             create_reset_token,
         )
         .add(
-            Operation::put(
-                "/v1/users/{user}/password",
-                "setPassword",
-                "Set a new password with a reset token",
-            )
-            .rate(RatePolicy::SignIn)
-            .description("Needs no sign-in. Ends all sessions of the user.")
-            .without_idempotency_key()
-            .json::<wire::NewPassword>()
-            .errors(&[Code::Conflict, Code::Invalid])
-            .no_content(),
+            Operation::new(wire::SET_PASSWORD, "Set a new password with a reset token")
+                .rate(RatePolicy::SignIn)
+                .description("Needs no sign-in. Ends all sessions of the user.")
+                .without_idempotency_key()
+                .errors(&[Code::Conflict, Code::Invalid]),
             set,
         )
         .add(
-            Operation::put("/v1/me/password", "changePassword", "Change the caller's password")
+            Operation::new(wire::CHANGE_PASSWORD, "Change the caller's password")
                 .description("Ends the caller's other sessions and their keys. A wrong old password gets 403.")
                 .without_idempotency_key()
-                .json::<wire::PasswordChange>()
-                .errors(&[Code::Conflict, Code::Invalid])
-                .no_content(),
+                .errors(&[Code::Conflict, Code::Invalid]),
             change,
         )
 }

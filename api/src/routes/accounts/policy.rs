@@ -23,17 +23,18 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Policy")
         .add(
-            Operation::read("/v1/policy", "getPolicy", "Show what users and guests may do")
+            Operation::new(wire::GET_POLICY, "Show what users and guests may do")
                 .description("For admins and root.")
-                .entity::<wire::Policy>()
+                .entity()
                 .errors(&[Code::Forbidden]),
             get,
         )
         .add(
-            Operation::patch("/v1/policy", "updatePolicy", "Change what users and guests may do")
+            Operation::new(wire::UPDATE_POLICY, "Change what users and guests may do")
                 .description("For admins and root. The change applies at once, also to open sessions.")
-                .merge_patch::<PolicyPatch>()
-                .entity::<wire::Policy>()
+                .merge_patch()
+                .body_schema::<PolicyPatch>()
+                .entity()
                 .errors(&[Code::Forbidden, Code::Conflict]),
             patch,
         )

@@ -31,7 +31,7 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Sessions")
         .add(
-            Operation::post("/v1/sessions", "signIn", "Sign in")
+            Operation::new(wire::SIGN_IN, "Sign in")
                 .rate(RatePolicy::SignIn)
                 .description(
                     "Takes a password, a JWT from a configured issuer, or the ticket of OpenID Connect. A user with a \
@@ -40,49 +40,36 @@ pub(super) fn routes(table: Table) -> Table {
                      session token extends that session.",
                 )
                 .without_idempotency_key()
-                .json::<wire::Credentials>()
                 .errors(&[Code::AlreadyExists, Code::Conflict])
-                .responds::<wire::Session>(201),
+                .responds(201),
             create,
         )
         .add(
-            Operation::delete(
-                "/v1/sessions/current",
-                "signOut",
-                "End the session that the request is made with",
-            )
+            Operation::new(wire::SIGN_OUT, "End the session that the request is made with")
             .without_idempotency_key()
-            .errors(&[Code::NotFound])
-            .no_content(),
+            .errors(&[Code::NotFound]),
             delete_current,
         )
         .add(
-            Operation::read("/v1/sessions", "listSessions", "List the caller's sessions")
+            Operation::new(wire::LIST_SESSIONS, "List the caller's sessions")
                 .description("Oldest first. Tokens are not included.")
                 .query(&[USER])
-                .responds::<wire::SessionList>(200)
                 .errors(&[Code::Forbidden, Code::NotFound]),
             list,
         )
         .add(
-            Operation::delete(
-                "/v1/sessions/{session}",
-                "endSession",
-                "End one of the caller's sessions",
-            )
+            Operation::new(wire::END_SESSION, "End one of the caller's sessions")
             .description("Its token is refused from then on, and its open streams end.")
             .segment::<u64>("session", "The session's number.")
             .query(&[USER])
-            .errors(&[Code::Forbidden, Code::Conflict])
-            .no_content(),
+            .errors(&[Code::Forbidden, Code::Conflict]),
             delete,
         )
         .add(
-            Operation::read("/v1/me", "getMe", "Show who the caller is")
+            Operation::new(wire::GET_ME, "Show who the caller is")
                 .description(
                     "Returns the user identified by the token or `X-Quorate-User`, or `root` for the administrator.",
-                )
-                .responds::<wire::Me>(200),
+                ),
             me,
         )
 }
@@ -132,8 +119,7 @@ pub(super) async fn delete(call: Call) -> Result<Response, Problem> {
         user: user(&params)?,
         session: Revision(call.seq("session")?.0),
     };
-    let committed = call.write(intent, command).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, command).await
 }
 
 fn user(params: &Params) -> Result<Option<String>, Problem> {
@@ -197,6 +183,5 @@ pub(super) async fn delete_current(call: Call) -> Result<Response, Problem> {
     // Ignore the idempotency key. The token is invalid after the sign-out, so a retry would fail authentication before
     // it could get the stored result.
     let intent = call.write_intent()?.without_key();
-    let committed = call.write(intent, EndSession).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, EndSession).await
 }

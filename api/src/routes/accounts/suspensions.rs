@@ -18,28 +18,23 @@ use crate::routes::{Table, page_params, with_next_link};
 const LIST: List = List('x');
 
 pub(super) fn routes(table: Table) -> Table {
-    const ONE: &str = "/v1/users/{user}/suspension";
     table
         .add(
-            Operation::put(ONE, "suspendUser", "Suspend a user")
+            Operation::new(wire::SUSPEND_USER, "Suspend a user")
                 .description(
                     "For admins. Nothing acts in the user's name until the suspension ends, and the user's locks end.",
                 )
-                .json::<wire::NewSuspension>()
-                .errors(&[Code::Forbidden, Code::Conflict, Code::Invalid])
-                .no_content(),
+                .errors(&[Code::Forbidden, Code::Conflict, Code::Invalid]),
             put,
         )
         .add(
-            Operation::delete(ONE, "liftSuspension", "Lift a suspension")
-                .errors(&[Code::Forbidden, Code::Conflict])
-                .no_content(),
+            Operation::new(wire::LIFT_SUSPENSION, "Lift a suspension").errors(&[Code::Forbidden, Code::Conflict]),
             delete,
         )
         .add(
-            Operation::read("/v1/suspensions", "listSuspensions", "List the suspended users")
+            Operation::new(wire::LIST_SUSPENSIONS, "List the suspended users")
                 .errors(&[Code::Forbidden])
-                .list::<wire::SuspensionList>(),
+                .list(),
             list,
         )
 }
@@ -55,8 +50,8 @@ async fn put(call: Call) -> Result<Response, Problem> {
 
 async fn delete(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
-    let committed = call.write(intent, SuspendUser::lift(call.name("user")?)).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, SuspendUser::lift(call.name("user")?))
+        .await
 }
 
 async fn list(call: Call) -> Result<Response, Problem> {

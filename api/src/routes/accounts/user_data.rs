@@ -15,37 +15,33 @@ use crate::http::{checks, headers};
 use crate::routes::Table;
 
 pub(super) fn routes(table: Table) -> Table {
-    const ONE: &str = "/v1/me/data/{name}";
     const KEY: &str = "The key of the value, percent-encoded.";
     table
         .section("Private data")
         .add(
-            Operation::read("/v1/me/data", "listData", "List the caller's data keys").responds::<wire::DataList>(200),
+            Operation::new(wire::LIST_DATA, "List the caller's data keys"),
             list,
         )
         .add(
-            Operation::read(ONE, "getData", "Read a private value")
+            Operation::new(wire::GET_DATA, "Read a private value")
                 .segment::<wire::schema::Name>("name", KEY)
-                .entity::<wire::Data>(),
+                .entity(),
             get,
         )
         .add(
-            Operation::put(ONE, "putData", "Store a private value")
+            Operation::new(wire::PUT_DATA, "Store a private value")
                 .description(
                     "Any JSON except null, up to 64 KiB. Each user has 100 keys and 1 MiB. Admins see it only in an export.",
                 )
                 .segment::<wire::schema::Name>("name", KEY)
-                .json::<wire::NewData>()
                 .errors(&[Code::Conflict])
-                .no_content()
                 .also_in_transactions(),
             put,
         )
         .add(
-            Operation::delete(ONE, "deleteData", "Delete a private value")
+            Operation::new(wire::DELETE_DATA, "Delete a private value")
                 .segment::<wire::schema::Name>("name", KEY)
                 .errors(&[Code::Conflict])
-                .no_content()
                 .also_in_transactions(),
             delete,
         )
@@ -89,6 +85,5 @@ pub(super) async fn delete(call: Call) -> Result<Response, Problem> {
 async fn set(call: Call, value: Option<String>) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let key = call.name("name")?;
-    let committed = call.write(intent, PutData { key, value }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, PutData { key, value }).await
 }

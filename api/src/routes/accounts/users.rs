@@ -67,44 +67,56 @@ const ERASED_ID: Parameter = Parameter::optional(
     "With `erase=true`, the user's id. It allows erasing a user whose account is already deleted.",
 );
 
-pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Table {
+/// Adds the routes, which are served and documented under both `/v1` and `/api`.
+pub(super) fn routes(table: Table) -> Table {
+    routes_at(routes_at(table, |under_v1| under_v1), under_api)
+}
+
+fn under_api(mut operation: Operation) -> Operation {
+    operation.id.push_str("UnderApi");
+    operation.path = match operation.path == wire::LIST_USERS.path {
+        true => "/api/users",
+        false => "/api/users/{user}",
+    };
+    operation
+}
+
+fn routes_at(table: Table, at: fn(Operation) -> Operation) -> Table {
     table
         .section("Users")
         .add(
-            Operation::post(all, "createUser", "Create a user")
+            at(Operation::new(wire::CREATE_USER, "Create a user"))
                 .rate(RatePolicy::SignUp)
                 .description(
                     "For root and admins. With `--sign-up open`, anyone may sign up with a password and no token. \
                      A password is hashed before anything is written.",
                 )
-                .json::<wire::NewUser>()
-                .created::<wire::User>()
+                .created()
                 .errors(&[Code::Forbidden, Code::AlreadyExists, Code::Invalid])
                 .also_in_transactions(),
             create,
         )
         .add(
-            Operation::read(all, "listUsers", "List or search the users, or look them up by name or id")
-                .list::<wire::UserList>()
+            at(Operation::new(wire::LIST_USERS, "List or search the users, or look them up by name or id"))
+                .list()
                 .query(&[NAME, ID, SEARCH_TEXT]),
             list,
         )
         .add(
-            Operation::read(one, "getUser", "Show a user").entity::<wire::User>(),
+            at(Operation::new(wire::GET_USER, "Show a user")).entity(),
             get,
         )
         .add(
-            Operation::patch(one, "updateUser", "Change a user")
+            at(Operation::new(wire::UPDATE_USER, "Change a user"))
                 .description("Only admins and root may set `role`, `guest` and `bot`. A renamed user can still be found by the \
-                     old name.")
-                .merge_patch::<UserPatch>()
-                .entity::<wire::User>()
+                     old name.").merge_patch().body_schema::<UserPatch>()
+                .entity()
                 .errors(&[Code::Forbidden, Code::AlreadyExists, Code::Conflict, Code::Invalid])
                 .also_in_transactions(),
             patch,
         )
         .add(
-            Operation::delete(one, "deleteUser", "Delete a user")
+            at(Operation::new(wire::DELETE_USER, "Delete a user"))
                 .description(
                     "The user's memberships end, but their messages stay. A room that loses its last owner passes to its \
                      longest-standing member.",
@@ -308,8 +320,7 @@ pub(super) async fn delete(call: Call) -> Result<Response, Problem> {
     if id.is_some() {
         return Err(Problem::bad_request("the query parameter `id` requires `erase=true`"));
     }
-    let committed = call.write(intent, DeleteUser { user }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, DeleteUser { user }).await
 }
 
 /// Hashes the password, if there is one. Also returns an intent whose idempotency fingerprint does not reveal it.

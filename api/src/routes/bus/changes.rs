@@ -46,10 +46,9 @@ const EVENTS: Parameter = Parameter::optional(
 
 pub(super) fn routes(table: Table) -> Table {
     table.section("Changes").add(
-        Operation::read("/v1/changes", "listChanges", "Read the store's changes, in order")
+        Operation::new(wire::LIST_CHANGES, "Read the store's changes, in order")
             .description("For admins and services. Repeat with the returned `position`, immediately if `more` is true.")
             .query(&[POSITION, LIMIT, WAIT_MS, ROOM, EVENTS])
-            .responds::<wire::ChangePage>(200)
             .errors(&[Code::Forbidden, Code::NotFound, Code::Conflict]),
         list,
     )

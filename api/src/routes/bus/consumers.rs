@@ -28,106 +28,89 @@ const LIST: List = List('c');
 const DEAD: List = List('d');
 
 pub(super) fn routes(table: Table) -> Table {
-    const ONE: &str = "/v1/consumers/{group}";
     let of_group = |operation: Operation| {
         operation
             .segment::<wire::schema::Name>("group", "The group's name, percent-encoded.")
             .errors(&[Code::Forbidden])
     };
-    let post = |path, id, summary| of_group(Operation::post(path, id, summary)).errors(&[Code::Conflict]);
     table
         .section("Consumer groups")
         .add(
-            Operation::read("/v1/consumers", "listGroups", "List the consumer groups")
-                .list::<wire::GroupList>()
+            Operation::new(wire::LIST_GROUPS, "List the consumer groups")
+                .list()
                 .errors(&[Code::Forbidden]),
             list,
         )
         .add(
-            of_group(Operation::put(
-                ONE,
-                "putGroup",
+            of_group(Operation::new(
+                wire::PUT_GROUP,
                 "Create a group, or replace its settings",
             ))
             .description(
                 "For admins and services, and for a bot with the group's name. `position` moves an existing group and \
                  drops its pending deliveries.",
             )
-            .optional_json::<wire::PutGroup>()
-            .volatile_entity::<wire::Group>()
+            .optional_body()
+            .volatile_entity()
             .errors(&[Code::Conflict, Code::PositionExpired]),
             put,
         )
         .add(
-            of_group(Operation::read(ONE, "getGroup", "Read a group's settings and progress"))
-                .volatile_entity::<wire::Group>(),
+            of_group(Operation::new(wire::GET_GROUP, "Read a group's settings and progress")).volatile_entity(),
             get,
         )
         .add(
-            of_group(Operation::delete(ONE, "deleteGroup", "Delete a group"))
-                .no_content()
-                .errors(&[Code::Conflict]),
+            of_group(Operation::new(wire::DELETE_GROUP, "Delete a group")).errors(&[Code::Conflict]),
             delete,
         )
         .add(
-            post(
-                "/v1/consumers/{group}/next",
-                "nextDeliveries",
+            of_group(Operation::new(
+                wire::NEXT_DELIVERIES,
                 "Take the next changes of a group",
-            )
+            ))
             .description("A retry with the same `Idempotency-Key` gets the same deliveries while they are in flight.")
             .without_idempotency_key()
-            .optional_json::<wire::Next>()
-            .responds::<wire::Deliveries>(200)
+            .optional_body()
+            .responds(200)
             .header(IDEMPOTENCY_KEY),
             deliveries::next,
         )
         .add(
-            post("/v1/consumers/{group}/ack", "ack", "Acknowledge deliveries")
+            of_group(Operation::new(wire::ACK, "Acknowledge deliveries"))
                 .description("Safe to repeat. Deliveries that are not in flight are counted in `X-Quorate-Late`.")
                 .without_idempotency_key()
-                .json::<wire::Acknowledge>()
                 .no_content_with(X_LATE),
             deliveries::ack,
         )
         .add(
-            post(
-                "/v1/consumers/{group}/extend",
-                "extendDeliveries",
+            of_group(Operation::new(
+                wire::EXTEND_DELIVERIES,
                 "Ask for more time for deliveries",
-            )
+            ))
             .description("Safe to repeat. It also holds for the member's other deliveries from the same rooms.")
-            .without_idempotency_key()
-            .json::<wire::ExtendDeliveries>()
-            .responds::<wire::Extended>(200),
+            .without_idempotency_key(),
             deliveries::extend,
         )
         .add(
-            post("/v1/consumers/{group}/nack", "nack", "Return deliveries for a retry")
+            of_group(Operation::new(wire::NACK, "Return deliveries for a retry"))
                 .description("Safe to repeat. Later deliveries from the same rooms are returned too.")
-                .without_idempotency_key()
-                .json::<wire::Nack>()
-                .no_content(),
+                .without_idempotency_key(),
             deliveries::nack,
         )
         .add(
-            of_group(Operation::read(
-                "/v1/consumers/{group}/dead",
-                "listDeadLetters",
+            of_group(Operation::new(
+                wire::LIST_DEAD_LETTERS,
                 "List dead letters: changes whose delivery failed too often",
             ))
-            .list::<wire::DeadList>(),
+            .list(),
             dead,
         )
         .add(
-            post(
-                "/v1/consumers/{group}/dead/requeue",
-                "requeue",
-                "Deliver dead letters again",
-            )
-            .description("Without `positions`, requeues the oldest 1,000, or as many as the group has capacity for.")
-            .optional_json::<wire::Requeue>()
-            .responds::<wire::Requeued>(200),
+            of_group(Operation::new(wire::REQUEUE, "Deliver dead letters again"))
+                .description(
+                    "Without `positions`, requeues the oldest 1,000, or as many as the group has capacity for.",
+                )
+                .optional_body(),
             requeue,
         )
 }
@@ -173,8 +156,7 @@ async fn get(call: Call) -> Result<Response, Problem> {
 async fn delete(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let queue = Queue::group(call.name("group")?);
-    let committed = call.write(intent, DeleteQueue { queue }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, DeleteQueue { queue }).await
 }
 
 /// Loads the changes that `items` refer to, from the first one on, for as many as fit in one response. `named_at` is

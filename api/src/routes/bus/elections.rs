@@ -16,7 +16,6 @@ use crate::routes::Table;
 use crate::streams::watching::{self, Subject};
 
 pub(super) fn routes(table: Table) -> Table {
-    const CANDIDATE: &str = "/v1/elections/{election}/candidates/{id}";
     let named = |operation: Operation| {
         operation
             .segment::<Name>("election", "The election's name, percent-encoded.")
@@ -25,45 +24,37 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Elections")
         .add(
-            named(Operation::put(
-                CANDIDATE,
-                "putCandidate",
+            named(Operation::new(
+                wire::PUT_CANDIDATE,
                 "Become a candidate, or renew a candidacy",
             ))
             .description(
                 "The earliest candidate is the leader. Repeat the request every third of `ttl_ms`. A write with \
                      `If-Lock: ELECTION;token=N` is applied only while the leader has that token.",
             )
-            .json::<wire::PutCandidate>()
-            .volatile_entity::<wire::Election>()
+            .volatile_entity()
             .errors(&[Code::Forbidden, Code::Conflict])
             .also_in_transactions(),
             put,
         )
         .add(
-            named(Operation::delete(CANDIDATE, "deleteCandidate", "Withdraw a candidate"))
-                .no_content()
+            named(Operation::new(wire::DELETE_CANDIDATE, "Withdraw a candidate"))
                 .errors(&[Code::Forbidden, Code::Conflict])
                 .also_in_transactions(),
             delete,
         )
         .add(
-            named(Operation::read(
-                "/v1/elections/{election}",
-                "getElection",
+            named(Operation::new(
+                wire::GET_ELECTION,
                 "Show an election's leader and candidates",
             ))
-            .volatile_entity::<wire::Election>(),
+            .volatile_entity(),
             get,
         )
         .add(
-            named(Operation::read(
-                "/v1/elections/{election}/stream",
-                "streamElection",
-                "Follow an election",
-            ))
-            .description(watching::DESCRIPTION)
-            .events::<wire::events::ElectionEvents>(),
+            named(Operation::new(wire::STREAM_ELECTION, "Follow an election"))
+                .description(watching::DESCRIPTION)
+                .events(),
             stream,
         )
 }
@@ -85,8 +76,7 @@ async fn put(call: Call) -> Result<Response, Problem> {
 async fn delete(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let (election, id) = (call.name("election")?, call.name("id")?);
-    let committed = call.write(intent, DeleteCandidate { election, id }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, DeleteCandidate { election, id }).await
 }
 
 /// Never returns 304, because `expires_in_ms` changes over time while the revision stays the same.

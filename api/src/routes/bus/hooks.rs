@@ -33,8 +33,6 @@ const STATE: Parameter = Parameter::optional(
 );
 
 pub(super) fn routes(table: Table) -> Table {
-    const ONE: &str = "/v1/hooks/{hook}";
-    const RETRY: &str = "/v1/hooks/{hook}/deliveries/{id}/retry";
     let of_hook = |operation: Operation| {
         operation
             .segment::<wire::schema::Name>("hook", "The hook's name, percent-encoded.")
@@ -43,51 +41,40 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Hooks")
         .add(
-            Operation::read("/v1/hooks", "listHooks", "List the hooks that the caller may manage")
-                .list::<wire::HookList>(),
+            Operation::new(wire::LIST_HOOKS, "List the hooks that the caller may manage").list(),
             list,
         )
         .add(
-            of_hook(Operation::put(
-                ONE,
-                "putHook",
+            of_hook(Operation::new(
+                wire::PUT_HOOK,
                 "Create or update a hook that posts changes to a URL",
             ))
             .description(
                 "For admins and services, and for a room's owner if `room` is set. Updating a hook keeps its \
                      secret, and resumes it if it is paused.",
             )
-            .json::<wire::PutHook>()
-            .volatile_entity::<wire::HookWithSecret>()
+            .volatile_entity()
             .errors(&[Code::Conflict]),
             put,
         )
         .add(
-            of_hook(Operation::read(ONE, "getHook", "Read a hook's settings and progress"))
-                .volatile_entity::<wire::Hook>(),
+            of_hook(Operation::new(wire::GET_HOOK, "Read a hook's settings and progress")).volatile_entity(),
             get,
         )
         .add(
-            of_hook(Operation::delete(ONE, "deleteHook", "Delete a hook"))
-                .no_content()
-                .errors(&[Code::Conflict]),
+            of_hook(Operation::new(wire::DELETE_HOOK, "Delete a hook")).errors(&[Code::Conflict]),
             delete,
         )
         .add(
-            of_hook(Operation::read(
-                "/v1/hooks/{hook}/deliveries",
-                "listHookDeliveries",
-                "List a hook's deliveries",
-            ))
-            .list::<wire::HookDeliveryList>()
-            .query(&[STATE]),
+            of_hook(Operation::new(wire::LIST_HOOK_DELIVERIES, "List a hook's deliveries"))
+                .list()
+                .query(&[STATE]),
             deliveries,
         )
         .add(
-            of_hook(Operation::post(RETRY, "retryHookDelivery", "Send a change again"))
+            of_hook(Operation::new(wire::RETRY_HOOK_DELIVERY, "Send a change again"))
                 .description("If the delivery is still pending, its next attempt is made without further delay.")
                 .segment::<wire::schema::Position>("id", "The delivery's id, which is the position of its change.")
-                .no_content()
                 .errors(&[Code::Conflict]),
             retry,
         )
@@ -136,8 +123,7 @@ async fn get(call: Call) -> Result<Response, Problem> {
 async fn delete(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let queue = Queue::hook(call.name("hook")?);
-    let committed = call.write(intent, DeleteQueue { queue }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, DeleteQueue { queue }).await
 }
 
 async fn deliveries(call: Call) -> Result<Response, Problem> {
@@ -188,8 +174,7 @@ async fn retry(call: Call) -> Result<Response, Problem> {
         )
     };
     let positions = Some(vec![call.text("id")?.parse().map_err(bad)?]);
-    let committed = call.write(intent, Requeue { queue, positions }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, Requeue { queue, positions }).await
 }
 
 fn hook_of(queue: &QueueInfo) -> &Hook {

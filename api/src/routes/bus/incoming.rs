@@ -3,7 +3,7 @@
 
 use axum::response::Response;
 use http::uri::Authority;
-use http::{Method, StatusCode, header};
+use http::{StatusCode, header};
 use quorate_client::wire;
 use quorate_service::admission::rate_key::RateKey;
 use quorate_service::auth::token;
@@ -28,38 +28,32 @@ use crate::http::sending::MessagesToSend;
 use crate::http::{checks, headers};
 use crate::routes::Table;
 
-/// The route of incoming hooks. The token in the path identifies the caller instead of the headers.
-const INCOMING_ROUTE: &str = "/in/{token}";
+quorate_client::endpoints! {
+    // The token in the path identifies the caller instead of the headers.
+    POST_INCOMING: POST "/in/{token}";
+}
 
 pub(super) fn routes(table: Table) -> Table {
-    const ALL: &str = "/v1/rooms/{room}/incoming";
     table
         .section("Incoming hooks")
         .add(
-            Operation::post(ALL, "createIncoming", "Create a secret URL that posts to the room")
+            Operation::new(wire::CREATE_INCOMING, "Create a secret URL that posts to the room")
                 .description(
                     "For owners, admins and services. The URL is shown once. Reusing a name replaces that hook.",
                 )
                 .without_idempotency_key()
-                .json::<wire::NewIncoming>()
-                .responds::<wire::IncomingWithUrl>(201)
+                .responds(201)
                 .errors(&[Code::Conflict, Code::Invalid]),
             create,
         )
         .add(
-            Operation::read(ALL, "listIncoming", "List the incoming hooks of a room")
-                .responds::<wire::IncomingList>(200),
+            Operation::new(wire::LIST_INCOMING, "List the incoming hooks of a room"),
             list,
         )
         .add(
-            Operation::delete(
-                "/v1/rooms/{room}/incoming/{name}",
-                "deleteIncoming",
-                "Delete an incoming hook",
-            )
-            .segment::<wire::schema::Name>("name", "The incoming hook's name, percent-encoded.")
-            .no_content()
-            .errors(&[Code::Conflict]),
+            Operation::new(wire::DELETE_INCOMING, "Delete an incoming hook")
+                .segment::<wire::schema::Name>("name", "The incoming hook's name, percent-encoded.")
+                .errors(&[Code::Conflict]),
             delete,
         )
         .add(post_operation(), post)
@@ -67,8 +61,7 @@ pub(super) fn routes(table: Table) -> Table {
 
 /// Describes the operation that posts a message. It takes no caller and no conditions, and accepts any media type.
 fn post_operation() -> Operation {
-    let mut operation = Operation::ephemeral(INCOMING_ROUTE, "postIncoming", "Post a message in Slack's format");
-    operation.method = Method::POST;
+    let mut operation = Operation::ephemeral(POST_INCOMING, "Post a message in Slack's format");
     operation.rate = RatePolicy::SecretUrl;
     operation.headers.retain(|name| *name != X_USER);
     operation
@@ -159,8 +152,7 @@ fn render(Incoming { name, sender, .. }: Incoming) -> wire::Incoming {
 async fn delete(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let (room, name) = (call.name("room")?, call.name("name")?);
-    let committed = call.write(intent, DeleteIncoming { room, name }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, DeleteIncoming { room, name }).await
 }
 
 async fn post(call: Call) -> Result<Response, Problem> {
@@ -196,7 +188,7 @@ async fn post(call: Call) -> Result<Response, Problem> {
         conditions: Conditions::default(),
         command: MessagesToSend::one(message)?.into_command(room)?,
     };
-    let committed = call.app.propose(envelope, options, INCOMING_ROUTE).await?;
+    let committed = call.app.propose(envelope, options, POST_INCOMING.path).await?;
     Ok(reply::plain(StatusCode::OK, "ok").with_commit(&committed))
 }
 
@@ -214,7 +206,7 @@ async fn allowed_mentions(
     let question = AllowedMentions::new(room.to_owned(), mentioned.whole_room, mentioned.users);
     let allowed = call
         .app
-        .query(INCOMING_ROUTE, sender, question, Level::Present, call.deadline()?);
+        .query(POST_INCOMING.path, sender, question, Level::Present, call.deadline()?);
     Ok(match allowed.await?.map_err(Problem::refused)? {
         Mentions::Nobody => None,
         Mentions::Room => Some(wire::Mentions::Room),

@@ -49,51 +49,41 @@ const REASON: Parameter = Parameter::optional(
 const LIST: List = List('l');
 
 pub(super) fn routes(table: Table) -> Table {
-    const ONE: &str = "/v1/locks/{lock}";
     table
         .section("Locks")
+        .add(Operation::new(wire::LIST_LOCKS, "List the locks").list(), list)
         .add(
-            Operation::read("/v1/locks", "listLocks", "List the locks").list::<wire::LockStatusList>(),
-            list,
-        )
-        .add(
-            Operation::put(ONE, "acquireLock", "Acquire a lock, or wait for it")
+            Operation::new(wire::ACQUIRE_LOCK, "Acquire a lock, or wait for it")
                 .description(
                     "Waiters get the lock in order of arrival. `wait_ms` is added to the request's time-out. \
                      Count `expires_in_ms` from just before you sent the request. A write with \
                      `If-Lock: NAME;token=N` is applied only while the lock is held with that token.",
                 )
-                .json::<wire::AcquireLock>()
-                .responds::<wire::HeldLock>(200)
                 .errors(&[Code::LockHeld, Code::Conflict])
                 .also_in_transactions(),
             acquire,
         )
         .add(
-            Operation::read(ONE, "getLock", "Show who holds a lock, and who waits for it")
-                .volatile_entity::<wire::LockStatus>(),
+            Operation::new(wire::GET_LOCK, "Show who holds a lock, and who waits for it").volatile_entity(),
             get,
         )
         .add(
-            Operation::delete(ONE, "releaseLock", "Release a lock, or break it")
+            Operation::new(wire::RELEASE_LOCK, "Release a lock, or break it")
                 .query(&[TOKEN, FORCE, REASON])
                 .errors(&[Code::Forbidden, Code::Conflict])
-                .no_content()
                 .also_in_transactions(),
             release,
         )
         .add(
-            Operation::post("/v1/locks/{lock}/renew", "renewLock", "Renew a lock")
-                .json::<wire::RenewLock>()
+            Operation::new(wire::RENEW_LOCK, "Renew a lock")
                 .errors(&[Code::Forbidden])
-                .responds::<wire::HeldLock>(200)
                 .also_in_transactions(),
             renew,
         )
         .add(
-            Operation::read("/v1/locks/{lock}/stream", "streamLock", "Follow a lock")
+            Operation::new(wire::STREAM_LOCK, "Follow a lock")
                 .description(watching::DESCRIPTION)
-                .events::<wire::events::LockEvents>(),
+                .events(),
             stream,
         )
 }

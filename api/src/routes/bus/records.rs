@@ -28,7 +28,6 @@ const PREFIX: Parameter = Parameter {
 };
 
 pub(super) fn routes(table: Table) -> Table {
-    const ONE: &str = "/v1/records/{collection}/{key}";
     let in_collection = |operation: Operation| {
         operation
             .segment::<Name>("collection", "The collection's name, percent-encoded.")
@@ -38,36 +37,30 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Records")
         .add(
-            in_collection(Operation::put(ONE, "putRecord", "Create or replace a record"))
+            in_collection(Operation::new(wire::PUT_RECORD, "Create or replace a record"))
                 .description(
                     "For admins and services. Every write gets a new revision, even if the value is unchanged.",
                 )
-                .json::<wire::PutRecord>()
-                .entity::<wire::Record>()
+                .entity()
                 .errors(&[Code::Conflict])
                 .also_in_transactions(),
             put,
         )
         .add(
-            in_collection(Operation::read(ONE, "getRecord", "Read a record")).entity::<wire::Record>(),
+            in_collection(Operation::new(wire::GET_RECORD, "Read a record")).entity(),
             get,
         )
         .add(
-            in_collection(Operation::delete(ONE, "deleteRecord", "Delete a record"))
-                .no_content()
+            in_collection(Operation::new(wire::DELETE_RECORD, "Delete a record"))
                 .errors(&[Code::Conflict])
                 .also_in_transactions(),
             delete,
         )
         .add(
-            in_collection(Operation::read(
-                "/v1/records/{collection}",
-                "listRecords",
-                "List a collection",
-            ))
-            .description("Sorted by key. Each page is read from one consistent state.")
-            .query(&[PREFIX])
-            .list::<wire::RecordList>(),
+            in_collection(Operation::new(wire::LIST_RECORDS, "List a collection"))
+                .description("Sorted by key. Each page is read from one consistent state.")
+                .query(&[PREFIX])
+                .list(),
             list,
         )
 }
@@ -115,8 +108,7 @@ async fn get(call: Call) -> Result<Response, Problem> {
 async fn delete(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let (collection, key) = path(&call)?;
-    let committed = call.write(intent, DeleteRecord { collection, key }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, DeleteRecord { collection, key }).await
 }
 
 async fn list(call: Call) -> Result<Response, Problem> {

@@ -37,7 +37,6 @@ const POSITION: Parameter = Parameter::optional(
 );
 
 pub(super) fn routes(table: Table) -> Table {
-    const ONE: &str = "/v1/services/{service}/{instance}";
     let named = |operation: Operation| {
         operation
             .segment::<Name>("service", "The service's name, percent-encoded.")
@@ -47,39 +46,31 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Services")
         .add(
-            named(Operation::put(
-                ONE,
-                "putInstance",
+            named(Operation::new(
+                wire::PUT_INSTANCE,
                 "Register an instance, or send its heartbeat",
             ))
             .description("For admins and services. Repeat the request every third of `ttl_ms`.")
-            .json::<wire::PutInstance>()
-            .entity::<wire::Instance>()
+            .entity()
             .errors(&[Code::Conflict])
             .also_in_transactions(),
             put,
         )
         .add(
-            named(Operation::delete(ONE, "deleteInstance", "Remove an instance"))
-                .no_content()
+            named(Operation::new(wire::DELETE_INSTANCE, "Remove an instance"))
                 .errors(&[Code::Conflict])
                 .also_in_transactions(),
             delete,
         )
         .add(
-            named(Operation::read(
-                "/v1/services/{service}",
-                "getService",
-                "Find the instances of a service",
-            ))
-            .description("An unknown service has no instances. A heartbeat does not count as a change.")
-            .query(&[HEALTHY, POSITION, WAIT_MS])
-            .responds::<wire::Service>(200),
+            named(Operation::new(wire::GET_SERVICE, "Find the instances of a service"))
+                .description("An unknown service has no instances. A heartbeat does not count as a change.")
+                .query(&[HEALTHY, POSITION, WAIT_MS]),
             get,
         )
         .add(
-            Operation::read("/v1/services", "listServices", "List the services")
-                .list::<wire::ServiceList>()
+            Operation::new(wire::LIST_SERVICES, "List the services")
+                .list()
                 .errors(&[Code::Forbidden]),
             list,
         )
@@ -110,8 +101,8 @@ async fn put(call: Call) -> Result<Response, Problem> {
 async fn delete(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let (service, instance) = (call.name("service")?, call.name("instance")?);
-    let committed = call.write(intent, DeleteInstance { service, instance }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, DeleteInstance { service, instance })
+        .await
 }
 
 async fn get(call: Call) -> Result<Response, Problem> {

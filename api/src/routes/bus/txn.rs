@@ -24,15 +24,13 @@ use crate::routes::Table;
 pub(super) fn routes(mut table: Table) -> Table {
     let steps: Arc<[Route]> = std::mem::take(&mut table.steps).into();
     table.section("Transactions").add(
-        Operation::post("/v1/txn", "transact", "Apply several writes, all or none")
+        Operation::new(wire::TRANSACT, "Apply several writes, all or none")
             .description(
                 "For admins and services. If all conditions hold, `then` runs, otherwise `else`. Only operations \
                  marked `x-quorate-in-transactions` are allowed, and they may not set a password or wait. If an \
                  operation is refused, the response is its error, and `detail` begins with its index, such as \
                  `then[0]`. Each operation of the longer branch counts as one request for the rate limit.",
             )
-            .json::<wire::Txn>()
-            .responds::<wire::TxnOutcome>(200)
             .errors(&[
                 Code::NotFound,
                 Code::Forbidden,

@@ -20,62 +20,45 @@ const ROOM: Parameter = Parameter::required(
 );
 
 pub(super) fn routes(table: Table) -> Table {
-    let post = |path, id, summary| {
-        Operation::post(path, id, summary)
-            .without_idempotency_key()
-            .errors(&[Code::Conflict])
-    };
+    let unkeyed = |operation: Operation| operation.without_idempotency_key().errors(&[Code::Conflict]);
     table
         .section("Calls")
         .add(
-            post("/v1/rooms/{room}/calls", "startCall", "Start a call")
-                .description("Joins the room's call if one is running. Safe to repeat with the same `peer`.")
-                .json::<wire::NewCall>()
-                .responds::<wire::Call>(200),
+            unkeyed(Operation::new(wire::START_CALL, "Start a call"))
+                .description("Joins the room's call if one is running. Safe to repeat with the same `peer`."),
             start,
         )
         .add(
-            Operation::read("/v1/rooms/{room}/calls/{seq}", "getCall", "Show a running call")
-                .errors(&[Code::Conflict])
-                .responds::<wire::Call>(200),
+            Operation::new(wire::GET_CALL, "Show a running call").errors(&[Code::Conflict]),
             get,
         )
         .add(
-            post("/v1/rooms/{room}/calls/{seq}/join", "joinCall", "Join a call")
-                .description("Replaces the caller's other device, if that is in the call. Safe to repeat.")
-                .json::<wire::CallPeer>()
-                .responds::<wire::Call>(200),
+            unkeyed(Operation::new(wire::JOIN_CALL, "Join a call"))
+                .description("Replaces the caller's other device, if that is in the call. Safe to repeat."),
             |call| join(call, false),
         )
         .add(
-            post("/v1/rooms/{room}/calls/{seq}/renew", "renewCall", "Stay in a call")
-                .description("Repeat it every 15 s. A participant is removed after 60 s without it.")
-                .json::<wire::CallPeer>()
-                .responds::<wire::Call>(200),
+            unkeyed(Operation::new(wire::RENEW_CALL, "Stay in a call"))
+                .description("Repeat it every 15 s. A participant is removed after 60 s without it."),
             |call| join(call, true),
         )
         .add(
-            post("/v1/rooms/{room}/calls/{seq}/leave", "leaveCall", "Leave a call")
-                .description("Safe to repeat.")
-                .json::<wire::CallPeer>()
-                .no_content(),
+            unkeyed(Operation::new(wire::LEAVE_CALL, "Leave a call")).description("Safe to repeat."),
             async |call: Call| {
                 let peer = peer(&call)?;
                 leave(call, Some(peer)).await
             },
         )
         .add(
-            post("/v1/rooms/{room}/calls/{seq}/decline", "declineCall", "Decline a call")
-                .description("Stops the ringing on all of the caller's devices. Safe to repeat.")
-                .no_content(),
+            unkeyed(Operation::new(wire::DECLINE_CALL, "Decline a call"))
+                .description("Stops the ringing on all of the caller's devices. Safe to repeat."),
             |call| leave(call, None),
         )
         .add(
-            Operation::read("/v1/calls/ice", "getIceServers", "Show the STUN and TURN servers")
+            Operation::new(wire::GET_ICE_SERVERS, "Show the STUN and TURN servers")
                 .description("For those in the room's call. The credentials can open a relay for 10 minutes.")
                 .query(&[ROOM])
-                .errors(&[Code::NotFound, Code::NotAMember, Code::Banned])
-                .responds::<wire::Ice>(200),
+                .errors(&[Code::NotFound, Code::NotAMember, Code::Banned]),
             ice,
         )
 }
@@ -106,8 +89,7 @@ async fn join(call: Call, is_renewal: bool) -> Result<Response, Problem> {
 async fn leave(call: Call, peer: Option<String>) -> Result<Response, Problem> {
     let intent = call.write_intent()?.without_key();
     let command = LeaveCall::new(call.name("room")?, call.seq("seq")?, peer);
-    let committed = call.write(intent, command).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, command).await
 }
 
 async fn ice(call: Call) -> Result<Response, Problem> {

@@ -18,7 +18,6 @@ use crate::routes::Table;
 const TIMEOUT_MS_DEFAULT: u64 = 1000;
 
 pub(super) fn routes(table: Table) -> Table {
-    const ONE: &str = "/v1/checks/{check}";
     let of_check = |operation: Operation| {
         operation
             .segment::<wire::schema::Name>("check", "The check's name, percent-encoded.")
@@ -26,24 +25,17 @@ pub(super) fn routes(table: Table) -> Table {
     };
     table
         .add(
-            of_check(Operation::put(
-                ONE,
-                "putCheck",
+            of_check(Operation::new(
+                wire::PUT_CHECK,
                 "Have a service check messages before they are stored",
             ))
             .description("For admins. Changing a check keeps its secret.")
-            .json::<wire::NewCheck>()
-            .volatile_entity::<wire::Check>(),
+            .volatile_entity(),
             put,
         )
+        .add(of_check(Operation::new(wire::DELETE_CHECK, "Delete a check")), delete)
         .add(
-            of_check(Operation::delete(ONE, "deleteCheck", "Delete a check")).no_content(),
-            delete,
-        )
-        .add(
-            Operation::read("/v1/checks", "listChecks", "List the checks")
-                .errors(&[Code::Forbidden])
-                .responds::<wire::CheckList>(200),
+            Operation::new(wire::LIST_CHECKS, "List the checks").errors(&[Code::Forbidden]),
             list,
         )
 }
@@ -80,8 +72,8 @@ async fn put(call: Call) -> Result<Response, Problem> {
 
 async fn delete(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
-    let committed = call.write(intent, DeleteCheck::new(call.name("check")?)).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, DeleteCheck::new(call.name("check")?))
+        .await
 }
 
 async fn list(call: Call) -> Result<Response, Problem> {

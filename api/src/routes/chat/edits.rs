@@ -23,35 +23,28 @@ use crate::routes::{Table, page_params, with_next_link};
 const LIST: List = List('v');
 
 pub(super) fn routes(table: Table) -> Table {
-    const ONE: &str = "/v1/rooms/{room}/messages/{seq}";
     table
         .section("Messages")
         .add(
-            Operation::patch(ONE, "editMessage", "Edit a message, or finish a streaming one")
+            Operation::new(wire::EDIT_MESSAGE, "Edit a message, or finish a streaming one")
                 .description("Allowed for the sender, root and admins. The earlier text is kept as a revision.")
-                .merge_patch::<wire::MessagePatch>()
-                .entity::<wire::Message>()
+                .merge_patch()
+                .entity()
                 .errors(&[Code::Conflict, Code::Invalid])
                 .also_in_transactions(),
             edit,
         )
         .add(
-            Operation::delete(ONE, "redactMessage", "Redact a message")
+            Operation::new(wire::REDACT_MESSAGE, "Redact a message")
                 .description(
                     "Removes the message's content and earlier texts, but keeps its seq. Allowed for the sender, the \
                      room's owners and moderators, root and admins.",
                 )
-                .no_content()
                 .also_in_transactions(),
             redact,
         )
         .add(
-            Operation::read(
-                "/v1/rooms/{room}/messages/{seq}/revisions",
-                "listRevisions",
-                "Read a message's earlier texts",
-            )
-            .list::<wire::RevisionList>(),
+            Operation::new(wire::LIST_REVISIONS, "Read a message's earlier texts").list(),
             revisions,
         )
 }
@@ -109,8 +102,7 @@ pub(super) async fn edit(call: Call) -> Result<Response, Problem> {
 pub(super) async fn redact(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let (room, seq) = (call.name("room")?, call.seq("seq")?);
-    let committed = call.write(intent, RedactMessage { room, seq }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, RedactMessage { room, seq }).await
 }
 
 pub(super) async fn revisions(call: Call) -> Result<Response, Problem> {

@@ -5,7 +5,7 @@ use std::io;
 use axum::response::Response;
 use bytes::Bytes;
 use futures::StreamExt;
-use http::{HeaderValue, Method, StatusCode, header};
+use http::{HeaderValue, StatusCode, header};
 use http_body_util::BodyStream;
 use quorate_client::wire;
 use quorate_service::error::Kind;
@@ -56,25 +56,20 @@ fn side_schema() -> Value {
 
 pub(super) fn routes(table: Table) -> Table {
     const ID: &str = "The file's id.";
-    let link = Operation {
-        method: Method::POST,
-        ..Operation::ephemeral("/v1/files/{file}/link", "linkFile", "Create a link that needs no token")
-    };
     table
         .section("Files")
         .add(
-            Operation::post("/v1/files", "uploadFile", "Upload a file")
+            Operation::new(wire::UPLOAD_FILE, "Upload a file")
                 .description("The body is the file. A file is deleted once no message or avatar has used it for a day.")
                 .query(&[NAME])
-                .created::<wire::File>()
+                .created()
                 .streamed()
                 .errors(&[Code::Conflict]),
             upload,
         )
         .add(
-            Operation::read(
-                "/v1/files/{file}",
-                "getFile",
+            Operation::new(
+                wire::GET_FILE,
                 "Download a file, a range of it, or a scaled-down picture",
             )
             .description(
@@ -88,20 +83,17 @@ pub(super) fn routes(table: Table) -> Table {
             download,
         )
         .add(
-            Operation::delete("/v1/files/{file}", "deleteFile", "Delete a file")
+            Operation::new(wire::DELETE_FILE, "Delete a file")
                 .description("For its uploader and for admins. The messages that name the file show it as `removed`.")
                 .segment::<wire::schema::FileId>("file", ID)
-                .errors(&[Code::Forbidden, Code::Conflict])
-                .no_content(),
+                .errors(&[Code::Forbidden, Code::Conflict]),
             delete,
         )
         .add(
-            link.description(
-                "The link is valid on every node for 15 minutes, as long as the caller may read the file.",
-            )
-            .segment::<wire::schema::FileId>("file", ID)
-            .errors(&[Code::Forbidden])
-            .responds::<wire::FileLink>(200),
+            Operation::ephemeral(wire::LINK_FILE, "Create a link that needs no token")
+                .description("The link is valid on every node for 15 minutes, as long as the caller may read the file.")
+                .segment::<wire::schema::FileId>("file", ID)
+                .errors(&[Code::Forbidden]),
             create_link,
         )
 }
@@ -175,8 +167,7 @@ async fn download(call: Call) -> Result<Response, Problem> {
 
 async fn delete(call: Call) -> Result<Response, Problem> {
     let (intent, file) = (call.write_intent()?, file_in_path(&call)?);
-    let committed = call.write(intent, DeleteFile::new(file)).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, DeleteFile::new(file)).await
 }
 
 async fn create_link(call: Call) -> Result<Response, Problem> {

@@ -18,32 +18,29 @@ use crate::routes::{Table, page_params, with_next_link};
 const LIST: List = List('m');
 
 pub(super) fn routes(table: Table) -> Table {
-    const ALL: &str = "/v1/rooms/{room}/members";
-    const ONE: &str = "/v1/rooms/{room}/members/{user}";
     table
         .section("Members")
         .add(
-            Operation::read(ALL, "listMembers", "List the members of a room").list::<wire::MemberList>(),
+            Operation::new(wire::LIST_MEMBERS, "List the members of a room").list(),
             list,
         )
         .add(
-            Operation::put(ONE, "putMember", "Add a member, or change a member's role")
+            Operation::new(wire::PUT_MEMBER, "Add a member, or change a member's role")
                 .description(
                     "If `role` is omitted, a new member gets `member` and an existing member keeps their role. \
                      If the policy does not let the caller add members, the user is invited instead (202).",
                 )
-                .optional_json::<wire::PutMember>()
-                .entity::<wire::Member>()
-                .created::<wire::Member>()
-                .responds::<wire::Member>(202)
+                .optional_body()
+                .entity()
+                .created()
+                .responds(202)
                 .errors(&[Code::Conflict, Code::Invalid])
                 .also_in_transactions(),
             put,
         )
         .add(
-            Operation::delete(ONE, "removeMember", "Remove a member, or leave")
+            Operation::new(wire::REMOVE_MEMBER, "Remove a member, or leave")
                 .description("A member who leaves a direct room only hides it, until its next message.")
-                .no_content()
                 .errors(&[Code::Conflict])
                 .also_in_transactions(),
             remove,
@@ -96,8 +93,7 @@ pub(super) async fn put(call: Call) -> Result<Response, Problem> {
 pub(super) async fn remove(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let (room, user) = (call.name("room")?, call.name("user")?);
-    let committed = call.write(intent, RemoveMember { room, user }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, RemoveMember { room, user }).await
 }
 
 fn render_member(member: Member) -> wire::Member {

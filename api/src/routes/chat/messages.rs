@@ -36,46 +36,34 @@ const AT: Parameter = Parameter::optional(
 );
 
 pub(super) fn routes(table: Table) -> Table {
-    const ALL: &str = "/v1/rooms/{room}/messages";
     table
         .section("Messages")
         .add(
-            Operation::post(ALL, "sendMessage", "Send a message")
+            Operation::new(wire::SEND_MESSAGE, "Send a message")
                 .description("With a `client_id`, the request is safe to repeat for as long as the message exists.")
-                .json::<wire::Post>()
-                .created::<wire::Sent>()
+                .created()
                 .errors(&[Code::Conflict, Code::Invalid])
                 .also_in_transactions(),
             send,
         )
         .add(
-            Operation::read(ALL, "listMessages", "Read a page of the history")
+            Operation::new(wire::LIST_MESSAGES, "Read a page of the history")
                 .description(
                     "Oldest first. Give at most one of `after`, `before`, `around` and `at`. Without any of them, \
                      the newest page is returned.",
                 )
-                .query(&[LIMIT, AFTER, BEFORE, AROUND, AT, WITH])
-                .responds::<wire::MessagePage>(200),
+                .query(&[LIMIT, AFTER, BEFORE, AROUND, AT, WITH]),
             page,
         )
         .add(
-            Operation::post(
-                "/v1/rooms/{room}/messages/batch",
-                "sendBatch",
-                "Send up to 1000 messages, all or none",
-            )
-            .description("Only root and admins may set `sender` and `sent_at`, for imports. The sender must exist.")
-            .json::<wire::PostBatch>()
-            .responds::<wire::SentBatch>(201)
-            .errors(&[Code::Invalid])
-            .also_in_transactions(),
+            Operation::new(wire::SEND_BATCH, "Send up to 1000 messages, all or none")
+                .description("Only root and admins may set `sender` and `sent_at`, for imports. The sender must exist.")
+                .responds(201)
+                .errors(&[Code::Invalid])
+                .also_in_transactions(),
             send_batch,
         )
-        .add(
-            Operation::read("/v1/rooms/{room}/messages/{seq}", "getMessage", "Show a message")
-                .entity::<wire::Message>(),
-            get,
-        )
+        .add(Operation::new(wire::GET_MESSAGE, "Show a message").entity(), get)
 }
 
 pub(super) async fn send(call: Call) -> Result<Response, Problem> {

@@ -24,79 +24,63 @@ use crate::routes::{Table, page_params, with_next_link};
 const BANS: List = List('b');
 
 pub(super) fn routes(table: Table) -> Table {
-    const INVITATION: &str = "/v1/rooms/{room}/invitations/{user}";
-    const BAN: &str = "/v1/rooms/{room}/bans/{user}";
-    const REDACTIONS: &str = "/v1/rooms/{room}/redactions";
     table
         .section("Moderation")
         .add(
-            Operation::put(INVITATION, "invite", "Invite a user to a room")
+            Operation::new(wire::INVITE, "Invite a user to a room")
                 .description(
                     "For callers who may add members. A user accepts with `putMember` or declines with `uninvite`.",
                 )
                 .errors(&[Code::Conflict])
-                .no_content()
                 .also_in_transactions(),
             invite,
         )
         .add(
-            Operation::delete(INVITATION, "uninvite", "Withdraw or decline an invitation")
+            Operation::new(wire::UNINVITE, "Withdraw or decline an invitation")
                 .errors(&[Code::Conflict])
-                .no_content()
                 .also_in_transactions(),
             uninvite,
         )
         .add(
-            Operation::read(
-                "/v1/rooms/{room}/invitations",
-                "listInvited",
-                "List who is invited to a room",
-            )
-            .responds::<wire::InvitedList>(200),
+            Operation::new(wire::LIST_INVITED, "List who is invited to a room"),
             invited,
         )
         .add(
-            Operation::read("/v1/me/invitations", "listInvitations", "List the caller's invitations")
-                .responds::<wire::InvitationList>(200),
+            Operation::new(wire::LIST_INVITATIONS, "List the caller's invitations"),
             invitations,
         )
         .add(
-            Operation::put(BAN, "ban", "Ban a user from a room")
+            Operation::new(wire::BAN, "Ban a user from a room")
                 .description(
                     "Owners and moderators may ban non-members and ordinary members. A banned user can neither read \
                      nor write in the room, even if it is public.",
-                )
-                .optional_json::<wire::NewBan>()
+                ).optional_body()
                 .errors(&[Code::Conflict])
-                .no_content()
                 .also_in_transactions(),
             ban,
         )
         .add(
-            Operation::delete(BAN, "unban", "Lift a ban")
+            Operation::new(wire::UNBAN, "Lift a ban")
                 .errors(&[Code::Conflict])
-                .no_content()
                 .also_in_transactions(),
             unban,
         )
         .add(
-            Operation::read("/v1/rooms/{room}/bans", "listBans", "List who is banned from a room")
-                .list::<wire::BanList>(),
+            Operation::new(wire::LIST_BANS, "List who is banned from a room")
+                .list(),
             bans,
         )
         .add(
-            Operation::post(REDACTIONS, "redactAllOf", "Redact all messages of one sender in a room")
+            Operation::new(wire::REDACT_ALL_OF, "Redact all messages of one sender in a room")
                 .description("Also removes that user's reactions. Runs in the background and survives a failover. `listRedactions` \
                      shows the progress.")
-                .json::<wire::NewRedactions>()
                 .accepted()
                 .errors(&[Code::Conflict, Code::Invalid])
                 .also_in_transactions(),
             redact_all,
         )
         .add(
-            Operation::read(REDACTIONS, "listRedactions", "Show the progress of bulk redactions")
-                .responds::<wire::RedactionsList>(200),
+            Operation::new(wire::LIST_REDACTIONS, "Show the progress of bulk redactions"),
             redactions,
         )
 }
@@ -112,8 +96,7 @@ pub(super) async fn uninvite(call: Call) -> Result<Response, Problem> {
 async fn set_invited(call: Call, invited: bool) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let (room, user) = (call.name("room")?, call.name("user")?);
-    let committed = call.write(intent, Invite { room, user, invited }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, Invite { room, user, invited }).await
 }
 
 pub(super) async fn invited(call: Call) -> Result<Response, Problem> {
@@ -165,8 +148,7 @@ pub(super) async fn unban(call: Call) -> Result<Response, Problem> {
 async fn set_ban(call: Call, ban: Option<NewBan>) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let (room, user) = (call.name("room")?, call.name("user")?);
-    let committed = call.write(intent, BanUser { room, user, ban }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, BanUser { room, user, ban }).await
 }
 
 pub(super) async fn bans(call: Call) -> Result<Response, Problem> {

@@ -22,57 +22,43 @@ use crate::render::time;
 use crate::routes::Table;
 
 pub(super) fn routes(table: Table) -> Table {
-    const PUSH: &str = "/v1/me/devices/{device}/push";
     const DEVICE: &str = "The caller's name for the device, percent-encoded.";
-    const SETTINGS: &str = "/v1/me/notifications";
     table
         .section("Notifications")
         .add(
-            Operation::read(
-                "/v1/push/key",
-                "getPushKey",
-                "Read the public key for Web Push subscriptions",
-            )
-            .errors(&[Code::Conflict])
-            .responds::<wire::PushKey>(200),
+            Operation::new(wire::GET_PUSH_KEY, "Read the public key for Web Push subscriptions")
+                .errors(&[Code::Conflict]),
             key,
         )
         .add(
-            Operation::read("/v1/me/devices", "listDevices", "List the caller's push devices")
-                .responds::<wire::DeviceList>(200),
+            Operation::new(wire::LIST_DEVICES, "List the caller's push devices"),
             list,
         )
         .add(
-            Operation::put(PUSH, "putDevice", "Register a device for notifications")
+            Operation::new(wire::PUT_DEVICE, "Register a device for notifications")
                 .description(
                     "Give `url` or `web_push`. A user may have up to 20 devices. A device is removed when the session \
                      that registered it ends. `exclusive` and `at_least_once` need cluster version 5.",
                 )
                 .segment::<wire::schema::Name>("device", DEVICE)
-                .json::<wire::PushTarget>()
                 .errors(&[Code::Forbidden, Code::Conflict])
-                .no_content()
                 .also_in_transactions(),
             put,
         )
         .add(
-            Operation::delete(PUSH, "deleteDevice", "Stop notifications to a device")
+            Operation::new(wire::DELETE_DEVICE, "Stop notifications to a device")
                 .segment::<wire::schema::Name>("device", DEVICE)
                 .errors(&[Code::Conflict])
-                .no_content()
                 .also_in_transactions(),
             delete,
         )
         .add(
-            Operation::read(SETTINGS, "getNotifications", "Read the caller's notification settings")
-                .entity::<wire::NotificationSettings>(),
+            Operation::new(wire::GET_NOTIFICATIONS, "Read the caller's notification settings").entity(),
             settings,
         )
         .add(
-            Operation::put(SETTINGS, "putNotifications", "Set the caller's notification settings")
-                .json::<wire::NotificationSettings>()
+            Operation::new(wire::PUT_NOTIFICATIONS, "Set the caller's notification settings")
                 .errors(&[Code::Forbidden, Code::Conflict])
-                .no_content()
                 .also_in_transactions(),
             put_settings,
         )
@@ -144,8 +130,7 @@ async fn put(call: Call) -> Result<Response, Problem> {
 async fn delete(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let (device, target) = (call.name("device")?, None);
-    let committed = call.write(intent, PutDevice { device, target }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, PutDevice { device, target }).await
 }
 
 async fn settings(call: Call) -> Result<Response, Problem> {
@@ -173,10 +158,8 @@ async fn put_settings(call: Call) -> Result<Response, Problem> {
             .map(|LastWins(hours)| quiet::parse(&hours.from, &hours.to, hours.time_zone))
             .transpose()?,
     };
-    let committed = call
-        .write(call.write_intent()?, PutNotifications { wishes: push_settings })
-        .await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(call.write_intent()?, PutNotifications { wishes: push_settings })
+        .await
 }
 
 pub(crate) fn render_device(device: Device) -> wire::PushDevice {

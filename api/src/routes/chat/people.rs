@@ -15,55 +15,41 @@ use crate::render::views;
 use crate::routes::Table;
 
 pub(super) fn routes(table: Table) -> Table {
-    const BLOCKED: &str = "/v1/me/blocked/{user}";
     table
         .section("People")
         .add(
-            Operation::put("/v1/direct/{user}", "openDirect", "Open the direct room with a user")
+            Operation::new(wire::OPEN_DIRECT, "Open the direct room with a user")
                 .description("Creates the room and returns 201 if it does not exist yet.")
-                .entity::<wire::Room>()
-                .created::<wire::Room>()
+                .entity()
+                .created()
                 .errors(&[Code::Forbidden, Code::Conflict, Code::Invalid])
                 .also_in_transactions(),
             direct,
         )
         .add(
-            Operation::put(BLOCKED, "block", "Block a user")
+            Operation::new(wire::BLOCK, "Block a user")
                 .description(
                     "A blocked user cannot send the caller direct messages, invitations or mentions. They can change \
                      nothing in their direct rooms, and do not see the caller's presence.",
                 )
                 .errors(&[Code::Conflict])
-                .no_content()
                 .also_in_transactions(),
             block,
         )
         .add(
-            Operation::delete(BLOCKED, "unblock", "Unblock a user")
+            Operation::new(wire::UNBLOCK, "Unblock a user")
                 .errors(&[Code::Conflict])
-                .no_content()
                 .also_in_transactions(),
             unblock,
         )
         .add(
-            Operation::read(
-                "/v1/me/blocked",
-                "listBlocked",
-                "List the users that the caller has blocked",
-            )
-            .responds::<wire::BlockedList>(200),
+            Operation::new(wire::LIST_BLOCKED, "List the users that the caller has blocked"),
             blocked,
         )
         .add(
-            Operation::put(
-                "/v1/rooms/{room}/settings",
-                "putRoomSettings",
-                "Change the caller's settings for a room",
-            )
-            .json::<wire::RoomSettings>()
-            .errors(&[Code::Conflict])
-            .no_content()
-            .also_in_transactions(),
+            Operation::new(wire::PUT_ROOM_SETTINGS, "Change the caller's settings for a room")
+                .errors(&[Code::Conflict])
+                .also_in_transactions(),
             settings,
         )
 }
@@ -95,8 +81,7 @@ pub(super) async fn unblock(call: Call) -> Result<Response, Problem> {
 async fn set_blocked(call: Call, blocked: bool) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let user = call.name("user")?;
-    let committed = call.write(intent, BlockUser { user, blocked }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, BlockUser { user, blocked }).await
 }
 
 pub(super) async fn blocked(call: Call) -> Result<Response, Problem> {
@@ -116,6 +101,5 @@ pub(super) async fn settings(call: Call) -> Result<Response, Problem> {
     let wire::RoomSettings { muted } = call.json()?;
     let intent = call.write_intent()?;
     let room = call.name("room")?;
-    let committed = call.write(intent, MuteRoom { room, muted }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, MuteRoom { room, muted }).await
 }

@@ -15,31 +15,23 @@ use crate::render::time::format_ms;
 use crate::routes::Table;
 
 pub(super) fn routes(table: Table) -> Table {
-    const ONE: &str = "/v1/rooms/{room}/messages/{seq}/pin";
     table
         .section("Pins")
         .add(
-            Operation::read(
-                "/v1/rooms/{room}/pins",
-                "listPins",
-                "Read the pinned messages of a room",
-            )
-            .description("At most 100, the oldest message first.")
-            .responds::<wire::PinList>(200),
+            Operation::new(wire::LIST_PINS, "Read the pinned messages of a room")
+                .description("At most 100, the oldest message first."),
             list,
         )
         .add(
-            Operation::put(ONE, "pinMessage", "Pin a message")
+            Operation::new(wire::PIN_MESSAGE, "Pin a message")
                 .description("For the room's owners and moderators. Redacting a message also unpins it.")
                 .errors(&[Code::Conflict])
-                .no_content()
                 .also_in_transactions(),
             pin,
         )
         .add(
-            Operation::delete(ONE, "unpinMessage", "Unpin a message")
+            Operation::new(wire::UNPIN_MESSAGE, "Unpin a message")
                 .errors(&[Code::Conflict])
-                .no_content()
                 .also_in_transactions(),
             unpin,
         )
@@ -56,8 +48,7 @@ pub(super) async fn unpin(call: Call) -> Result<Response, Problem> {
 async fn set(call: Call, pinned: bool) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let (room, seq) = (call.name("room")?, call.seq("seq")?);
-    let committed = call.write(intent, PinMessage { room, seq, pinned }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, PinMessage { room, seq, pinned }).await
 }
 
 pub(super) async fn list(call: Call) -> Result<Response, Problem> {

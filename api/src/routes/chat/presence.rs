@@ -31,32 +31,24 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Presence")
         .add(
-            Operation::ephemeral(
-                "/v1/rooms/{room}/typing",
-                "putTyping",
-                "Tell the room that the caller is typing",
-            )
-            .description("Expires after 6 s, so repeat it every 3 s. Ignored in rooms with more than 1000 members.")
-            .json::<wire::Typing>()
-            .no_content(),
+            Operation::ephemeral(wire::PUT_TYPING, "Tell the room that the caller is typing").description(
+                "Expires after 6 s, so repeat it every 3 s. Ignored in rooms with more than 1000 members.",
+            ),
             typing,
         )
         .add(
-            Operation::ephemeral("/v1/presence", "putPresence", "Set the caller's presence")
+            Operation::ephemeral(wire::PUT_PRESENCE, "Set the caller's presence")
                 .description(
                     "A user with an open feed is online automatically. The state set here expires after the user's \
                      last feed closes.",
                 )
-                .json::<wire::NewPresence>()
-                .errors(&[Code::Forbidden])
-                .no_content(),
+                .errors(&[Code::Forbidden]),
             put,
         )
         .add(
-            Operation::read("/v1/presence", "getPresence", "Show the presence of users")
+            Operation::new(wire::GET_PRESENCE, "Show the presence of users")
                 .description("Leaves out unknown users, and users who have blocked the caller.")
-                .query(&[NAME])
-                .responds::<wire::PresenceList>(200),
+                .query(&[NAME]),
             get,
         )
 }

@@ -33,34 +33,30 @@ const USER_ID: Parameter = Parameter::optional(
 );
 
 pub(super) fn routes(table: Table) -> Table {
-    const ALL: &str = "/v1/rooms/{room}/messages/{seq}/reactions";
-    const ONE: &str = "/v1/rooms/{room}/messages/{seq}/reactions/{key}";
     const KEY: &str = "An emoji or a short word, percent-encoded.";
     table
         .section("Reactions")
         .add(
-            Operation::read(ALL, "listReactions", "Read the reactions to a message, and who reacted")
-                .list::<wire::ReactionList>(),
+            Operation::new(wire::LIST_REACTIONS, "Read the reactions to a message, and who reacted")
+                .list(),
             list,
         )
         .add(
-            Operation::put(ONE, "react", "React to a message")
+            Operation::new(wire::REACT, "React to a message")
                 .description(
                     "A message can have 100 different reactions. Repeating a reaction gives the same response.",
                 )
                 .segment::<wire::ReactionKey>("key", KEY)
                 .errors(&[Code::Conflict])
-                .no_content()
                 .also_in_transactions(),
             react,
         )
         .add(
-            Operation::delete(ONE, "unreact", "Remove a reaction")
+            Operation::new(wire::UNREACT, "Remove a reaction")
                 .description("Removes the caller's reaction. Owners and moderators may name another user, except in a direct room.")
                 .query(&[USER, USER_ID])
                 .segment::<wire::ReactionKey>("key", KEY)
                 .errors(&[Code::Conflict])
-                .no_content()
                 .also_in_transactions(),
             unreact,
         )

@@ -17,50 +17,37 @@ use crate::routes::{Table, page_params, with_next_link};
 const LIST: List = List('q');
 
 pub(super) fn routes(table: Table) -> Table {
-    const OF_ROOM: &str = "/v1/rooms/{room}/receipts";
     table
         .section("Receipts")
         .add(
-            Operation::put(OF_ROOM, "putReceipt", "Set how far the caller has read a room")
+            Operation::new(wire::PUT_RECEIPT, "Set how far the caller has read a room")
                 .description(
                     "`read` and `delivered` are seqs and never decrease. Sending a message also advances them. The \
                      response may take up to a second, because the receipts of several users are written together.",
                 )
-                .json::<wire::Receipt>()
-                .errors(&[Code::Invalid])
-                .no_content(),
+                .errors(&[Code::Invalid]),
             put_one,
         )
         .add(
-            Operation::read(OF_ROOM, "listReceipts", "List how far the members of a room have read")
-                .list::<wire::ReceiptList>(),
+            Operation::new(wire::LIST_RECEIPTS, "List how far the members of a room have read").list(),
             list,
         )
         .add(
-            Operation::put(
-                "/v1/receipts",
-                "putReceipts",
-                "Set how far the caller has read several rooms",
-            )
-            .description("Up to 500 rooms per request. Rooms that the caller is not a member of are skipped.")
-            .json::<wire::Receipts>()
-            .errors(&[Code::Invalid])
-            .no_content(),
+            Operation::new(wire::PUT_RECEIPTS, "Set how far the caller has read several rooms")
+                .description("Up to 500 rooms per request. Rooms that the caller is not a member of are skipped.")
+                .errors(&[Code::Invalid]),
             put,
         )
         .add(
-            Operation::read(
-                "/v1/rooms/{room}/messages/{seq}/status",
-                "getMessageStatus",
+            Operation::new(
+                wire::GET_MESSAGE_STATUS,
                 "Show how many members have received and read a message",
-            )
-            .responds::<wire::MessageStatus>(200),
+            ),
             status,
         )
         .add(
-            Operation::read("/v1/unread", "getUnread", "Count the caller's unread messages")
+            Operation::new(wire::GET_UNREAD, "Count the caller's unread messages")
                 .description("The total over all rooms, for example for the badge on an app icon.")
-                .responds::<wire::AllUnread>(200)
                 .errors(&[Code::Forbidden, Code::Conflict]),
             unread,
         )
@@ -98,8 +85,7 @@ async fn commit(call: &Call, receipts: PutReceipts) -> Result<Response, Problem>
     check(&receipts.rooms).map_err(Problem::refused)?;
     let intent = call.write_intent()?;
     call.begin_long_poll().await?;
-    let committed = call.write(intent, receipts).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, receipts).await
 }
 
 pub(super) async fn list(call: Call) -> Result<Response, Problem> {

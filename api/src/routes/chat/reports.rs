@@ -21,50 +21,42 @@ const REPORTS: List = List('p');
 pub(super) fn routes(table: Table) -> Table {
     table
         .add(
-            Operation::post(
-                "/v1/rooms/{room}/messages/{seq}/reports",
-                "reportMessage",
+            Operation::new(
+                wire::REPORT_MESSAGE,
                 "Report a message to the admins and the room's moderators",
             )
-            .json::<wire::NewReport>()
             .accepted()
             .errors(&[Code::Conflict])
             .also_in_transactions(),
             report,
         )
         .add(
-            Operation::read("/v1/reports", "listReports", "List the open reports")
+            Operation::new(wire::LIST_REPORTS, "List the open reports")
                 .description("Oldest first. For admins.")
-                .list::<wire::ReportList>()
+                .list()
                 .errors(&[Code::Forbidden]),
             reports,
         )
         .add(
-            Operation::delete("/v1/reports/{report}", "closeReport", "Close a report")
+            Operation::new(wire::CLOSE_REPORT, "Close a report")
                 .segment::<wire::schema::Rev>("report", "The number of the report.")
                 .errors(&[Code::Forbidden, Code::Conflict])
-                .no_content()
                 .also_in_transactions(),
             close_report,
         )
         .add(
-            Operation::read("/v1/rooms/{room}/reports", "listRoomReports", "List a room's reports")
+            Operation::new(wire::LIST_ROOM_REPORTS, "List a room's reports")
                 .description(
                     "For owners and moderators. It leaves out the reporters, and reports of the caller's own messages.",
                 )
-                .list::<wire::RoomReportList>(),
+                .list(),
             room_reports,
         )
         .add(
-            Operation::delete(
-                "/v1/rooms/{room}/reports/{report}",
-                "dismissReport",
-                "Take a report off a room's list",
-            )
-            .description("For owners and moderators. The report stays open for the admins.")
-            .segment::<wire::schema::Rev>("report", "The number of the report.")
-            .errors(&[Code::Conflict])
-            .no_content(),
+            Operation::new(wire::DISMISS_REPORT, "Take a report off a room's list")
+                .description("For owners and moderators. The report stays open for the admins.")
+                .segment::<wire::schema::Rev>("report", "The number of the report.")
+                .errors(&[Code::Conflict]),
             dismiss_report,
         )
 }
@@ -120,13 +112,11 @@ pub(crate) fn render(report: Report) -> Object {
 async fn close_report(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let report = Revision(call.seq("report")?.0);
-    let committed = call.write(intent, CloseReport { report }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, CloseReport { report }).await
 }
 
 async fn dismiss_report(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let command = DismissReport::new(call.name("room")?, Revision(call.seq("report")?.0));
-    let committed = call.write(intent, command).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, command).await
 }

@@ -52,41 +52,36 @@ const ATTRIBUTE: Parameter = Parameter::optional(
 );
 
 pub(super) fn routes(table: Table) -> Table {
-    const ALL: &str = "/v1/rooms";
-    const ONE: &str = "/v1/rooms/{room}";
     table
         .section("Rooms")
         .add(
-            Operation::post(ALL, "createRoom", "Create a room")
+            Operation::new(wire::CREATE_ROOM, "Create a room")
                 .description("The creator becomes the owner, except for root, which is never a member of a room.")
-                .json::<wire::NewRoom>()
-                .created::<wire::Room>()
+                .created()
                 .errors(&[Code::AlreadyExists, Code::Conflict, Code::Invalid])
                 .also_in_transactions(),
             create,
         )
         .add(
-            Operation::read(ALL, "listRooms", "List the caller's rooms")
+            Operation::new(wire::LIST_ROOMS, "List the caller's rooms")
                 .description("Root gets all rooms.")
-                .list::<wire::RoomList>()
+                .list()
                 .query(&[ALL_ROOMS, PUBLIC, SEARCH_TEXT, ATTRIBUTE])
                 .errors(&[Code::Forbidden]),
             list,
         )
+        .add(Operation::new(wire::GET_ROOM, "Show a room").entity(), get)
         .add(
-            Operation::read(ONE, "getRoom", "Show a room").entity::<wire::Room>(),
-            get,
-        )
-        .add(
-            Operation::patch(ONE, "updateRoom", "Change a room")
-                .merge_patch::<RoomPatch>()
-                .entity::<wire::Room>()
+            Operation::new(wire::UPDATE_ROOM, "Change a room")
+                .merge_patch()
+                .body_schema::<RoomPatch>()
+                .entity()
                 .errors(&[Code::Conflict, Code::Invalid])
                 .also_in_transactions(),
             patch,
         )
         .add(
-            Operation::delete(ONE, "deleteRoom", "Delete a room with its messages").no_content(),
+            Operation::new(wire::DELETE_ROOM, "Delete a room with its messages"),
             delete,
         )
 }
@@ -219,8 +214,7 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
 pub(super) async fn delete(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let room = call.name("room")?;
-    let committed = call.write(intent, DeleteRoom { room }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, DeleteRoom { room }).await
 }
 
 fn senders(senders: Option<wire::Senders>) -> Senders {

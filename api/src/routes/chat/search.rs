@@ -61,13 +61,13 @@ fn time() -> Value {
 
 pub(super) fn routes(table: Table) -> Table {
     table.section("Search").add(
-        Operation::read("/v1/search", "search", "Search messages")
+        Operation::new(wire::SEARCH, "Search messages")
             .description(
                 "Searches the caller's rooms, or all rooms for root. Returns 409 on a node with `--search off`.",
             )
             .query(&PARAMETERS)
             .errors(&[Code::NotFound, Code::NotAMember, Code::Banned, Code::Conflict])
-            .list::<wire::SearchPage>(),
+            .list(),
         search,
     )
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::response::Response;
 use http::{Method, header};
 use hyper::upgrade::OnUpgrade;
+use quorate_client::wire;
 use quorate_client::wire::socket::{ClientFrame, NodeFrame};
 use quorate_service::admission::concurrency::Class;
 
@@ -14,13 +15,12 @@ use crate::http::problem::Problem;
 use crate::http::request::Call;
 use crate::routes::Table;
 use crate::server::Upgrade;
-use crate::streams::socket::{self, Handshake, SocketSession, check_origin};
+use crate::streams::socket::{Handshake, SocketSession, check_origin};
 
 pub(super) fn routes(table: Table) -> Table {
     table.section("Sockets").add(
-        Operation::read(
-            socket::ROUTE,
-            "openSocket",
+        Operation::new(
+            wire::OPEN_SOCKET,
             "Send many messages, and follow the feed, over one WebSocket",
         )
         .description(

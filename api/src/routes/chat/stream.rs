@@ -21,7 +21,7 @@ use crate::streams::feed::{FIRST_ITEMS, Feed};
 
 pub(super) fn routes(table: Table) -> Table {
     table.section("Streams").add(
-        Operation::read("/v1/rooms/{room}/stream", "streamRoom", "Follow a room")
+        Operation::new(wire::STREAM_ROOM, "Follow a room")
             .description(
                 "Server-Sent Events. With `after`, the stream starts with the messages after that seq. With \
                  `Last-Event-ID`, it resumes after that event, on any node. With neither, it delivers only new \
@@ -29,7 +29,7 @@ pub(super) fn routes(table: Table) -> Table {
             )
             .query(&[super::messages::AFTER])
             .header(LAST_EVENT_ID)
-            .events::<wire::events::RoomEvents>(),
+            .events(),
         open,
     )
 }

@@ -13,7 +13,7 @@ use crate::http::checks;
 use crate::http::json::bodies;
 use crate::http::operation::Operation;
 use crate::http::problem::Problem;
-use crate::http::reply::{self, ResponseExt};
+use crate::http::reply;
 use crate::http::request::Call;
 use crate::routes::Table;
 
@@ -21,40 +21,27 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Streaming messages and signals")
         .add(
-            Operation::ephemeral_post(
-                "/v1/rooms/{room}/messages/{seq}/append",
-                "append",
-                "Append to a streaming message",
-            )
-            .description(
-                "For the sender. Safe to repeat. Send the next append from `received`, and finish the message with \
+            Operation::ephemeral(wire::APPEND, "Append to a streaming message")
+                .errors(&[Code::Conflict])
+                .description(
+                    "For the sender. Safe to repeat. Send the next append from `received`, and finish the message with \
                      `editMessage`.",
-            )
-            .json::<wire::Append>()
-            .responds::<wire::Appended>(200),
+                ),
             append,
         )
         .add(
-            Operation::post(
-                "/v1/rooms/{room}/messages/{seq}/stop",
-                "stopStreaming",
-                "Ask the writer of a streaming message to stop",
-            )
-            .description("The writer learns of it with its next append. Does nothing if the message is not streaming.")
-            .no_content()
-            .errors(&[Code::Conflict]),
+            Operation::new(wire::STOP_STREAMING, "Ask the writer of a streaming message to stop")
+                .description(
+                    "The writer learns of it with its next append. Does nothing if the message is not streaming.",
+                )
+                .errors(&[Code::Conflict]),
             stop,
         )
         .add(
-            Operation::ephemeral_post(
-                "/v1/rooms/{room}/signals",
-                "sendSignal",
-                "Send a signal to members of a room",
-            )
-            .description("It goes to feeds with `with=signals`. It is never stored, and may be lost.")
-            .json::<wire::NewSignal>()
-            .no_content()
-            .errors(&[Code::Invalid]),
+            Operation::ephemeral(wire::SEND_SIGNAL, "Send a signal to members of a room")
+                .errors(&[Code::Conflict])
+                .description("It goes to feeds with `with=signals`. It is never stored, and may be lost.")
+                .errors(&[Code::Invalid]),
             signal,
         )
 }
@@ -73,8 +60,7 @@ async fn append(call: Call) -> Result<Response, Problem> {
 async fn stop(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let command = RequestStop::new(call.name("room")?, call.seq("seq")?);
-    let committed = call.write(intent, command).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, command).await
 }
 
 async fn signal(call: Call) -> Result<Response, Problem> {

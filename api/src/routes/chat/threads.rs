@@ -28,48 +28,39 @@ const UNREAD: Parameter = Parameter::optional(
 );
 
 pub(super) fn routes(table: Table) -> Table {
-    const FOLLOW: &str = "/v1/rooms/{room}/threads/{seq}/follow";
     table
         .section("Threads")
         .add(
-            Operation::read("/v1/rooms/{room}/threads", "listThreads", "List the threads of a room")
+            Operation::new(wire::LIST_THREADS, "List the threads of a room")
                 .description("Sorted by the latest reply, newest first.")
-                .list::<wire::ThreadList>()
+                .list()
                 .query(&[UNREAD]),
             list,
         )
         .add(
-            Operation::read("/v1/rooms/{room}/threads/{seq}", "getThread", "Read a thread")
+            Operation::new(wire::GET_THREAD, "Read a thread")
                 .description("Returns the message with this seq and its replies, oldest first.")
-                .list::<wire::ThreadPage>(),
+                .list(),
             get,
         )
         .add(
-            Operation::put(
-                "/v1/rooms/{room}/threads/{seq}/read",
-                "readThread",
-                "Set how far the caller has read a thread",
-            )
-            .description("The read marker never moves backwards.")
-            .json::<wire::ThreadRead>()
-            .errors(&[Code::Invalid])
-            .no_content(),
+            Operation::new(wire::READ_THREAD, "Set how far the caller has read a thread")
+                .description("The read marker never moves backwards.")
+                .errors(&[Code::Invalid]),
             read,
         )
         .add(
-            Operation::put(FOLLOW, "followThread", "Follow a thread")
+            Operation::new(wire::FOLLOW_THREAD, "Follow a thread")
                 .description(
                     "Its replies then notify the caller and count in `thread_unread`. The message needs no reply yet.",
                 )
-                .errors(&[Code::Conflict])
-                .no_content(),
+                .errors(&[Code::Conflict]),
             follow,
         )
         .add(
-            Operation::delete(FOLLOW, "unfollowThread", "Stop following a thread")
+            Operation::new(wire::UNFOLLOW_THREAD, "Stop following a thread")
                 .description("The caller follows it again by replying or by being mentioned.")
-                .errors(&[Code::Conflict])
-                .no_content(),
+                .errors(&[Code::Conflict]),
             unfollow,
         )
 }
@@ -121,8 +112,7 @@ pub(super) async fn read(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let (room, thread) = (call.name("room")?, call.seq("seq")?);
     let seq = Seq(seq);
-    let committed = call.write(intent, ReadThread { room, thread, seq }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, ReadThread { room, thread, seq }).await
 }
 
 pub(super) async fn follow(call: Call) -> Result<Response, Problem> {
@@ -136,8 +126,7 @@ pub(super) async fn unfollow(call: Call) -> Result<Response, Problem> {
 async fn set_following(call: Call, following: bool) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let command = FollowThread::new(call.name("room")?, call.seq("seq")?, following);
-    let committed = call.write(intent, command).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, command).await
 }
 
 /// Renders a thread as the JSON of a [`wire::Thread`].

@@ -55,21 +55,20 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Feed")
         .add(
-            Operation::read(
-                "/v1/overview",
-                "getOverview",
+            Operation::new(
+                wire::GET_OVERVIEW,
                 "List the caller's rooms, the most recently active first",
             )
             .description(
                 "Includes each room's last message. Start the feed at `position`, which is equal on all pages.",
             )
-            .list::<wire::Overview>()
+            .list()
             .query(&[ROOM])
             .errors(&[Code::Forbidden, Code::NotFound, Code::NotAMember, Code::Conflict]),
             overview,
         )
         .add(
-            Operation::read("/v1/stream", "streamAll", "Stream all events for the caller")
+            Operation::new(wire::STREAM_ALL, "Stream all events for the caller")
                 .description(
                     "Server-Sent Events from all the caller's rooms, in one ordered stream. `Last-Event-ID` overrides \
                      `position`.",
@@ -77,16 +76,15 @@ pub(super) fn routes(table: Table) -> Table {
                 .query(&[POSITION, PRESENCE, WITH])
                 .header(LAST_EVENT_ID)
                 .errors(&[Code::Forbidden, Code::Conflict])
-                .events::<wire::events::FeedEvents>(),
+                .events(),
             stream,
         )
         .add(
-            Operation::read("/v1/sync", "sync", "Poll for all events for the caller")
+            Operation::new(wire::SYNC, "Poll for all events for the caller")
                 .description(
                     "Returns the events of `/v1/stream` by long poll. Repeat with the `position` of the response.",
                 )
                 .query(&[POSITION, WAIT_MS, PRESENCE, WITH])
-                .responds::<wire::Sync>(200)
                 .errors(&[Code::Forbidden, Code::Conflict]),
             sync,
         )

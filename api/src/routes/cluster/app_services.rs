@@ -20,7 +20,6 @@ use crate::routes::Table;
 const TOKEN_CHARS: std::ops::RangeInclusive<usize> = 16..=256;
 
 pub(super) fn routes(table: Table) -> Table {
-    const ONE: &str = "/v1/matrix/services/{service}";
     let of_service = |operation: Operation| {
         operation
             .segment::<wire::schema::Name>("service", "The `id` in the service's registration, percent-encoded.")
@@ -28,20 +27,17 @@ pub(super) fn routes(table: Table) -> Table {
     };
     table
         .add(
-            of_service(Operation::put(
-                ONE,
-                "putAppService",
+            of_service(Operation::new(
+                wire::PUT_APP_SERVICE,
                 "Register an application service, such as a bridge",
             ))
             .description("For admins. The service can then act as every user in its namespaces.")
-            .json::<wire::NewAppService>()
             .errors(&[Code::Forbidden, Code::Conflict]),
             put,
         )
         .add(
-            of_service(Operation::delete(
-                ONE,
-                "deleteAppService",
+            of_service(Operation::new(
+                wire::DELETE_APP_SERVICE,
                 "Remove an application service",
             ))
             .description("For admins. The service's users and rooms stay.")
@@ -49,13 +45,7 @@ pub(super) fn routes(table: Table) -> Table {
             async |call: Call| write(call, None).await,
         )
         .add(
-            Operation::read(
-                "/v1/matrix/services",
-                "listAppServices",
-                "List the application services",
-            )
-            .errors(&[Code::Forbidden])
-            .responds::<wire::AppServiceList>(200),
+            Operation::new(wire::LIST_APP_SERVICES, "List the application services").errors(&[Code::Forbidden]),
             list,
         )
 }
@@ -107,8 +97,7 @@ async fn write(call: Call, registration: Option<Registration>) -> Result<Respons
             Err(problem) => return Err(problem),
         }
     }
-    let committed = call.write(intent, command).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, command).await
 }
 
 async fn list(call: Call) -> Result<Response, Problem> {

@@ -27,43 +27,35 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Cluster")
         .add(
-            Operation::read("/v1/backup", "beginBackup", "Start a backup")
+            Operation::new(wire::BEGIN_BACKUP, "Start a backup")
                 .description(
                     "The responding node holds a copy of its current state and serves it in pieces. It releases the \
                      copy after ten minutes without a request for a piece, after one day, when its disk fills up, or \
                      when it restarts. In that case, start again. A node holds at most two backups at a time.",
                 )
                 .without_min_position()
-                .admin()
-                .responds::<wire::Backup>(200),
+                .admin(),
             begin,
         )
         .add(
-            Operation::read(
-                "/v1/backup/{backup}",
-                "getBackupCheck",
-                "Show how far a backup is checked",
-            )
-            .description("Ask the node that started the backup. Keep a backup only once its check has finished.")
-            .segment::<wire::schema::Name>("backup", "The `backup` id returned when the backup was started.")
-            .without_min_position()
-            .admin()
-            .responds::<wire::BackupCheck>(200),
+            Operation::new(wire::GET_BACKUP_CHECK, "Show how far a backup is checked")
+                .description("Ask the node that started the backup. Keep a backup only once its check has finished.")
+                .segment::<wire::schema::Name>("backup", "The `backup` id returned when the backup was started.")
+                .without_min_position()
+                .admin(),
             check,
         )
         .add(
-            Operation::read(
-                "/v1/backup/{backup}/{piece}",
-                "getBackupPiece",
-                "Download a piece of a backup",
-            )
-            .description("Ask the node that started the backup. Pieces can be requested repeatedly and in any order.")
-            .segment::<wire::schema::Name>("backup", "The `backup` id returned when the backup was started.")
-            .segment::<wire::schema::Seq>("piece", "The piece's number, from 1.")
-            .query(&[INDEX])
-            .without_min_position()
-            .admin()
-            .bytes(),
+            Operation::new(wire::GET_BACKUP_PIECE, "Download a piece of a backup")
+                .description(
+                    "Ask the node that started the backup. Pieces can be requested repeatedly and in any order.",
+                )
+                .segment::<wire::schema::Name>("backup", "The `backup` id returned when the backup was started.")
+                .segment::<wire::schema::Seq>("piece", "The piece's number, from 1.")
+                .query(&[INDEX])
+                .without_min_position()
+                .admin()
+                .bytes(),
             piece,
         )
 }

@@ -16,40 +16,33 @@ use crate::http::request::Call;
 use crate::render::time::format_ms;
 use crate::routes::Table;
 
-const PATH: &str = "/v1/cluster/backups";
-
 pub(super) fn routes(table: Table) -> Table {
     table
         .add(
-            Operation::put(PATH, "scheduleBackups", "Make the cluster back itself up")
+            Operation::new(wire::SCHEDULE_BACKUPS, "Make the cluster back itself up")
                 .description(
                     "For root. Every voter that answers must reach the place, and have the same `--backup-key-file`.",
                 )
-                .json::<wire::NewBackupSchedule>()
                 .unconditional()
                 .class(Class::Admin)
-                .no_content()
                 .errors(&[Code::Forbidden, Code::Conflict]),
             put,
         )
         .add(
-            Operation::delete(PATH, "unscheduleBackups", "End the schedule of backups")
+            Operation::new(wire::UNSCHEDULE_BACKUPS, "End the schedule of backups")
                 .description("For root. The backups stay at their place.")
                 .unconditional()
                 .class(Class::Admin)
-                .no_content()
                 .errors(&[Code::Forbidden, Code::Conflict]),
             delete,
         )
         .add(
-            Operation::read(
-                PATH,
-                "getBackups",
+            Operation::new(
+                wire::GET_BACKUPS,
                 "Show the schedule of backups, and what can be restored",
             )
             .description("For admins and root.")
             .class(Class::Admin)
-            .responds::<wire::Backups>(200)
             .errors(&[Code::Forbidden]),
             get,
         )
@@ -68,15 +61,12 @@ async fn put(call: Call) -> Result<Response, Problem> {
     call.check_root(&admin).await?;
     let prepared = call.app.replica.prepare_backups(plan).await;
     let command = prepared.map_err(|why| Problem::new(Kind::Refused(Code::Conflict), why))?;
-    let committed = call.write(intent, command).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, command).await
 }
 
 async fn delete(call: Call) -> Result<Response, Problem> {
-    let committed = call
-        .write(call.write_intent()?.without_key(), UnscheduleBackups)
-        .await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(call.write_intent()?.without_key(), UnscheduleBackups)
+        .await
 }
 
 async fn get(call: Call) -> Result<Response, Problem> {

@@ -9,38 +9,34 @@ use quorate_state_machine::Code;
 use quorate_state_machine::disk_erasure::{EraseDisks, GetDiskErasure};
 use serde_json::{Value, json};
 
-use super::status::Nothing;
 use crate::http::operation::Operation;
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
 use crate::routes::Table;
 
-const PATH: &str = "/v1/cluster/erase";
-
 pub(super) fn routes(table: Table) -> Table {
     table
         .add(
-            Operation::post(PATH, "eraseDisks", "Erase deleted data from the disks of all nodes")
+            Operation::new(wire::ERASE_DISKS, "Erase deleted data from the disks of all nodes")
                 .description("For admins and root. Runs in the background. `getDiskErasure` shows the progress.")
-                .optional_json::<Nothing>()
+                .optional_body()
                 .class(Class::Admin)
                 .accepted()
                 .errors(&[Code::Forbidden, Code::Conflict]),
             post,
         )
         .add(
-            Operation::read(PATH, "getDiskErasure", "Show how far each node has erased its disk")
+            Operation::new(wire::GET_DISK_ERASURE, "Show how far each node has erased its disk")
                 .description("For admins and root.")
                 .class(Class::Admin)
-                .responds::<wire::DiskErasure>(200)
                 .errors(&[Code::Forbidden]),
             get,
         )
 }
 
 async fn post(call: Call) -> Result<Response, Problem> {
-    let Nothing {} = call.json_or_default()?;
+    let wire::Nothing {} = call.json_or_default()?;
     let committed = call.write(call.write_intent()?, EraseDisks::default()).await?;
     Ok(reply::empty(StatusCode::ACCEPTED).with_commit(&committed))
 }

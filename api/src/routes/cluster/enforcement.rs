@@ -13,25 +13,20 @@ use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
 use crate::routes::Table;
 
-const PATH: &str = "/v1/cluster/auth";
-
 pub(super) fn routes(table: Table) -> Table {
     table
         .add(
-            Operation::read(PATH, "getAuthRule", "Show whether all nodes must run with accounts on")
+            Operation::new(wire::GET_AUTH_RULE, "Show whether all nodes must run with accounts on")
                 .description("For admins and root.")
                 .class(Class::Admin)
-                .responds::<wire::AuthRule>(200)
                 .errors(&[Code::Forbidden]),
             get,
         )
         .add(
-            Operation::put(PATH, "setAuthRule", "Allow nodes without accounts, or take that back")
+            Operation::new(wire::SET_AUTH_RULE, "Allow nodes without accounts, or take that back")
                 .description("For admins and root. A node without accounts treats everybody as root.")
-                .json::<wire::NewAuthRule>()
                 .unconditional()
                 .class(Class::Admin)
-                .no_content()
                 .errors(&[Code::Forbidden, Code::Conflict]),
             put,
         )
@@ -48,6 +43,5 @@ async fn get(call: Call) -> Result<Response, Problem> {
 async fn put(call: Call) -> Result<Response, Problem> {
     let wire::NewAuthRule { waived: is_waived, .. } = call.json()?;
     let intent = call.write_intent()?.without_key();
-    let committed = call.write(intent, WaiveAccounts { is_waived }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, WaiveAccounts { is_waived }).await
 }

@@ -15,18 +15,16 @@ use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
 use crate::routes::Table;
 
-const PATH: &str = "/v1/cluster/files";
 const NODES: &str = "nodes";
 
 pub(super) fn routes(table: Table) -> Table {
     table
         .add(
-            Operation::put(PATH, "setFileStore", "Choose where files are kept")
+            Operation::new(wire::SET_FILE_STORE, "Choose where files are kept")
                 .description(
                     "For root. Every node that answers must be able to use the bucket. The files then move in the \
                      background, and `getFileStore` shows the progress.",
                 )
-                .json::<wire::NewFileStore>()
                 .unconditional()
                 .class(Class::Admin)
                 .accepted()
@@ -34,10 +32,9 @@ pub(super) fn routes(table: Table) -> Table {
             put,
         )
         .add(
-            Operation::read(PATH, "getFileStore", "Show where files are kept")
+            Operation::new(wire::GET_FILE_STORE, "Show where files are kept")
                 .description("For admins and root.")
                 .class(Class::Admin)
-                .responds::<wire::FileStore>(200)
                 .errors(&[Code::Forbidden]),
             get,
         )

@@ -4,6 +4,7 @@ use std::fmt::Write;
 
 use axum::response::Response;
 use http::StatusCode;
+use quorate_client::wire;
 use quorate_service::error::Kind;
 use serde_json::json;
 
@@ -26,26 +27,26 @@ const VERBOSE: Parameter = Parameter {
     )
 };
 
+quorate_client::endpoints! {
+    LEADER: GET "/leader";
+}
+
 pub(super) fn routes(table: Table) -> Table {
     table
         .section("Health")
         .add(
-            Operation::probe("/livez", "livez", "Check that the process responds").text(PLAIN),
+            Operation::probe(wire::LIVEZ, "Check that the process responds").text(PLAIN),
             live,
         )
         .add(
-            Operation::probe(
-                "/readyz",
-                "readyz",
-                "Check that this node knows the leader and has caught up",
-            )
-            .query(&[VERBOSE])
-            .text(PLAIN)
-            .errors(&[Kind::NotReady, Kind::ShuttingDown]),
+            Operation::probe(wire::READYZ, "Check that this node knows the leader and has caught up")
+                .query(&[VERBOSE])
+                .text(PLAIN)
+                .errors(&[Kind::NotReady, Kind::ShuttingDown]),
             ready,
         )
         .add(
-            Operation::probe("/leader", "leader", "Check whether this node is the leader")
+            Operation::probe(LEADER, "Check whether this node is the leader")
                 .description("200 on the leader, 503 elsewhere: for load balancers that send all writes to one node.")
                 .text(PLAIN)
                 .errors(&[Kind::NotReady, Kind::NoLeader]),

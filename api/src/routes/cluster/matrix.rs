@@ -13,25 +13,21 @@ use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
 use crate::routes::Table;
 
-const PATH: &str = "/v1/matrix";
-
 pub(super) fn routes(table: Table) -> Table {
     table
         .section("Matrix")
         .add(
-            Operation::post(PATH, "enableMatrix", "Enable the API for Matrix clients")
+            Operation::new(wire::ENABLE_MATRIX, "Enable the API for Matrix clients")
                 .description(
                     "For admins and root. This cannot be undone. The existing rooms are prepared in \
                      the background, and `getMatrix` shows the progress.",
                 )
-                .json::<wire::NewMatrix>()
                 .accepted()
                 .errors(&[Code::Forbidden, Code::Conflict]),
             post,
         )
         .add(
-            Operation::read(PATH, "getMatrix", "Show whether the API for Matrix clients is enabled")
-                .responds::<wire::MatrixStatus>(200),
+            Operation::new(wire::GET_MATRIX, "Show whether the API for Matrix clients is enabled"),
             get,
         )
 }

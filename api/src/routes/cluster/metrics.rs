@@ -2,6 +2,7 @@
 
 use axum::response::Response;
 use http::{HeaderValue, StatusCode, header};
+use quorate_client::wire;
 use quorate_service::metrics::Metrics;
 
 use crate::http::operation::Operation;
@@ -12,7 +13,7 @@ use crate::routes::Table;
 
 pub(super) fn routes(table: Table) -> Table {
     table.section("Health").add(
-        Operation::probe("/metrics", "metrics", "Read the Prometheus metrics").text("text/plain; version=0.0.4"),
+        Operation::probe(wire::METRICS, "Read the Prometheus metrics").text("text/plain; version=0.0.4"),
         get,
     )
 }

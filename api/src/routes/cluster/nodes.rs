@@ -7,7 +7,6 @@ use quorate_service::replica::NewNode;
 use quorate_state_machine::Caller;
 use quorate_state_machine::feeds::audit::{AuditAction, AuditDetail};
 
-use super::status::Nothing;
 use crate::http::operation::Operation;
 use crate::http::problem::Problem;
 use crate::http::request::Call;
@@ -18,69 +17,44 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Cluster")
         .add(
-            Operation::post("/v1/cluster/nodes", "addNode", "Start adding or replacing a node")
+            Operation::new(wire::ADD_NODE, "Start adding or replacing a node")
                 .description("`GET /v1/cluster` shows the progress.")
-                .json::<wire::NewNode>()
                 .admin()
-                .responds::<wire::Change>(202),
+                .responds(202),
             add,
         )
         .add(
-            Operation::post(
-                "/v1/cluster/replicas",
-                "addReplica",
-                "Start adding or replacing a read replica",
-            )
-            .description("A read replica serves every request, but never votes. `replaces` names another replica.")
-            .json::<wire::NewNode>()
-            .admin()
-            .responds::<wire::Change>(202),
+            Operation::new(wire::ADD_REPLICA, "Start adding or replacing a read replica")
+                .description("A read replica serves every request, but never votes. `replaces` names another replica.")
+                .admin()
+                .responds(202),
             add_replica,
         )
         .add(
-            Operation::post(
-                "/v1/cluster/nodes/{id}/promote",
-                "promoteReplica",
-                "Start making a read replica a voter",
-            )
-            .description("Refused unless the replica is up to date, has all files and is near the leader.")
-            .optional_json::<wire::Promotion>()
-            .admin()
-            .responds::<wire::Change>(202),
+            Operation::new(wire::PROMOTE_REPLICA, "Start making a read replica a voter")
+                .description("Refused unless the replica is up to date, has all files and is near the leader.")
+                .optional_body()
+                .admin()
+                .responds(202),
             promote,
         )
         .add(
-            Operation::post(
-                "/v1/cluster/nodes/{id}/refill",
-                "refillNode",
-                "Start replacing a node's state",
-            )
-            .description("The node goes into quarantine, and gets the state of the leader or of `from`.")
-            .optional_json::<wire::Refill>()
-            .admin()
-            .without_redirect()
-            .responds::<Nothing>(202),
+            Operation::new(wire::REFILL_NODE, "Start replacing a node's state")
+                .description("The node goes into quarantine, and gets the state of the leader or of `from`.")
+                .optional_body()
+                .admin()
+                .without_redirect()
+                .responds(202),
             refill,
         )
         .add(
-            Operation::post(
-                "/v1/cluster/skip",
-                "skipCommand",
-                "Skip a command that cannot be applied",
-            )
-            .description("For root. The cluster waits for this if the command may have been acknowledged.")
-            .json::<wire::Skip>()
-            .admin()
-            .without_redirect()
-            .no_content(),
+            Operation::new(wire::SKIP_COMMAND, "Skip a command that cannot be applied")
+                .description("For root. The cluster waits for this if the command may have been acknowledged.")
+                .admin()
+                .without_redirect(),
             skip,
         )
-        .add(
-            Operation::delete("/v1/cluster/nodes/{id}", "removeNode", "Remove a node")
-                .admin()
-                .no_content(),
-            remove,
-        )
+        .add(Operation::new(wire::REMOVE_NODE, "Remove a node").admin(), remove)
 }
 
 /// Starts adding a node and returns 202, because the new node still has to catch up. `GET /v1/cluster` shows the
@@ -125,7 +99,7 @@ async fn refill(call: Call) -> Result<Response, Problem> {
     let event = (AuditAction::RefillNode, vec![AuditDetail::Node(id)]);
     let asked = call.app.replica.refill(id, from, intent.deadline);
     call.change_cluster(&intent, Some(id), event, asked).await?;
-    reply::json(StatusCode::ACCEPTED, &Nothing {})
+    reply::json(StatusCode::ACCEPTED, &wire::Nothing {})
 }
 
 /// While the cluster applies nothing, it can neither confirm an admin's role nor write to the audit.

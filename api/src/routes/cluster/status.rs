@@ -12,7 +12,7 @@ use quorate_service::replica::{
 use quorate_state_machine::Code;
 use quorate_state_machine::feeds::audit::{AuditAction, AuditDetail};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use crate::http::checks;
 use crate::http::header_names::{X_FOR_NODE, X_LEVEL};
@@ -28,59 +28,54 @@ const SINCE: Parameter = Parameter::optional(
     "The `index` of an unfinished result. The request goes on waiting for that comparison, or for a later one.",
 );
 
+quorate_client::endpoints! {
+    EXAMINE_CLUSTER: GET "/v1/cluster/doctor" -> Findings;
+}
+
 pub(super) fn routes(table: Table) -> Table {
     table
         .section("Cluster")
         .add(
-            Operation::read("/v1/cluster", "getCluster", "Show the cluster as this node sees it")
+            Operation::new(wire::GET_CLUSTER, "Show the cluster as this node sees it")
                 .description("Works without a quorum. Not for guests.")
                 .class(Class::Admin)
-                .without_min_position()
-                .responds::<wire::Cluster>(200),
+                .without_min_position(),
             get,
         )
         .add(
-            Operation::post("/v1/cluster/transfer", "transferLeadership", "Transfer leadership")
+            Operation::new(wire::TRANSFER_LEADERSHIP, "Transfer leadership")
                 .description(
                     "Makes `to` the leader, by default the most up-to-date voter. Responds once that node leads.",
                 )
-                .optional_json::<wire::Transfer>()
-                .admin()
-                .responds::<wire::NewLeader>(200),
+                .optional_body()
+                .admin(),
             transfer,
         )
         .add(
-            Operation::post(
-                "/v1/cluster/snapshot",
-                "takeSnapshot",
+            Operation::new(
+                wire::TAKE_SNAPSHOT,
                 "Start a snapshot on the node that receives the request",
             )
-            .optional_json::<Nothing>()
+            .optional_body()
             .admin()
             .without_redirect()
             .errors(&[Kind::Refused(Code::NotFound)])
-            .responds::<Nothing>(202),
+            .responds(202),
             snapshot,
         )
         .add(
-            Operation::read("/v1/cluster/verify", "verifyCluster", "Compare the states of all nodes")
+            Operation::new(wire::VERIFY_CLUSTER, "Compare the states of all nodes")
                 .description("Each node hashes its whole state at the same log entry. Allow a long enough time-out.")
                 .query(&[SINCE])
                 .without_min_position()
-                .admin()
-                .responds::<wire::Verification>(200),
+                .admin(),
             verify,
         )
         .add(
-            Operation::read(
-                "/v1/cluster/doctor",
-                "examineCluster",
-                "List the problems of the cluster",
-            )
-            .description("The node runs the checks of `quorate doctor` on all nodes. The texts are English.")
-            .without_min_position()
-            .admin()
-            .responds::<Findings>(200),
+            Operation::new(EXAMINE_CLUSTER, "List the problems of the cluster")
+                .description("The node runs the checks of `quorate doctor` on all nodes. The texts are English.")
+                .without_min_position()
+                .admin(),
             doctor,
         )
 }
@@ -112,14 +107,9 @@ pub(super) async fn transfer(call: Call) -> Result<Response, Problem> {
     reply::json(StatusCode::OK, &wire::NewLeader { leader })
 }
 
-/// An empty JSON object.
-#[derive(Default, Deserialize, Serialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Nothing {}
-
 /// Starts a snapshot on this node, whether or not it is the leader.
 pub(super) async fn snapshot(call: Call) -> Result<Response, Problem> {
-    let Nothing {} = call.json_or_default()?;
+    let wire::Nothing {} = call.json_or_default()?;
     let intent = call.admin_intent(&call.params()?)?;
     call.check_admin(&intent, None).await?;
     // Refuse a request that is meant for another node. A client behind a load balancer repeats it until it reaches the
@@ -136,7 +126,7 @@ pub(super) async fn snapshot(call: Call) -> Result<Response, Problem> {
     }
     call.administer(intent.deadline, call.app.replica.take_snapshot())
         .await?;
-    reply::json(StatusCode::ACCEPTED, &Nothing {})
+    reply::json(StatusCode::ACCEPTED, &wire::Nothing {})
 }
 
 /// Compares the states of all nodes at the same log entry.

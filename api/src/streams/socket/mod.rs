@@ -43,7 +43,7 @@ use transport::{Event, Transport};
 pub(crate) use handshake::{Handshake, check_origin, copy_subprotocol_token};
 pub(crate) use session::SocketSession;
 
-pub(crate) const ROUTE: &str = "/v1/ws";
+const ROUTE: &str = quorate_client::wire::OPEN_SOCKET.path;
 
 /// The limit for the bytes of requests in progress on one socket, as a multiple of the maximum body size. Without it,
 /// every request in flight could have the maximum size. The frame that crosses the limit is still read.

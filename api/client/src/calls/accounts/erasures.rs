@@ -2,16 +2,12 @@
 
 use std::io::Write;
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::attempt::Request;
-use crate::calls::list;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::{path, with_query};
-use crate::wire::schema;
+use crate::wire::{DELETE_USER, schema};
 
 /// A running or finished erasure of a user, with what it has removed so far.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -50,29 +46,32 @@ pub struct ErasureList {
     pub next_cursor: Option<String>,
 }
 
+crate::endpoints! {
+    pub LIST_ERASURES: GET "/v1/erasures" -> ErasureList;
+    pub EXPORT_USER: GET "/v1/users/{user}/export";
+}
+
 impl Client {
     /// Starts erasing a user with all that the user made. With `id`, the account may already be deleted. Admins only.
     pub async fn erase_user(&self, user: &str, id: Option<u64>) -> Result<(), Error> {
-        let query = [("erase", Some("true".to_owned())), ("id", id.map(|id| id.to_string()))];
-        self.write_no_content(Method::DELETE, with_query(path(&["users", user])?, &query))
-            .await
+        let request = self.call(DELETE_USER, [&user])?;
+        request.query("erase", [true]).query("id", id).await
     }
 
     /// Returns one page of the erasures. Admins only. `limit` is 1 to 500.
     pub async fn erasures(&self, limit: u32, cursor: Option<&str>) -> Result<ErasureList, Error> {
-        self.read(list(path(&["erasures"])?, limit, cursor)).await
+        self.call(LIST_ERASURES, [])?.page(limit, cursor).await
     }
 
     /// Returns the erasure of the user with this id, if there is one. Admins only.
     pub async fn erasure(&self, id: u64) -> Result<Option<Erasure>, Error> {
-        let path = with_query(path(&["erasures"])?, &[("id", Some(id.to_string()))]);
-        Ok(self.read::<ErasureList>(path).await?.erasures.pop())
+        Ok(self.call(LIST_ERASURES, [])?.query("id", [id]).await?.erasures.pop())
     }
 
     /// Writes a zip of all that is stored about a user to `out`, and returns its size. For that user and for admins. The
     /// call has no deadline, and fails if the node does.
     pub async fn export_user(&self, user: &str, out: &mut (impl Write + Send)) -> Result<u64, Error> {
-        let mut opened = self.open(&Request::read(path(&["users", user, "export"])?)).await?;
+        let mut opened = self.open(&self.call(EXPORT_USER, [&user])?.request).await?;
         let failed = |detail: String| Error::Unavailable { detail, problem: None };
         let mut bytes = 0;
         while let Some(piece) =

@@ -1,15 +1,12 @@
 //! Second factors, and the confirmation of a session. Passkeys need a browser, so this client can only list and remove
 //! them.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::attempt::{Request, decode};
-use crate::calls::json;
+use crate::attempt::decode;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{schema, secret_debug};
 
 /// How a user can sign in, apart from identities and keys.
@@ -88,67 +85,72 @@ pub struct PasswordChange {
 
 secret_debug!(TotpSetup, NewTotp, RecoveryCodes, PasswordChange);
 
+crate::endpoints! {
+    pub GET_FACTORS: GET "/v1/users/{user}/factors" -> Factors;
+    pub REMOVE_FACTORS: DELETE "/v1/users/{user}/factors";
+    pub BEGIN_TOTP: POST "/v1/me/totp/begin" -> TotpSetup;
+    pub PUT_TOTP: PUT "/v1/me/totp" (NewTotp) -> RecoveryCodes;
+    pub REMOVE_TOTP: DELETE "/v1/me/totp";
+    pub REPLACE_RECOVERY_CODES: POST "/v1/me/recovery-codes" -> RecoveryCodes;
+    pub CONFIRM_SESSION: POST "/v1/me/confirmation" (serde_json::Value);
+    pub REMOVE_PASSKEY: DELETE "/v1/me/passkeys/{id}";
+    pub CHANGE_PASSWORD: PUT "/v1/me/password" (PasswordChange);
+}
+
 impl Client {
     /// Returns a user's second factors. For that user and for admins.
     pub async fn factors(&self, user: &str) -> Result<Factors, Error> {
-        self.read(path(&["users", user, "factors"])?).await
+        self.call(GET_FACTORS, [&user])?.await
     }
 
     /// Removes all second factors of a user. For that user and for admins.
     pub async fn remove_factors(&self, user: &str) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["users", user, "factors"])?)
-            .await
+        self.call(REMOVE_FACTORS, [&user])?.await
     }
 
     /// Returns a new secret for [`Client::add_totp`].
     pub async fn begin_totp(&self) -> Result<TotpSetup, Error> {
-        let request = Request::idempotent(Method::POST, path(&["me", "totp", "begin"])?, None);
+        let request = self.call(BEGIN_TOTP, [])?.idempotent().request;
         decode(&self.execute(&request).await?, false)
     }
 
     /// Makes the authenticator app that has this secret, and shows this code, the caller's second factor.
     pub async fn add_totp(&self, secret: &str, code: &str) -> Result<RecoveryCodes, Error> {
         let (secret, code) = (secret.to_owned(), code.to_owned());
+        let body = NewTotp { secret, code };
         // A repeated request would not return the recovery codes that the first one has stored.
-        let request = Request::unrepeatable_put(path(&["me", "totp"])?, json(&NewTotp { secret, code }));
-        decode(&self.execute(&request).await?, true)
+        self.call(PUT_TOTP, [])?.json(&body).unrepeatable().await
     }
 
     pub async fn remove_totp(&self) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["me", "totp"])?).await
+        self.call(REMOVE_TOTP, [])?.await
     }
 
     pub async fn remove_passkey(&self, id: u64) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["me", "passkeys", &id.to_string()])?)
-            .await
+        self.call(REMOVE_PASSKEY, [&id])?.await
     }
 
     /// Replaces the caller's recovery codes.
     pub async fn new_recovery_codes(&self) -> Result<RecoveryCodes, Error> {
-        let request = Request::unrepeatable(path(&["me", "recovery-codes"])?, json(&serde_json::json!({})));
-        decode(&self.execute(&request).await?, true)
+        self.call(REPLACE_RECOVERY_CODES, [])?.unrepeatable().await
     }
 
     /// Confirms this session for five minutes, with a code from the authenticator app or a recovery code.
     pub async fn confirm_with_code(&self, code: &str) -> Result<(), Error> {
-        let body = json(&serde_json::json!({ "code": code }));
-        self.execute(&Request::unrepeatable(path(&["me", "confirmation"])?, body))
-            .await
-            .map(drop)
+        let body = serde_json::json!({ "code": code });
+        self.call(CONFIRM_SESSION, [])?.json(&body).unrepeatable().await
     }
 
     /// Like [`Client::confirm_with_code`], for a user who has no second factor.
     pub async fn confirm_with_password(&self, password: &str) -> Result<(), Error> {
-        let body = json(&serde_json::json!({ "password": password }));
-        let request = Request::idempotent(Method::POST, path(&["me", "confirmation"])?, Some(body));
-        self.execute(&request).await.map(drop)
+        let body = serde_json::json!({ "password": password });
+        self.call(CONFIRM_SESSION, [])?.json(&body).idempotent().await
     }
 
     /// Changes the caller's password, and ends their other sessions and their keys.
     pub async fn change_password(&self, old: &str, new: &str) -> Result<(), Error> {
         let (old_password, password) = (old.to_owned(), new.to_owned());
-        let body = json(&PasswordChange { old_password, password });
-        let request = Request::idempotent(Method::PUT, path(&["me", "password"])?, Some(body));
-        self.execute(&request).await.map(drop)
+        let body = PasswordChange { old_password, password };
+        self.call(CHANGE_PASSWORD, [])?.json(&body).idempotent().await
     }
 }

@@ -1,16 +1,12 @@
 //! Signing in with a JSON Web Token from another system.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::sessions::{NewSession, Session};
-use crate::attempt::{Request, decode};
-use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::{path, with_query};
-use crate::wire::{present, schema};
+use crate::wire::{SIGN_IN, present, schema};
 
 /// A request to sign in with a JSON Web Token. It may gain fields, so create it with [`JwtSession::new`].
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -116,34 +112,36 @@ impl TryFrom<AnyIdentity> for NewIdentity {
     }
 }
 
+crate::endpoints! {
+    pub LIST_IDENTITIES: GET "/v1/users/{user}/identities" -> IdentityList;
+    pub ADD_IDENTITY: POST "/v1/users/{user}/identities" (NewIdentity);
+    pub REMOVE_IDENTITY: DELETE "/v1/users/{user}/identities";
+}
+
 impl Client {
     /// Signs in with a JSON Web Token from an issuer that the nodes are configured to trust. If this client already has
     /// a session token, that session is extended. Pass the returned token to [`Client::with_token`].
     pub async fn sign_in_by_jwt(&self, session: &JwtSession) -> Result<Session, Error> {
         // A retry may create a second session. That is harmless: nobody has received the first session's token, and
         // that session simply expires.
-        let request = Request::idempotent(Method::POST, path(&["sessions"])?, Some(json(session)));
-        decode(&self.execute(&request).await?, true)
+        self.call(SIGN_IN, [])?.json(session).idempotent().await
     }
 
     /// Returns the external identities with which the user can sign in.
     pub async fn identities(&self, user: &str) -> Result<IdentityList, Error> {
-        self.read(path(&["users", user, "identities"])?).await
+        self.call(LIST_IDENTITIES, [&user])?.await
     }
 
     /// Links an external identity to the user, so that the user can sign in with it.
     pub async fn add_identity(&self, user: &str, identity: &NewIdentity) -> Result<(), Error> {
-        let path = path(&["users", user, "identities"])?;
-        self.write_body_no_content(Method::POST, path, json(identity)).await
+        self.call(ADD_IDENTITY, [&user])?.json(identity).await
     }
 
     /// Unlinks an external identity from the user. Existing sessions stay valid.
     pub async fn remove_identity(&self, user: &str, identity: &Identity) -> Result<(), Error> {
-        let query = [
-            ("issuer", Some(identity.issuer.clone())),
-            ("subject", Some(identity.subject.clone())),
-        ];
-        let path = with_query(path(&["users", user, "identities"])?, &query);
-        self.write_no_content(Method::DELETE, path).await
+        self.call(REMOVE_IDENTITY, [&user])?
+            .query("issuer", [&identity.issuer])
+            .query("subject", [&identity.subject])
+            .await
     }
 }

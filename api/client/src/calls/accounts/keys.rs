@@ -1,14 +1,10 @@
 //! Keys: tokens for programs, which need not expire.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::attempt::{Request, decode};
-use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{present, schema, secret_debug};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -66,20 +62,24 @@ pub struct KeyList {
     pub keys: Vec<KeyInfo>,
 }
 
+crate::endpoints! {
+    pub CREATE_KEY: POST "/v1/users/{user}/keys" (NewKey) -> CreatedKey;
+    pub LIST_KEYS: GET "/v1/users/{user}/keys" -> KeyList;
+    pub REVOKE_KEY: DELETE "/v1/users/{user}/keys/{key}";
+}
+
 impl Client {
     /// Creates a key. For its user and for admins. The call is not repeated if its outcome is unknown, because that could
     /// leave a key that nobody has.
     pub async fn create_key(&self, user: &str, key: &NewKey) -> Result<CreatedKey, Error> {
-        let request = Request::unrepeatable(path(&["users", user, "keys"])?, json(key));
-        decode(&self.execute(&request).await?, true)
+        self.call(CREATE_KEY, [&user])?.json(key).unrepeatable().await
     }
 
     pub async fn keys(&self, user: &str) -> Result<KeyList, Error> {
-        self.read(path(&["users", user, "keys"])?).await
+        self.call(LIST_KEYS, [&user])?.await
     }
 
     pub async fn revoke_key(&self, user: &str, key: u64) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["users", user, "keys", &key.to_string()])?)
-            .await
+        self.call(REVOKE_KEY, [&user, &key])?.await
     }
 }

@@ -1,14 +1,11 @@
 //! Push notifications: devices and settings.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{Attributes, present, schema, string_enum};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -184,35 +181,41 @@ fn object<'de, D: Deserializer<'de>, T: DeserializeOwned>(deserializer: D) -> Re
     serde_json::from_value(Attributes::deserialize(deserializer)?.into()).map_err(D::Error::custom)
 }
 
+crate::endpoints! {
+    pub GET_PUSH_KEY: GET "/v1/push/key" -> PushKey;
+    pub LIST_DEVICES: GET "/v1/me/devices" -> DeviceList;
+    pub PUT_DEVICE: PUT "/v1/me/devices/{device}/push" (PushTarget);
+    pub DELETE_DEVICE: DELETE "/v1/me/devices/{device}/push";
+    pub GET_NOTIFICATIONS: GET "/v1/me/notifications" -> NotificationSettings;
+    pub PUT_NOTIFICATIONS: PUT "/v1/me/notifications" (NotificationSettings);
+}
+
 impl Client {
     /// Returns the public key that browsers need to subscribe. It never changes.
     pub async fn push_key(&self) -> Result<PushKey, Error> {
-        self.read(path(&["push", "key"])?).await
+        self.call(GET_PUSH_KEY, [])?.await
     }
 
     /// Returns the devices that receive the caller's notifications.
     pub async fn devices(&self) -> Result<DeviceList, Error> {
-        self.read(path(&["me", "devices"])?).await
+        self.call(LIST_DEVICES, [])?.await
     }
 
     /// Registers a device to receive the caller's notifications until this client's session ends.
     pub async fn put_device(&self, device: &str, target: &PushTarget) -> Result<(), Error> {
-        let path = path(&["me", "devices", device, "push"])?;
-        self.write_body_no_content(Method::PUT, path, json(target)).await
+        self.call(PUT_DEVICE, [&device])?.json(target).await
     }
 
     pub async fn delete_device(&self, device: &str) -> Result<(), Error> {
-        let path = path(&["me", "devices", device, "push"])?;
-        self.write_no_content(Method::DELETE, path).await
+        self.call(DELETE_DEVICE, [&device])?.await
     }
 
     pub async fn notification_settings(&self) -> Result<NotificationSettings, Error> {
-        self.read(path(&["me", "notifications"])?).await
+        self.call(GET_NOTIFICATIONS, [])?.await
     }
 
     /// Replaces all of the caller's notification settings.
     pub async fn put_notification_settings(&self, settings: &NotificationSettings) -> Result<(), Error> {
-        let path = path(&["me", "notifications"])?;
-        self.write_body_no_content(Method::PUT, path, json(settings)).await
+        self.call(PUT_NOTIFICATIONS, [])?.json(settings).await
     }
 }

@@ -1,15 +1,11 @@
 //! Password resets, and sessions that an admin opens for a user.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::sessions::Session;
-use crate::attempt::{Request, decode};
-use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{present, schema};
 
 /// The settings of a session that an admin opens for a user.
@@ -60,23 +56,25 @@ impl std::fmt::Debug for NewPassword {
     }
 }
 
+crate::endpoints! {
+    pub OPEN_SESSION: POST "/v1/users/{user}/sessions" (OpenSession) -> Session;
+    pub ALLOW_PASSWORD: POST "/v1/users/{user}/password-reset" -> PasswordToken;
+    pub SET_PASSWORD: PUT "/v1/users/{user}/password" (NewPassword);
+}
+
 impl Client {
     /// Opens a session for a user without a password. Requires an admin.
     pub async fn open_session(&self, user: &str, session: &OpenSession) -> Result<Session, Error> {
-        let path = path(&["users", user, "sessions"])?;
-        let request = Request::idempotent(Method::POST, path, Some(json(session)));
-        decode(&self.execute(&request).await?, true)
+        self.call(OPEN_SESSION, [&user])?.json(session).idempotent().await
     }
 
     /// Creates a one-time token with which the user can set a new password. Requires an admin.
     pub async fn allow_password(&self, user: &str) -> Result<PasswordToken, Error> {
-        let request = Request::idempotent(Method::POST, path(&["users", user, "password-reset"])?, None);
-        decode(&self.execute(&request).await?, true)
+        self.call(ALLOW_PASSWORD, [&user])?.idempotent().await
     }
 
     /// Sets a user's password with a token from `allow_password`. The caller need not be signed in.
     pub async fn set_password(&self, user: &str, new: &NewPassword) -> Result<(), Error> {
-        let request = Request::idempotent(Method::PUT, path(&["users", user, "password"])?, Some(json(new)));
-        self.execute(&request).await.map(drop)
+        self.call(SET_PASSWORD, [&user])?.json(new).idempotent().await
     }
 }

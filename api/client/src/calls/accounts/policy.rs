@@ -1,13 +1,10 @@
 //! The policy: what users and guests may do.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{schema, string_enum};
 
 /// What users and guests may do. Admins and services are free of it.
@@ -98,14 +95,19 @@ pub struct Rights {
     pub passwords: bool,
 }
 
+crate::endpoints! {
+    pub GET_POLICY: GET "/v1/policy" -> Policy;
+    pub UPDATE_POLICY: PATCH "/v1/policy" (serde_json::Value) -> Policy;
+}
+
 impl Client {
     /// Returns the policy. Admins only.
     pub async fn policy(&self) -> Result<Policy, Error> {
-        self.read(path(&["policy"])?).await
+        self.call(GET_POLICY, [])?.await
     }
 
     /// Changes the policy with a JSON Merge Patch (RFC 7396), such as `{"preset": "community"}`. Admins only.
     pub async fn update_policy(&self, patch: &serde_json::Value) -> Result<Policy, Error> {
-        self.write(Method::PATCH, path(&["policy"])?, Some(json(patch))).await
+        self.call(UPDATE_POLICY, [])?.json(patch).await
     }
 }

@@ -1,15 +1,12 @@
 //! Signing in and out.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::attempt::{Request, decode};
-use crate::calls::json;
+use crate::attempt::RetryPolicy;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::{path, with_query};
-use crate::wire::{present, schema};
+use crate::wire::{SIGN_IN, present, schema};
 
 /// A request to sign in with a password.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -76,32 +73,33 @@ pub struct SessionList {
     pub sessions: Vec<SessionInfo>,
 }
 
+crate::endpoints! {
+    pub SIGN_OUT: DELETE "/v1/sessions/current";
+    pub LIST_SESSIONS: GET "/v1/sessions" -> SessionList;
+    pub END_SESSION: DELETE "/v1/sessions/{session}";
+}
+
 impl Client {
     /// Signs in with a password. Pass the returned token to [`Client::with_token`]. If this client already has a token,
     /// that token must be valid.
     pub async fn sign_in(&self, session: &NewSession) -> Result<Session, Error> {
         // A retry may create a second session. That is harmless: nobody has received the first session's token, and
         // that session simply expires.
-        let request = Request::idempotent(Method::POST, path(&["sessions"])?, Some(json(session)));
-        decode(&self.execute(&request).await?, true)
+        self.call(SIGN_IN, [])?.json(session).idempotent().await
     }
 
     /// Returns the caller's sessions. Root can pass `user` to list another user's.
     pub async fn sessions(&self, user: Option<&str>) -> Result<SessionList, Error> {
-        let query = [("user", user.map(str::to_owned))];
-        self.read(with_query(path(&["sessions"])?, &query)).await
+        self.call(LIST_SESSIONS, [])?.query("user", user).await
     }
 
     /// Ends one of the caller's sessions. Root can pass `user` to end another user's.
     pub async fn end_session(&self, user: Option<&str>, session: u64) -> Result<(), Error> {
-        let query = [("user", user.map(str::to_owned))];
-        let path = with_query(path(&["sessions", &session.to_string()])?, &query);
-        self.write_no_content(Method::DELETE, path).await
+        self.call(END_SESSION, [&session])?.query("user", user).await
     }
 
     /// Ends the session that this client's token belongs to.
     pub async fn sign_out(&self) -> Result<(), Error> {
-        let request = Request::sign_out(path(&["sessions", "current"])?);
-        self.execute(&request).await.map(drop)
+        self.call(SIGN_OUT, [])?.retry(RetryPolicy::SignOut).await
     }
 }

@@ -5,11 +5,10 @@ use serde::{Deserialize, Serialize};
 
 use super::identities::{JwtSession, SignIn};
 use super::sessions::{NewSession, Session};
-use crate::attempt::{Request, decode};
-use crate::calls::json;
+use crate::attempt::decode;
 use crate::client::Client;
+use crate::endpoint::BodyFor;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{present, schema, secret_debug};
 
 /// The ways to sign in that a cluster offers besides passwords and tokens.
@@ -147,15 +146,20 @@ impl TryFrom<Credentials> for SignIn {
     }
 }
 
+crate::endpoints! {
+    pub LIST_SIGN_IN_METHODS: GET "/v1/sign-in" -> SignInMethods;
+    pub SIGN_IN: POST "/v1/sessions" (Credentials) -> Session;
+}
+
+impl BodyFor<Credentials> for NewSession {}
+impl BodyFor<Credentials> for JwtSession {}
+impl BodyFor<Credentials> for CodeSession {}
+
 impl Client {
     /// Returns the ways to sign in. It needs no token.
     pub async fn sign_in_methods(&self) -> Result<SignInMethods, Error> {
-        decode(
-            &self
-                .execute(&Request::idempotent(reqwest::Method::GET, path(&["sign-in"])?, None))
-                .await?,
-            false,
-        )
+        let request = self.call(LIST_SIGN_IN_METHODS, [])?.idempotent().request;
+        decode(&self.execute(&request).await?, false)
     }
 
     /// Like [`Client::sign_in`], for a user with a second factor. `code` comes from the user's authenticator app, or is a
@@ -163,15 +167,12 @@ impl Client {
     pub async fn sign_in_with_code(&self, session: &NewSession, code: &str) -> Result<Session, Error> {
         let NewSession { user, password, device } = session.clone();
         let code = code.to_owned();
-        let body = json(&CodeSession {
+        let body = CodeSession {
             user,
             password,
             code,
             device,
-        });
-        decode(
-            &self.execute(&Request::unrepeatable(path(&["sessions"])?, body)).await?,
-            true,
-        )
+        };
+        self.call(SIGN_IN, [])?.json(&body).unrepeatable().await
     }
 }

@@ -1,13 +1,10 @@
 //! Suspensions. Nothing acts in the name of a suspended user until the suspension ends.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::calls::{json, list};
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{present, schema};
 
 /// The terms of a suspension. It may gain fields, so start from the default value.
@@ -48,21 +45,25 @@ pub struct SuspensionList {
     pub next_cursor: Option<String>,
 }
 
+crate::endpoints! {
+    pub SUSPEND_USER: PUT "/v1/users/{user}/suspension" (NewSuspension);
+    pub LIFT_SUSPENSION: DELETE "/v1/users/{user}/suspension";
+    pub LIST_SUSPENSIONS: GET "/v1/suspensions" -> SuspensionList;
+}
+
 impl Client {
     /// Suspends a user, or changes the terms. Admins only.
     pub async fn suspend(&self, user: &str, terms: &NewSuspension) -> Result<(), Error> {
-        self.write_body_no_content(Method::PUT, path(&["users", user, "suspension"])?, json(terms))
-            .await
+        self.call(SUSPEND_USER, [&user])?.json(terms).await
     }
 
     /// Lifts a suspension. Admins only.
     pub async fn lift_suspension(&self, user: &str) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["users", user, "suspension"])?)
-            .await
+        self.call(LIFT_SUSPENSION, [&user])?.await
     }
 
     /// Returns one page of the suspended users. Admins only. `limit` is 1 to 500.
     pub async fn suspensions(&self, limit: u32, cursor: Option<&str>) -> Result<SuspensionList, Error> {
-        self.read(list(path(&["suspensions"])?, limit, cursor)).await
+        self.call(LIST_SUSPENSIONS, [])?.page(limit, cursor).await
     }
 }

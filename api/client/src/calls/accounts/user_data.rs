@@ -1,14 +1,11 @@
 //! Private key-value data of each user.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::schema;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -41,23 +38,29 @@ pub struct DataList {
     pub keys: Vec<DataKey>,
 }
 
+crate::endpoints! {
+    pub LIST_DATA: GET "/v1/me/data" -> DataList;
+    pub GET_DATA: GET "/v1/me/data/{name}" -> Data;
+    pub PUT_DATA: PUT "/v1/me/data/{name}" (NewData);
+    pub DELETE_DATA: DELETE "/v1/me/data/{name}";
+}
+
 impl Client {
     /// Returns the keys of the caller's private data, without the values.
     pub async fn data_keys(&self) -> Result<DataList, Error> {
-        self.read(path(&["me", "data"])?).await
+        self.call(LIST_DATA, [])?.await
     }
 
     pub async fn data(&self, key: &str) -> Result<Data, Error> {
-        self.read(path(&["me", "data", key])?).await
+        self.call(GET_DATA, [&key])?.await
     }
 
     /// Stores a value that only the caller can read.
     pub async fn put_data(&self, key: &str, value: Value) -> Result<(), Error> {
-        let (path, body) = (path(&["me", "data", key])?, json(&NewData { value }));
-        self.write_body_no_content(Method::PUT, path, body).await
+        self.call(PUT_DATA, [&key])?.json(&NewData { value }).await
     }
 
     pub async fn delete_data(&self, key: &str) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["me", "data", key])?).await
+        self.call(DELETE_DATA, [&key])?.await
     }
 }

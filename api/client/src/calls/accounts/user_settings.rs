@@ -1,13 +1,10 @@
 //! Blocking users, direct rooms, and muting rooms.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{Room, schema};
 
 /// A user whom the caller has blocked.
@@ -32,31 +29,36 @@ pub struct RoomSettings {
     pub muted: bool,
 }
 
+crate::endpoints! {
+    pub OPEN_DIRECT: PUT "/v1/direct/{user}" -> Room;
+    pub BLOCK: PUT "/v1/me/blocked/{user}";
+    pub UNBLOCK: DELETE "/v1/me/blocked/{user}";
+    pub LIST_BLOCKED: GET "/v1/me/blocked" -> BlockedList;
+    pub PUT_ROOM_SETTINGS: PUT "/v1/rooms/{room}/settings" (RoomSettings);
+}
+
 impl Client {
     /// Blocks a user, so that the caller gets no direct messages, invitations or mentions from them.
     pub async fn block(&self, user: &str) -> Result<(), Error> {
-        self.write_no_content(Method::PUT, path(&["me", "blocked", user])?)
-            .await
+        self.call(BLOCK, [&user])?.await
     }
 
     pub async fn unblock(&self, user: &str) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["me", "blocked", user])?)
-            .await
+        self.call(UNBLOCK, [&user])?.await
     }
 
     pub async fn blocked(&self) -> Result<BlockedList, Error> {
-        self.read(path(&["me", "blocked"])?).await
+        self.call(LIST_BLOCKED, [])?.await
     }
 
     /// Returns the caller's direct room with `user`, creating it if needed.
     pub async fn direct(&self, user: &str) -> Result<Room, Error> {
-        self.write(Method::PUT, path(&["direct", user])?, None).await
+        self.call(OPEN_DIRECT, [&user])?.await
     }
 
     /// Turns the caller's notifications from a room off or back on.
     pub async fn mute(&self, room: &str, muted: bool) -> Result<(), Error> {
-        let path = path(&["rooms", room, "settings"])?;
-        self.write_body_no_content(Method::PUT, path, json(&RoomSettings { muted }))
-            .await
+        let body = RoomSettings { muted };
+        self.call(PUT_ROOM_SETTINGS, [&room])?.json(&body).await
     }
 }

@@ -1,13 +1,10 @@
 //! Users.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::calls::{json, list};
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::{path, with_query};
 use crate::wire::{Attributes, present, schema, string_enum};
 
 /// A user's role in the whole store, as opposed to a role in a room.
@@ -99,34 +96,38 @@ pub struct Me {
     pub guest: bool,
 }
 
+crate::endpoints! {
+    pub GET_ME: GET "/v1/me" -> Me;
+    pub CREATE_USER: POST "/v1/users" (NewUser) -> User;
+    pub LIST_USERS: GET "/v1/users" -> UserList;
+    pub GET_USER: GET "/v1/users/{user}" -> User;
+    pub UPDATE_USER: PATCH "/v1/users/{user}" (serde_json::Value) -> User;
+    pub DELETE_USER: DELETE "/v1/users/{user}";
+}
+
 impl Client {
     pub async fn create_user(&self, user: &NewUser) -> Result<User, Error> {
-        self.write(Method::POST, path(&["users"])?, Some(json(user))).await
+        self.call(CREATE_USER, [])?.json(user).await
     }
 
     /// Returns the user that this client acts as.
     pub async fn me(&self) -> Result<Me, Error> {
-        self.read(path(&["me"])?).await
+        self.call(GET_ME, [])?.await
     }
 
     pub async fn user(&self, user: &str) -> Result<User, Error> {
-        self.read(path(&["users", user])?).await
+        self.call(GET_USER, [&user])?.await
     }
 
     /// Returns one page of users, sorted by name. `limit` is 1 to 500.
     pub async fn users(&self, limit: u32, cursor: Option<&str>) -> Result<UserList, Error> {
-        self.read(list(path(&["users"])?, limit, cursor)).await
+        self.call(LIST_USERS, [])?.page(limit, cursor).await
     }
 
     /// Returns one page of the users for whom each of `words` begins a word of their name or display name. The best
     /// matches come first.
     pub async fn search_users(&self, words: &str, limit: u32, cursor: Option<&str>) -> Result<UserList, Error> {
-        let query = [
-            ("q", Some(words.to_owned())),
-            ("limit", Some(limit.to_string())),
-            ("cursor", cursor.map(str::to_owned)),
-        ];
-        self.read(with_query(path(&["users"])?, &query)).await
+        self.call(LIST_USERS, [])?.query("q", [words]).page(limit, cursor).await
     }
 
     /// Looks up users by name or id, at most 100 in total. Users that do not exist are left out.
@@ -134,20 +135,16 @@ impl Client {
         if names.is_empty() && ids.is_empty() {
             return Ok(Vec::new());
         }
-        let names = names.iter().map(|name| ("name", Some((*name).to_owned())));
-        let ids = ids.iter().map(|id| ("id", Some(id.to_string())));
-        let wanted: Vec<_> = names.chain(ids).collect();
-        let list: UserList = self.read(with_query(path(&["users"])?, &wanted)).await?;
-        Ok(list.users)
+        let request = self.call(LIST_USERS, [])?;
+        Ok(request.query("name", names).query("id", ids).await?.users)
     }
 
     /// Updates a user with a JSON Merge Patch (RFC 7396).
     pub async fn update_user(&self, user: &str, patch: &serde_json::Value) -> Result<User, Error> {
-        self.write(Method::PATCH, path(&["users", user])?, Some(json(patch)))
-            .await
+        self.call(UPDATE_USER, [&user])?.json(patch).await
     }
 
     pub async fn delete_user(&self, user: &str) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["users", user])?).await
+        self.call(DELETE_USER, [&user])?.await
     }
 }

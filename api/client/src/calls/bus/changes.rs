@@ -6,11 +6,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::attempt::{Request, decode};
 use crate::calls::millis;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::{path, with_query};
 use crate::wire::schema;
 
 /// The event names that changes can have and that filters accept.
@@ -75,18 +73,21 @@ pub struct ChangeQuery {
     pub events: Vec<String>,
 }
 
+crate::endpoints! {
+    pub LIST_CHANGES: GET "/v1/changes" -> ChangePage;
+}
+
 impl Client {
     /// Returns one page of changes. It is refused with `position_expired` if the store no longer keeps the changes
     /// after the position.
     pub async fn changes(&self, query: &ChangeQuery) -> Result<ChangePage, Error> {
-        let parameters = [
-            ("position", query.position.clone()),
-            ("limit", query.limit.map(|limit| limit.to_string())),
-            ("wait_ms", millis(query.wait).map(|wait| wait.to_string())),
-            ("room", query.room.clone()),
-            ("events", (!query.events.is_empty()).then(|| query.events.join(","))),
-        ];
-        let request = Request::read(with_query(path(&["changes"])?, &parameters)).waiting(query.wait);
-        decode(&self.execute(&request).await?, false)
+        self.call(LIST_CHANGES, [])?
+            .query("position", &query.position)
+            .query("limit", query.limit)
+            .query("wait_ms", millis(query.wait))
+            .query("room", &query.room)
+            .query("events", (!query.events.is_empty()).then(|| query.events.join(",")))
+            .waiting(query.wait)
+            .await
     }
 }

@@ -2,16 +2,13 @@
 
 use std::time::Duration;
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::BusChange;
-use crate::attempt::{Request, decode};
-use crate::calls::{json, list};
+use crate::attempt::RetryPolicy;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{present, schema};
 
 /// The settings of a consumer group. They replace all earlier settings.
@@ -207,34 +204,45 @@ pub struct Requeued {
     pub left: u64,
 }
 
+crate::endpoints! {
+    pub LIST_GROUPS: GET "/v1/consumers" -> GroupList;
+    pub PUT_GROUP: PUT "/v1/consumers/{group}" (PutGroup) -> Group;
+    pub GET_GROUP: GET "/v1/consumers/{group}" -> Group;
+    pub DELETE_GROUP: DELETE "/v1/consumers/{group}";
+    pub NEXT_DELIVERIES: POST "/v1/consumers/{group}/next" (Next) -> Deliveries;
+    pub ACK: POST "/v1/consumers/{group}/ack" (Acknowledge);
+    pub EXTEND_DELIVERIES: POST "/v1/consumers/{group}/extend" (ExtendDeliveries) -> Extended;
+    pub NACK: POST "/v1/consumers/{group}/nack" (Nack);
+    pub LIST_DEAD_LETTERS: GET "/v1/consumers/{group}/dead" -> DeadList;
+    pub REQUEUE: POST "/v1/consumers/{group}/dead/requeue" (Requeue) -> Requeued;
+}
+
 impl Client {
     /// Creates a consumer group, or replaces its settings.
     pub async fn put_group(&self, group: &str, settings: &PutGroup) -> Result<Group, Error> {
-        let path = path(&["consumers", group])?;
-        self.write(Method::PUT, path, Some(json(settings))).await
+        self.call(PUT_GROUP, [&group])?.json(settings).await
     }
 
     pub async fn group(&self, group: &str) -> Result<Group, Error> {
-        self.read(path(&["consumers", group])?).await
+        self.call(GET_GROUP, [&group])?.await
     }
 
     /// Returns one page of consumer groups, sorted by name. `limit` is 1 to 500.
     pub async fn groups(&self, limit: u32, cursor: Option<&str>) -> Result<GroupList, Error> {
-        self.read(list(path(&["consumers"])?, limit, cursor)).await
+        self.call(LIST_GROUPS, [])?.page(limit, cursor).await
     }
 
     pub async fn delete_group(&self, group: &str) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["consumers", group])?)
-            .await
+        self.call(DELETE_GROUP, [&group])?.await
     }
 
     /// Fetches the next deliveries. Retries use the same idempotency key, so they get the same deliveries after a
     /// failover.
     pub async fn next_deliveries(&self, group: &str, next: &Next) -> Result<Deliveries, Error> {
-        let path = path(&["consumers", group, "next"])?;
-        let request = Request::write(Method::POST, path, Some(json(next)), self.next_key())
-            .waiting(Duration::from_millis(next.wait_ms.unwrap_or(0)));
-        decode(&self.execute(&request).await?, true)
+        self.call(NEXT_DELIVERIES, [&group])?
+            .json(next)
+            .waiting(Duration::from_millis(next.wait_ms.unwrap_or(0)))
+            .await
     }
 
     /// Acknowledges deliveries as processed. The ids of expired deliveries are ignored.
@@ -245,8 +253,8 @@ impl Client {
     /// Like [`Client::ack`], and returns how many of the deliveries were no longer in flight. Another member may have
     /// handled those too.
     pub async fn ack_counting_late(&self, group: &str, ids: Vec<String>) -> Result<u64, Error> {
-        let path = path(&["consumers", group, "ack"])?;
-        let request = self.repeatable(Method::POST, path, Some(json(&Acknowledge { ids })));
+        let ack = self.call(ACK, [&group])?.json(&Acknowledge { ids });
+        let request = ack.own_key_or(RetryPolicy::Idempotent).request;
         let headers = self.execute_for_headers(&request).await?;
         let late = headers
             .get(LATE_HEADER)
@@ -256,25 +264,23 @@ impl Client {
 
     /// Keeps deliveries from being delivered again for `visibility_ms` from now.
     pub async fn extend(&self, group: &str, ids: Vec<String>, visibility_ms: u64) -> Result<Extended, Error> {
-        let body = json(&ExtendDeliveries { ids, visibility_ms });
-        let request = self.repeatable(Method::POST, path(&["consumers", group, "extend"])?, Some(body));
-        decode(&self.execute(&request).await?, true)
+        let body = ExtendDeliveries { ids, visibility_ms };
+        let request = self.call(EXTEND_DELIVERIES, [&group])?;
+        request.json(&body).own_key_or(RetryPolicy::Idempotent).await
     }
 
     pub async fn nack(&self, group: &str, nack: &Nack) -> Result<(), Error> {
-        let request = self.repeatable(Method::POST, path(&["consumers", group, "nack"])?, Some(json(nack)));
-        self.execute(&request).await.map(drop)
+        let request = self.call(NACK, [&group])?;
+        request.json(nack).own_key_or(RetryPolicy::Idempotent).await
     }
 
     /// Returns one page of the group's dead letters, oldest first. `limit` is 1 to 500.
     pub async fn dead_letters(&self, group: &str, limit: u32, cursor: Option<&str>) -> Result<DeadList, Error> {
-        self.read(list(path(&["consumers", group, "dead"])?, limit, cursor))
-            .await
+        self.call(LIST_DEAD_LETTERS, [&group])?.page(limit, cursor).await
     }
 
     /// Queues dead letters for delivery again.
     pub async fn requeue(&self, group: &str, which: &Requeue) -> Result<Requeued, Error> {
-        let path = path(&["consumers", group, "dead", "requeue"])?;
-        self.write(Method::POST, path, Some(json(which))).await
+        self.call(REQUEUE, [&group])?.json(which).await
     }
 }

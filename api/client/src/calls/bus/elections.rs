@@ -1,15 +1,13 @@
 //! Elections. `heartbeat/candidate.rs` has a candidate that renews itself automatically.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::attempt::decode;
-use crate::calls::json;
+use crate::attempt::RetryPolicy;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
+use crate::wire::events::ElectionEvents;
 use crate::wire::{present, schema};
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -59,21 +57,26 @@ pub struct Candidate {
     pub data: Option<Value>,
 }
 
+crate::endpoints! {
+    pub PUT_CANDIDATE: PUT "/v1/elections/{election}/candidates/{id}" (PutCandidate) -> Election;
+    pub DELETE_CANDIDATE: DELETE "/v1/elections/{election}/candidates/{id}";
+    pub GET_ELECTION: GET "/v1/elections/{election}" -> Election;
+    pub STREAM_ELECTION: GET "/v1/elections/{election}/stream" -> ElectionEvents;
+}
+
 impl Client {
     /// Enters a candidate in the election, or restarts its ttl.
     pub async fn put_candidate(&self, election: &str, id: &str, candidate: &PutCandidate) -> Result<Election, Error> {
-        let path = path(&["elections", election, "candidates", id])?;
-        let request = self.repeatable(Method::PUT, path, Some(json(candidate)));
-        decode(&self.execute(&request).await?, true)
+        let request = self.call(PUT_CANDIDATE, [&election, &id])?;
+        request.json(candidate).own_key_or(RetryPolicy::Idempotent).await
     }
 
     /// Withdraws a candidate. If it was the leader, the next candidate takes over immediately.
     pub async fn delete_candidate(&self, election: &str, id: &str) -> Result<(), Error> {
-        let path = path(&["elections", election, "candidates", id])?;
-        self.write_no_content(Method::DELETE, path).await
+        self.call(DELETE_CANDIDATE, [&election, &id])?.await
     }
 
     pub async fn election(&self, election: &str) -> Result<Election, Error> {
-        self.read(path(&["elections", election])?).await
+        self.call(GET_ELECTION, [&election])?.await
     }
 }

@@ -1,15 +1,12 @@
 //! Outgoing hooks, with which the leader posts changes to a URL. Receivers verify the requests with `signature.rs`.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::Progress;
-use crate::calls::{json, list};
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::{path, with_query};
 use crate::wire::{present, schema, string_enum};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -131,25 +128,33 @@ pub struct HookEvent {
     pub data: Value,
 }
 
+crate::endpoints! {
+    pub LIST_HOOKS: GET "/v1/hooks" -> HookList;
+    pub PUT_HOOK: PUT "/v1/hooks/{hook}" (PutHook) -> HookWithSecret;
+    pub GET_HOOK: GET "/v1/hooks/{hook}" -> Hook;
+    pub DELETE_HOOK: DELETE "/v1/hooks/{hook}";
+    pub LIST_HOOK_DELIVERIES: GET "/v1/hooks/{hook}/deliveries" -> HookDeliveryList;
+    pub RETRY_HOOK_DELIVERY: POST "/v1/hooks/{hook}/deliveries/{id}/retry";
+}
+
 impl Client {
     /// Creates a hook, or replaces its settings and resumes it. The secret stays the same, unless an admin takes the
     /// hook over from a room owner.
     pub async fn put_hook(&self, hook: &str, settings: &PutHook) -> Result<HookWithSecret, Error> {
-        let path = path(&["hooks", hook])?;
-        self.write(Method::PUT, path, Some(json(settings))).await
+        self.call(PUT_HOOK, [&hook])?.json(settings).await
     }
 
     pub async fn hook(&self, hook: &str) -> Result<Hook, Error> {
-        self.read(path(&["hooks", hook])?).await
+        self.call(GET_HOOK, [&hook])?.await
     }
 
     /// Returns one page of hooks, sorted by name. `limit` is 1 to 500.
     pub async fn hooks(&self, limit: u32, cursor: Option<&str>) -> Result<HookList, Error> {
-        self.read(list(path(&["hooks"])?, limit, cursor)).await
+        self.call(LIST_HOOKS, [])?.page(limit, cursor).await
     }
 
     pub async fn delete_hook(&self, hook: &str) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["hooks", hook])?).await
+        self.call(DELETE_HOOK, [&hook])?.await
     }
 
     /// Returns one page of the hook's deliveries in the given state. `limit` is 1 to 500.
@@ -160,18 +165,12 @@ impl Client {
         limit: u32,
         cursor: Option<&str>,
     ) -> Result<HookDeliveryList, Error> {
-        let query = [
-            ("state", Some(state.as_str().to_owned())),
-            ("limit", Some(limit.to_string())),
-            ("cursor", cursor.map(str::to_owned)),
-        ];
-        self.read(with_query(path(&["hooks", hook, "deliveries"])?, &query))
-            .await
+        let request = self.call(LIST_HOOK_DELIVERIES, [&hook])?;
+        request.query("state", [state.as_str()]).page(limit, cursor).await
     }
 
     /// Sends a failed or already delivered change again.
     pub async fn retry_hook_delivery(&self, hook: &str, id: &str) -> Result<(), Error> {
-        let path = path(&["hooks", hook, "deliveries", id, "retry"])?;
-        self.write_no_content(Method::POST, path).await
+        self.call(RETRY_HOOK_DELIVERY, [&hook, &id])?.await
     }
 }

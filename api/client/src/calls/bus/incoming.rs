@@ -1,14 +1,10 @@
 //! Incoming hooks: secret URLs that post to a room.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::attempt::{Request, decode};
-use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{present, schema};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -58,6 +54,12 @@ pub struct IncomingList {
     pub incoming: Vec<Incoming>,
 }
 
+crate::endpoints! {
+    pub CREATE_INCOMING: POST "/v1/rooms/{room}/incoming" (NewIncoming) -> IncomingWithUrl;
+    pub LIST_INCOMING: GET "/v1/rooms/{room}/incoming" -> IncomingList;
+    pub DELETE_INCOMING: DELETE "/v1/rooms/{room}/incoming/{name}";
+}
+
 impl Client {
     /// Creates an incoming hook. If the name exists, the hook gets a new URL and the old one stops working.
     ///
@@ -65,19 +67,16 @@ impl Client {
     /// [`Error::OutcomeUnknown`] instead of retrying. A delayed first attempt could otherwise replace the URL that the
     /// retry returned.
     pub async fn create_incoming(&self, room: &str, new: &NewIncoming) -> Result<IncomingWithUrl, Error> {
-        let path = path(&["rooms", room, "incoming"])?;
-        let request = Request::unrepeatable(path, json(new));
-        decode(&self.execute(&request).await?, true)
+        self.call(CREATE_INCOMING, [&room])?.json(new).unrepeatable().await
     }
 
     /// Returns all incoming hooks of the room, without their URLs.
     pub async fn incoming(&self, room: &str) -> Result<IncomingList, Error> {
-        self.read(path(&["rooms", room, "incoming"])?).await
+        self.call(LIST_INCOMING, [&room])?.await
     }
 
     pub async fn delete_incoming(&self, room: &str, name: &str) -> Result<(), Error> {
-        let path = path(&["rooms", room, "incoming", name])?;
-        self.write_no_content(Method::DELETE, path).await
+        self.call(DELETE_INCOMING, [&room, &name])?.await
     }
 }
 

@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::wire::events::LockEvents;
 use crate::wire::{present, schema, string_enum};
 
 /// Whether a lock has one holder or can have several.
@@ -152,4 +153,13 @@ pub struct LockStatusList {
     pub locks: Vec<LockStatus>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
+}
+
+crate::endpoints! {
+    pub LIST_LOCKS: GET "/v1/locks" -> LockStatusList;
+    pub ACQUIRE_LOCK: PUT "/v1/locks/{lock}" (AcquireLock) -> HeldLock;
+    pub GET_LOCK: GET "/v1/locks/{lock}" -> LockStatus;
+    pub RELEASE_LOCK: DELETE "/v1/locks/{lock}";
+    pub RENEW_LOCK: POST "/v1/locks/{lock}/renew" (RenewLock) -> HeldLock;
+    pub STREAM_LOCK: GET "/v1/locks/{lock}/stream" -> LockEvents;
 }

@@ -1,16 +1,14 @@
 //! Records: JSON values under keys, with revisions.
 
-use reqwest::Method;
 use reqwest::header::{HeaderValue, IF_MATCH, IF_NONE_MATCH};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::attempt::{Request, decode};
-use crate::calls::json;
+use crate::attempt::Request;
 use crate::client::Client;
+use crate::endpoint::path;
 use crate::error::Error;
-use crate::path::{path, with_query};
 use crate::wire::{present, schema};
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -76,7 +74,14 @@ impl WriteIf {
 /// # Errors
 /// [`Error::Invalid`] if the collection or key is empty, `.` or `..`, which cannot be used in a URL path.
 pub fn record_path(collection: &str, key: &str) -> Result<String, Error> {
-    path(&["records", collection, key])
+    path::fill(GET_RECORD.path, &[&collection, &key])
+}
+
+crate::endpoints! {
+    pub PUT_RECORD: PUT "/v1/records/{collection}/{key}" (PutRecord) -> Record;
+    pub GET_RECORD: GET "/v1/records/{collection}/{key}" -> Record;
+    pub DELETE_RECORD: DELETE "/v1/records/{collection}/{key}";
+    pub LIST_RECORDS: GET "/v1/records/{collection}" -> RecordList;
 }
 
 impl Client {
@@ -87,20 +92,19 @@ impl Client {
         record: &PutRecord,
         when: WriteIf,
     ) -> Result<Record, Error> {
-        let path = record_path(collection, key)?;
-        let request = when.guard(Request::write(Method::PUT, path, Some(json(record)), self.next_key()));
-        decode(&self.execute(&request).await?, true)
+        let request = self.call(PUT_RECORD, [&collection, &key])?.json(record);
+        request.map(|request| when.guard(request)).await
     }
 
     pub async fn record(&self, collection: &str, key: &str) -> Result<Record, Error> {
-        self.read(record_path(collection, key)?).await
+        self.call(GET_RECORD, [&collection, &key])?.await
     }
 
     /// Deletes a record. If `rev` is given, the record must have that revision.
     pub async fn delete_record(&self, collection: &str, key: &str, rev: Option<u64>) -> Result<(), Error> {
-        let request = Request::write(Method::DELETE, record_path(collection, key)?, None, self.next_key());
-        let request = rev.map_or(WriteIf::Always, WriteIf::Rev).guard(request);
-        self.execute(&request).await.map(drop)
+        let when = rev.map_or(WriteIf::Always, WriteIf::Rev);
+        let request = self.call(DELETE_RECORD, [&collection, &key])?;
+        request.map(|request| when.guard(request)).await
     }
 
     /// Returns one page of a collection's records, sorted by key. `limit` is 1 to 500.
@@ -111,11 +115,7 @@ impl Client {
         limit: u32,
         cursor: Option<&str>,
     ) -> Result<RecordList, Error> {
-        let query = [
-            ("prefix", prefix.map(str::to_owned)),
-            ("limit", Some(limit.to_string())),
-            ("cursor", cursor.map(str::to_owned)),
-        ];
-        self.read(with_query(path(&["records", collection])?, &query)).await
+        let request = self.call(LIST_RECORDS, [&collection])?;
+        request.query("prefix", prefix).page(limit, cursor).await
     }
 }

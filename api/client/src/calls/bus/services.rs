@@ -2,15 +2,13 @@
 
 use std::time::Duration;
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::attempt::{Request, decode};
-use crate::calls::{json, list, millis};
+use crate::attempt::RetryPolicy;
+use crate::calls::millis;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::{path, with_query};
 use crate::wire::{Attributes, present, schema, string_enum};
 
 /// The health that an instance reports. `passing` and `warning` count as healthy.
@@ -102,31 +100,36 @@ pub struct ServiceQuery {
     pub wait: Duration,
 }
 
+crate::endpoints! {
+    pub PUT_INSTANCE: PUT "/v1/services/{service}/{instance}" (PutInstance) -> Instance;
+    pub DELETE_INSTANCE: DELETE "/v1/services/{service}/{instance}";
+    pub GET_SERVICE: GET "/v1/services/{service}" -> Service;
+    pub LIST_SERVICES: GET "/v1/services" -> ServiceList;
+}
+
 impl Client {
     /// Registers an instance, or updates it and restarts its ttl.
     pub async fn put_instance(&self, service: &str, instance: &str, said: &PutInstance) -> Result<Instance, Error> {
-        let request = self.repeatable(Method::PUT, path(&["services", service, instance])?, Some(json(said)));
-        decode(&self.execute(&request).await?, true)
+        let request = self.call(PUT_INSTANCE, [&service, &instance])?;
+        request.json(said).own_key_or(RetryPolicy::Idempotent).await
     }
 
     pub async fn delete_instance(&self, service: &str, instance: &str) -> Result<(), Error> {
-        let path = path(&["services", service, instance])?;
-        self.write_no_content(Method::DELETE, path).await
+        self.call(DELETE_INSTANCE, [&service, &instance])?.await
     }
 
     /// Returns the instances of a service. The list is empty for an unknown service.
     pub async fn service(&self, service: &str, query: &ServiceQuery) -> Result<Service, Error> {
-        let parameters = [
-            ("healthy", query.healthy.then(|| "true".to_owned())),
-            ("position", query.position.clone()),
-            ("wait_ms", millis(query.wait).map(|wait| wait.to_string())),
-        ];
-        let request = Request::read(with_query(path(&["services", service])?, &parameters)).waiting(query.wait);
-        decode(&self.execute(&request).await?, false)
+        self.call(GET_SERVICE, [&service])?
+            .query("healthy", query.healthy.then_some(true))
+            .query("position", &query.position)
+            .query("wait_ms", millis(query.wait))
+            .waiting(query.wait)
+            .await
     }
 
     /// Returns one page of services, sorted by name. `limit` is 1 to 500.
     pub async fn services(&self, limit: u32, cursor: Option<&str>) -> Result<ServiceList, Error> {
-        self.read(list(path(&["services"])?, limit, cursor)).await
+        self.call(LIST_SERVICES, [])?.page(limit, cursor).await
     }
 }

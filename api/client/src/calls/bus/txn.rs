@@ -1,15 +1,12 @@
 //! Transactions: several writes that are applied together or not at all.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
-use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{Attributes, present, schema, string_enum};
 
 /// A transaction. If all conditions hold, the operations in `then` run; otherwise those in `else`.
@@ -142,10 +139,14 @@ fn objects<'de, D: Deserializer<'de>, T: DeserializeOwned>(deserializer: D) -> R
         .collect()
 }
 
+crate::endpoints! {
+    pub TRANSACT: POST "/v1/txn" (Txn) -> TxnOutcome;
+}
+
 impl Client {
     /// Runs a transaction, which applies all operations of one branch or none. A failed condition is not an error; see
     /// [`TxnOutcome::succeeded`]. A refused operation is an error, whose `detail` names the operation.
     pub async fn txn(&self, txn: &Txn) -> Result<TxnOutcome, Error> {
-        self.write(Method::POST, path(&["txn"])?, Some(json(txn))).await
+        self.call(TRANSACT, [])?.json(txn).await
     }
 }

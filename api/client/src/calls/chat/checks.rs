@@ -1,14 +1,11 @@
 //! Checks: outside services that see a user's message or edit before it is stored.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{present, schema, string_enum};
 
 /// What happens to a message if its check gives no valid answer in time.
@@ -121,20 +118,25 @@ pub enum CheckAnswer {
     },
 }
 
+crate::endpoints! {
+    pub PUT_CHECK: PUT "/v1/checks/{check}" (NewCheck) -> Check;
+    pub DELETE_CHECK: DELETE "/v1/checks/{check}";
+    pub LIST_CHECKS: GET "/v1/checks" -> CheckList;
+}
+
 impl Client {
     /// Creates a check, or replaces its settings. Admins only.
     pub async fn put_check(&self, check: &str, settings: &NewCheck) -> Result<Check, Error> {
-        self.write(Method::PUT, path(&["checks", check])?, Some(json(settings)))
-            .await
+        self.call(PUT_CHECK, [&check])?.json(settings).await
     }
 
     /// Deletes a check. Admins only.
     pub async fn delete_check(&self, check: &str) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["checks", check])?).await
+        self.call(DELETE_CHECK, [&check])?.await
     }
 
     /// Returns all checks. Admins only.
     pub async fn checks(&self) -> Result<CheckList, Error> {
-        self.read(path(&["checks"])?).await
+        self.call(LIST_CHECKS, [])?.await
     }
 }

@@ -1,14 +1,11 @@
 //! Editing and redacting messages.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::calls::{json, list};
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
-use crate::wire::{Attributes, Mentions, Message, schema};
+use crate::wire::{Attributes, EDIT_MESSAGE, Mentions, Message, schema};
 
 /// The new text of a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -82,18 +79,21 @@ pub struct Redacted {
     pub sender: Option<String>,
 }
 
+crate::endpoints! {
+    pub REDACT_MESSAGE: DELETE "/v1/rooms/{room}/messages/{seq}";
+    pub LIST_REVISIONS: GET "/v1/rooms/{room}/messages/{seq}/revisions" -> RevisionList;
+}
+
 impl Client {
     /// Replaces a message's text and returns the updated message. The earlier text is kept as a revision.
     pub async fn edit(&self, room: &str, seq: u64, text: &str) -> Result<Message, Error> {
-        let path = path(&["rooms", room, "messages", &seq.to_string()])?;
-        let body = json(&MessageEdit { text: text.to_owned() });
-        self.write(Method::PATCH, path, Some(body)).await
+        let body = MessageEdit { text: text.to_owned() };
+        self.call(EDIT_MESSAGE, [&room, &seq])?.json(&body).await
     }
 
     /// Permanently removes a message's content and its earlier texts.
     pub async fn redact(&self, room: &str, seq: u64) -> Result<(), Error> {
-        let path = path(&["rooms", room, "messages", &seq.to_string()])?;
-        self.write_no_content(Method::DELETE, path).await
+        self.call(REDACT_MESSAGE, [&room, &seq])?.await
     }
 
     /// Returns one page of a message's earlier texts, oldest first. `limit` is 1 to 500.
@@ -104,7 +104,6 @@ impl Client {
         limit: u32,
         cursor: Option<&str>,
     ) -> Result<RevisionList, Error> {
-        let path = path(&["rooms", room, "messages", &seq.to_string(), "revisions"])?;
-        self.read(list(path, limit, cursor)).await
+        self.call(LIST_REVISIONS, [&room, &seq])?.page(limit, cursor).await
     }
 }

@@ -1,14 +1,12 @@
 //! Files, which are uploaded first and then attached to messages or used as avatars.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::attempt::{Request, decode};
+use crate::attempt::{RetryPolicy, decode};
 use crate::client::Client;
 use crate::download::Download;
 use crate::error::Error;
-use crate::path::{path, with_query};
 use crate::upload::Upload;
 use crate::wire::schema;
 
@@ -44,30 +42,35 @@ pub struct FileLink {
     pub expires_at: String,
 }
 
+crate::endpoints! {
+    pub UPLOAD_FILE: POST "/v1/files" -> File;
+    pub GET_FILE: GET "/v1/files/{file}";
+    pub DELETE_FILE: DELETE "/v1/files/{file}";
+    pub LINK_FILE: POST "/v1/files/{file}/link" -> FileLink;
+}
+
 impl Client {
     /// Uploads a file, and returns once a majority of the nodes has it. If a node fails, the upload restarts at another
     /// node and still creates only one file. Time spent sending data does not count towards the deadline.
     pub async fn upload(&self, upload: &Upload) -> Result<File, Error> {
-        let path = with_query(path(&["files"])?, &[("name", upload.name.clone())]);
-        let request = Request::write(Method::POST, path, None, self.next_key()).uploading(upload.begin());
-        decode(&self.execute(&request).await?, true)
+        let request = self.call(UPLOAD_FILE, [])?.query("name", &upload.name);
+        request.map(|request| request.uploading(upload.begin())).await
     }
 
     /// Deletes a file. The messages that name it show it as removed. For its uploader and for admins.
     pub async fn delete_file(&self, id: &str) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["files", id])?).await
+        self.call(DELETE_FILE, [&id])?.await
     }
 
     /// Starts downloading a file.
     pub async fn download(&self, id: &str) -> Result<Download, Error> {
-        Download::begin(self.clone(), path(&["files", id])?).await
+        self.download_smaller(id, None, None).await
     }
 
     /// Starts downloading a picture, scaled down to fit `width` and `height`.
     pub async fn download_smaller(&self, id: &str, width: Option<u32>, height: Option<u32>) -> Result<Download, Error> {
-        let query =
-            [("width", width), ("height", height)].map(|(name, side)| (name, side.map(|side| side.to_string())));
-        Download::begin(self.clone(), with_query(path(&["files", id])?, &query)).await
+        let file = self.call(GET_FILE, [&id])?;
+        Download::begin(self.clone(), file.query("width", width).query("height", height).request).await
     }
 
     /// Returns a temporary link to the file that needs no authentication header.
@@ -77,7 +80,7 @@ impl Client {
 
     /// Like `file_link`, but also returns the responding node's URL. Append the link's `url` to it for a complete URL.
     pub async fn file_link_with_node(&self, id: &str) -> Result<(String, FileLink), Error> {
-        let request = Request::read(path(&["files", id, "link"])?).posted();
+        let request = self.call(LINK_FILE, [&id])?.retry(RetryPolicy::Read).request;
         let (node, body) = self.execute_with_node(&request).await?;
         Ok((node, decode(&body, false)?))
     }

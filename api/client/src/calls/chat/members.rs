@@ -1,13 +1,10 @@
 //! Members of a room.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::calls::{json, list};
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{present, schema, string_enum};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -52,22 +49,25 @@ pub struct MemberList {
 
 string_enum!(Role { "owner" => Owner, "moderator" => Moderator, "member" => Member });
 
+crate::endpoints! {
+    pub LIST_MEMBERS: GET "/v1/rooms/{room}/members" -> MemberList;
+    pub PUT_MEMBER: PUT "/v1/rooms/{room}/members/{user}" (PutMember) -> Member;
+    pub REMOVE_MEMBER: DELETE "/v1/rooms/{room}/members/{user}";
+}
+
 impl Client {
     /// Returns one page of a room's members. `limit` is 1 to 500.
     pub async fn members(&self, room: &str, limit: u32, cursor: Option<&str>) -> Result<MemberList, Error> {
-        self.read(list(path(&["rooms", room, "members"])?, limit, cursor)).await
+        self.call(LIST_MEMBERS, [&room])?.page(limit, cursor).await
     }
 
     /// Adds a member or changes a member's role. If `role` is `None`, a new member gets the role `member` and an
     /// existing member's role is unchanged.
     pub async fn put_member(&self, room: &str, user: &str, role: Option<Role>) -> Result<Member, Error> {
-        let body = json(&PutMember { role });
-        self.write(Method::PUT, path(&["rooms", room, "members", user])?, Some(body))
-            .await
+        self.call(PUT_MEMBER, [&room, &user])?.json(&PutMember { role }).await
     }
 
     pub async fn remove_member(&self, room: &str, user: &str) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["rooms", room, "members", user])?)
-            .await
+        self.call(REMOVE_MEMBER, [&room, &user])?.await
     }
 }

@@ -1,15 +1,15 @@
 //! Messages: sending and reading.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::calls::json;
 use crate::client::Client;
+use crate::endpoint::Json;
+use crate::endpoint::request_builder::RequestBuilder;
 use crate::error::Error;
-use crate::path::{path, with_query};
 use crate::reading::{Level, PageFrom};
-use crate::wire::{Attributes, Mentions, present, schema};
+use crate::wire::events::RoomEvents;
+use crate::wire::{Attributes, Mentions, SEND_BATCH, SEND_MESSAGE, present, schema};
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -165,49 +165,48 @@ pub struct MessagePage {
     pub more_after: bool,
 }
 
+crate::endpoints! {
+    pub LIST_MESSAGES: GET "/v1/rooms/{room}/messages" -> MessagePage;
+    pub GET_MESSAGE: GET "/v1/rooms/{room}/messages/{seq}" -> Message;
+    pub OPEN_SOCKET: GET "/v1/ws";
+    pub STREAM_ROOM: GET "/v1/rooms/{room}/stream" -> RoomEvents;
+}
+
 impl Client {
     pub async fn send(&self, room: &str, message: &NewMessage) -> Result<Sent, Error> {
-        self.write(Method::POST, path(&["rooms", room, "messages"])?, Some(json(message)))
-            .await
+        self.call(SEND_MESSAGE, [&room])?.json(message).await
     }
 
     /// Sends 1 to 1000 messages atomically: either all are stored or none.
     pub async fn send_batch(&self, room: &str, messages: Vec<BatchMessage>) -> Result<SentBatch, Error> {
-        let body = json(&Batch { messages });
-        self.write(Method::POST, path(&["rooms", room, "messages", "batch"])?, Some(body))
-            .await
+        self.call(SEND_BATCH, [&room])?.json(&Batch { messages }).await
     }
 
     /// Returns one page of a room's history, oldest first. `limit` is 1 to 500.
     pub async fn history(&self, room: &str, from: &PageFrom, limit: u32, level: Level) -> Result<MessagePage, Error> {
-        self.read(history_path(room, from, limit, level, None)?).await
+        self.history_request(room, from, limit, level)?.await
     }
 
     pub async fn message(&self, room: &str, seq: u64, level: Level) -> Result<Message, Error> {
-        let path = path(&["rooms", room, "messages", &seq.to_string()])?;
-        self.read(with_query(path, &[("level", level.parameter())])).await
+        let request = self.call(GET_MESSAGE, [&room, &seq])?;
+        request.query("level", level.parameter()).await
     }
-}
 
-pub(super) fn history_path(
-    room: &str,
-    from: &PageFrom,
-    limit: u32,
-    level: Level,
-    with: Option<&str>,
-) -> Result<String, Error> {
-    let position = match from {
-        PageFrom::Newest => ("after", None),
-        PageFrom::After(seq) => ("after", Some(seq.to_string())),
-        PageFrom::Before(seq) => ("before", Some(seq.to_string())),
-        PageFrom::Around(seq) => ("around", Some(seq.to_string())),
-        PageFrom::At(time) => ("at", Some(time.clone())),
-    };
-    let parameters = [
-        position,
-        ("limit", Some(limit.to_string())),
-        ("level", level.parameter()),
-        ("with", with.map(str::to_owned)),
-    ];
-    Ok(with_query(path(&["rooms", room, "messages"])?, &parameters))
+    pub(super) fn history_request(
+        &self,
+        room: &str,
+        from: &PageFrom,
+        limit: u32,
+        level: Level,
+    ) -> Result<RequestBuilder<'_, (), Json<MessagePage>>, Error> {
+        let request = self.call(LIST_MESSAGES, [&room])?;
+        let request = match from {
+            PageFrom::Newest => request,
+            PageFrom::After(seq) => request.query("after", [seq]),
+            PageFrom::Before(seq) => request.query("before", [seq]),
+            PageFrom::Around(seq) => request.query("around", [seq]),
+            PageFrom::At(time) => request.query("at", [time]),
+        };
+        Ok(request.query("limit", [limit]).query("level", level.parameter()))
+    }
 }

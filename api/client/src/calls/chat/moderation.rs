@@ -1,13 +1,10 @@
 //! Moderation: bans, invitations, bulk redactions and reports.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::calls::{json, list};
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{Message, RoomKind, present, schema};
 
 /// The duration and reason of a ban. It may gain fields, so start from the default value.
@@ -191,85 +188,94 @@ pub struct ReportList {
     pub next_cursor: Option<String>,
 }
 
+crate::endpoints! {
+    pub INVITE: PUT "/v1/rooms/{room}/invitations/{user}";
+    pub UNINVITE: DELETE "/v1/rooms/{room}/invitations/{user}";
+    pub LIST_INVITED: GET "/v1/rooms/{room}/invitations" -> InvitedList;
+    pub LIST_INVITATIONS: GET "/v1/me/invitations" -> InvitationList;
+    pub BAN: PUT "/v1/rooms/{room}/bans/{user}" (NewBan);
+    pub UNBAN: DELETE "/v1/rooms/{room}/bans/{user}";
+    pub LIST_BANS: GET "/v1/rooms/{room}/bans" -> BanList;
+    pub REDACT_ALL_OF: POST "/v1/rooms/{room}/redactions" (NewRedactions);
+    pub LIST_REDACTIONS: GET "/v1/rooms/{room}/redactions" -> RedactionsList;
+    pub REPORT_MESSAGE: POST "/v1/rooms/{room}/messages/{seq}/reports" (NewReport);
+    pub LIST_REPORTS: GET "/v1/reports" -> ReportList;
+    pub CLOSE_REPORT: DELETE "/v1/reports/{report}";
+    pub LIST_ROOM_REPORTS: GET "/v1/rooms/{room}/reports" -> RoomReportList;
+    pub DISMISS_REPORT: DELETE "/v1/rooms/{room}/reports/{report}";
+}
+
 impl Client {
     /// Bans a user from a room. The user loses membership and can neither read nor write there.
     pub async fn ban(&self, room: &str, user: &str, ban: &NewBan) -> Result<(), Error> {
-        let path = path(&["rooms", room, "bans", user])?;
-        self.write_body_no_content(Method::PUT, path, json(ban)).await
+        self.call(BAN, [&room, &user])?.json(ban).await
     }
 
     /// Lifts a user's ban.
     pub async fn unban(&self, room: &str, user: &str) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["rooms", room, "bans", user])?)
-            .await
+        self.call(UNBAN, [&room, &user])?.await
     }
 
     /// Returns one page of a room's bans. `limit` is 1 to 500.
     pub async fn bans(&self, room: &str, limit: u32, cursor: Option<&str>) -> Result<BanList, Error> {
-        self.read(list(path(&["rooms", room, "bans"])?, limit, cursor)).await
+        self.call(LIST_BANS, [&room])?.page(limit, cursor).await
     }
 
     /// Invites a user to a room. The user can then join with [`Client::put_member`].
     pub async fn invite(&self, room: &str, user: &str) -> Result<(), Error> {
-        self.write_no_content(Method::PUT, path(&["rooms", room, "invitations", user])?)
-            .await
+        self.call(INVITE, [&room, &user])?.await
     }
 
     /// Withdraws or declines an invitation.
     pub async fn uninvite(&self, room: &str, user: &str) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["rooms", room, "invitations", user])?)
-            .await
+        self.call(UNINVITE, [&room, &user])?.await
     }
 
     /// Returns the users who are invited to a room.
     pub async fn invited(&self, room: &str) -> Result<InvitedList, Error> {
-        self.read(path(&["rooms", room, "invitations"])?).await
+        self.call(LIST_INVITED, [&room])?.await
     }
 
     /// Returns the rooms to which the caller is invited.
     pub async fn invitations(&self) -> Result<InvitationList, Error> {
-        self.read(path(&["me", "invitations"])?).await
+        self.call(LIST_INVITATIONS, [])?.await
     }
 
     /// Starts redacting one user's messages in a room, in the background.
     pub async fn redact_all_of(&self, room: &str, whose: &NewRedactions) -> Result<(), Error> {
-        let path = path(&["rooms", room, "redactions"])?;
-        self.write_body_no_content(Method::POST, path, json(whose)).await
+        self.call(REDACT_ALL_OF, [&room])?.json(whose).await
     }
 
     /// Returns the progress of the room's bulk redactions.
     pub async fn redactions(&self, room: &str) -> Result<RedactionsList, Error> {
-        self.read(path(&["rooms", room, "redactions"])?).await
+        self.call(LIST_REDACTIONS, [&room])?.await
     }
 
     /// Reports a message to the admins.
     pub async fn report(&self, room: &str, seq: u64, reason: &str) -> Result<(), Error> {
-        let path = path(&["rooms", room, "messages", &seq.to_string(), "reports"])?;
-        let body = json(&NewReport {
+        let body = NewReport {
             reason: reason.to_owned(),
-        });
-        self.write_body_no_content(Method::POST, path, body).await
+        };
+        self.call(REPORT_MESSAGE, [&room, &seq])?.json(&body).await
     }
 
     /// Returns one page of open reports, oldest first. Requires an admin. `limit` is 1 to 500.
     pub async fn reports(&self, limit: u32, cursor: Option<&str>) -> Result<ReportList, Error> {
-        self.read(list(path(&["reports"])?, limit, cursor)).await
+        self.call(LIST_REPORTS, [])?.page(limit, cursor).await
     }
 
     /// Returns one page of a room's reports, oldest first. For its owners and moderators. `limit` is 1 to 500.
     pub async fn room_reports(&self, room: &str, limit: u32, cursor: Option<&str>) -> Result<RoomReportList, Error> {
-        self.read(list(path(&["rooms", room, "reports"])?, limit, cursor)).await
+        self.call(LIST_ROOM_REPORTS, [&room])?.page(limit, cursor).await
     }
 
     /// Takes a report off its room's list. It stays open for the admins.
     pub async fn dismiss_report(&self, room: &str, report: u64) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["rooms", room, "reports", &report.to_string()])?)
-            .await
+        self.call(DISMISS_REPORT, [&room, &report])?.await
     }
 
     /// Closes a report that has been dealt with.
     pub async fn close_report(&self, report: u64) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["reports", &report.to_string()])?)
-            .await
+        self.call(CLOSE_REPORT, [&report])?.await
     }
 }

@@ -9,10 +9,9 @@ use super::members::Role;
 use super::messages::Message;
 use super::moderation::Invitation;
 use super::rooms::Room;
-use crate::attempt::{Request, decode};
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::{path, with_query};
+use crate::wire::events::FeedEvents;
 use crate::wire::schema;
 
 /// A room with the caller's membership details and unread counts.
@@ -80,25 +79,29 @@ pub struct Sync {
     pub more: bool,
 }
 
+crate::endpoints! {
+    pub GET_OVERVIEW: GET "/v1/overview" -> Overview;
+    pub STREAM_ALL: GET "/v1/stream" -> FeedEvents;
+    pub SYNC: GET "/v1/sync" -> Sync;
+}
+
 impl Client {
     /// Returns one page of the caller's rooms, most recently active first, each with its last message.
     pub async fn overview(&self, limit: u32, cursor: Option<&str>) -> Result<Overview, Error> {
-        self.read(crate::calls::list(path(&["overview"])?, limit, cursor)).await
+        self.call(GET_OVERVIEW, [])?.page(limit, cursor).await
     }
 
     /// Returns an overview that contains only this room.
     pub async fn summary(&self, room: &str) -> Result<Overview, Error> {
-        let query = [("room", Some(room.to_owned()))];
-        self.read(with_query(path(&["overview"])?, &query)).await
+        self.call(GET_OVERVIEW, [])?.query("room", [room]).await
     }
 
     /// Returns the events in the caller's feed after `position`. If there are none yet, waits up to `wait` for one.
     pub async fn sync(&self, position: Option<&str>, wait: Duration) -> Result<Sync, Error> {
-        let query = [
-            ("position", position.map(str::to_owned)),
-            ("wait_ms", Some(wait.as_millis().to_string())),
-        ];
-        let request = Request::read(with_query(path(&["sync"])?, &query)).waiting(wait);
-        decode(&self.execute(&request).await?, false)
+        self.call(SYNC, [])?
+            .query("position", position)
+            .query("wait_ms", [wait.as_millis()])
+            .waiting(wait)
+            .await
     }
 }

@@ -1,12 +1,10 @@
 //! Pinned messages.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{Message, schema};
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -24,20 +22,24 @@ pub struct PinList {
     pub pins: Vec<Pin>,
 }
 
+crate::endpoints! {
+    pub LIST_PINS: GET "/v1/rooms/{room}/pins" -> PinList;
+    pub PIN_MESSAGE: PUT "/v1/rooms/{room}/messages/{seq}/pin";
+    pub UNPIN_MESSAGE: DELETE "/v1/rooms/{room}/messages/{seq}/pin";
+}
+
 impl Client {
     /// Returns a room's pinned messages, of which there are at most 100.
     pub async fn pins(&self, room: &str) -> Result<PinList, Error> {
-        self.read(path(&["rooms", room, "pins"])?).await
+        self.call(LIST_PINS, [&room])?.await
     }
 
     /// Pins a message. Pinning it again has no effect.
     pub async fn pin(&self, room: &str, seq: u64) -> Result<(), Error> {
-        let path = path(&["rooms", room, "messages", &seq.to_string(), "pin"])?;
-        self.write_no_content(Method::PUT, path).await
+        self.call(PIN_MESSAGE, [&room, &seq])?.await
     }
 
     pub async fn unpin(&self, room: &str, seq: u64) -> Result<(), Error> {
-        let path = path(&["rooms", room, "messages", &seq.to_string(), "pin"])?;
-        self.write_no_content(Method::DELETE, path).await
+        self.call(UNPIN_MESSAGE, [&room, &seq])?.await
     }
 }

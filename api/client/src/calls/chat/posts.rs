@@ -1,16 +1,14 @@
 //! Sending and editing messages with threads, mentions and files.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::de::{Error as _, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::calls::json;
 use crate::client::Client;
+use crate::endpoint::BodyFor;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::schema::{self, NAME_PATTERN};
-use crate::wire::{Attributes, BatchMessage, Message, NewMessage, Sent, SentBatch, present};
+use crate::wire::{Attributes, Batch, BatchMessage, Message, MessageEdit, NewMessage, Sent, SentBatch, present};
 
 /// The users that a message mentions.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -302,30 +300,36 @@ pub struct MessagePatch {
     pub streaming: Option<bool>,
 }
 
+crate::endpoints! {
+    pub EDIT_MESSAGE: PATCH "/v1/rooms/{room}/messages/{seq}" (MessagePatch) -> Message;
+    pub SEND_MESSAGE: POST "/v1/rooms/{room}/messages" (Post) -> Sent;
+    pub SEND_BATCH: POST "/v1/rooms/{room}/messages/batch" (PostBatch) -> SentBatch;
+}
+
+impl BodyFor<Post> for NewMessage {}
+impl BodyFor<PostBatch> for Batch {}
+impl BodyFor<MessagePatch> for MessageEdit {}
+impl BodyFor<MessagePatch> for Edit {}
+
 impl Client {
     /// Like [`Client::edit_post`], but can also change attributes and files, and finish a streaming message.
     pub async fn patch_message(&self, room: &str, seq: u64, patch: &MessagePatch) -> Result<Message, Error> {
-        let path = path(&["rooms", room, "messages", &seq.to_string()])?;
-        self.write(Method::PATCH, path, Some(json(patch))).await
+        self.call(EDIT_MESSAGE, [&room, &seq])?.json(patch).await
     }
 
     /// Like [`Client::send`], but also supports threads, mentions and files.
     pub async fn post(&self, room: &str, post: &Post) -> Result<Sent, Error> {
-        self.write(Method::POST, path(&["rooms", room, "messages"])?, Some(json(post)))
-            .await
+        self.call(SEND_MESSAGE, [&room])?.json(post).await
     }
 
     /// Like [`Client::send_batch`], but also supports threads, mentions and files.
     pub async fn post_batch(&self, room: &str, messages: Vec<BatchPost>) -> Result<SentBatch, Error> {
-        let body = json(&PostBatch { messages });
-        self.write(Method::POST, path(&["rooms", room, "messages", "batch"])?, Some(body))
-            .await
+        self.call(SEND_BATCH, [&room])?.json(&PostBatch { messages }).await
     }
 
     /// Like [`Client::edit`], but can also change the mentions.
     pub async fn edit_post(&self, room: &str, seq: u64, edit: &Edit) -> Result<Message, Error> {
-        let path = path(&["rooms", room, "messages", &seq.to_string()])?;
-        self.write(Method::PATCH, path, Some(json(edit))).await
+        self.call(EDIT_MESSAGE, [&room, &seq])?.json(edit).await
     }
 }
 

@@ -1,14 +1,10 @@
 //! Typing indicators and presence.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::attempt::Request;
-use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::{path, with_query};
 use crate::wire::{present, schema, string_enum};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -58,18 +54,22 @@ pub struct Typing {
     pub typing: bool,
 }
 
+crate::endpoints! {
+    pub PUT_TYPING: PUT "/v1/rooms/{room}/typing" (Typing);
+    pub PUT_PRESENCE: PUT "/v1/presence" (NewPresence);
+    pub GET_PRESENCE: GET "/v1/presence" -> PresenceList;
+}
+
 impl Client {
     /// Sets whether the caller is typing in a room. It expires after 6 seconds, so repeat the call every 3 seconds.
     pub async fn typing(&self, room: &str, typing: bool) -> Result<(), Error> {
-        let path = path(&["rooms", room, "typing"])?;
-        let request = Request::idempotent(Method::PUT, path, Some(json(&Typing { typing })));
-        self.execute(&request).await.map(drop)
+        let body = Typing { typing };
+        self.call(PUT_TYPING, [&room])?.json(&body).idempotent().await
     }
 
     /// Sets the caller's presence. It lasts until a minute after the caller's last feed closes.
     pub async fn put_presence(&self, presence: &NewPresence) -> Result<(), Error> {
-        let request = Request::idempotent(Method::PUT, path(&["presence"])?, Some(json(presence)));
-        self.execute(&request).await.map(drop)
+        self.call(PUT_PRESENCE, [])?.json(presence).idempotent().await
     }
 
     /// Returns the presence of up to 100 users.
@@ -77,8 +77,6 @@ impl Client {
         if users.is_empty() {
             return Ok(Vec::new());
         }
-        let names: Vec<_> = users.iter().map(|name| ("name", Some((*name).to_owned()))).collect();
-        let list: PresenceList = self.read(with_query(path(&["presence"])?, &names)).await?;
-        Ok(list.presence)
+        Ok(self.call(GET_PRESENCE, [])?.query("name", users).await?.presence)
     }
 }

@@ -1,14 +1,11 @@
 //! Reactions to messages.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::messages::history_path;
-use crate::calls::list;
 use crate::client::Client;
+use crate::endpoint::Json;
 use crate::error::Error;
-use crate::path::{path, with_query};
 use crate::reading::{Level, PageFrom};
 use crate::wire::Message;
 use crate::wire::schema::{self, NAME_PATTERN};
@@ -84,31 +81,32 @@ pub struct Reacted {
     pub removed: bool,
 }
 
+crate::endpoints! {
+    pub LIST_REACTIONS: GET "/v1/rooms/{room}/messages/{seq}/reactions" -> ReactionList;
+    pub REACT: PUT "/v1/rooms/{room}/messages/{seq}/reactions/{key}";
+    pub UNREACT: DELETE "/v1/rooms/{room}/messages/{seq}/reactions/{key}";
+}
+
 impl Client {
     /// Adds the caller's reaction, which is an emoji or a short word. Adding it again has no effect.
     pub async fn react(&self, room: &str, seq: u64, key: &str) -> Result<(), Error> {
-        let path = path(&["rooms", room, "messages", &seq.to_string(), "reactions", key])?;
-        self.write_no_content(Method::PUT, path).await
+        self.call(REACT, [&room, &seq, &key])?.await
     }
 
     /// Removes the caller's reaction.
     pub async fn unreact(&self, room: &str, seq: u64, key: &str) -> Result<(), Error> {
-        let path = path(&["rooms", room, "messages", &seq.to_string(), "reactions", key])?;
-        self.write_no_content(Method::DELETE, path).await
+        self.call(UNREACT, [&room, &seq, &key])?.await
     }
 
     /// Removes another user's reaction. For owners and moderators.
     pub async fn remove_reaction(&self, room: &str, seq: u64, key: &str, user: &str) -> Result<(), Error> {
-        let path = path(&["rooms", room, "messages", &seq.to_string(), "reactions", key])?;
-        self.write_no_content(Method::DELETE, with_query(path, &[("user", Some(user.to_owned()))]))
-            .await
+        self.call(UNREACT, [&room, &seq, &key])?.query("user", [user]).await
     }
 
     /// Like [`Client::remove_reaction`], but takes the user's id, which also works for a deleted user.
     pub async fn remove_reaction_by_id(&self, room: &str, seq: u64, key: &str, user_id: u64) -> Result<(), Error> {
-        let path = path(&["rooms", room, "messages", &seq.to_string(), "reactions", key])?;
-        self.write_no_content(Method::DELETE, format!("{path}?user_id={user_id}"))
-            .await
+        let request = self.call(UNREACT, [&room, &seq, &key])?;
+        request.query("user_id", [user_id]).await
     }
 
     /// Like [`Client::history`], but includes the reactions to each message.
@@ -119,8 +117,8 @@ impl Client {
         limit: u32,
         level: Level,
     ) -> Result<ReactedPage, Error> {
-        self.read(history_path(room, from, limit, level, Some("reactions"))?)
-            .await
+        let request = self.history_request(room, from, limit, level)?;
+        request.query("with", ["reactions"]).answer_as::<Json<_>>().await
     }
 
     /// Returns all reactions to a message and one page of the users who reacted. `limit` is 1 to 500.
@@ -131,7 +129,6 @@ impl Client {
         limit: u32,
         cursor: Option<&str>,
     ) -> Result<ReactionList, Error> {
-        let path = path(&["rooms", room, "messages", &seq.to_string(), "reactions"])?;
-        self.read(list(path, limit, cursor)).await
+        self.call(LIST_REACTIONS, [&room, &seq])?.page(limit, cursor).await
     }
 }

@@ -2,15 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::attempt::Request;
-use crate::calls::{json, list};
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{present, schema};
 
 /// The seqs up to which the caller has received and read a room's messages.
@@ -81,35 +77,38 @@ pub struct AllUnread {
     pub thread_mentions: u64,
 }
 
+crate::endpoints! {
+    pub PUT_RECEIPT: PUT "/v1/rooms/{room}/receipts" (Receipt);
+    pub LIST_RECEIPTS: GET "/v1/rooms/{room}/receipts" -> ReceiptList;
+    pub PUT_RECEIPTS: PUT "/v1/receipts" (Receipts);
+    pub GET_MESSAGE_STATUS: GET "/v1/rooms/{room}/messages/{seq}/status" -> MessageStatus;
+    pub GET_UNREAD: GET "/v1/unread" -> AllUnread;
+}
+
 impl Client {
     /// Records how far the caller has received and read a room. A receipt never moves backwards. The call can take up
     /// to a second, because nodes write receipts in batches.
     pub async fn put_receipt(&self, room: &str, receipt: Receipt) -> Result<(), Error> {
-        let path = path(&["rooms", room, "receipts"])?;
-        let request = Request::idempotent(Method::PUT, path, Some(json(&receipt)));
-        self.execute(&request).await.map(drop)
+        self.call(PUT_RECEIPT, [&room])?.json(&receipt).idempotent().await
     }
 
     /// Like `put_receipt`, for up to 500 rooms. Rooms of which the caller is not a member are ignored.
     pub async fn put_receipts(&self, receipts: &Receipts) -> Result<(), Error> {
-        let request = Request::idempotent(Method::PUT, path(&["receipts"])?, Some(json(receipts)));
-        self.execute(&request).await.map(drop)
+        self.call(PUT_RECEIPTS, [])?.json(receipts).idempotent().await
     }
 
     /// Returns one page of the receipts of a room's members. `limit` is 1 to 500.
     pub async fn receipts(&self, room: &str, limit: u32, cursor: Option<&str>) -> Result<ReceiptList, Error> {
-        self.read(list(path(&["rooms", room, "receipts"])?, limit, cursor))
-            .await
+        self.call(LIST_RECEIPTS, [&room])?.page(limit, cursor).await
     }
 
     /// Returns how many members have received a message and how many have read it.
     pub async fn message_status(&self, room: &str, seq: u64) -> Result<MessageStatus, Error> {
-        self.read(path(&["rooms", room, "messages", &seq.to_string(), "status"])?)
-            .await
+        self.call(GET_MESSAGE_STATUS, [&room, &seq])?.await
     }
 
     /// Returns the caller's unread counts over all rooms, for example for a badge on an app icon.
     pub async fn unread(&self) -> Result<AllUnread, Error> {
-        self.read(path(&["unread"])?).await
+        self.call(GET_UNREAD, [])?.await
     }
 }

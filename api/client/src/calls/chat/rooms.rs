@@ -1,13 +1,10 @@
 //! Rooms.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::calls::{json, list};
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::{path, with_query};
 use crate::wire::{Attributes, present, schema, string_enum};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -133,61 +130,60 @@ pub struct RoomFilter {
     pub all: Option<bool>,
 }
 
+crate::endpoints! {
+    pub CREATE_ROOM: POST "/v1/rooms" (NewRoom) -> Room;
+    pub LIST_ROOMS: GET "/v1/rooms" -> RoomList;
+    pub GET_ROOM: GET "/v1/rooms/{room}" -> Room;
+    pub UPDATE_ROOM: PATCH "/v1/rooms/{room}" (serde_json::Value) -> Room;
+    pub DELETE_ROOM: DELETE "/v1/rooms/{room}";
+}
+
 impl Client {
     pub async fn create_room(&self, room: &NewRoom) -> Result<Room, Error> {
-        self.write(Method::POST, path(&["rooms"])?, Some(json(room))).await
+        self.call(CREATE_ROOM, [])?.json(room).await
     }
 
     pub async fn room(&self, room: &str) -> Result<Room, Error> {
-        self.read(path(&["rooms", room])?).await
+        self.call(GET_ROOM, [&room])?.await
     }
 
     /// Returns one page of the caller's rooms, sorted by name. Root gets all rooms. `limit` is 1 to 500.
     pub async fn rooms(&self, limit: u32, cursor: Option<&str>) -> Result<RoomList, Error> {
-        self.read(list(path(&["rooms"])?, limit, cursor)).await
+        self.call(LIST_ROOMS, [])?.page(limit, cursor).await
     }
 
     /// Like `rooms`, but lists all rooms. Requires an admin.
     pub async fn all_rooms(&self, limit: u32, cursor: Option<&str>) -> Result<RoomList, Error> {
-        let query = [
-            ("all", Some("true".to_owned())),
-            ("limit", Some(limit.to_string())),
-            ("cursor", cursor.map(str::to_owned)),
-        ];
-        self.read(with_query(path(&["rooms"])?, &query)).await
+        let request = self.call(LIST_ROOMS, [])?;
+        request.query("all", [true]).page(limit, cursor).await
     }
 
     /// Like `rooms`, but only those that pass the filter. A page can be empty and still have a `next_cursor`.
     pub async fn filter_rooms(&self, filter: &RoomFilter, limit: u32, cursor: Option<&str>) -> Result<RoomList, Error> {
-        let query = [
-            ("q", filter.words.clone()),
-            ("attribute", filter.attribute.clone()),
-            ("all", filter.all.map(|all| all.to_string())),
-            ("limit", Some(limit.to_string())),
-            ("cursor", cursor.map(str::to_owned)),
-        ];
-        self.read(with_query(path(&["rooms"])?, &query)).await
+        self.call(LIST_ROOMS, [])?
+            .query("q", &filter.words)
+            .query("attribute", &filter.attribute)
+            .query("all", filter.all)
+            .page(limit, cursor)
+            .await
     }
 
     /// Returns one page of the rooms that anyone may join and whose name or title matches `words`, sorted by name. A
     /// page can be empty and still have a `next_cursor`.
     pub async fn find_rooms(&self, words: &str, limit: u32, cursor: Option<&str>) -> Result<RoomList, Error> {
-        let query = [
-            ("public", Some("true".to_owned())),
-            ("q", Some(words.to_owned()).filter(|words| !words.is_empty())),
-            ("limit", Some(limit.to_string())),
-            ("cursor", cursor.map(str::to_owned)),
-        ];
-        self.read(with_query(path(&["rooms"])?, &query)).await
+        self.call(LIST_ROOMS, [])?
+            .query("public", [true])
+            .query("q", Some(words).filter(|words| !words.is_empty()))
+            .page(limit, cursor)
+            .await
     }
 
     /// Updates a room with a JSON Merge Patch (RFC 7396).
     pub async fn update_room(&self, room: &str, patch: &serde_json::Value) -> Result<Room, Error> {
-        self.write(Method::PATCH, path(&["rooms", room])?, Some(json(patch)))
-            .await
+        self.call(UPDATE_ROOM, [&room])?.json(patch).await
     }
 
     pub async fn delete_room(&self, room: &str) -> Result<(), Error> {
-        self.write_no_content(Method::DELETE, path(&["rooms", room])?).await
+        self.call(DELETE_ROOM, [&room])?.await
     }
 }

@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::{path, with_query};
 use crate::wire::Message;
 
 /// A search query. Create it with [`SearchQuery::new`], then set any filters.
@@ -67,6 +66,10 @@ pub struct ExcerptPart {
     pub is_match: bool,
 }
 
+crate::endpoints! {
+    pub SEARCH: GET "/v1/search" -> SearchPage;
+}
+
 impl Client {
     /// Returns one page of matching messages. `limit` is 1 to 500.
     pub async fn search(&self, query: &SearchQuery, limit: u32, cursor: Option<&str>) -> Result<SearchPage, Error> {
@@ -74,16 +77,14 @@ impl Client {
             SearchOrder::Best => "best",
             SearchOrder::Newest => "newest",
         };
-        let parameters = [
-            ("q", Some(query.text.clone())),
-            ("room", query.room.clone()),
-            ("sender", query.sender.clone()),
-            ("before", query.before.clone()),
-            ("after", query.after.clone()),
-            ("order", Some(order.to_owned())),
-            ("limit", Some(limit.to_string())),
-            ("cursor", cursor.map(str::to_owned)),
-        ];
-        self.read(with_query(path(&["search"])?, &parameters)).await
+        self.call(SEARCH, [])?
+            .query("q", [&query.text])
+            .query("room", &query.room)
+            .query("sender", &query.sender)
+            .query("before", &query.before)
+            .query("after", &query.after)
+            .query("order", [order])
+            .page(limit, cursor)
+            .await
     }
 }

@@ -1,15 +1,11 @@
 //! Streaming messages and signals. The loop that writes a streaming message is in `writer.rs`.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::attempt::{Request, decode};
-use crate::calls::json;
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{present, schema, string_enum};
 
 /// Text to add to a streaming message.
@@ -156,24 +152,26 @@ impl FeedExtra {
     }
 }
 
+crate::endpoints! {
+    pub APPEND: POST "/v1/rooms/{room}/messages/{seq}/append" (Append) -> Appended;
+    pub STOP_STREAMING: POST "/v1/rooms/{room}/messages/{seq}/stop";
+    pub SEND_SIGNAL: POST "/v1/rooms/{room}/signals" (NewSignal);
+}
+
 impl Client {
     /// Appends text to a streaming message. [`Client::post_streaming`] does this for you.
     pub async fn append(&self, room: &str, seq: u64, append: &Append) -> Result<Appended, Error> {
-        let path = path(&["rooms", room, "messages", &seq.to_string(), "append"])?;
-        let request = Request::idempotent(Method::POST, path, Some(json(append)));
-        decode(&self.execute(&request).await?, true)
+        self.call(APPEND, [&room, &seq])?.json(append).idempotent().await
     }
 
     /// Asks the writer of a streaming message to finish it.
     pub async fn stop_streaming(&self, room: &str, seq: u64) -> Result<(), Error> {
-        let path = path(&["rooms", room, "messages", &seq.to_string(), "stop"])?;
-        self.write_no_content(Method::POST, path).await
+        self.call(STOP_STREAMING, [&room, &seq])?.await
     }
 
     /// Sends a signal. It may be lost, or arrive twice.
     pub async fn signal(&self, room: &str, signal: &NewSignal) -> Result<(), Error> {
-        let request = Request::idempotent(Method::POST, path(&["rooms", room, "signals"])?, Some(json(signal)));
-        self.execute(&request).await.map(drop)
+        self.call(SEND_SIGNAL, [&room])?.json(signal).idempotent().await
     }
 }
 

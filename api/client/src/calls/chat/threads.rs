@@ -1,14 +1,10 @@
 //! Threads.
 
-use reqwest::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::attempt::Request;
-use crate::calls::{json, list};
 use crate::client::Client;
 use crate::error::Error;
-use crate::path::path;
 use crate::wire::{Message, schema};
 
 /// The replies to a message, kept apart from the room's main conversation.
@@ -58,40 +54,44 @@ pub struct ThreadRead {
     pub seq: u64,
 }
 
+crate::endpoints! {
+    pub LIST_THREADS: GET "/v1/rooms/{room}/threads" -> ThreadList;
+    pub GET_THREAD: GET "/v1/rooms/{room}/threads/{seq}" -> ThreadPage;
+    pub READ_THREAD: PUT "/v1/rooms/{room}/threads/{seq}/read" (ThreadRead);
+    pub FOLLOW_THREAD: PUT "/v1/rooms/{room}/threads/{seq}/follow";
+    pub UNFOLLOW_THREAD: DELETE "/v1/rooms/{room}/threads/{seq}/follow";
+}
+
 impl Client {
     /// Returns one page of a room's threads, ordered by their last reply, newest first. `limit` is 1 to 500.
     pub async fn threads(&self, room: &str, limit: u32, cursor: Option<&str>) -> Result<ThreadList, Error> {
-        self.read(list(path(&["rooms", room, "threads"])?, limit, cursor)).await
+        self.call(LIST_THREADS, [&room])?.page(limit, cursor).await
     }
 
     /// Like [`Client::threads`], but only those that count in the caller's `thread_unread` or `thread_mentions`.
     pub async fn unread_threads(&self, room: &str, limit: u32, cursor: Option<&str>) -> Result<ThreadList, Error> {
-        let path = list(path(&["rooms", room, "threads"])?, limit, cursor);
-        self.read(path + "&unread=true").await
+        let request = self.call(LIST_THREADS, [&room])?;
+        request.page(limit, cursor).query("unread", [true]).await
     }
 
     /// Returns the thread of message `seq` with one page of its replies, oldest first.
     pub async fn thread(&self, room: &str, seq: u64, limit: u32, cursor: Option<&str>) -> Result<ThreadPage, Error> {
-        let path = path(&["rooms", room, "threads", &seq.to_string()])?;
-        self.read(list(path, limit, cursor)).await
+        self.call(GET_THREAD, [&room, &seq])?.page(limit, cursor).await
     }
 
     /// Records that the caller has read a thread up to `seq`. The marker never moves backwards.
     pub async fn read_thread(&self, room: &str, thread: u64, seq: u64) -> Result<(), Error> {
-        let path = path(&["rooms", room, "threads", &thread.to_string(), "read"])?;
-        let request = Request::idempotent(Method::PUT, path, Some(json(&ThreadRead { seq })));
-        self.execute(&request).await.map(drop)
+        let body = ThreadRead { seq };
+        self.call(READ_THREAD, [&room, &thread])?.json(&body).idempotent().await
     }
 
     /// Follows the thread of message `seq`, so that its replies notify the caller and count in `thread_unread`.
     pub async fn follow_thread(&self, room: &str, seq: u64) -> Result<(), Error> {
-        let path = path(&["rooms", room, "threads", &seq.to_string(), "follow"])?;
-        self.write_no_content(Method::PUT, path).await
+        self.call(FOLLOW_THREAD, [&room, &seq])?.await
     }
 
     /// Stops following a thread, until the caller replies in it or is mentioned there.
     pub async fn unfollow_thread(&self, room: &str, seq: u64) -> Result<(), Error> {
-        let path = path(&["rooms", room, "threads", &seq.to_string(), "follow"])?;
-        self.write_no_content(Method::DELETE, path).await
+        self.call(UNFOLLOW_THREAD, [&room, &seq])?.await
     }
 }

@@ -74,3 +74,13 @@ pub struct IceServer {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub credential: Option<String>,
 }
+
+crate::endpoints! {
+    pub START_CALL: POST "/v1/rooms/{room}/calls" (NewCall) -> Call;
+    pub GET_CALL: GET "/v1/rooms/{room}/calls/{seq}" -> Call;
+    pub JOIN_CALL: POST "/v1/rooms/{room}/calls/{seq}/join" (CallPeer) -> Call;
+    pub RENEW_CALL: POST "/v1/rooms/{room}/calls/{seq}/renew" (CallPeer) -> Call;
+    pub LEAVE_CALL: POST "/v1/rooms/{room}/calls/{seq}/leave" (CallPeer);
+    pub DECLINE_CALL: POST "/v1/rooms/{room}/calls/{seq}/decline";
+    pub GET_ICE_SERVERS: GET "/v1/calls/ice" -> Ice;
+}

@@ -176,8 +176,8 @@ pub(super) async fn nack(call: Call) -> Result<Response, Problem> {
     let nacks = delivery_ids(&ids.0)?.into_iter().map(nack).collect();
     let intent = call.write_intent()?.without_key();
     let queue = Queue::group(call.name("group")?);
-    let committed = call.write(intent, SettleDeliveries { nacks, ..settle(queue) }).await?;
-    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+    call.write_no_content(intent, SettleDeliveries { nacks, ..settle(queue) })
+        .await
 }
 
 fn settle(queue: Queue) -> SettleDeliveries {
