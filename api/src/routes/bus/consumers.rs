@@ -33,6 +33,7 @@ pub(super) fn routes(table: Table) -> Table {
             .segment::<wire::schema::Name>("group", "The group's name, percent-encoded.")
             .errors(&[Code::Forbidden])
     };
+    let of_deliveries = |operation| of_group(operation).errors(&[Code::Conflict]);
     table
         .section("Consumer groups")
         .add(
@@ -64,7 +65,7 @@ pub(super) fn routes(table: Table) -> Table {
             delete,
         )
         .add(
-            of_group(Operation::new(
+            of_deliveries(Operation::new(
                 wire::NEXT_DELIVERIES,
                 "Take the next changes of a group",
             ))
@@ -76,14 +77,14 @@ pub(super) fn routes(table: Table) -> Table {
             deliveries::next,
         )
         .add(
-            of_group(Operation::new(wire::ACK, "Acknowledge deliveries"))
+            of_deliveries(Operation::new(wire::ACK, "Acknowledge deliveries"))
                 .description("Safe to repeat. Deliveries that are not in flight are counted in `X-Quorate-Late`.")
                 .without_idempotency_key()
                 .no_content_with(X_LATE),
             deliveries::ack,
         )
         .add(
-            of_group(Operation::new(
+            of_deliveries(Operation::new(
                 wire::EXTEND_DELIVERIES,
                 "Ask for more time for deliveries",
             ))
@@ -92,7 +93,7 @@ pub(super) fn routes(table: Table) -> Table {
             deliveries::extend,
         )
         .add(
-            of_group(Operation::new(wire::NACK, "Return deliveries for a retry"))
+            of_deliveries(Operation::new(wire::NACK, "Return deliveries for a retry"))
                 .description("Safe to repeat. Later deliveries from the same rooms are returned too.")
                 .without_idempotency_key(),
             deliveries::nack,
@@ -106,7 +107,7 @@ pub(super) fn routes(table: Table) -> Table {
             dead,
         )
         .add(
-            of_group(Operation::new(wire::REQUEUE, "Deliver dead letters again"))
+            of_deliveries(Operation::new(wire::REQUEUE, "Deliver dead letters again"))
                 .description(
                     "Without `positions`, requeues the oldest 1,000, or as many as the group has capacity for.",
                 )
