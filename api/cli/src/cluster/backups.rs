@@ -7,8 +7,8 @@ use quorate_names::duration;
 
 use crate::terminal::output::escape_text;
 
-/// Backups that keep up are younger than this.
-const USUAL_AGE_MS_MAX: u64 = 15_000;
+/// Backups that keep up are younger than this, although an idle cluster records its time only every 10 s.
+const USUAL_AGE_MS_MAX: u64 = 30_000;
 
 /// Returns the line that says what can be restored, and one for each problem.
 pub(super) fn summary(schedule: &BackupSchedule) -> String {

@@ -37,6 +37,8 @@ const PREFIX: &str = "quorate-cluster-";
 const IDENTITY: &str = "cluster.json";
 /// The head has a new file each hour, because some stores limit the versions of one object to 10,000.
 const HEADS: &str = "heads";
+/// Old heads pile up in a store that refuses to delete. Only this many of the newest are read.
+const HEADS_READ_MAX: usize = 8;
 /// The version of the stored format.
 const VERSION: u32 = 1;
 /// The number of requests to the destination that run at once. Each holds a part or a segment in memory.
@@ -176,7 +178,9 @@ impl Repository {
     /// Returns the most advanced head. A damaged one is ignored, because no restore needs it.
     pub(crate) async fn head(&self) -> Result<Option<Head>, Failure> {
         let mut heads = Vec::<Head>::new();
-        for name in self.files(HEADS).await? {
+        let mut names = self.files(HEADS).await?;
+        names.sort_by_key(|name| name.strip_suffix(".json").and_then(numbers::<1>));
+        for name in names.iter().rev().take(HEADS_READ_MAX) {
             let text = self.destination.get(&self.path(&format!("{HEADS}/{name}"))).await?;
             heads.extend(text.and_then(|text| serde_json::from_slice::<Head>(&text).ok()));
         }
@@ -191,7 +195,9 @@ impl Repository {
         if previous.is_none_or(|previous| name_of(previous) != own) {
             for name in self.files(HEADS).await?.into_iter().filter(|name| *name != own) {
                 // The removal of old bases reports a store that refuses to delete.
-                drop(self.remove(&format!("{HEADS}/{name}")).await);
+                if self.remove(&format!("{HEADS}/{name}")).await.is_err() {
+                    break;
+                }
             }
         }
         Ok(())

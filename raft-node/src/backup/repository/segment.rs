@@ -8,7 +8,6 @@ use quorate_state_machine::PackedEntry;
 use quorate_state_machine::engine::skipped::Skipped;
 use quorate_storage::log::{LogId, Record};
 
-use super::timeline::Chain;
 use super::{Repository, numbers};
 use crate::raft::membership::to_entry;
 use crate::raft::state_machine::packed;
@@ -76,13 +75,13 @@ impl Repository {
         self.put_value(&segment.path(), entries).await
     }
 
-    /// Ends a chain before a gap with an empty segment. It keeps the idle time after the last entry, which only the
-    /// head has recorded so far.
-    pub(crate) async fn put_end(&self, chain: &Chain) -> Result<(), Failure> {
+    /// Records with an empty segment that no entry followed `last` until `complete_ms`. Call it before the head or
+    /// segment that says so goes away.
+    pub(crate) async fn put_idle_time(&self, last: u64, complete_ms: u64) -> Result<(), Failure> {
         let end = Segment {
-            first: chain.last_index + 1,
-            last: chain.last_index,
-            complete_ms: chain.complete_ms,
+            first: last + 1,
+            last,
+            complete_ms,
         };
         self.put_segment(end, &Vec::new()).await
     }

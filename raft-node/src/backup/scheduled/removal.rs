@@ -77,6 +77,9 @@ impl Worker<'_> {
         let mut segments = repository.segments(0..oldest.index + 1).await?;
         // An empty segment right after the base holds the end of its time.
         segments.retain(|segment| segment.first <= oldest.index);
+        for segment in segments.iter().filter(|segment| segment.last == oldest.index) {
+            repository.put_idle_time(segment.last, segment.complete_ms).await?;
+        }
         self.remove_files(segments.iter().map(|it| (None, it.path())).collect())
             .await?;
 

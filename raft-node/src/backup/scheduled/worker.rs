@@ -135,7 +135,7 @@ impl<'a> Worker<'a> {
                 return Err(lacks_next_entries());
             }
             if !is_whole || !has_entries {
-                repository.put_end(found).await?;
+                repository.put_idle_time(found.last_index, found.complete_ms).await?;
                 let after = found.last_index;
                 tracing::warn!(after, "the log of the backups has a gap, so a new base is made");
                 chain = None;
