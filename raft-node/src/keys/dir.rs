@@ -45,11 +45,12 @@ impl KeyOptions {
         files.is_some_and(|files| files.cert == self.dir.join(NODE_CERTIFICATE))
     }
 
-    /// Returns whether the client port has a certificate from outside this directory. One that `quorate cert` has put
-    /// here is of the cluster's authority too.
+    /// Returns whether the client port has a certificate that neither the node nor `quorate cert` has put into this
+    /// directory.
     pub fn has_foreign_certificate(&self, config: &Config) -> bool {
         let files = config.tls.client.as_ref();
-        files.is_some_and(|files| !files.cert.starts_with(&self.dir))
+        let by_command = self.dir.join(format!("node-{}.crt", config.id));
+        files.is_some_and(|files| files.cert != by_command) && !self.issues_client_certificate(config)
     }
 }
 
