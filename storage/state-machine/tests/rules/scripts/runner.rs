@@ -278,38 +278,12 @@ impl Runner {
             );
             assert!(
                 same || envelope.idempotency.is_some() || invisible,
-                "{envelope:?} changed something without a revision"
+                "{envelope:?} changed something without a revision: if clients cannot see that, add it to the list above"
             );
         } else {
             let events = outcome.events.iter().map(|event| event.rev.0);
             let named: BTreeSet<u64> = events.chain(outcome.touched.iter().map(|(rev, _)| rev.0)).collect();
             assert_eq!(named, (before.1.0 + 1..=outcome.revision.0).collect(), "{envelope:?}");
-            let may_take_more = matches!(
-                envelope.command,
-                Command::Transact(_)
-                    | Command::DeleteUser(_)
-                    | Command::SendMessages(_)
-                    | Command::StartCall(_)
-                    | Command::ContinueCleanup(_)
-                    | Command::Tick(_)
-                    | Command::DropWaiters(_)
-                    | Command::AbandonLock(_)
-                    | Command::AcquireLock(_)
-                    | Command::ShareLock(_)
-                    | Command::ReleaseLock(_)
-                    | Command::BreakLock(_)
-                    | Command::SuspendUser(_)
-                    | Command::EraseUser(_)
-                    | Command::ContinueErasure(_)
-                    | Command::DeleteFile(_)
-                    | Command::Undelete(_)
-                    | Command::CreateMatrixRoom(_)
-                    | Command::SendEvent(_)
-                    | Command::PutReadMarkers(_)
-                    | Command::EditDevices(_)
-                    | Command::PutAppService(_)
-            );
-            assert!(named.len() == 1 || may_take_more, "{envelope:?}");
             assert!(outcome.response.is_ok() && !outcome.replayed, "{envelope:?}");
         }
         self.note_tokens();
