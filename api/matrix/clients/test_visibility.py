@@ -35,10 +35,33 @@ def test_a_reaction_to_a_hidden_message_stays_hidden_once_it_is_redacted(api, ad
     ada.add(room, bob)
     ok(ada.through(api).react(message, "yes"))
     ok(ada.through(api).unreact(message, "yes"))
-    assert "m.reaction" not in [event["type"] for event in bob.events(room)]
+    assert not {"m.reaction", "m.room.redaction"} & {event["type"] for event in bob.events(room)}
     *_, reaction, redaction = ada.events(room)
     assert (reaction["type"], reaction["content"]) == ("m.reaction", {})
     assert reaction["unsigned"]["redacted_because"]["event_id"] == redaction["event_id"]
+
+
+@pytest.mark.parametrize("creator", APIS)
+def test_a_member_who_returns_pages_back_from_the_sync_to_the_earlier_stay(creator, ada, bob):
+    if creator == "matrix":
+        room = ada.matrix.create_room("joined")
+    else:
+        room = ada.v1.create_room()
+        ok(ada.request("PATCH", room.v1, {"hide_history": True}))
+    ada.add(room, bob)
+    ok(ada.v1.set_title(room, "First title"))
+    ok(bob.matrix.leave(room))
+    ok(ada.v1.set_title(room, "Secret title"))
+    during = ada.sync()["next_batch"]
+    ada.say(room, "Secret")
+    ok(ada.v1.set_title(room, "Last title"))
+    ada.add(room, bob)
+    synced = bob.sync()["rooms"]["join"][room.id]
+    timeline = synced["timeline"]
+    assert "Last title" in str(synced["state"]) and "title" not in str(timeline) and timeline["limited"]
+    earlier = bob.events_before(room, timeline["prev_batch"])
+    assert "First title" in str(earlier)
+    assert "Secret" not in str([synced, earlier, bob.sync(during)])
 
 
 def test_the_preview_of_a_room_has_no_events_of_other_rooms_and_no_encrypted_ones(ada):

@@ -11,7 +11,7 @@ use quorate_service::replica::Level;
 use quorate_state_machine::Position;
 use quorate_state_machine::bus::consumers::{Delivery, DeliveryId, Nack};
 use quorate_state_machine::bus::hooks::RunningHook;
-use quorate_state_machine::feeds::changes::{ChangeView, RenderChanges};
+use quorate_state_machine::feeds::changes::{ChangeView, RenderForHook};
 use tokio::sync::{Notify, Semaphore, SemaphorePermit};
 
 use super::backoff::{self, Breaker, Pass};
@@ -132,9 +132,15 @@ impl HookSender {
 
     /// Reads the change just before it is sent, because the message may have been redacted in the meantime.
     async fn content(&self, delivery: &Delivery, taken_at: Position) -> Option<ChangeView> {
-        let items = &[delivery.item];
-        let shown = query_at_least(&self.app.replica, RenderChanges { items }, Level::Local, Some(taken_at)).await;
-        shown.ok()?.pop()
+        let (hook, item) = (&self.hook.hook, delivery.item);
+        let shown = query_at_least(
+            &self.app.replica,
+            RenderForHook { hook, item },
+            Level::Local,
+            Some(taken_at),
+        )
+        .await;
+        shown.ok()?
     }
 
     async fn post(&self, connection: Result<Reserved<'_>, SendError>, change: ChangeView) -> Result<(), Failure> {

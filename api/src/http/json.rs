@@ -132,6 +132,10 @@ pub(crate) struct RoomPatch {
     #[serde(deserialize_with = "nullable")]
     #[schemars(range(max = 86_400_000))]
     pub(crate) slow_ms: Option<Option<u64>>,
+    /// Whether those who join the group from now on read only what is sent while they are members. false or null shows
+    /// the whole history to all members again. For owners.
+    #[serde(deserialize_with = "nullable")]
+    pub(crate) hide_history: Option<Option<bool>>,
 }
 
 /// A change to a room's retention. Omitted fields are unchanged.

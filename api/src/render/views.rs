@@ -39,6 +39,7 @@ pub(crate) fn room(room: Room) -> Object {
         .optional("retention", room.retention.0.map(retention))
         .optional("send", send)
         .optional("slow_ms", Some(room.posting.0.slow_ms).filter(|ms| *ms > 0))
+        .optional("hide_history", room.hides_history.0.then_some(true))
 }
 
 pub(crate) fn kind(kind: RoomKind) -> wire::RoomKind {

@@ -3685,8 +3685,9 @@ function withRoom(summary, event) {
   if ("deleted" in event) {
     return summary;
   }
-  const { title, attributes, join, retention, send, slow_ms, ...present } = event;
-  return { ...summary, ...present, title, attributes, join, retention, send, slow_ms, last_seq: summary.last_seq };
+  const { title, attributes, join, retention, send, slow_ms, hide_history, ...present } = event;
+  const optional = { title, attributes, join, retention, send, slow_ms, hide_history };
+  return { ...summary, ...present, ...optional, last_seq: summary.last_seq };
 }
 function withEdit(summary, event) {
   const last = summary.last_message;
@@ -4671,9 +4672,15 @@ var Room = class extends RoomRequests {
       case "reaction":
         this.#timeline.apply(event);
         break;
-      case "room":
-        this.#setSummary(withRoom(this.#summary, event.data));
+      case "room": {
+        const summary = withRoom(this.#summary, event.data);
+        if (this.#summary.hide_history && !summary.hide_history) {
+          void this.reload(summary);
+        } else {
+          this.#setSummary(summary);
+        }
         break;
+      }
       case "member":
         this.#members.apply(event.data);
         if (event.data.user === me.user && event.data.role) {

@@ -173,6 +173,7 @@ test("an owner gives roles, removes people, changes the room and deletes it", as
   await panel.getByLabel("Name").fill("Tea club");
   await panel.getByLabel("Who may write?").selectOption("Only owners and moderators");
   await panel.getByLabel("Who may join?").selectOption("Everybody");
+  await panel.getByLabel("What can new members read?").selectOption("Only messages since they joined");
   await panel.getByLabel("Keep messages for").selectOption("30 days");
   await panel.getByLabel("Number of newest").fill("1000");
   // Saving keeps what somebody else has changed in the meantime.
@@ -186,9 +187,13 @@ test("an owner gives roles, removes people, changes the room and deletes it", as
     [send, join, slow_ms, retention],
     ["moderators", "open", 9000, { age_ms: 30 * DAY_MS, messages: 1000 }],
   );
+  await until(() => room.summary.hide_history, "the history is hidden");
+  await panel.getByLabel("What can new members read?").selectOption("All messages");
+  await panel.getByText("the present members can read all earlier messages too").waitFor();
   await panel.getByLabel("Keep messages for").selectOption("No limit");
   await button(panel, "Save").click();
   await until(() => room.summary.retention && !room.summary.retention.age_ms, "only the count limits the room");
+  assert.equal(room.summary.hide_history, undefined);
 
   await button(panel, "Delete the room").click();
   await button(page.getByRole("dialog"), "Delete the room").click();

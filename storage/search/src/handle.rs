@@ -9,7 +9,8 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
-use quorate_state_machine::chat::search::FirstSeqs;
+use quorate_state_machine::chat::search::{FirstSeqs, ReadableSeqs};
+use quorate_state_machine::ids::Seq;
 use quorate_state_machine::{Epoch, Fatal, Position, Revision, SpaceId, View};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit, oneshot, watch};
 use tokio::time::timeout_at;
@@ -159,6 +160,20 @@ impl Search {
         position: Position,
         deadline: Instant,
     ) -> Result<Suggestions, Busy> {
+        let from = |(room, first)| (room, std::iter::once(first..Seq(u64::MAX)).collect());
+        self.suggest_within(request, first_seqs.into_iter().map(from).collect(), position, deadline)
+            .await
+    }
+
+    /// Like [`Search::suggest`], without the messages that `readable` leaves out.
+    #[doc(hidden)]
+    pub async fn suggest_within(
+        &self,
+        request: Request,
+        readable: ReadableSeqs,
+        position: Position,
+        deadline: Instant,
+    ) -> Result<Suggestions, Busy> {
         let shared = self.0.clone();
         let (lane, all) = (
             &self.0.caller_queues[request.scope.caller.0 as usize % CALLER_QUEUES],
@@ -185,7 +200,7 @@ impl Search {
         let (until, (answer, answered)) = (stage_end(), oneshot::channel());
         let work = move || {
             let _permits = permits;
-            match catch_panic(|| Ok(rank(&index.searcher()?, &request, &first_seqs, until)?)) {
+            match catch_panic(|| Ok(rank(&index.searcher()?, &request, &readable, until)?)) {
                 Ok(suggested) => drop(answer.send(suggested)),
                 Err(failure) => {
                     index.fault.get_or_init(|| failure.to_string());

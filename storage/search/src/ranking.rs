@@ -5,7 +5,7 @@ use std::collections::BinaryHeap;
 use std::ops::Range;
 use std::time::Instant;
 
-use quorate_state_machine::chat::search::{FirstSeqs, MessageId, Scope};
+use quorate_state_machine::chat::search::{MessageId, ReadableSeqs, Scope};
 use quorate_state_machine::{RoomId, Seq};
 use tantivy::query::{Bm25StatisticsProvider, EnableScoring, PhraseQuery, Query, Scorer, TermQuery, Weight};
 use tantivy::schema::{Field, IndexRecordOption};
@@ -58,7 +58,7 @@ pub struct Suggestions {
 pub(crate) fn rank(
     searcher: &Searcher,
     request: &Request,
-    first_seqs: &FirstSeqs,
+    readable: &ReadableSeqs,
     until: Instant,
 ) -> tantivy::Result<Suggestions> {
     let lookups = lookups(searcher, request)?;
@@ -66,7 +66,7 @@ pub(crate) fn rank(
     // Start with the small segments. They mostly hold new messages, so later segments seldom displace their results.
     for segment in searcher.segment_readers().iter().rev() {
         complete =
-            complete && Instant::now() < until && collect(segment, &lookups, request, first_seqs, until, &mut best)?;
+            complete && Instant::now() < until && collect(segment, &lookups, request, readable, until, &mut best)?;
     }
     let ranks = best.into_sorted_vec().into_iter().map(|Reverse(rank)| rank).collect();
     Ok(Suggestions { ranks, complete })
@@ -106,7 +106,7 @@ fn collect(
     segment: &SegmentReader,
     lookups: &[Lookup<'_>],
     request: &Request,
-    first_seqs: &FirstSeqs,
+    readable: &ReadableSeqs,
     until: Instant,
     best: &mut BinaryHeap<Reverse<Rank>>,
 ) -> tantivy::Result<bool> {
@@ -132,7 +132,9 @@ fn collect(
             let (room, sent_at_ms) = (RoomId(rooms.get_val(doc)), times.get_val(doc));
             if !segment.is_deleted(doc)
                 && scope.rooms.as_ref().is_none_or(|rooms| rooms.contains(&room))
-                && first_seqs.get(&room).is_none_or(|first| first.0 <= seqs.get_val(doc))
+                && readable
+                    .get(&room)
+                    .is_none_or(|parts| parts.iter().any(|part| part.contains(&Seq(seqs.get_val(doc)))))
                 && scope.sender.is_none_or(|sender| sender.0 == senders.get_val(doc))
                 && request.sent_at_ms.contains(&sent_at_ms)
             {

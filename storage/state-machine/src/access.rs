@@ -2,6 +2,7 @@
 //! a history visibility, so this floor can read a room's state events.
 
 pub(crate) mod bans;
+pub(crate) mod content;
 pub mod event_ids;
 pub mod event_kinds;
 pub(crate) mod history;
@@ -9,3 +10,4 @@ pub(crate) mod levels;
 pub(crate) mod roles;
 pub(crate) mod room_state;
 pub(crate) mod rooms;
+pub(crate) mod stays;

@@ -76,6 +76,9 @@ pub struct Room {
     pub join: Since<4, Option<Join>>,
     pub retention: Since<4, Option<Retention>>,
     pub posting: Since<5, Posting>,
+    /// Whether this is a native group whose members read only what was sent while they were members.
+    #[doc(hidden)]
+    pub hides_history: Since<6, bool>,
 }
 
 /// Who may write in a room, and how often.

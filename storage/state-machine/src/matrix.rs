@@ -14,6 +14,7 @@ mod content;
 pub(crate) mod create;
 pub(crate) mod devices;
 pub(crate) mod directory;
+pub(crate) mod earlier_stays;
 mod enable;
 pub(crate) mod erasure;
 mod messages;

@@ -1,7 +1,7 @@
 //! `quorate history ROOM`: prints a page of a room's messages.
 
 use clap::ValueEnum;
-use quorate_client::wire::Message;
+use quorate_client::wire::{Message, MessagePage};
 use quorate_client::{Client, PageFrom};
 
 use super::file;
@@ -61,9 +61,40 @@ impl History {
             Level::Linearizable => quorate_client::Level::Linearizable,
             Level::Local => quorate_client::Level::Local,
         };
-        let page = client.history(&self.room, &from, self.limit, level).await?;
+        let page = full_page(&client, &self.room, from, self.limit, level).await?;
         output.value(&page, || page.messages.iter().map(line).collect::<Vec<_>>().join("\n"))
     }
+}
+
+/// Reads a page, and goes on where it has ended early because messages are hidden from the user.
+pub(super) async fn full_page(
+    client: &Client,
+    room: &str,
+    from: PageFrom,
+    limit: u32,
+    level: quorate_client::Level,
+) -> Result<MessagePage, quorate_client::Error> {
+    let mut page = client.history(room, &from, limit, level).await?;
+    while let missing @ 1.. = limit.saturating_sub(page.messages.len() as u32) {
+        let next = match from {
+            PageFrom::After(_) | PageFrom::At(_) | PageFrom::Around(_) if page.more_after => {
+                PageFrom::After(page.last_seq)
+            }
+            PageFrom::Newest | PageFrom::Before(_) | PageFrom::Around(_) if page.more_before => {
+                PageFrom::Before(page.first_seq)
+            }
+            _ => break,
+        };
+        let more = client.history(room, &next, missing, level).await?;
+        match next {
+            _ if more.messages.is_empty() => break,
+            PageFrom::After(_) => (page.last_seq, page.more_after) = (more.last_seq, more.more_after),
+            _ => (page.first_seq, page.more_before) = (more.first_seq, more.more_before),
+        }
+        page.messages.extend(more.messages);
+        page.messages.sort_by_key(|message| message.seq);
+    }
+    Ok(page)
 }
 
 /// Formats a message as one line, in the style of a chat log.

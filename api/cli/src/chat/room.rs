@@ -104,6 +104,9 @@ pub enum Room {
         /// Slow mode: the time that a user must wait between two messages, such as 30s; 0s turns it off
         #[arg(long, value_name = "TIME", value_parser = |text: &str| duration::parse_with_unit(text, Duration::ZERO..=Duration::from_secs(86_400)))]
         slow: Option<Duration>,
+        /// Whether those who join the group from now on read only what is sent while they are members; false shows all members everything again
+        #[arg(long, value_name = "BOOL")]
+        hide_history: Option<bool>,
     },
     /// Delete a room and its messages; for a while, an admin can undo that
     Delete { room: String },
@@ -228,6 +231,7 @@ impl Room {
                 keep_all,
                 send,
                 slow,
+                hide_history,
             } => {
                 const DAY_MS: u64 = 86_400_000;
                 let mut retention = serde_json::Map::new();
@@ -252,6 +256,7 @@ impl Room {
                     ("retention", retention),
                     ("send", send.map(Value::from)),
                     ("slow_ms", slow.map(|slow| (slow.as_millis() as u64).into())),
+                    ("hide_history", hide_history.map(Value::from)),
                 ])?;
                 show(&client.update_room(&room, &patch).await?, output)
             }
@@ -369,6 +374,10 @@ fn show(room: &wire::Room, output: &Output) -> Result<(), Failure> {
         rows.extend(
             room.slow_ms
                 .map(|ms| vec!["slow mode".into(), format!("{:?}", Duration::from_millis(ms))]),
+        );
+        rows.extend(
+            room.hide_history
+                .map(|_| vec!["history".into(), "hidden from new members".into()]),
         );
         rows.extend([
             vec!["created".into(), format!("{} by {}", room.created_at, room.created_by)],

@@ -2,9 +2,10 @@
 
 use quorate_client::wire::{Edited, Redacted};
 use quorate_client::{Client, EventBody, Level, PageFrom, StreamFrom};
+use quorate_state_machine::limits::LIMIT_MAX;
 use serde::Serialize;
 
-use super::history::{line, time};
+use super::history::{full_page, line, time};
 use crate::follow::{Outage, until_ctrl_c};
 use crate::terminal::exit::Failure;
 use crate::terminal::output::{Output, escape_text};
@@ -38,10 +39,12 @@ impl Tail {
         if let Some(seq) = self.from {
             return Ok(seq - 1);
         }
+        let limit = self.last.clamp(1, LIMIT_MAX.into()) as u32;
         loop {
-            let page = client.history(room, &PageFrom::Newest, 1, Level::Linearizable).await;
+            let page = full_page(client, room, PageFrom::Newest, limit, Level::Linearizable).await;
             if let Some(page) = outage.tolerate(page)? {
-                return Ok(page.last_seq.saturating_sub(self.last));
+                // Seqs may be missing within the page, so count from its start.
+                return Ok((page.first_seq + page.messages.len() as u64).saturating_sub(self.last.saturating_add(1)));
             }
         }
     }

@@ -123,7 +123,7 @@ pub(super) async fn preview(call: &Call<'_>) -> Reply {
     let read = call.read(true, |state| {
         let (view, ignored) = (state.room(room)?, Ignored::read(state)?);
         let mut events = view
-            .events(Point::START..Point::END, true, limit, &|it| !ignored.hides(it))?
+            .latest_events(Point::START..Point::END, limit, &|it| !ignored.hides(it))?
             .events;
         events.reverse();
         Ok(Body {

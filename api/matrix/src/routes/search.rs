@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_search::{Order, Rank, Request, SearchQuery};
 use quorate_service::replica::Level;
-use quorate_state_machine::chat::search::{GetHits, GetReadableScope, GetScope};
+use quorate_state_machine::chat::search::{GetHits, GetReadableSeqs, GetScope};
 use quorate_state_machine::matrix::{Event, Point, RoomView};
 use quorate_state_machine::{Fatal, RoomId, Seq};
 use serde::{Deserialize, Serialize};
@@ -88,8 +88,8 @@ pub(super) async fn search(call: &Call<'_>) -> Reply {
     let limit = filter.limit.unwrap_or(RESULTS_DEFAULT).clamp(1, RESULTS_MAX);
     let position = call.read(false, |state| Ok(state.position)).await?;
     let (room, sender) = (None, None);
-    let question = GetReadableScope::from(GetScope { room, sender });
-    let (mut scope, first_seqs) = call.query(call.context()?, Level::Local, || question.clone()).await?;
+    let question = GetReadableSeqs(GetScope { room, sender });
+    let (mut scope, readable) = call.query(call.context()?, Level::Local, || question.clone()).await?;
     if let Some(rooms) = &mut scope.rooms {
         rooms.retain(|room| filter.wants_room(&call.room_id(*room)));
     }
@@ -108,7 +108,7 @@ pub(super) async fn search(call: &Call<'_>) -> Reply {
         limit: limit + EXTRA_SUGGESTIONS,
     };
     let deadline = call.context()?.deadline;
-    let suggested = index.suggest_from(request, first_seqs, position, deadline).await;
+    let suggested = index.suggest_within(request, readable, position, deadline).await;
     let ranks = suggested.map_err(|busy| Error::unavailable(&busy.to_string()))?.ranks;
     let question = || GetHits {
         suggested: ranks.iter().map(|rank| rank.id).collect(),

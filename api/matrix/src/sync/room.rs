@@ -116,7 +116,7 @@ impl RoomReader<'_> {
             .map(|room| self.section(room, end, Vec::new()))
             .transpose()?
             .unwrap_or_default();
-        if room.is_none_or(|room| !room.visible.contains(&self.own.event)) {
+        if room.is_none_or(|room| !room.is_in_stay(self.own.event)) {
             let event = self.state.own_member_event(self.room, &self.own)?;
             let is_shown = self.query.filter.room.timeline.wants(&event);
             let list = if is_shown {
@@ -147,7 +147,7 @@ impl RoomReader<'_> {
             .min(self.events_max);
         let is_wanted = |event: &Event| filter.timeline.wants(event) && !self.ignored.hides(event);
         let mut page = match filter.timeline.wants_room(self.id) {
-            true => room.events(from..end, true, limit, &is_wanted)?,
+            true => room.latest_events(from..end, limit, &is_wanted)?,
             false => Default::default(),
         };
         page.events.reverse();

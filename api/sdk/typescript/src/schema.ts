@@ -5040,6 +5040,11 @@ export interface components {
             created_at: components["schemas"]["Time"];
             created_by: components["schemas"]["Name"];
             first_seq: components["schemas"]["Seq"];
+            /**
+             * @description True if the group hides its history from those who join. It is absent otherwise, and in a room that a Matrix client
+             *     has created.
+             */
+            hide_history?: boolean;
             id: number;
             /** @description The rule for joining the room. If absent, anyone may join a public room. */
             join?: components["schemas"]["Join"];
@@ -5097,6 +5102,11 @@ export interface components {
         /** @description A merge patch (RFC 7396) for a room. */
         RoomPatch: {
             attributes?: components["schemas"]["Attributes"] | null;
+            /**
+             * @description Whether those who join the group from now on read only what is sent while they are members. false or null shows
+             *     the whole history to all members again. For owners.
+             */
+            hide_history?: boolean | null;
             join?: components["schemas"]["Join"] | null;
             retention?: components["schemas"]["RetentionPatch"] | null;
             send?: components["schemas"]["Senders"] | null;
@@ -5414,6 +5424,11 @@ export interface components {
             created_at: components["schemas"]["Time"];
             created_by: components["schemas"]["Name"];
             first_seq: components["schemas"]["Seq"];
+            /**
+             * @description True if the group hides its history from those who join. It is absent otherwise, and in a room that a Matrix client
+             *     has created.
+             */
+            hide_history?: boolean;
             id: number;
             /** @description The rule for joining the room. If absent, anyone may join a public room. */
             join?: components["schemas"]["Join"];

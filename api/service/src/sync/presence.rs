@@ -445,8 +445,7 @@ impl Service {
             }
             Gossip::Delta { room, delta } => {
                 for hub in self.hubs() {
-                    let events = vec![(Recipients::Members(RoomId(room)), (hub.encoding.delta)(&delta))];
-                    hub.emit_ephemeral(Ephemeral::Delta, events, &[]).await;
+                    hub.emit_delta(RoomId(room), &delta).await;
                 }
             }
             Gossip::Signal {

@@ -3,6 +3,7 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
+use quorate_state_machine::chat::history::hidden::HideHistory;
 use quorate_state_machine::chat::posting::UpdatePosting;
 use quorate_state_machine::chat::search::FilterRooms;
 use quorate_state_machine::engine::codec::Since;
@@ -178,6 +179,7 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
         retention,
         send,
         slow_ms,
+        hide_history,
     } = call.json()?;
     let retention = field(retention.map(|retention| retention.map(retention_patch)));
     if let Patch::Set(retention) = &retention {
@@ -199,12 +201,12 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
         join: Since(field(join.map(|join| join.map(join_policy)))),
         retention: Since(retention),
     };
-    let committed = match (send.map(senders), slow_ms.map(Option::unwrap_or_default)) {
-        (None, None) => call.write(intent, update).await?,
-        (send, slow_ms) => {
-            call.write_checked(intent, UpdatePosting::new(update, send, slow_ms))
-                .await?
-        }
+    let posting = UpdatePosting::new(update, send.map(senders), slow_ms.map(Option::unwrap_or_default));
+    // The oldest command that fits also works at an earlier cluster version.
+    let committed = match (hide_history.map(Option::unwrap_or_default), send, slow_ms) {
+        (Some(hide), ..) => call.write_checked(intent, HideHistory { posting, hide }).await?,
+        (None, None, None) => call.write(intent, posting.update).await?,
+        (None, ..) => call.write_checked(intent, posting).await?,
     };
     Ok(reply::object(StatusCode::OK, views::room(committed.result.clone()))
         .with_etag(committed.result.rev.0)

@@ -7,7 +7,7 @@ use quorate_client::wire;
 use quorate_search::{ExcerptPart, Order, Rank, Request, SearchQuery, Suggestions};
 use quorate_service::error::Kind;
 use quorate_service::replica::Level;
-use quorate_state_machine::chat::search::{GetHits, GetReadableScope, GetScope, Hit, Hits};
+use quorate_state_machine::chat::search::{GetHits, GetReadableSeqs, GetScope, Hit, Hits};
 use quorate_state_machine::{Code, RoomId, Seq};
 use serde_json::{Value, json};
 
@@ -81,9 +81,9 @@ async fn search(call: Call) -> Result<Response, Problem> {
     let (room, sender) = (name_of(&params, "room")?, name_of(&params, "sender")?);
     let mut intent = call.read_intent(&params)?;
 
-    let question = GetReadableScope::from(GetScope { room, sender });
+    let question = GetReadableSeqs(GetScope { room, sender });
     let first_read = call.read(intent.clone(), question).await?;
-    let (scope, first_seqs) = first_read.answer;
+    let (scope, readable) = first_read.answer;
     let off = || {
         Problem::new(
             Code::Conflict.into(),
@@ -101,7 +101,7 @@ async fn search(call: Call) -> Result<Response, Problem> {
     };
     let deadline = intent.options.deadline;
     let suggested = index
-        .suggest_from(request, first_seqs, first_read.position, deadline)
+        .suggest_within(request, readable, first_read.position, deadline)
         .await;
     let Suggestions { ranks, complete } = suggested.map_err(|busy| Problem::new(Kind::Overloaded, busy.to_string()))?;
 

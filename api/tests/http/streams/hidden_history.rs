@@ -119,12 +119,40 @@ async fn a_new_member_gets_no_change_of_a_hidden_message() {
 #[tokio::test]
 async fn hidden_messages_do_not_displace_the_results_of_a_search() {
     let node = with_matrix_room().await;
+    let_bob_join(&node);
+    send_as_ann(&node, "an earlier message about tea").await;
+    let member = format!("/v1/rooms/{MATRIX_ROOM}/members/bob");
+    node.send_empty("DELETE", &member, &[]).await.expect(204);
     let batch = json!({"messages": vec![json!({"text": "tea"}); 300]});
     let path = format!("/v1/rooms/{MATRIX_ROOM}/messages/batch");
     ask(&node, "ann", "POST", &path, batch).await.expect(201);
     let_bob_join(&node);
     send_as_ann(&node, "a longer message about tea").await;
     let page = search::page(&node, "bob", "tea").await;
-    assert_eq!(page["results"].as_array().unwrap().len(), 1);
-    assert_eq!(page["results"][0]["message"]["seq"], 301);
+    let results = page["results"].as_array().unwrap().iter();
+    let seqs: Vec<_> = results.map(|result| &result["message"]["seq"]).collect();
+    assert_eq!(seqs, [302, 1]);
+}
+
+#[tokio::test]
+async fn a_new_member_gets_no_text_that_is_appended_to_a_hidden_message() {
+    let (node, path) = (with_matrix_room().await, format!("/v1/rooms/{MATRIX_ROOM}/messages"));
+    let start = json!({"text": "", "streaming": true});
+    ask(&node, "ann", "POST", &path, start.clone()).await.expect(201);
+    let_bob_join(&node);
+    ask(&node, "ann", "POST", &path, start).await.expect(201);
+    let feed = "/v1/stream?with=deltas";
+    let (mut ann, mut bob) = (follow(&node, feed, "ann").await, follow(&node, feed, "bob").await);
+    let next_delta = async |stream: &mut Stream| loop {
+        let event = stream.take(1).await.remove(0);
+        if event.event == "delta" {
+            return event.data["seq"].clone();
+        }
+    };
+    for seq in 1..=2 {
+        let (append, chunk) = (format!("{path}/{seq}/append"), json!({"offset": 0, "text": "tea"}));
+        ask(&node, "ann", "POST", &append, chunk).await.expect(200);
+        assert_eq!(next_delta(&mut ann).await, seq);
+    }
+    assert_eq!(next_delta(&mut bob).await, 2);
 }

@@ -258,3 +258,33 @@ fn seq_of(line: &str) -> u64 {
         .as_u64()
         .unwrap_or_else(|| panic!("a message without seq: {line}"))
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn history_and_tail_count_only_the_messages_that_a_member_may_read() {
+    let cluster = Cluster::options().nodes(1).start().await.unwrap();
+    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+    let done = async |line: &str| {
+        let output = quorate(&cluster, &line.split(' ').collect::<Vec<_>>()).await;
+        assert_eq!(output.code, Some(0), "{line}: {output:?}");
+        output.stdout
+    };
+    let story = "user create ann;room create den --kind group;room update den --hide-history true;\
+                 room add den ann;send den one;send den two;room remove den ann;send den hidden;\
+                 room add den ann;send den three";
+    for line in story.split(';') {
+        done(line).await;
+    }
+    for start in ["", " --after 1"] {
+        let history = done(&format!("history den --limit 2 --as ann{start}")).await;
+        let texts: Vec<_> = history.lines().filter_map(|line| line.rsplit(' ').next()).collect();
+        assert_eq!(texts, ["two", "three"]);
+    }
+    let mut tail = cluster
+        .cli(&["tail", "den", "--last", "2", "--as", "ann"])
+        .spawn()
+        .unwrap();
+    let mut lines = BufReader::new(tail.stdout.take().unwrap()).lines();
+    let first = tokio::time::timeout(WAIT_LIMIT, lines.next_line()).await.unwrap();
+    assert!(first.unwrap().unwrap().ends_with("two"));
+    tail.kill().await.unwrap();
+}

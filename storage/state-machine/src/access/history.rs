@@ -1,9 +1,8 @@
-//! History visibility. Each member has one point from which they may read: the invitation, the join, or the point since
-//! which the history is shared. This may show less than the specification allows, but never more.
+//! What Matrix events say about a room and its members: the history visibility, and each user's last membership.
 
 use crate::access::event_ids::Point;
+use crate::access::stays::Bound;
 use crate::engine::prelude::*;
-use crate::entity::UserRole;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub(crate) struct MatrixRoomRow {
@@ -27,6 +26,22 @@ pub(crate) struct MatrixRoomRow {
     pub(crate) deleted: Option<Deletion>,
     /// When the history of a room that has come back was last extended. Clients that have read it earlier lack events.
     pub(crate) backfilled: Since<6, Option<Revision>>,
+}
+
+impl MatrixRoomRow {
+    /// Returns the row of a room without events, whose history is shared.
+    pub(crate) fn new() -> Self {
+        Self {
+            shared_from: Some(Point::START),
+            ..Self::default()
+        }
+    }
+
+    /// Returns the first point that a user may read who joins now.
+    pub(crate) fn start_of_stay(&self, invitation: Option<Point>, join: Point) -> Point {
+        let invitation = invitation.filter(|_| self.shows_since_invitation);
+        self.shared_from.or(invitation).unwrap_or(join)
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -89,49 +104,8 @@ pub(crate) struct Stay {
     pub(crate) began: Since<6, Option<Point>>,
 }
 
-/// The first message and the first revision of a room that a member may read.
-#[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Floor {
-    pub(crate) seq: Seq,
-    pub(crate) rev: Revision,
-}
-
-impl Floor {
-    /// Returns the caller's floor. Admins and native rooms have none, and it costs them no read.
-    pub(crate) fn of<V: View + ?Sized>(
-        read: &Reader<'_, V>,
-        who: &AuthenticatedCaller,
-        room: &RoomNameRow,
-    ) -> Result<Self, Fatal> {
-        match room.is_matrix.0 && !who.is_admin() {
-            true => Self::of_member(read, who.id, room.room),
-            false => Ok(Self::default()),
-        }
-    }
-
-    pub(crate) fn of_member<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, room: RoomId) -> Result<Self, Fatal> {
-        let stay = read.row(at::MatrixMember { user, room })?.and_then(|row| row.stay);
-        Ok(stay.map_or_else(Self::default, |stay| Self {
-            seq: stay.first_seq,
-            rev: stay.first.rev,
-        }))
-    }
-
-    /// Like [`Floor::of`], where only the ids are known. It returns the first seq.
-    pub(crate) fn seq_of<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, room: RoomId) -> Result<Seq, Fatal> {
-        let seq = Self::of_member(read, user, room)?.seq;
-        let is_admin = |row: UserRow| row.role.0 == UserRole::Admin;
-        Ok(
-            match seq > Seq(1) && read.row(at::User { user })?.is_some_and(is_admin) {
-                true => Seq::default(),
-                false => seq,
-            },
-        )
-    }
-
-    /// Returns the room's counters as if retention had removed the messages below the floor.
-    pub(crate) fn apply_to(self, tail: RoomTailRow) -> RoomTailRow {
-        let first_seq = tail.first_seq.max(self.seq);
-        RoomTailRow { first_seq, ..tail }
+impl Stay {
+    pub(crate) fn start(&self) -> Bound {
+        Bound::new(self.first, self.first_seq)
     }
 }

@@ -91,7 +91,10 @@ pub(crate) fn state_event<V: View + ?Sized>(
     let Some(RoomStateRow { event: point }) = read.row(at::RoomState { room, name })? else {
         return Ok(None);
     };
-    Ok(Some((point, read.require(at::Timeline { room, point })?)))
+    Ok(Some((
+        point,
+        read.unrestricted().require(at::Timeline { room, point })?,
+    )))
 }
 
 /// Joins a type and a state key. Neither contains NUL.

@@ -3,10 +3,10 @@
 use crate::access::bans;
 use crate::access::event_ids::parse_room_id;
 use crate::access::event_kinds::JOIN_RULES;
-use crate::access::history::Floor;
 use crate::access::room_state::{self, state_content};
+use crate::access::stays::History;
 use crate::engine::prelude::*;
-use crate::engine::version::OPAQUE_REFUSALS;
+use crate::engine::version::{OPAQUE_REFUSALS, STAYS};
 use crate::entity::{Message, Role, RoomKind};
 use crate::policy::enforce;
 
@@ -51,6 +51,12 @@ impl<V: View + ?Sized> Reader<'_, V> {
         Ok(found)
     }
 
+    /// Like [`Self::accessible_room`], and also returns how much of the room the caller may read.
+    pub(crate) fn readable_room(&self, who: &AuthenticatedCaller, name: &str) -> Result<(RoomNameRow, History), Stop> {
+        let found = self.accessible_room(who, name)?;
+        Ok((found, History::of(self, who, &found)?))
+    }
+
     /// Refuses a caller who may not read the room or write to it: a banned user, or a non-member unless the room is
     /// public.
     pub(crate) fn check_room_access(
@@ -82,9 +88,9 @@ impl<V: View + ?Sized> Reader<'_, V> {
         name: &str,
         seq: Seq,
     ) -> Result<MessageRow, Stop> {
-        let row = self.row(at::Message { room: room.room, seq })?;
-        let floor = Floor::of(self, who, room)?;
-        row.filter(|_| seq >= floor.seq).ok_or_else(|| {
+        let history = History::of(self, who, room)?;
+        let row = self.within(&history).row(at::Message { room: room.room, seq })?;
+        row.ok_or_else(|| {
             let missing = Refusal::NoMessage {
                 room: name.to_owned(),
                 seq,
@@ -110,7 +116,7 @@ impl<V: View + ?Sized> Reader<'_, V> {
     }
 
     /// Returns the current state of the message that had this room name and seq at revision `rev`, or `None` if it is
-    /// gone. A room that was created or undeleted later under the same name does not match.
+    /// gone or hidden. A room that was created or undeleted later under the same name does not match.
     pub(crate) fn message_named(
         &self,
         who: &AuthenticatedCaller,
@@ -124,7 +130,11 @@ impl<V: View + ?Sized> Reader<'_, V> {
         let Some(found) = found else {
             return Ok(None);
         };
-        let row: Option<MessageRow> = self.row(at::Message { room: found.room, seq })?;
+        let history = match self.version()? >= STAYS {
+            true => History::of(self, who, &found)?,
+            false => History::UNRESTRICTED,
+        };
+        let row = self.within(&history).row(at::Message { room: found.room, seq })?;
         Ok(row.map(|row| row.entity(room_name.to_owned(), seq)))
     }
 }

@@ -127,9 +127,23 @@ pub struct QueueRow {
 }
 
 impl QueueRow {
+    fn maker(&self) -> Option<UserId> {
+        self.hook.as_ref().map(|hook| hook.maker).or(self.filter.bot.0)
+    }
+
     pub(crate) fn is_managed_by(&self, who: &AuthenticatedCaller) -> bool {
-        let maker = self.hook.as_ref().map(|hook| hook.maker).or(self.filter.bot.0);
-        who.may_use_bus() || maker == Some(who.id)
+        who.may_use_bus() || self.maker() == Some(who.id)
+    }
+
+    /// Returns the user whose history limits the deliveries: a bot, or the owner of a room who has made the hook.
+    pub(crate) fn viewer<V: View + ?Sized>(&self, read: &Reader<'_, V>) -> Result<Option<UserId>, Fatal> {
+        match self.maker() {
+            Some(user) if user != UserId::ROOT => {
+                let reads_all = read.caller_by_id(user, 0)?.is_some_and(|who| who.may_use_bus());
+                Ok((!reads_all).then_some(user))
+            }
+            _ => Ok(None),
+        }
     }
 }
 

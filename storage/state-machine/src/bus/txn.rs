@@ -189,7 +189,10 @@ impl Condition {
                 None => None,
             },
             Subject::Message { room, seq } => match read.room_named(room)?.map(|named| named.room) {
-                Some(room) => read.row(at::Message { room, seq: *seq })?.map(|row| row.rev),
+                Some(room) => read
+                    .unrestricted()
+                    .row(at::Message { room, seq: *seq })?
+                    .map(|row| row.rev),
                 None => None,
             },
             Subject::Lock { lock } => return locks::matches_revision(read, lock, self.rev, now_ms),

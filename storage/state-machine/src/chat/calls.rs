@@ -266,7 +266,7 @@ impl TypedQuery for GetCall {
         let row = require_running(read, room, self.seq)?;
         let mut call = describe(read, room, &row)?;
         let is_muted = read.member(room, who.id, &who.name)?.is_some_and(|it| it.muted.0);
-        let starter = read.require(at::Message { room, seq: self.seq })?.sender;
+        let starter = read.unrestricted().require(at::Message { room, seq: self.seq })?.sender;
         let is_wanted = row.rings_for(who.id) && !is_muted && !blocks::is_blocked(read, starter, who.id)?;
         if is_wanted && !call.participants.is_empty() && may_join(read, who, &self.room)? {
             call.ring_ms = row.ring_ends_ms().saturating_sub(self.now_ms.max(who.now_ms));

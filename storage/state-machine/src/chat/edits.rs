@@ -5,7 +5,9 @@
 //! message's seq does not change either, nor do the fields by which messages are looked up by revision or time
 //! (`MessageHead`).
 
+use crate::access::content::decode_unrestricted;
 use crate::access::roles::RoomAccess;
+use crate::access::stays::History;
 use crate::accounts::{blocks, users};
 use crate::chat::mentions::{self, Mentions, MessageLocation};
 use crate::chat::refusal::ChatRefusal;
@@ -190,10 +192,11 @@ impl TypedQuery for ListRevisions {
         let after = self
             .after
             .map(|rev| at::MessageRevision { room, seq, rev }.encode(read.space));
+        let history = History::of(read, who, &found)?;
         let revision = |key: &[u8], value: &[u8]| {
-            let MessageRevisionRow { text, at_ms, .. } = MessageRevisionRow::from_bytes(value)?;
-            let at::MessageRevision { rev, .. } = RowKey::decode(key)?;
-            Ok(Some(MessageRevision { rev, text, at_ms }))
+            let key @ at::MessageRevision { rev, .. } = RowKey::decode(key)?;
+            let row = read.within(&history).decode(key, value)?;
+            Ok(row.map(|MessageRevisionRow { text, at_ms, .. }| MessageRevision { rev, text, at_ms }))
         };
         let group = KeyGroup::of::<at::MessageRevision>((room, seq));
         Ok(list(read, group, after, self.limit, revision, |last| last.rev)?)
@@ -327,7 +330,7 @@ fn replace_files<V: View>(
     let packed = files::add_references(context, room, seq, wanted, &mut 0)?;
     Ok(files::remove_references(
         context,
-        room,
+        (room, seq),
         &std::mem::replace(&mut row.files.0, packed),
     )?)
 }
@@ -401,7 +404,7 @@ pub(crate) fn store_redacted<V: View>(
             None => receipts::uncount(context, room, seq, &row)?,
         }
     }
-    files::remove_references(context, room, &std::mem::take(&mut row.files.0))?;
+    files::remove_references(context, (room, seq), &std::mem::take(&mut row.files.0))?;
     row.rev = context.rev;
     row.text = None;
     row.attributes = None;
@@ -436,5 +439,5 @@ fn last_number<V: View>(context: &Context<'_, V>, room: RoomId, seq: Seq) -> Res
         let detail = format!("message {seq} of room {room} was edited, and its earlier text is missing");
         return Err(Fatal::Corrupt(detail));
     };
-    Ok(MessageRevisionRow::from_bytes(value)?.number)
+    Ok(decode_unrestricted::<MessageRevisionRow>(value)?.number)
 }

@@ -1,12 +1,13 @@
 //! Reads a room's messages, singly or in pages. A page is a range of seqs, so it is found by arithmetic. Only a page
-//! that starts at a given time needs a search.
+//! that starts at a given time needs a search. A page ends early where messages are hidden from its reader.
 
+#[doc(hidden)]
+pub mod hidden;
 mod page;
 pub(crate) mod visibility;
 
-pub(crate) use self::page::visit_messages;
 pub use self::page::{PageBounds, PageSink, StoredPage};
-use crate::access::history::Floor;
+use crate::access::content::ContentReader;
 use crate::engine::prelude::*;
 use crate::engine::rows::MessageHead;
 use crate::entity::Message;
@@ -71,31 +72,39 @@ impl TypedQuery for GetPage<'_> {
     }
 
     fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<PageBounds, Stop> {
-        let found = read.accessible_room(who, &self.room)?;
-        let tail = Floor::of(read, who, &found)?.apply_to(read.tail(found.room)?);
-        let (first, end) = (tail.first_seq.0, tail.last_seq.0 + 1);
+        let (found, history) = read.readable_room(who, &self.room)?;
+        let tail = read.tail(found.room)?;
+        let parts = history.seqs(tail.seqs());
+        // The page begins at this seq, ends before it, or has it in its middle.
+        let anchor = match self.from {
+            Page::Newest => tail.seqs().end,
+            Page::After(seq) => Seq(seq.0.saturating_add(1)),
+            Page::Before(seq) | Page::Around(seq) => seq,
+            Page::At(time_ms) => search(read, found.room, &tail, |head| head.sent_at_max_ms >= time_ms)?,
+        };
+        let part = match self.from {
+            Page::Newest | Page::Before(_) => parts.iter().rfind(|part| part.start < anchor).or(parts.first()),
+            _ => parts.iter().find(|part| anchor < part.end).or(parts.last()),
+        };
+        let (first, end) = part.map_or((0, 0), |part| (part.start.0, part.end.0));
+        let anchor = anchor.0.clamp(first, end);
         let limit = u64::from(self.limit);
         // Compute the range of up to `limit` seqs from its start or from its end.
         let from_start = |start: u64| (start, start.saturating_add(limit).min(end));
         let from_end = |end: u64| (end.saturating_sub(limit).max(first), end);
         let (start, stop) = match self.from {
-            Page::Newest => from_end(end),
-            Page::After(seq) => from_start(seq.0.saturating_add(1).clamp(first, end)),
-            Page::Before(seq) => from_end(seq.0.clamp(first, end)),
-            Page::Around(seq) => {
-                // Shift the page near either end of the history, so that it is still full.
-                let (_, stop) = from_start(seq.0.clamp(first, end).saturating_sub(limit / 2).max(first));
-                from_end(stop)
-            }
-            Page::At(time_ms) => from_start(search(read, found.room, &tail, |head| head.sent_at_max_ms >= time_ms)?.0),
+            Page::Newest | Page::Before(_) => from_end(anchor),
+            Page::After(_) | Page::At(_) => from_start(anchor),
+            // Shift the page near either end, so that it is still full.
+            Page::Around(_) => from_end(from_start(anchor.saturating_sub(limit / 2).max(first)).1),
         };
 
         let is_empty = start == stop;
         let ends = PageBounds {
             first_seq: Seq(if is_empty { 0 } else { start }),
             last_seq: Seq(if is_empty { 0 } else { stop - 1 }),
-            more_before: start > first,
-            more_after: stop < end,
+            more_before: parts.first().is_some_and(|part| part.start.0 < start),
+            more_after: parts.last().is_some_and(|part| stop < part.end.0),
         };
         self.sink.take(&StoredPage {
             view: read.view,
@@ -106,6 +115,7 @@ impl TypedQuery for GetPage<'_> {
             room_name: &self.room,
             undeleted_rev: found.undeleted_rev.0,
             reader: who.id,
+            history: &history,
             start,
             stop,
             ends,
@@ -116,14 +126,14 @@ impl TypedQuery for GetPage<'_> {
 
 /// Returns up to `limit` messages, starting at `from`.
 pub(crate) fn messages<V: View + ?Sized>(
-    read: &Reader<'_, V>,
+    content: &ContentReader<'_, V>,
     room: RoomId,
     name: &str,
     from: Seq,
     limit: usize,
 ) -> Result<Vec<(MessageHead, Message)>, Fatal> {
     let mut messages = Vec::new();
-    visit_messages(&read.view, read.space, room, from, limit, &mut |seq, row| {
+    content.visit_messages(room, from, limit, &mut |seq, row| {
         messages.push((row.head, row.entity(name, seq).to_message()));
         Ok(())
     })?;

@@ -6,6 +6,7 @@ use crate::access::roles::RoomAccess;
 use crate::access::rooms::may_join_restricted;
 use crate::accounts::blocks;
 use crate::accounts::retained::is_retained;
+use crate::chat::history::hidden;
 use crate::chat::{hiding, invitations, posting};
 use crate::engine::apply::Joined;
 use crate::engine::prelude::*;
@@ -334,6 +335,7 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
                 },
                 &UserRoomRow::new(room),
             );
+            hidden::begin_stay(context, &found, id)?;
             new_member_row(context, id, wanted, &tail)
         }
     };
@@ -468,6 +470,7 @@ pub(crate) fn end_membership<V: View>(
     tail.rev = context.rev;
     context.put(at::RoomTail { room }, &tail);
     context.delete(at::Member { room, user });
+    hidden::end_stay(context, room, member.user)?;
     if !is_retained(&context.read(), member.user)? {
         delete_mentions(context, room, member.user)?;
         delete_thread_positions(context, room, member.user)?;

@@ -459,7 +459,7 @@ fn find_duplicate<V: View>(
     files: &[FileId],
 ) -> Result<StoredMessage, Stop> {
     let row: MessageRow = context
-        .read_uncached(at::Message { room, seq })?
+        .message_unrestricted(room, seq)?
         .ok_or_else(|| Fatal::Corrupt(format!("message {seq} of room {room} is missing")))?;
     if original_text(&context.read(), room, seq, &row)?.is_some_and(|first| first != text) {
         let client_id = client_id.to_owned();
@@ -492,7 +492,11 @@ pub(crate) fn original_text<V: View + ?Sized>(
         return Ok(row.text.clone());
     }
     let rev = row.head.created_rev;
-    Ok(Some(read.require(at::MessageRevision { room, seq, rev })?.text))
+    Ok(Some(
+        read.unrestricted()
+            .require(at::MessageRevision { room, seq, rev })?
+            .text,
+    ))
 }
 
 /// Resolves the sender of an import. Returns the sender under the given name, which may be a former one, and the user's

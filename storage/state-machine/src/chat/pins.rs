@@ -1,6 +1,5 @@
 //! Pinned messages of a room. Redacting a message unpins it.
 
-use crate::access::history::Floor;
 use crate::access::roles::RoomAccess;
 use crate::engine::prelude::*;
 use crate::engine::version::PINS_REACTIONS;
@@ -120,13 +119,13 @@ impl TypedQuery for ListPins {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Pinned>, Stop> {
-        let found = read.accessible_room(who, &self.room)?;
-        let (room, floor) = (found.room, Floor::of(read, who, &found)?);
+        let (found, history) = read.readable_room(who, &self.room)?;
+        let room = found.room;
         let shown = pins(read, room)?
             .into_iter()
-            .filter(|(seq, _)| *seq >= floor.seq)
+            .filter(|(seq, _)| history.has_message(*seq))
             .map(|(seq, pin)| {
-                let message = read.require(at::Message { room, seq })?;
+                let message = read.within(&history).require(at::Message { room, seq })?;
                 Ok(Pinned {
                     message: message.entity(self.room.clone(), seq),
                     by: pin.by,

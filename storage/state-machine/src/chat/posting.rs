@@ -36,7 +36,8 @@ impl Rules for UpdatePosting {
     const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
-        self.update.audit_with(self.send.is_some(), self.slow_ms.is_some())
+        self.update
+            .audit_with(self.send.is_some(), self.slow_ms.is_some(), false)
     }
 
     fn check(&mut self) -> Result<(), Rejection> {
@@ -48,7 +49,7 @@ impl Rules for UpdatePosting {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Room>, Stop> {
-        rooms::update(context, self.update, self.send, self.slow_ms)
+        rooms::update(context, self.update, self.send, self.slow_ms, None)
     }
 }
 

@@ -4,7 +4,9 @@
 //! each user who reacted. A deleted user's reactions stay, like their messages.
 
 use super::messages::sender::Sender;
+use crate::access::content::ContentReader;
 use crate::access::roles::RoomAccess;
+use crate::access::stays::History;
 use crate::access::{event_kinds, levels};
 use crate::accounts::blocks;
 use crate::accounts::erased::{ERASED_NAME, is_erased};
@@ -154,8 +156,8 @@ pub(crate) fn set<V: View>(
 ) -> Result<(), Stop> {
     let at::Reacted { room, seq, user } = own;
     let all = at::Reactions { room, seq };
-    let mut counts = context.read().row(all)?.unwrap_or_default();
-    let mut mine = context.read().row(own)?.unwrap_or_default();
+    let mut counts = context.read().unrestricted().row(all)?.unwrap_or_default();
+    let mut mine = context.read().unrestricted().row(own)?.unwrap_or_default();
     let is_mine = mine.keys.iter().position(|other| is_same(other, &key));
     if is_mine.is_some() == there {
         return Ok(());
@@ -230,13 +232,16 @@ pub(crate) fn is_in_use<V: View + ?Sized>(
     seq: Seq,
     key: &str,
 ) -> Result<bool, Fatal> {
-    let row = read.row(at::Reactions { room, seq })?.unwrap_or_default();
+    let row = read
+        .unrestricted()
+        .row(at::Reactions { room, seq })?
+        .unwrap_or_default();
     Ok(row.keys.iter().any(|(other, _)| other == key))
 }
 
 /// Returns the keys of a user's reactions to a message.
 pub(crate) fn keys_of<V: View + ?Sized>(read: &Reader<'_, V>, own: at::Reacted) -> Result<Vec<String>, Fatal> {
-    Ok(read.row(own)?.unwrap_or_default().keys)
+    Ok(read.unrestricted().row(own)?.unwrap_or_default().keys)
 }
 
 /// Lists the users who reacted to a message, with their reactions. For anyone who may read the message.
@@ -292,16 +297,20 @@ impl TypedQuery for ListReactions {
         let after = self
             .after
             .map(|user| at::Reacted { room, seq, user }.encode(read.space));
+        let history = History::of(read, who, &found)?;
+        let content = read.within(&history);
         let reactor = |key: &[u8], value: &[u8]| {
-            let at::Reacted { user: id, .. } = RowKey::decode(key)?;
-            let UserReactionsRow { user, keys } = UserReactionsRow::from_bytes(value)?;
+            let key @ at::Reacted { user: id, .. } = RowKey::decode(key)?;
+            let Some(UserReactionsRow { user, keys }) = content.decode(key, value)? else {
+                return Ok(None);
+            };
             // Use the current name, or the stored one if the user was deleted.
             let user = read.row(at::User { user: id })?.map_or(user, |row| row.name);
             Ok(Some(Reactor { id, user, keys }))
         };
         let group = KeyGroup::of::<at::Reacted>((room, seq));
         Ok(Reactions {
-            reactions: render(read, room, seq, who.id)?,
+            reactions: render(&content, room, seq, who.id)?,
             users: list(read, group, after, self.limit, reactor, |last| last.id)?,
         })
     }
@@ -309,23 +318,19 @@ impl TypedQuery for ListReactions {
 
 /// Returns the reactions to a message on a page.
 pub fn on_page(page: &StoredPage<'_>, seq: Seq) -> Result<Vec<Reaction>, Fatal> {
-    let read = Reader {
-        view: page.view,
-        space: page.space,
-    };
-    render(&read, page.room, seq, page.reader())
+    render(&page.content(), page.room, seq, page.reader())
 }
 
 fn render<V: View + ?Sized>(
-    read: &Reader<'_, V>,
+    content: &ContentReader<'_, V>,
     room: RoomId,
     seq: Seq,
     user: UserId,
 ) -> Result<Vec<Reaction>, Fatal> {
-    let Some(ReactionsRow { keys }) = read.row(at::Reactions { room, seq })? else {
+    let Some(ReactionsRow { keys }) = content.row(at::Reactions { room, seq })? else {
         return Ok(Vec::new());
     };
-    let mine = read.row(at::Reacted { room, seq, user })?.unwrap_or_default();
+    let mine = content.row(at::Reacted { room, seq, user })?.unwrap_or_default();
     let shown = keys.into_iter().map(|(key, count)| Reaction {
         mine: mine.keys.contains(&key),
         key,

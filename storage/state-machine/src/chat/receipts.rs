@@ -125,7 +125,7 @@ pub(crate) fn is_counted<V: View + ?Sized>(
         return Ok(false);
     }
     let seq = Seq(seq.0 - 1);
-    let before = read.row(at::Message { room, seq })?;
+    let before = read.unrestricted().row(at::Message { room, seq })?;
     Ok(before.is_none_or(|before| before.count.0 < message.count.0))
 }
 
@@ -294,7 +294,7 @@ fn count_at<V: View>(context: &Context<'_, V>, room: RoomId, tail: &RoomTailRow,
     if seq < tail.first_seq {
         return Ok(tail.removed_count.0);
     }
-    let message = context.read_uncached(at::Message { room, seq })?;
+    let message = context.message_unrestricted(room, seq)?;
     let message = message.ok_or_else(|| Fatal::Corrupt(format!("message {seq} of room {room} is missing")))?;
     Ok(message.count.0)
 }

@@ -8,19 +8,37 @@ use crate::engine::rejection::Cause;
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
 pub enum ChatRefusal {
-    NotStreaming { seq: Seq },
-    StillStreaming { seq: Seq },
+    NotStreaming {
+        seq: Seq,
+    },
+    StillStreaming {
+        seq: Seq,
+    },
     WrongOffset,
     AppendForbidden,
     StopForbidden,
-    UnknownRecipient { user: String },
-    TooManyRecipients { members_max: u64 },
-    CallEnded { seq: Seq },
+    UnknownRecipient {
+        user: String,
+    },
+    TooManyRecipients {
+        members_max: u64,
+    },
+    CallEnded {
+        seq: Seq,
+    },
     CallFull,
     NotInCall,
     RelayForbidden,
-    TooManyCalls { wait_s: u64 },
-    EditOfCall { seq: Seq },
+    TooManyCalls {
+        wait_s: u64,
+    },
+    EditOfCall {
+        seq: Seq,
+    },
+    #[doc(hidden)]
+    FixedHistory,
+    #[doc(hidden)]
+    HistoryForbidden,
 }
 
 impl ChatRefusal {
@@ -31,10 +49,13 @@ impl ChatRefusal {
             | Self::WrongOffset
             | Self::CallEnded { .. }
             | Self::EditOfCall { .. }
+            | Self::FixedHistory
             | Self::CallFull
             | Self::NotInCall
             | Self::TooManyRecipients { .. } => Code::Conflict,
-            Self::AppendForbidden | Self::StopForbidden | Self::RelayForbidden => Code::Forbidden,
+            Self::AppendForbidden | Self::StopForbidden | Self::RelayForbidden | Self::HistoryForbidden => {
+                Code::Forbidden
+            }
             Self::UnknownRecipient { .. } => Code::Invalid,
             Self::TooManyCalls { .. } => Code::RateLimited,
         }
@@ -69,6 +90,10 @@ impl ChatRefusal {
             Self::CallEnded { seq } => format!("message {seq} is not a running call: the call may have ended"),
             Self::TooManyCalls { wait_s } => format!("you have started many calls in this room: wait {wait_s} s"),
             Self::EditOfCall { seq } => format!("message {seq} shows a call, so it can be redacted but not edited"),
+            Self::HistoryForbidden => "only owners may hide or show the history of a group".to_owned(),
+            Self::FixedHistory => {
+                "hide_history is only for groups, and not for those that a Matrix client has created".to_owned()
+            }
             Self::CallFull => format!("the call is full: it takes {PARTICIPANTS_MAX} people"),
             Self::NotInCall => {
                 "this peer is not in the call: it has left, was silent for too long, or was replaced by another device"

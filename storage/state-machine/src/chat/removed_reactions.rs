@@ -4,6 +4,7 @@
 //! Nothing leads from a message to its events. So the leader reads all events before each
 //! [erasure of the disks](crate::disk_erasure), which rewrites them all anyway.
 
+use crate::access::content::decode_unrestricted;
 use crate::accounts::erased::ERASED_NAME;
 use crate::chat::reactions::is_in_use;
 use crate::engine::prelude::*;
@@ -36,7 +37,7 @@ impl Rules for EraseReactionKeys {
         let mut is_changed = false;
         for (room, rev, index) in self.0 {
             let key = at::Feed { room, rev, index };
-            if let Some(mut row) = context.read().row(key)?
+            if let Some(mut row) = context.read().unrestricted().row(key)?
                 && erase_key(&context.read(), room, &mut row.body)?
             {
                 context.put(key, &row);
@@ -70,7 +71,7 @@ impl Scan {
         let mut events = Vec::new();
         for (key, value) in &rows {
             let at::Feed { room, rev, index } = RowKey::decode(key)?;
-            if erase_key(&read, room, &mut FeedRow::from_bytes(value)?.body)? {
+            if erase_key(&read, room, &mut decode_unrestricted::<FeedRow>(value)?.body)? {
                 events.push((room, rev, index));
             }
             self.next = successor(key);

@@ -6,11 +6,12 @@ pub(crate) mod retention;
 use std::collections::BTreeSet;
 
 use self::retention::RetentionPatch;
-use crate::access::history::Floor;
 use crate::access::roles::{RoomAccess, RoomFields};
 use crate::access::rooms;
+use crate::access::stays::History;
 use crate::accounts::blocks;
 use crate::accounts::users::{patch, patch_attributes};
+use crate::chat::refusal::ChatRefusal;
 use crate::chat::{invitations, members};
 use crate::engine::command::Patch;
 use crate::engine::prelude::*;
@@ -99,6 +100,7 @@ impl Idempotent for CreateRoom {
             join: Since(None),
             retention: Since(None),
             posting: Since::default(),
+            hides_history: Since(false),
         })
     }
 }
@@ -115,7 +117,7 @@ pub struct UpdateRoom {
 }
 
 impl UpdateRoom {
-    pub(super) fn audit_with(&self, sets_send: bool, sets_slow_ms: bool) -> Audit {
+    pub(super) fn audit_with(&self, sets_send: bool, sets_slow_ms: bool, sets_history: bool) -> Audit {
         Audit::of(AuditAction::UpdateRoom).room(&self.room).fields(&[
             (Field::Title, self.title != Patch::Keep),
             (Field::Attributes, self.attributes != Patch::Keep),
@@ -123,6 +125,7 @@ impl UpdateRoom {
             (Field::Retention, self.retention.0 != Patch::Keep),
             (Field::Send, sets_send),
             (Field::SlowMs, sets_slow_ms),
+            (Field::HideHistory, sets_history),
         ])
     }
 }
@@ -132,7 +135,7 @@ impl Rules for UpdateRoom {
     const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
-        self.audit_with(false, false)
+        self.audit_with(false, false, false)
     }
 
     fn check(&mut self) -> Result<(), Rejection> {
@@ -145,7 +148,7 @@ impl Rules for UpdateRoom {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Room>, Stop> {
-        update(context, self, None, None)
+        update(context, self, None, None, None)
     }
 }
 
@@ -192,8 +195,8 @@ impl TypedQuery for GetRoom {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Room, Stop> {
-        let found = read.accessible_room(who, &self.room)?;
-        let tail = Floor::of(read, who, &found)?.apply_to(read.tail(found.room)?);
+        let (found, history) = read.readable_room(who, &self.room)?;
+        let tail = history.apply_to(read.tail(found.room)?);
         Ok(read.room(found.room)?.entity(found.room, &tail))
     }
 }
@@ -242,10 +245,11 @@ impl TypedQuery for ListRooms {
             };
             let Some(room) = room else { return Ok(None) };
             // Deleting a very large room may leave rows in its members' room indexes. Skip them.
-            match read.row(at::Room { room })? {
-                Some(row) => Ok(Some(RoomRow::entity(row, room, &read.tail(room)?))),
-                None => Ok(None),
-            }
+            let Some(row) = read.row(at::Room { room })? else {
+                return Ok(None);
+            };
+            let tail = History::of_user(read, user, room)?.apply_to(read.tail(room)?);
+            Ok(Some(row.entity(room, &tail)))
         };
         Ok(list(read, group, after, self.limit, room, |last| last.room.clone())?)
     }
@@ -356,6 +360,7 @@ pub(crate) fn insert<V: View>(
         retention: Since(None),
         posting: Since::default(),
         absences: Since::default(),
+        hides_history: Since(false),
     };
     let tail = RoomTailRow {
         first_seq: Seq(1),
@@ -385,6 +390,7 @@ pub(crate) fn insert<V: View>(
             join: Since(None),
             is_matrix: Since(false),
             undeleted_rev: Since::default(),
+            hides_history: Since(false),
         },
     );
     context.put(at::Room { room }, &row);
@@ -439,6 +445,7 @@ pub(super) fn update<V: View>(
     command: UpdateRoom,
     send: Option<Senders>,
     slow_ms: Option<u64>,
+    hide_history: Option<bool>,
 ) -> Result<Applied<Room>, Stop> {
     let UpdateRoom {
         room: name,
@@ -483,9 +490,29 @@ pub(super) fn update<V: View>(
     if found.kind == RoomKind::Direct && row.posting != before.posting {
         return Err(ModerationRefusal::PostingInDirectRoom.into());
     }
-    let (join, posting) = (row.join, row.posting);
-    if join != before.join || posting != before.posting {
-        context.put(at::RoomName { name: &name }, &RoomNameRow { join, posting, ..found });
+    if let Some(hide) = hide_history {
+        if found.kind != RoomKind::Group || found.is_matrix.0 {
+            return Err(ChatRefusal::FixedHistory.into());
+        }
+        if context.read().role(&context.caller, room)? != Some(Role::Owner) {
+            return Err(ChatRefusal::HistoryForbidden.into());
+        }
+        if !hide {
+            context.delete_if_any(&KeyGroup::of::<at::Stays>(room))?;
+        }
+        row.hides_history = Since(hide);
+    }
+    let (join, posting, hides_history) = (row.join, row.posting, row.hides_history);
+    if (join, posting, hides_history) != (before.join, before.posting, before.hides_history) {
+        context.put(
+            at::RoomName { name: &name },
+            &RoomNameRow {
+                join,
+                posting,
+                hides_history,
+                ..found
+            },
+        );
     }
     if row.retention != before.retention {
         retention::update_index(context, room, row.retention.0);

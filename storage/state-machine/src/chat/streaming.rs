@@ -81,7 +81,7 @@ impl Rules for StartStreaming {
                 context.read().require(at::RoomName { name: &sent.room })?.room,
                 sent.seq,
             );
-            let mut message = context.read().require(at::Message { room, seq })?;
+            let mut message = context.read().unrestricted().require(at::Message { room, seq })?;
             message.streaming.0 = Streaming::Running;
             context.put(at::Message { room, seq }, &message);
             let row = StreamingRow {
@@ -229,6 +229,7 @@ impl Rules for RequestStop {
             _ if message.sender == who.id => true,
             (Some(Role::Owner | Role::Moderator), _) => true,
             (_, Some(seq)) => read
+                .unrestricted()
                 .row(at::Message { room, seq })?
                 .is_some_and(|it| it.sender == who.id),
             (role, None) => role.is_some(),
@@ -374,10 +375,10 @@ pub(crate) fn is_superseded<V: View + ?Sized>(
     seq: Seq,
     rev: Revision,
 ) -> Result<bool, Fatal> {
-    if read.row(at::Feed { room, rev, index: 0 })?.is_some() {
+    if read.unrestricted().row(at::Feed { room, rev, index: 0 })?.is_some() {
         return Ok(false);
     }
-    let message = read.row(at::Message { room, seq })?;
+    let message = read.unrestricted().row(at::Message { room, seq })?;
     Ok(message.is_some_and(|message| message.streaming.0 != Streaming::Never))
 }
 
@@ -387,7 +388,7 @@ pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, at_ms: u64, room: Ro
     context.delete_invisible(at::Expiry { at_ms, what });
     if context.read().row(at::Streaming { room, seq })?.is_some() {
         context.next_revision();
-        let mut message = context.read().require(at::Message { room, seq })?;
+        let mut message = context.read().unrestricted().require(at::Message { room, seq })?;
         message.streaming.0 = Streaming::Interrupted(context.rev);
         store(context, room, seq, message)?;
         context.next_revision();

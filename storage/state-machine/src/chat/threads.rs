@@ -18,7 +18,8 @@ pub(crate) use self::trimming::trim;
 pub use self::unread::ListUnreadThreads;
 use self::unread::{Progress, unread_mentions_in};
 pub(crate) use self::unread::{unread_mentions, unread_replies};
-use crate::access::history::Floor;
+use crate::access::content::ContentReader;
+use crate::access::stays::History;
 use crate::chat::history::StoredPage;
 use crate::chat::uncounted::Uncounted;
 use crate::engine::prelude::*;
@@ -44,7 +45,7 @@ pub struct ThreadRow {
 
 impl ThreadRow {
     /// Returns the number of replies that retention has not removed.
-    pub(crate) fn reply_count(&self) -> u64 {
+    fn reply_count(&self) -> u64 {
         self.replies - self.removed.0
     }
 
@@ -90,7 +91,7 @@ pub(crate) fn check<V: View>(
     }
     let known = (tail.first_seq..=tail.last_seq).contains(&thread);
     let message = match known {
-        true => context.read_uncached(at::Message { room, seq: thread })?,
+        true => context.message_unrestricted(room, thread)?,
         false => None,
     };
     match message {
@@ -214,8 +215,31 @@ pub struct Thread {
     pub mentions: u64,
 }
 
+/// Returns the number of a thread's replies that the reader may read, and the last of them.
+pub(crate) fn readable_replies<V: View + ?Sized>(
+    ContentReader { read, history }: &ContentReader<'_, V>,
+    (room, thread): (RoomId, Seq),
+    row: &ThreadRow,
+) -> Result<(u64, Seq), Fatal> {
+    let all = thread..Seq(row.last_seq.0 + 1);
+    let parts = history.seqs(all.clone());
+    if parts.first() == Some(&all) {
+        return Ok((row.reply_count(), row.last_seq));
+    }
+    let (mut count, mut last_seq) = (0, Seq(0));
+    for part in parts {
+        let [from, to] = [part.start, part.end].map(|seq| at::Answer { room, thread, seq });
+        if let Some((_, first)) = read.rows(from..to, false, 1)?.pop()
+            && let Some((key, last)) = read.rows(from..to, true, 1)?.pop()
+        {
+            (count, last_seq) = (count + last.number - first.number + 1, key.seq);
+        }
+    }
+    Ok((count, last_seq))
+}
+
 fn render<V: View + ?Sized>(
-    read: &Reader<'_, V>,
+    content @ ContentReader { read, history }: &ContentReader<'_, V>,
     room: RoomId,
     name: &str,
     thread: Seq,
@@ -226,16 +250,15 @@ fn render<V: View + ?Sized>(
     let member = read.member(room, user, &who.name)?;
     let joined_seq = member.as_ref().map(|member| member.joined_seq);
     let progress = Progress::of(read, (room, thread, &row), user, joined_seq.unwrap_or_default())?;
-    let may_be_hidden = !who.is_admin() && joined_seq.is_some_and(|joined| thread <= joined);
-    let is_hidden = may_be_hidden && thread < Floor::of_member(read, user, room)?.seq;
+    let (replies, last_seq) = readable_replies(content, (room, thread), &row)?;
+    let removed = row.removed_root.0.filter(|_| history.has_message(thread));
     Ok(Thread {
-        message: match row.removed_root.0 {
-            Some(root) => root.stand_in(name, thread),
-            None if is_hidden => RemovedRoot::default().stand_in(name, thread),
-            None => read.require(at::Message { room, seq: thread })?.entity(name, thread),
+        message: match content.row(at::Message { room, seq: thread })? {
+            Some(root) => root.entity(name, thread),
+            None => removed.unwrap_or_default().stand_in(name, thread),
         },
-        replies: row.reply_count(),
-        last_seq: row.last_seq,
+        replies,
+        last_seq,
         read: progress.read,
         unread: progress.unread,
         following: read.row(at::Follow { room, user, thread })?.is_some(),
@@ -250,7 +273,7 @@ fn render<V: View + ?Sized>(
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListThreads {
     pub room: String,
-    /// The `last_seq` of the last thread on the previous page.
+    /// The `next` of the previous page.
     pub after: Option<Seq>,
     pub limit: u32,
 }
@@ -268,24 +291,17 @@ impl TypedQuery for ListThreads {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
-        let found = read.accessible_room(who, &self.room)?;
+        let (found, history) = read.readable_room(who, &self.room)?;
         let room = found.room;
-        let range = KeyGroup::of::<at::LastAnswer>(room).range(read.space);
-        let to = self
-            .after
-            .map_or(range.end, |seq| at::LastAnswer { room, seq }.encode(read.space));
-        let limit = self.limit as usize;
-        let seq = Floor::of(read, who, &found)?.seq;
-        let rows = read
-            .view
-            .scan(&at::LastAnswer { room, seq }.encode(read.space), &to, true, limit + 1)?;
-        let threads = rows.iter().take(limit).map(|(_, value)| {
-            let LastReplyRow { thread } = LastReplyRow::from_bytes(value)?;
+        let (first, limit) = (history.apply_to(read.tail(room)?).first_seq, self.limit as usize);
+        let [from, to] = [first, self.after.unwrap_or(Seq(u64::MAX))].map(|seq| at::LastAnswer { room, seq });
+        let (rows, mut items) = (read.rows(from..to, true, limit + 1)?, Vec::new());
+        for &(_, LastReplyRow { thread }) in rows.iter().take(limit) {
             let row = read.require(at::Thread { room, seq: thread })?;
-            render(read, room, &self.room, thread, row, who)
-        });
-        let items: Vec<Thread> = threads.collect::<Result<_, Fatal>>()?;
-        let next = items.last().filter(|_| rows.len() > limit).map(|last| last.last_seq);
+            items.push(render(&read.within(&history), room, &self.room, thread, row, who)?);
+        }
+        items.retain(|thread| thread.replies > 0);
+        let next = (rows.len() > limit).then(|| rows[limit - 1].0.seq);
         Ok(ListPage { items, next })
     }
 }
@@ -322,19 +338,28 @@ impl TypedQuery for GetThread {
         let (room, thread) = (found.room, self.thread);
         let row = require_thread(read, who, &found, &self.room, thread)?;
         read.check_room_access(who, &self.room, &found)?;
-        let key_of = |seq| at::Answer { room, thread, seq }.encode(read.space);
+        let history = History::of(read, who, &found)?;
+        let content = read.within(&history);
+        let summary = render(&content, room, &self.room, thread, row, who)?;
+        if summary.replies == 0 {
+            let room = self.room.clone();
+            return Err(Refusal::NoThread { room, seq: thread }.into());
+        }
         let first = Seq(self.after.map_or(0, |seq| seq.0.saturating_add(1)));
-        let from = key_of(first.max(Floor::of(read, who, &found)?.seq));
-        let limit = self.limit as usize;
-        let rows = read.view.scan(&from, &key_of(Seq(u64::MAX)), false, limit + 1)?;
-        let answers = rows.iter().take(limit).map(|(key, _)| {
-            let seq = at::Answer::decode(key)?.seq;
-            Ok(read.require(at::Message { room, seq })?.entity(self.room.clone(), seq))
+        let (limit, mut rows) = (self.limit as usize, Vec::new());
+        for part in history.seqs(first..Seq(u64::MAX)) {
+            let [from, to] = [part.start, part.end].map(|seq| at::Answer { room, thread, seq });
+            rows.extend(read.rows(from..to, false, limit + 1 - rows.len())?);
+        }
+        let answers = rows.iter().take(limit).map(|&(at::Answer { seq, .. }, _)| {
+            Ok(content
+                .require(at::Message { room, seq })?
+                .entity(self.room.clone(), seq))
         });
         let items: Vec<Message> = answers.collect::<Result<_, Fatal>>()?;
         let next = items.last().filter(|_| rows.len() > limit).map(|last| last.seq);
         Ok(ThreadPage {
-            thread: render(read, room, &self.room, thread, row, who)?,
+            thread: summary,
             answers: ListPage { items, next },
         })
     }
@@ -343,10 +368,9 @@ impl TypedQuery for GetThread {
 /// Returns the number of replies in the thread of a message on a page, and the seq of the last one. `None` if the
 /// message has no thread.
 pub fn on_page(page: &StoredPage<'_>, seq: Seq) -> Result<Option<(u64, Seq)>, Fatal> {
-    let read = Reader {
-        view: page.view,
-        space: page.space,
+    let (content, room) = (page.content(), page.room);
+    let Some(row) = content.read.row(at::Thread { room, seq })? else {
+        return Ok(None);
     };
-    let row = read.row(at::Thread { room: page.room, seq })?;
-    Ok(row.map(|row| (row.replies, row.last_seq)))
+    Ok(Some(readable_replies(&content, (room, seq), &row)?).filter(|(count, _)| *count > 0))
 }

@@ -6,7 +6,7 @@ use std::ops::Range;
 use super::rights::Rights;
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::rows::{
-    MemberRow, RoomNameRow, RoomRow, RoomTailRow, Row, SystemRow, UserRoomRow, UserRow, VersionRow,
+    MemberRow, PlainRow, RoomNameRow, RoomRow, RoomTailRow, Row, SystemRow, UserRoomRow, UserRow, VersionRow,
 };
 use crate::engine::version::VERSION_FIRST;
 use crate::engine::view::{Pair, View};
@@ -102,7 +102,7 @@ impl AuthenticatedCaller {
 }
 
 impl<V: View + ?Sized> Reader<'_, V> {
-    pub(crate) fn row<'k, K: RowKey<'k>>(&self, key: K) -> Result<Option<K::Row>, Fatal> {
+    pub(crate) fn row<'k, K: RowKey<'k, Row: PlainRow>>(&self, key: K) -> Result<Option<K::Row>, Fatal> {
         let mut row = None;
         self.view.look(&key.encode(self.space), &mut |value| {
             row = Some(K::Row::from_bytes(value)?);
@@ -112,7 +112,7 @@ impl<V: View + ?Sized> Reader<'_, V> {
     }
 
     /// Reads a row that must exist because another row refers to it. A missing row means that the state is corrupt.
-    pub(crate) fn require<'k, K: RowKey<'k>>(&self, key: K) -> Result<K::Row, Fatal> {
+    pub(crate) fn require<'k, K: RowKey<'k, Row: PlainRow>>(&self, key: K) -> Result<K::Row, Fatal> {
         self.row(key)?
             .ok_or_else(|| Fatal::Corrupt(format!("the database row {key:?} is missing")))
     }
@@ -129,7 +129,7 @@ impl<V: View + ?Sized> Reader<'_, V> {
     }
 
     /// Returns up to `limit` rows whose keys are in the range, starting from its end if `reverse`.
-    pub(crate) fn rows<K: for<'k> RowKey<'k, Row = R>, R: Row>(
+    pub(crate) fn rows<K: for<'k> RowKey<'k, Row = R>, R: PlainRow>(
         &self,
         keys: Range<K>,
         reverse: bool,
@@ -140,7 +140,7 @@ impl<V: View + ?Sized> Reader<'_, V> {
     }
 
     /// Like [`Self::rows`], for a range of encoded keys. `item` gets each encoded key with its row.
-    pub(crate) fn map_rows<R: Row, T>(
+    pub(crate) fn map_rows<R: PlainRow, T>(
         &self,
         keys: Range<Vec<u8>>,
         reverse: bool,
@@ -159,7 +159,7 @@ impl<V: View + ?Sized> Reader<'_, V> {
     }
 
     /// Like [`Self::map_rows`], for the first rows of a group.
-    pub(crate) fn map_group<R: Row, T>(
+    pub(crate) fn map_group<R: PlainRow, T>(
         &self,
         group: &KeyGroup,
         limit: usize,

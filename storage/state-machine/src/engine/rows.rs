@@ -27,10 +27,20 @@ pub(crate) trait Row: Encode + Decode<()> {
         codec::encode_formed(Self::KIND, self)
     }
 
-    fn from_bytes(bytes: &[u8]) -> Result<Self, DecodeError> {
+    fn from_bytes(bytes: &[u8]) -> Result<Self, DecodeError>
+    where
+        Self: PlainRow,
+    {
         codec::decode_formed(Self::KIND, bytes)
     }
 }
+
+/// A row without the content of a room, which any rule may read.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` holds the content of a room",
+    note = "read it with `read.within(&history)`, or for the system with `read.unrestricted()`: see access/content.rs"
+)]
+pub(crate) trait PlainRow: Row {}
 
 /// The row that every change writes: the revision, and other counters that would otherwise need their own rows.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -144,6 +154,8 @@ pub(crate) struct RoomRow {
     pub(crate) posting: Since<5, Posting>,
     /// The revisions in which another room may have had this room's name, oldest first.
     pub(crate) absences: Since<6, Vec<Range<Revision>>>,
+    /// Whether this is a native group whose members read only their stays.
+    pub(crate) hides_history: Since<6, bool>,
 }
 
 impl RoomRow {
@@ -168,6 +180,7 @@ impl RoomRow {
             join: self.join,
             retention: self.retention,
             posting: self.posting,
+            hides_history: self.hides_history,
         }
     }
 }
@@ -199,6 +212,8 @@ pub(crate) struct RoomNameRow {
     pub(crate) is_matrix: Since<5, bool>,
     /// The revision in which the room last came back. Another room may have had the name before that.
     pub(crate) undeleted_rev: Since<6, Revision>,
+    /// A copy of the field in `RoomRow`.
+    pub(crate) hides_history: Since<6, bool>,
 }
 
 impl RoomNameRow {
@@ -257,6 +272,11 @@ pub(crate) struct RecentSender {
 }
 
 impl RoomTailRow {
+    /// Returns the seqs of the retained messages.
+    pub(crate) fn seqs(&self) -> Range<Seq> {
+        self.first_seq..Seq(self.last_seq.0 + 1)
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.last_seq < self.first_seq
     }

@@ -11,6 +11,8 @@ use std::collections::BTreeSet;
 
 pub use self::follower::GetFollowerTopics;
 pub(crate) use self::follower::{WAKE_INTERVAL_REVISIONS, topics};
+#[doc(hidden)]
+pub use self::views::RenderForHook;
 pub use self::views::{ChangeView, Content, RenderChanges};
 use crate::bus::consumers::{DELIVERIES_MAX, QueueRefusal, bots, check_range};
 use crate::chat::streaming;
@@ -235,10 +237,11 @@ pub(crate) struct ScanProgress {
 
 /// Calls `visit` for each wanted change after a position, until it returns false or `looked_max` revisions have been
 /// scanned. Revisions skipped by means of the [`index`] do not count. Returns `None` if the journal does not reach back
-/// to the position.
+/// to the position. Changes that are hidden from `viewer` are left out.
 pub(crate) fn scan<V: View + ?Sized>(
     read: &Reader<'_, V>,
     (after, filter): (Position, &Filter),
+    viewer: Option<UserId>,
     looked_max: usize,
     mut visit: impl FnMut(Item) -> bool,
 ) -> Result<Option<ScanProgress>, Fatal> {
@@ -265,7 +268,7 @@ pub(crate) fn scan<V: View + ?Sized>(
             walked.first_at_ms.get_or_insert(change.at_ms);
             let whole = Position::after(after.epoch, after.space, change.rev);
             let seen = if change.rev == after.revision { after.index } else { 0 };
-            if let Some(next) = scan_revision(read, (whole, seen), &change.touched, filter, &mut visit)? {
+            if let Some(next) = scan_revision(read, (whole, seen), &change.touched, (filter, viewer), &mut visit)? {
                 return Ok(Some(ScanProgress { next, ..walked }));
             }
             walked.next = whole;
@@ -305,7 +308,7 @@ fn scan_revision<V: View + ?Sized>(
     read: &Reader<'_, V>,
     (whole, seen): (Position, u32),
     parts: &[Touched],
-    filter: &Filter,
+    (filter, viewer): (&Filter, Option<UserId>),
     visit: &mut impl FnMut(Item) -> bool,
 ) -> Result<Option<Position>, Fatal> {
     let all: u32 = parts.iter().map(user_feed::index_count).sum();
@@ -319,6 +322,11 @@ fn scan_revision<V: View + ?Sized>(
         let Some(kind) = kind_of(read, whole.revision, part)?.filter(|kind| filter.matches_kind(*kind)) else {
             continue;
         };
+        if let Some(user) = viewer
+            && !views::is_readable(read, user, whole.revision, part)?
+        {
+            continue;
+        }
         let first_index = match part {
             Touched::Messages { .. } => begin.max(seen) + 1,
             _ => end,
@@ -359,6 +367,7 @@ fn kind_of<V: View + ?Sized>(read: &Reader<'_, V>, rev: Revision, part: Touched)
         // The row is missing if the room was deleted, or if the change only started a bulk redaction. The messages of a
         // bulk redaction are reported one by one.
         Touched::InRoom { room } => read
+            .unrestricted()
             .row(at::Feed { room, rev, index: 0 })?
             .map(|row| kind_in_room(&row.body)),
         Touched::Named { index } => read.require(at::Named { rev, index })?.named.kind(),
@@ -441,7 +450,7 @@ impl TypedQuery for ListChanges {
         let filter = self.wanted.clone().filter(read)?;
         let after = self.from.position(read, system)?;
         let mut items = Vec::new();
-        let walked = scan(read, (after, &filter), SCAN_REVISIONS_MAX, |item| {
+        let walked = scan(read, (after, &filter), None, SCAN_REVISIONS_MAX, |item| {
             items.push(item);
             items.len() < self.limit as usize
         })?;

@@ -1,7 +1,7 @@
 //! The overview that a client shows first: the caller's rooms, each with its last message. The queried node decides the
 //! order of the rooms: see [`ListActivity`].
 
-use crate::access::history::Floor;
+use crate::access::stays::History;
 use crate::accounts::authentication::check_has_feed;
 use crate::chat::receipts::{QUICK_COUNTS_MAX, Unread, unread};
 use crate::engine::prelude::*;
@@ -32,19 +32,21 @@ pub(crate) fn summary<V: View + ?Sized>(
         return Ok(None);
     };
     let tail = read.tail(room)?;
-    let is_hidden = !tail.is_empty()
-        && tail.last_seq <= member.joined_seq
-        && tail.last_seq < Floor::of_member(read, user, room)?.seq;
-    let last_message = match tail.is_empty() || is_hidden {
-        true => None,
-        false => {
-            let seq = tail.last_seq;
-            Some(read.require(at::Message { room, seq })?.entity(row.name.clone(), seq))
+    let history = match member.joined_seq < tail.first_seq {
+        true => History::UNRESTRICTED,
+        false => History::of_user(read, user, room)?,
+    };
+    let last_message = match history.seqs(tail.seqs()).pop() {
+        None => None,
+        Some(part) => {
+            let seq = Seq(part.end.0 - 1);
+            let message = read.within(&history).require(at::Message { room, seq })?;
+            Some(message.entity(row.name.clone(), seq))
         }
     };
     let unread = unread(read, room, &tail, &member)?;
     Ok(Some(Summary {
-        room: row.entity(room, &tail),
+        room: row.entity(room, &history.apply_to(tail)),
         role: member.role,
         joined_seq: member.joined_seq,
         last_message,

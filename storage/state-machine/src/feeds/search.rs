@@ -7,12 +7,13 @@ mod texts;
 mod users;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 pub use self::name_changes::{GetNameChanges, NameChanges, NameList, NameProgress, Names};
 pub use self::rooms::{FilterRooms, GetSuggestedRooms};
 pub use self::texts::{MessageId, RoomTextChanges, Text, TextChanges, first_kept, texts};
 pub use self::users::{GetSuggestedUsers, NameMatch};
-use crate::access::history::Floor;
+use crate::access::stays::History;
 use crate::engine::prelude::*;
 use crate::engine::version::JOURNAL;
 use crate::entity::Message;
@@ -105,7 +106,7 @@ const RETAINED_ROOMS_MAX: usize = 1000;
 /// The first message that the caller may read, in those rooms of a [`Scope`] that hide earlier ones.
 pub type FirstSeqs = BTreeMap<RoomId, Seq>;
 
-/// Like [`GetScope`], and also returns the [`FirstSeqs`]. Without them, hidden messages could use up the index's suggestions.
+/// Like [`GetScope`], and also returns the [`FirstSeqs`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct GetReadableScope(GetScope);
@@ -127,23 +128,51 @@ impl TypedQuery for GetReadableScope {
         self.0.check()
     }
 
+    fn answer(&mut self, state: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        let (scope, readable) = GetReadableSeqs(self.0.clone()).answer(state)?;
+        let first = |parts: Vec<Range<Seq>>| parts.first().map_or(Seq(u64::MAX), |part| part.start);
+        Ok((
+            scope,
+            readable.into_iter().map(|(room, parts)| (room, first(parts))).collect(),
+        ))
+    }
+}
+
+/// The messages that the caller may read, in those rooms of a [`Scope`] that hide some.
+#[doc(hidden)]
+pub type ReadableSeqs = BTreeMap<RoomId, Vec<Range<Seq>>>;
+
+/// Like [`GetScope`], and also returns the [`ReadableSeqs`]. Without them, hidden messages could use up the index's suggestions.
+#[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetReadableSeqs(pub GetScope);
+
+impl TypedQuery for GetReadableSeqs {
+    type Answer = (Scope, ReadableSeqs);
+
+    fn may_take_long(&self) -> bool {
+        self.0.may_take_long()
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        self.0.check()
+    }
+
     fn answer(&mut self, state @ QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
-        let (scope, mut first_seqs) = (self.0.answer(state)?, FirstSeqs::new());
-        if read.row(at::Matrix {})?.is_some() {
-            for &room in scope.rooms.iter().flatten() {
-                let first = Floor::seq_of(read, who.id, room)?;
-                if first > Seq(1) {
-                    first_seqs.insert(room, first);
-                }
+        let (scope, mut readable) = (self.0.answer(state)?, ReadableSeqs::new());
+        for &room in scope.rooms.iter().flatten() {
+            let history = History::of_user(read, who.id, room)?;
+            if history.last_start().seq > Seq(1) {
+                readable.insert(room, history.seqs(Seq(1)..Seq(u64::MAX)));
             }
         }
         // The index keeps the messages of the deleted rooms that can come back.
         if scope.rooms.is_none() {
             let [from, to] = [0, u64::MAX].map(|room| at::RetainedRoom { room: RoomId(room) });
             let retained = read.rows(from..to, false, RETAINED_ROOMS_MAX)?;
-            first_seqs.extend(retained.into_iter().map(|(key, _)| (key.room, Seq(u64::MAX))));
+            readable.extend(retained.into_iter().map(|(key, _)| (key.room, Vec::new())));
         }
-        Ok((scope, first_seqs))
+        Ok((scope, readable))
     }
 }
 
@@ -197,8 +226,8 @@ impl<T: Send, F: Fn(&str) -> Option<T> + Send> TypedQuery for GetHits<F> {
                 continue;
             }
             let as_admin = who.used_admin_access.take();
-            let floor = Floor::of(read, who, &named)?;
-            let Some(row) = read.row(at::Message { room, seq })?.filter(|_| seq >= floor.seq) else {
+            let history = History::of(read, who, &named)?;
+            let Some(row) = read.within(&history).row(at::Message { room, seq })? else {
                 continue;
             };
             bytes += row.text.iter().chain(&row.attributes).map(String::len).sum::<usize>();

@@ -4,7 +4,8 @@
 //! Within a room, one revision holds either messages (a batch is one revision) or feed events, never both. So the index
 //! in a position counts whichever of the two the revision has.
 
-use crate::access::history::Floor;
+use crate::access::content::ContentReader;
+use crate::access::event_ids::Point;
 use crate::chat::history::{messages, search};
 use crate::engine::prelude::*;
 use crate::engine::rows::{FeedRow, SystemRow};
@@ -68,12 +69,13 @@ pub enum RoomChangeBody {
 }
 
 impl RoomChangeBody {
-    /// Returns the seq of the message that an edit or a redaction shows again. A member of a Matrix room gets this change
+    /// Returns the seq of the message that is edited, redacted, pinned or reacted to. A member gets this change
     /// only if they may read that message.
     pub fn changed_seq(&self) -> Option<Seq> {
         match self {
             Self::Edited(message) | Self::Redacted(message) => Some(message.seq),
-            Self::Message(_) | Self::Room(_) | Self::Event(_) => None,
+            Self::Event(event) => event.body.seq(),
+            Self::Message(_) | Self::Room(_) => None,
         }
     }
 }
@@ -96,8 +98,8 @@ impl TypedQuery for GetChanges {
     }
 }
 
-/// Like [`GetChanges`], for a node that shares a room's changes among its readers. The members of a Matrix room may
-/// read from different revisions on.
+/// Like [`GetChanges`], for a node that shares a room's changes among its readers. The members may have different
+/// stays in the room.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct GetSharedChanges {
@@ -110,9 +112,9 @@ pub struct GetSharedChanges {
 #[non_exhaustive]
 pub struct SharedChanges {
     pub changes: RoomChanges,
-    /// The first revision of the room that the caller may read.
+    /// The revision from which the caller may read everything.
     pub readable_from: Revision,
-    /// The first message of the room that the caller may read.
+    /// The message from which the caller may read all messages.
     pub first_readable_seq: Seq,
 }
 
@@ -149,11 +151,14 @@ impl GetChanges {
         for_all: bool,
     ) -> Result<SharedChanges, Stop> {
         let name = self.room.as_str();
-        let found = read.accessible_room(who, name)?;
+        let (found, own) = read.readable_room(who, name)?;
         let room = found.room;
-        let own_floor = Floor::of(read, who, &found)?;
-        let floor = if for_all { Floor::default() } else { own_floor };
-        let tail = floor.apply_to(read.tail(room)?);
+        let content = &if for_all {
+            read.unrestricted()
+        } else {
+            read.within(&own)
+        };
+        let tail = read.tail(room)?;
         let now = Position::after(system.epoch, read.space, system.revision);
         let limit = self.limit as usize;
 
@@ -164,7 +169,7 @@ impl GetChanges {
             RoomCursor::AfterSeq(seq) => {
                 let next = 1 + u64::from(is_planted(Bug::StreamResumeOffByOne));
                 let start = Seq(seq.0.saturating_add(next).clamp(tail.first_seq.0, tail.last_seq.0 + 1));
-                (message_items(read, room, name, &tail, start, limit + 1)?, now)
+                (message_items(content, room, name, &tail, start, limit + 1)?, now)
             }
             RoomCursor::After(position) => {
                 check_position(system, read, &found, name, position)?;
@@ -175,13 +180,9 @@ impl GetChanges {
                 if position.revision > system.revision {
                     (Vec::new(), position)
                 } else {
-                    let position = match position.revision < floor.rev {
-                        true => Position::after(position.epoch, position.space, Revision(floor.rev.0 - 1)),
-                        false => position,
-                    };
                     let start = first_message(read, room, &tail, position)?;
-                    let messages = message_items(read, room, name, &tail, start, limit + 1)?;
-                    let events = feed_items(read, room, name, position, floor.seq, limit + 1)?;
+                    let messages = message_items(content, room, name, &tail, start, limit + 1)?;
+                    let events = feed_items(content, room, name, position, limit + 1)?;
                     let mut items = messages;
                     items.extend(events);
                     items.sort_by_key(|item| (item.rev, item.index));
@@ -224,8 +225,8 @@ impl GetChanges {
         };
         Ok(SharedChanges {
             changes,
-            readable_from: own_floor.rev,
-            first_readable_seq: own_floor.seq,
+            readable_from: own.last_start().point.rev,
+            first_readable_seq: own.last_start().seq,
         })
     }
 }
@@ -267,12 +268,13 @@ fn check_after_return<V: View + ?Sized>(
     let (room, rev) = (found.room, position.revision);
     if rev >= found.undeleted_rev.0
         || !read.room(room)?.absences.0.iter().any(|absence| absence.contains(&rev))
-        || read.row(at::Feed { room, rev, index: 0 })?.is_some()
+        || read.unrestricted().row(at::Feed { room, rev, index: 0 })?.is_some()
     {
         return Ok(());
     }
     let seq = search(read, room, tail, |head| head.created_rev >= rev)?;
     if read
+        .unrestricted()
         .row(at::Message { room, seq })?
         .is_some_and(|row| row.head.created_rev == rev)
     {
@@ -299,23 +301,23 @@ pub(crate) fn first_message<V: View + ?Sized>(
 }
 
 pub(crate) fn message_items<V: View + ?Sized>(
-    read: &Reader<'_, V>,
+    content: &ContentReader<'_, V>,
     room: RoomId,
     name: &str,
     tail: &RoomTailRow,
     start: Seq,
     limit: usize,
 ) -> Result<Vec<Item>, Fatal> {
-    let messages = messages(read, room, name, start, limit)?;
-    let Some((first, _)) = messages.first() else {
+    let messages = messages(content, room, name, start, limit)?;
+    let Some((first, message)) = messages.first() else {
         return Ok(Vec::new());
     };
     // The page may begin in the middle of a batch.
     let mut rev = first.created_rev;
-    let mut first_of_rev = if start == tail.first_seq {
-        start
+    let mut first_of_rev = if message.seq == tail.first_seq {
+        message.seq
     } else {
-        search(read, room, tail, |head| head.created_rev >= rev)?
+        search(&content.read, room, tail, |head| head.created_rev >= rev)?
     };
     let mut items = Vec::with_capacity(messages.len());
     for (head, message) in messages {
@@ -334,27 +336,27 @@ pub(crate) fn message_items<V: View + ?Sized>(
 
 /// Returns the room's feed event of this revision. `None` if there is none, or if its message has been removed.
 pub(crate) fn feed_event_at<V: View + ?Sized>(
-    read: &Reader<'_, V>,
+    content: &ContentReader<'_, V>,
     room: RoomId,
     name: &str,
     rev: Revision,
 ) -> Result<Option<RoomChangeBody>, Fatal> {
-    match read.row(at::Feed { room, rev, index: 0 })? {
-        Some(FeedRow { body }) => render(read, room, name, rev, body),
+    match content.row(at::Feed { room, rev, index: 0 })? {
+        Some(FeedRow { body }) => render(content, room, name, rev, body),
         None => Ok(None),
     }
 }
 
 /// Renders a stored feed event with current contents. `None` if it refers to a message that retention has removed.
 fn render<V: View + ?Sized>(
-    read: &Reader<'_, V>,
+    content @ ContentReader { read, history }: &ContentReader<'_, V>,
     room: RoomId,
     name: &str,
     rev: Revision,
     body: EventBody,
 ) -> Result<Option<RoomChangeBody>, Fatal> {
     let message = |seq| -> Result<Option<Box<Message>>, Fatal> {
-        let row: Option<MessageRow> = read.row(at::Message { room, seq })?;
+        let row = content.row(at::Message { room, seq })?;
         Ok(row.map(|row| Box::new(row.entity(name.to_owned(), seq))))
     };
     let space = read.space;
@@ -362,7 +364,7 @@ fn render<V: View + ?Sized>(
         EventBody::Edited { seq } => message(seq)?.map(RoomChangeBody::Edited),
         EventBody::Redacted { seq } => message(seq)?.map(RoomChangeBody::Redacted),
         EventBody::Room => {
-            let now = read.room(room)?.entity(room, &read.tail(room)?);
+            let now = read.room(room)?.entity(room, &history.apply_to(read.tail(room)?));
             Some(RoomChangeBody::Room(Box::new(now)))
         }
         EventBody::Pin { seq, .. } | EventBody::Reaction { seq, .. } if seq < read.tail(room)?.first_seq => None,
@@ -370,13 +372,12 @@ fn render<V: View + ?Sized>(
     })
 }
 
-/// Returns the room's events after the position, without the edits and redactions of messages before `first_seq`.
+/// Returns the room's events after the position.
 pub(crate) fn feed_items<V: View + ?Sized>(
-    read: &Reader<'_, V>,
+    content: &ContentReader<'_, V>,
     room: RoomId,
     name: &str,
     after: Position,
-    first_seq: Seq,
     limit: usize,
 ) -> Result<Vec<Item>, Fatal> {
     // If the position is inside a revision, include that revision's event. The reader cannot have seen it yet: a room
@@ -386,25 +387,26 @@ pub(crate) fn feed_items<V: View + ?Sized>(
         Position::WHOLE => Revision(after.revision.0 + 1),
         _ => after.revision,
     };
-    let mut start = at::Feed { room, rev, index: 0 }.encode(read.space);
-    let end = KeyGroup::of::<at::Feed>(room).range(read.space).end;
     let mut items = Vec::new();
-    loop {
-        let wanted = limit - items.len();
-        let rows = read.view.scan(&start, &end, false, wanted)?;
-        for (key, value) in &rows {
-            let at::Feed { rev, index, .. } = RowKey::decode(key)?;
-            let FeedRow { body } = FeedRow::from_bytes(value)?;
-            if matches!(body, EventBody::Edited { seq } | EventBody::Redacted { seq } if seq < first_seq) {
-                continue;
+    for part in content.history.points(Point::before(rev)..Point::END) {
+        let [mut start, end] =
+            [(part.start.rev, 0), (part.end.rev, 1)].map(|(rev, index)| at::Feed { room, rev, index });
+        // One stay may end in the revision in which the next begins.
+        start.index += u32::from(items.last().is_some_and(|last: &Item| last.rev == start.rev));
+        // Events are skipped if their messages are gone or hidden, so one scan may not be enough.
+        while let wanted @ 1.. = limit - items.len() {
+            let rows = content.scan(start..end, false, wanted)?;
+            let is_last = rows.len() < wanted;
+            for (at::Feed { rev, index, .. }, row) in rows {
+                (start.rev, start.index) = (rev, index + 1);
+                if let Some(FeedRow { body }) = row {
+                    items.extend(render(content, room, name, rev, body)?.map(|body| Item { rev, index, body }));
+                }
             }
-            let shown = render(read, room, name, rev, body)?;
-            items.extend(shown.map(|body| Item { rev, index, body }));
-        }
-        match rows.last() {
-            // Some events were skipped because their messages are gone or hidden, so more items may follow.
-            Some((last, _)) if rows.len() == wanted && items.len() < limit => start = successor(last),
-            _ => return Ok(items),
+            if is_last {
+                break;
+            }
         }
     }
+    Ok(items)
 }

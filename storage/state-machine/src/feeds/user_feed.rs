@@ -119,7 +119,7 @@ pub struct JournalSteps {
     /// The users who leave a room in `steps`, or in later changes that this query has read. The node needs this list
     /// because events carry a room's current contents. Without it, a user could be sent contents from after they left.
     pub leaving: Vec<(RoomId, UserId)>,
-    /// The members who must not get some of the edits and redactions in `steps`.
+    /// The members who must not get some of the changes of messages in `steps`.
     pub floors: Floors,
     pub next: Position,
     /// Whether more changes follow `next`.
@@ -461,7 +461,7 @@ pub(crate) fn index_count(touched: &Touched) -> u32 {
 }
 
 impl FeedEvent {
-    /// Returns the room and the seq of the message that this event shows again, if it is an edit or a redaction.
+    /// Returns the room and the seq of the message that this event changes, if there is one.
     pub fn changed_message(&self) -> Option<(RoomId, Seq)> {
         match (self.to, &self.body) {
             (Recipients::Members(room), FeedEventBody::Room { change, .. }) => Some((room, change.changed_seq()?)),
@@ -653,7 +653,8 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
                         break;
                     }
                     let seq = Seq(seq);
-                    let Some(row) = self.read.row(at::Message { room, seq })? else {
+                    // A feed has only the messages since its user's last join, and none of them is hidden.
+                    let Some(row) = self.read.unrestricted().row(at::Message { room, seq })? else {
                         continue;
                     };
                     let change = RoomChangeBody::Message(Box::new(row.entity(name.clone(), seq)));
@@ -673,7 +674,8 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
                 let Some(name) = self.name(room)? else {
                     return Ok(events);
                 };
-                if let Some(change) = feed_event_at(self.read, room, &name, rev)? {
+                // All members share the event. `Floors` names those who must not get it.
+                if let Some(change) = feed_event_at(&self.read.unrestricted(), room, &name, rev)? {
                     self.add(&mut events, FeedEvent::of_room(position_of(1), room, name, change));
                 }
             }

@@ -3,7 +3,7 @@
 use bincode::{Decode, Encode};
 
 use crate::accounts::identities::Identity;
-use crate::engine::version::{AUDIT, POLICY, REPAIRS};
+use crate::engine::version::{AUDIT, POLICY, REPAIRS, STAYS};
 use crate::entity::{Role, UserRole};
 use crate::ids::{Revision, Seq, UserId};
 
@@ -166,15 +166,17 @@ pub enum Field {
     Send,
     SlowMs,
     Bot,
+    #[doc(hidden)]
+    HideHistory,
 }
 
 impl Field {
     /// Returns the cluster version that brought the field.
     pub(crate) fn version(self) -> u32 {
-        if self as u32 <= Self::Retention as u32 {
-            AUDIT
-        } else {
-            POLICY
+        match self {
+            Self::HideHistory => STAYS,
+            _ if self as u32 <= Self::Retention as u32 => AUDIT,
+            _ => POLICY,
         }
     }
 
@@ -193,6 +195,7 @@ impl Field {
             Field::Send => "send",
             Field::SlowMs => "slow_ms",
             Field::Bot => "bot",
+            Field::HideHistory => "hide_history",
         }
     }
 }

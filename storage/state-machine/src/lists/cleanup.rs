@@ -39,6 +39,7 @@ impl Rules for ContinueCleanup {
         look_alikes::continue_backfill(context)?;
         push::continue_backfill(context)?;
         matrix::continue_backfill(context)?;
+        matrix::earlier_stays::continue_backfill(context)?;
         context.next_revision();
         undo::continue_work(context)?;
         if let Some((user, task)) = next_task(context.state, context.space)? {
@@ -60,6 +61,7 @@ pub fn is_due<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal>
         KeyGroup::all::<at::LookAlikeBackfill>(),
         KeyGroup::all::<at::AddressBackfill>(),
         KeyGroup::all::<at::MatrixBackfill>(),
+        KeyGroup::all::<at::StaysBackfill>(),
         KeyGroup::all::<at::RoomTask>(),
         KeyGroup::all::<at::UserTask>(),
     ];

@@ -33,6 +33,7 @@ use crate::chat::direct::OpenDirect;
 use crate::chat::edits::{EditMessage, RedactMessage, UpdateMessage};
 use crate::chat::files::deleted::FreeFileSpace;
 use crate::chat::files::{AddFile, DeleteFile, File, SweepFiles};
+use crate::chat::history::hidden::HideHistory;
 use crate::chat::invitations::Invite;
 use crate::chat::members::{MuteRoom, PutMember, RemoveMember};
 use crate::chat::messages::SendMessages;
@@ -366,6 +367,8 @@ commands! {
     NoteAccounts -> Changed, once;
     #[doc(hidden)]
     WaiveAccounts -> Changed, once;
+    #[doc(hidden)]
+    HideHistory -> Room, keyed;
 }
 
 impl Command {

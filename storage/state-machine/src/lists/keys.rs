@@ -12,6 +12,7 @@ use crate::access::bans::BanRow;
 use crate::access::event_ids::Point;
 use crate::access::history::{MatrixMemberRow, MatrixRoomRow};
 use crate::access::room_state::{MatrixRow, MatrixUserRow, RoomStateRow, TimelineRow};
+use crate::access::stays::StaysRow;
 use crate::accounts::blocks::{BlockedRow, EverBlockedRow};
 use crate::accounts::erased::ErasureRow;
 use crate::accounts::factors::FactorsRow;
@@ -43,7 +44,8 @@ use crate::chat::contents::{ContentByRevisionRow, ContentRow, Digest};
 use crate::chat::direct::DirectRow;
 use crate::chat::files::deleted::DeletedFileRow;
 use crate::chat::files::{
-    DroppedRoomRow, FileRoomRow, FileRow, ReleasedRow, RemovedFileRow, RoomFileRow, UnreferencedRow, UsageRow,
+    DroppedRoomRow, FileMessageRow, FileRoomRow, FileRow, ReleasedRow, RemovedFileRow, RoomFileRow, UnreferencedRow,
+    UsageRow,
 };
 use crate::chat::invitations::{InvitationRow, UserInvitationRow};
 use crate::chat::mentions::{MentionRow, ThreadMentionRow};
@@ -79,6 +81,7 @@ use crate::matrix::devices::key_changes::KeyChangeRow;
 use crate::matrix::devices::keys::{KeyCountsRow, OneTimeKeyRow, UploadedKeysRow};
 use crate::matrix::devices::to_device::{InboxSizeRow, ToDeviceRow};
 use crate::matrix::devices::{DeviceRow, DeviceTokenRow};
+use crate::matrix::earlier_stays::StaysBackfillRow;
 use crate::matrix::pushers::{PusherUsersRow, PushersRow};
 use crate::matrix::rows::*;
 use crate::moderation::bulk_redactions::{PendingPurgeRow, PurgeRow};
@@ -114,10 +117,18 @@ enum DeletedWith {
     Message,
 }
 
+/// Lets all rules read a row, unless it is marked as `content`.
+macro_rules! plain_row {
+    ($row:ident) => {
+        impl PlainRow for $row {}
+    };
+    ($row:ident content) => {};
+}
+
 macro_rules! keys {
     ($(
         $(#[$doc:meta])*
-        $key:ident $(<$key_lifetime:lifetime>)? { $($field:ident: $part:ty),* $(,)? } = $tag:literal, $row:ident = $kind:literal, $deleted_with:ident;
+        $key:ident $(<$key_lifetime:lifetime>)? { $($field:ident: $part:ty),* $(,)? } = $tag:literal, $row:ident = $kind:literal, $deleted_with:ident $(, $content:ident)?;
     )*) => {
         /// One struct for each type of key.
         pub mod at {
@@ -164,6 +175,8 @@ macro_rules! keys {
                 const KIND: Kind = Kind::new($kind, stringify!($row));
             }
 
+            plain_row!($row $($content)?);
+
             impl<'a> RowKey<'a> for at::$key $(<$key_lifetime>)? {
                 type Row = $row;
                 const TAG: u8 = $tag;
@@ -197,7 +210,7 @@ macro_rules! keys {
 }
 
 // The table of all keys. In each line, the first number is the key's tag, and the second is the kind of its row.
-// Neither is ever reused, and a key's layout never changes.
+// Neither is ever reused, and a key's layout never changes. Only `access/content.rs` reads a row that is marked `content`.
 keys! {
     /// The store's counters and its replicated clock: one row, written with every change.
     System {} = 0x01, SystemRow = 16, Nothing;
@@ -345,6 +358,13 @@ keys! {
     /// A user who is invited to the room.
     Invitation { room: RoomId, user: UserId } = 0x27, InvitationRow = 62, Room;
 
+    /// The parts of the room's history that the user may read. The row outlives the membership.
+    #[doc(hidden)]
+    Stays { room: RoomId, user: UserId } = 0x2b, StaysRow = 9, Room;
+    /// The unfinished search for the stays that ended before cluster version 6.
+    #[doc(hidden)]
+    StaysBackfill {} = 0x2c, StaysBackfillRow = 10, Nothing;
+
     /// Marks a room that has a retention limit.
     Forgetful { room: RoomId } = 0x28, RetentionIndexRow = 128, Room;
     /// The progress of a bulk redaction of one sender's messages, keyed by the revision that started the redaction.
@@ -356,13 +376,13 @@ keys! {
     GoneRoom { room: RoomId } = 0x25, DeletedRoomRow = 51, Nothing;
 
     /// A message.
-    Message { room: RoomId, seq: Seq } = 0x30, MessageRow = 24, Room;
+    Message { room: RoomId, seq: Seq } = 0x30, MessageRow = 24, Room, content;
     /// The message that a sender first sent under a `client_id`.
     ClientId<'a> { room: RoomId, sender: UserId, client_id: &'a str } = 0x31, ClientIdRow = 25, Room;
     /// A room event other than a send. `index` numbers the events of a revision, from 0.
-    Feed { room: RoomId, rev: Revision, index: u32 } = 0x32, FeedRow = 26, Room;
+    Feed { room: RoomId, rev: Revision, index: u32 } = 0x32, FeedRow = 26, Room, content;
     /// An earlier text of a message, keyed by the revision that set the text.
-    MessageRevision { room: RoomId, seq: Seq, rev: Revision } = 0x33, MessageRevisionRow = 32, Message;
+    MessageRevision { room: RoomId, seq: Seq, rev: Revision } = 0x33, MessageRevisionRow = 32, Message, content;
 
     /// The timer and the stop request of a message that is streaming.
     Streaming { room: RoomId, seq: Seq } = 0xc9, StreamingRow = 250, Message;
@@ -370,9 +390,9 @@ keys! {
     Call { room: RoomId } = 0xca, CallRow = 251, Room;
 
     /// The reactions to a message, each with its count.
-    Reactions { room: RoomId, seq: Seq } = 0x34, ReactionsRow = 42, Message;
+    Reactions { room: RoomId, seq: Seq } = 0x34, ReactionsRow = 42, Message, content;
     /// One user's reactions to a message.
-    Reacted { room: RoomId, seq: Seq, user: UserId } = 0x35, UserReactionsRow = 43, Message;
+    Reacted { room: RoomId, seq: Seq, user: UserId } = 0x35, UserReactionsRow = 43, Message, content;
     /// A pinned message.
     Pin { room: RoomId, seq: Seq } = 0x36, PinRow = 44, Message;
     /// A message that mentions the user. Root's id stands for a mention of the whole room.
@@ -447,6 +467,9 @@ keys! {
     FileRoom { file: FileId, room: RoomId } = 0x73, FileRoomRow = 143, Nothing;
     /// The reverse index of `FileRoom`. It outlives the room until the sweep has released the file.
     RoomFile { room: RoomId, file: FileId } = 0x74, RoomFileRow = 144, Nothing;
+    /// A message that has got the file since cluster version 6.
+    #[doc(hidden)]
+    FileMessage { room: RoomId, file: FileId, seq: Seq } = 0x2d, FileMessageRow = 11, Room;
     /// A deleted room that still has `RoomFile` rows.
     DroppedRoom { room: RoomId } = 0x75, DroppedRoomRow = 145, Nothing;
     /// The removal queue of files without references.
@@ -467,7 +490,7 @@ keys! {
     Expiry { at_ms: u64, what: Expiring } = 0x42, ExpiryRow = 31, Nothing;
 
     /// A report about a message, keyed by the revision that created the report.
-    Report { rev: Revision } = 0x43, ReportRow = 132, Nothing;
+    Report { rev: Revision } = 0x43, ReportRow = 132, Nothing, content;
 
     /// A lock and its exclusive holder.
     Lock { lock: LockId } = 0x50, LockRow = 35, Nothing;
@@ -527,15 +550,15 @@ keys! {
     /// The counters of a room's timeline. The row outlives the room, and then marks it as deleted.
     MatrixRoom { room: RoomId } = 0xd4, MatrixRoomRow = 185, Nothing;
     /// A Matrix event that is not a message.
-    Timeline { room: RoomId, point: Point } = 0xd5, TimelineRow = 186, Room;
+    Timeline { room: RoomId, point: Point } = 0xd5, TimelineRow = 186, Room, content;
     /// A room's current state event. `name` holds its type and its state key.
     RoomState<'a> { room: RoomId, name: &'a str } = 0xd6, RoomStateRow = 187, Room;
     /// An index of the state events in a timeline.
     StateLog { room: RoomId, point: Point } = 0xd7, StateLogRow = 188, Room;
     /// What a message's Matrix event shows, if the message's row does not.
-    Original { room: RoomId, seq: Seq } = 0xd8, OriginalRow = 189, Message;
+    Original { room: RoomId, seq: Seq } = 0xd8, OriginalRow = 189, Message, content;
     /// The content of an edit, a reaction or another event that refers to the message.
-    Related { room: RoomId, seq: Seq, relation: u32, point: Point } = 0xd9, RelatedRow = 190, Message;
+    Related { room: RoomId, seq: Seq, relation: u32, point: Point } = 0xd9, RelatedRow = 190, Message, content;
     /// The events of one user's reactions to a message.
     Annotations { room: RoomId, seq: Seq, user: UserId } = 0xda, AnnotationsRow = 191, Message;
     /// A user's Matrix membership. It outlives the native one, and the room.

@@ -1,6 +1,7 @@
 //! Which commands may use the last space of nearly full disks. The leader asks before it proposes, so this is no rule of
 //! apply and needs no cluster version.
 
+use crate::chat::history::hidden::HideHistory;
 use crate::chat::posting::UpdatePosting;
 use crate::engine::command::Patch;
 use crate::engine::prelude::*;
@@ -42,11 +43,12 @@ pub fn admission(view: &dyn View, envelope: &Envelope) -> Result<Admission, Fata
         Command::AddFactor(_) => caller()?.map_or(Ok(false), |caller| is_admin(read, caller.id))?,
         // An admin cannot be suspended before they have lost their role.
         Command::UpdateUser(update) if changes_only_role(update) => by_admin()?,
-        Command::UpdateRoom(update) | Command::UpdatePosting(UpdatePosting { update, .. })
-            if matches!(update.retention.0, Patch::Set(_)) =>
-        {
-            by_admin()?
-        }
+        Command::UpdateRoom(update)
+        | Command::UpdatePosting(UpdatePosting { update, .. })
+        | Command::HideHistory(HideHistory {
+            posting: UpdatePosting { update, .. },
+            ..
+        }) if matches!(update.retention.0, Patch::Set(_)) => by_admin()?,
         Command::SendEvent(event) if event.is_removal() => by_admin()?,
         // These record an admin's action on the cluster. Other notes wait in memory.
         Command::NoteAudit(audit) if audit.notes.iter().all(|note| note.end == AuditResult::Begun) => true,

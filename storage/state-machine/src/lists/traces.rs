@@ -5,13 +5,13 @@
 use blake2::{Blake2b256, Digest};
 
 use crate::access::bans::BanRow;
+use crate::access::content::{borrow_unrestricted, decode_unrestricted};
 use crate::accounts::erased::{ERASED_NAME, ErasedCounts, ErasureRow, Proof, is_erased};
 use crate::accounts::retained::Holder;
 use crate::bus::consumers::{self, Queue, QueueRow};
 use crate::bus::incoming::IncomingRow;
 use crate::bus::locks::rows::LockRow;
 use crate::chat::files::{self, FileRow};
-use crate::chat::history::visit_messages;
 use crate::chat::invitations::{self, InvitationRow};
 use crate::chat::mentions::{self, MessageLocation};
 use crate::chat::messages::KIND_DEFAULT;
@@ -22,7 +22,7 @@ use crate::deletion::rooms;
 use crate::engine::apply::dedup;
 use crate::engine::prelude::*;
 use crate::engine::private_events::{PrivateEvent, PrivateEventRow};
-use crate::engine::rows::{ClientIdRow, DedupRow, FeedRow, MessageRowRef};
+use crate::engine::rows::{ClientIdRow, DedupRow, FeedRow};
 use crate::engine::version::UNDO;
 use crate::entity::RoomKind;
 use crate::lists::keys::Key;
@@ -181,7 +181,7 @@ pub(crate) fn is_trace(targets: &Targets, key: Key<'_>, value: &[u8]) -> Result<
             targets.has(row.room.created_by) || hooks.any(|hook| targets.has(hook.maker))
         }
         Key::Message(_) => {
-            let row = MessageRowRef::from_bytes(value)?;
+            let row = borrow_unrestricted(value)?;
             let is_erased = row.sender_name == ERASED_NAME && row.redacted_at_ms.is_some();
             let revs = [row.head.created_rev, row.rev];
             let mentions_target = |names: &str| names.split(' ').any(|name| targets.is_mentioned(name, revs));
@@ -191,13 +191,13 @@ pub(crate) fn is_trace(targets: &Targets, key: Key<'_>, value: &[u8]) -> Result<
         }
         Key::Reacted(key) => targets.has(key.user),
         Key::File(_) => targets.has(FileRow::from_bytes(value)?.sender),
-        Key::Feed(key) => match &mut FeedRow::from_bytes(value)?.body {
+        Key::Feed(key) => match &mut decode_unrestricted::<FeedRow>(value)?.body {
             // The scan itself has removed this reaction, and its key may be the user's own text.
             EventBody::Reaction { user, key, .. } if user == ERASED_NAME => may_be_personal(key),
             body => names_in(body).any(|name| targets.had_name(name, key.rev)),
         },
         Key::Report(_) => {
-            let row = ReportRow::from_bytes(value)?;
+            let row = decode_unrestricted::<ReportRow>(value)?;
             row.by_id
                 .0
                 .map_or_else(|| targets.has_name(&row.by), |id| targets.has(id))
@@ -245,10 +245,12 @@ pub(crate) fn remove<V: View>(
             context.delete(key);
             context.touch(Touched::Queues);
         }
-        Key::Queue(key) => consumers::delete(context, &Queue::hook(key.name.to_owned()), &decode(value)?)?,
-        Key::Room(at::Room { room }) => erase_in_room(context, targets, room, decode(value)?)?,
-        Key::RetainedRoom(key) => erase_in_retained_room(context, targets, key.room, decode(value)?)?,
-        Key::Message(at::Message { room, seq }) => erase_in_message(context, targets, room, seq, decode(value)?)?,
+        Key::Queue(key) => consumers::delete(context, &Queue::hook(key.name.to_owned()), &decode_unrestricted(value)?)?,
+        Key::Room(at::Room { room }) => erase_in_room(context, targets, room, decode_unrestricted(value)?)?,
+        Key::RetainedRoom(key) => erase_in_retained_room(context, targets, key.room, decode_unrestricted(value)?)?,
+        Key::Message(at::Message { room, seq }) => {
+            erase_in_message(context, targets, room, seq, decode_unrestricted(value)?)?
+        }
         Key::Reacted(key) => {
             for reaction in reactions::keys_of(&context.read(), key)? {
                 context.next_revision();
@@ -257,12 +259,12 @@ pub(crate) fn remove<V: View>(
             }
         }
         Key::File(_) => {
-            let row: FileRow = decode(value)?;
+            let row: FileRow = decode_unrestricted(value)?;
             files::remove_now(context, &row)?;
             targets.count(row.sender, |counts| &mut counts.files);
         }
-        Key::Feed(key) => erase_in_event(context, targets, key, decode(value)?)?,
-        Key::Report(at::Report { rev }) => reports::delete(context, decode::<ReportRow>(value)?.room, rev),
+        Key::Feed(key) => erase_in_event(context, targets, key, decode_unrestricted(value)?)?,
+        Key::Report(at::Report { rev }) => reports::delete(context, decode_unrestricted::<ReportRow>(value)?.room, rev),
         Key::Pin(key) => rewrite(context, key, value, |row| erase(&mut row.by))?,
         Key::Ban(key) => rewrite(context, key, value, |row| erase(&mut row.by))?,
         Key::Purge(key) => rewrite(context, key, value, |row| erase(&mut row.by))?,
@@ -274,7 +276,7 @@ pub(crate) fn remove<V: View>(
                 erase(user);
             }
         })?,
-        Key::Dedup(key) => dedup::forget(context, key, &decode(value)?),
+        Key::Dedup(key) => dedup::forget(context, key, &decode_unrestricted(value)?),
         Key::Audit(key) => context.delete_invisible(key),
         _ => targets.matrix_ids.remove(context, key, value)?,
     }
@@ -350,17 +352,13 @@ fn has_no_other_sender<V: View>(
     let messages = tail.last_seq.0 + 1 - tail.first_seq.0;
     let mut has_no_other = messages <= DELETED_ROOM_MESSAGES_MAX;
     if has_no_other {
-        visit_messages(
-            &*context.state,
-            context.space,
-            room,
-            tail.first_seq,
-            messages as usize,
-            &mut |_, message| {
+        context
+            .read()
+            .unrestricted()
+            .visit_messages(room, tail.first_seq, messages as usize, &mut |_, message| {
                 has_no_other &= targets.has(message.sender);
                 Ok(())
-            },
-        )?;
+            })?;
     }
     Ok(has_no_other)
 }
@@ -455,14 +453,10 @@ fn rewrite<'k, K: RowKey<'k>, V: View>(
     value: &[u8],
     change: impl FnOnce(&mut K::Row),
 ) -> Result<(), Fatal> {
-    let mut row = decode(value)?;
+    let mut row = decode_unrestricted(value)?;
     change(&mut row);
     context.put_invisible(key, &row);
     Ok(())
-}
-
-fn decode<R: Row>(value: &[u8]) -> Result<R, Fatal> {
-    Ok(R::from_bytes(value)?)
 }
 
 /// Returns the hash that replaces the `client_id` of an erased user's message.

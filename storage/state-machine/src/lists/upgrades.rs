@@ -8,11 +8,12 @@ use crate::engine::command::{Caller, Envelope};
 use crate::engine::prelude::*;
 use crate::engine::rows::{JournalStartRow, VersionRow};
 use crate::engine::version::{
-    DEVICE_OPTIONS, FORMER_ACCOUNTS, JOURNAL, KIND_INDEX, LOCKS_SESSIONS_EDITS, POLICY, VERSION_FIRST,
+    DEVICE_OPTIONS, FORMER_ACCOUNTS, JOURNAL, KIND_INDEX, LOCKS_SESSIONS_EDITS, POLICY, STAYS, VERSION_FIRST,
 };
 use crate::feeds::audit::Note;
 use crate::feeds::changes;
 use crate::lists::commands::Command;
+use crate::matrix::earlier_stays;
 use crate::policy::look_alikes;
 
 /// Raises the cluster version to any higher number, even one that this build does not know. A node whose build does not
@@ -58,6 +59,9 @@ impl Rules for RaiseVersion {
         }
         if version < DEVICE_OPTIONS && to >= DEVICE_OPTIONS {
             push::begin_backfill(context)?;
+        }
+        if version < STAYS && to >= STAYS {
+            earlier_stays::begin(context)?;
         }
         context.put_invisible(at::Version {}, &VersionRow { version: to });
         Ok(Applied::new(VersionRaised { version: to }))

@@ -86,7 +86,7 @@ impl TypedQuery for PlanChecks {
                     sender,
                     client_id,
                 })?
-                && let Some(row) = read.row(at::Message { room, seq: earlier.seq })?
+                && let Some(row) = read.unrestricted().row(at::Message { room, seq: earlier.seq })?
             {
                 repeated.push((index, messages::original_text(read, room, earlier.seq, &row)?));
             }

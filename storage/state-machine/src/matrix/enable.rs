@@ -185,7 +185,7 @@ fn backfill_row<V: View>(context: &mut Context<'_, V>, key: &[u8], value: &[u8])
         Some(Key::Reacted(own @ at::Reacted { room, seq, .. })) => {
             let read = context.read();
             let (message, keys) = (
-                read.require(at::Message { room, seq })?,
+                read.unrestricted().require(at::Message { room, seq })?,
                 reactions::keys_of(&read, own)?,
             );
             let mut timeline = Timeline::require(context, room)?;

@@ -6,6 +6,7 @@ use serde_json::json;
 use super::devices::to_device::{self, ToDeviceRow};
 use super::rows::{AccountDataRow, OriginalRow, RelatedRow};
 use super::timeline::{Timeline, redacted_content};
+use crate::access::content::decode_unrestricted;
 use crate::access::event_kinds::{AVATAR, NAME, REDACTION, TOPIC};
 use crate::access::room_state::{self, StoredContent, TimelineRow};
 use crate::engine::prelude::*;
@@ -48,7 +49,7 @@ impl ErasedIds {
             .any(|(_, id, anonymous)| id != anonymous && value.windows(id.len()).any(|window| window == id.as_bytes()));
         Ok(match key {
             Key::Timeline(_) => {
-                let event = TimelineRow::from_bytes(value)?;
+                let event = decode_unrestricted::<TimelineRow>(value)?;
                 has_id || self.has(event.sender) || self.is_subject_of(&event)
             }
             Key::Original(_) | Key::Related(_) | Key::AccountData(_) => has_id,
@@ -72,16 +73,16 @@ impl ErasedIds {
         value: &[u8],
     ) -> Result<(), Fatal> {
         match key {
-            Key::Timeline(key) => self.erase_event(context, key, Row::from_bytes(value)?)?,
+            Key::Timeline(key) => self.erase_event(context, key, decode_unrestricted(value)?)?,
             Key::Original(key) => {
-                let mut row = OriginalRow::from_bytes(value)?;
+                let mut row = decode_unrestricted::<OriginalRow>(value)?;
                 if let OriginalRow::Event(event) = &mut row {
                     self.replace_in(&mut event.content);
                 }
                 context.put_invisible(key, &row);
             }
             Key::Related(key) => {
-                let mut row = RelatedRow::from_bytes(value)?;
+                let mut row = decode_unrestricted::<RelatedRow>(value)?;
                 self.replace_in(&mut row.content);
                 context.put_invisible(key, &row);
             }

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::content;
 use super::rows::OriginalRow;
+use crate::access::content::ContentReader;
 use crate::access::event_ids::{EventId, PARTS, Point, media_uri};
 use crate::access::room_state;
 use crate::chat::files::{self, File, MESSAGE_FILES_MAX};
@@ -29,12 +30,12 @@ pub(super) fn point_of<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, seq
 
 /// Returns the message that has an event at this point.
 pub(super) fn at_point<V: View + ?Sized>(
-    read: &Reader<'_, V>,
+    content: &ContentReader<'_, V>,
     room: RoomId,
     point: Point,
 ) -> Result<Option<(Seq, MessageRow)>, Fatal> {
     let Some(seq) = point.seq() else { return Ok(None) };
-    let row = read.row(at::Message { room, seq })?;
+    let row = content.row(at::Message { room, seq })?;
     Ok(row
         .filter(|row| row.head.created_rev == point.rev)
         .map(|row| (seq, row)))

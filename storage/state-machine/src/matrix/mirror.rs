@@ -105,6 +105,9 @@ pub(super) fn room_changed<V: View>(
     if before.join != after.join {
         timeline.put_state(JOIN_RULES, "", &join_rules(after))?;
     }
+    if before.hides_history != after.hides_history {
+        timeline.put_state(HISTORY_VISIBILITY, "", &history_visibility(after))?;
+    }
     if is_native && before.posting != after.posting {
         let users = state_content(&timeline.context.read(), room, POWER_LEVELS)?["users"].take();
         timeline.put_state(POWER_LEVELS, "", &levels::of_native_room(after, &users))?;
@@ -175,12 +178,12 @@ fn before_edit<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq, af
         return Ok(());
     };
     let read = timeline.context.read();
-    let before = read.require(at::Message { room, seq })?;
+    let before = read.unrestricted().require(at::Message { room, seq })?;
     // Clients may have read any state of a streaming message, so its end is always an edit.
     if before.text == after.text && before.streaming == after.streaming {
         return Ok(());
     }
-    let original = read.row(at::Original { room, seq })?;
+    let original = read.unrestricted().row(at::Original { room, seq })?;
     let new_content = match &original {
         Some(OriginalRow::Event(event)) => {
             let mut content = room_state::parse(&event.content);
@@ -216,9 +219,9 @@ fn before_redaction<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Se
         return Ok(());
     };
     let read = timeline.context.read();
-    let row = read.require(at::Message { room, seq })?;
+    let row = read.unrestricted().require(at::Message { room, seq })?;
     if row.text.is_some() {
-        for part in 0..messages::part_count(&row, read.row(at::Original { room, seq })?.as_ref())? {
+        for part in 0..messages::part_count(&row, read.unrestricted().row(at::Original { room, seq })?.as_ref())? {
             timeline.add_redaction(Point::of_message(row.head.created_rev, seq, part), &json!({}))?;
         }
     }
@@ -233,7 +236,11 @@ fn trim<V: View>(context: &mut Context<'_, V>, room: RoomId, before: Revision) -
     let (to, mut bytes_left) = (Point::before(before), TRIMMED_BYTES_MAX);
     while bytes_left > 0 {
         let [from, to] = [timeline.row.trimmed_to, to].map(|point| at::Timeline { room, point });
-        let events = timeline.context.read().rows(from..to, false, TRIMMED_AT_ONCE)?;
+        let events = timeline
+            .context
+            .read()
+            .unrestricted()
+            .rows(from..to, false, TRIMMED_AT_ONCE)?;
         if events.is_empty() {
             break;
         }
@@ -263,6 +270,15 @@ fn join_rules(room: &RoomRow) -> Value {
     json!({ "join_rule": if room.is_open() { "public" } else { "invite" } })
 }
 
+fn history_visibility(room: &RoomRow) -> Value {
+    let visibility = match room.kind {
+        RoomKind::Public => "world_readable",
+        _ if room.hides_history.0 => "joined",
+        _ => "shared",
+    };
+    json!({ "history_visibility": visibility })
+}
+
 /// A native room is in the directory of both APIs if anybody may join it.
 fn publish_if_open<V: View>(context: &mut Context<'_, V>, room: RoomId, row: &RoomRow) {
     match row.is_open() {
@@ -280,12 +296,7 @@ impl<V: View> Timeline<'_, '_, V> {
         self.put_state(CREATE, "", &json!({ "creator": creator, "room_version": ROOM_VERSION }))?;
         self.put_state(POWER_LEVELS, "", &levels::of_native_room(row, &json!({})))?;
         self.put_state(JOIN_RULES, "", &join_rules(row))?;
-        let visibility = if row.kind == RoomKind::Public {
-            "world_readable"
-        } else {
-            "shared"
-        };
-        self.put_state(HISTORY_VISIBILITY, "", &json!({ "history_visibility": visibility }))?;
+        self.put_state(HISTORY_VISIBILITY, "", &history_visibility(row))?;
         if !matrix_name(row, true).is_empty() {
             self.put_state(NAME, "", &json!({ "name": matrix_name(row, true) }))?;
         }
@@ -365,7 +376,7 @@ impl<V: View> Timeline<'_, '_, V> {
         let found = annotations.0.iter().find(|(other, _)| reactions::is_same(other, key));
         match (found, messages::point_of(&read, room, seq)?) {
             (Some(&(_, point)), _) if !there => {
-                let event = read.require(at::Timeline { room, point })?;
+                let event = read.unrestricted().require(at::Timeline { room, point })?;
                 self.redact(point, event, &json!({}))?;
             }
             (None, Some(target)) if there => {

@@ -48,8 +48,8 @@ impl Rules for PutReadMarkers {
         let (room, user, read) = (self.room, context.caller.id, context.read());
         let NativeRoom { name, .. } = NativeRoom::joined(&read, &context.caller, room)?;
         for point in [self.public, self.private, self.fully_read].into_iter().flatten() {
-            let exists =
-                messages::at_point(&read, room, point)?.is_some() || read.row(at::Timeline { room, point })?.is_some();
+            let exists = messages::at_point(&read.unrestricted(), room, point)?.is_some()
+                || read.unrestricted().row(at::Timeline { room, point })?.is_some();
             MatrixRefusal::NoEvent.unless(exists)?;
         }
         // The native command must come first, because receipts share a revision and so must not end one.

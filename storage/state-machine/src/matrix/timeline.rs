@@ -10,8 +10,10 @@ use crate::access::history::{MatrixMemberRow, MatrixRoomRow, Membership, Stay};
 use crate::access::room_state::{
     self, Relation, RoomStateRow, StoredContent, TimelineRow, Transaction, state_event, state_name,
 };
+use crate::access::stays::{Bound, History};
 use crate::chat::history::visibility::first_seq_from;
 use crate::engine::prelude::*;
+use crate::engine::version::STAYS;
 use crate::entity::RoomKind;
 
 /// What a state event counts for beside its type, key and content.
@@ -33,11 +35,7 @@ pub(super) struct Timeline<'c, 'a, V: View> {
 impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
     /// Begins the timeline of a room that has none.
     pub(super) fn create(context: &'c mut Context<'a, V>, room: RoomId) -> Self {
-        let row = MatrixRoomRow {
-            shared_from: Some(Point::START),
-            ..MatrixRoomRow::default()
-        };
-        Self::new(context, room, row)
+        Self::new(context, room, MatrixRoomRow::new())
     }
 
     /// Returns `None` if Matrix is not enabled, the backfill has not reached the room, or the room is being deleted.
@@ -90,7 +88,7 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
         let (room, mut point) = (self.room, Point::first_event(self.rev));
         if self.row.event_rev >= self.rev {
             let [from, to] = [point, Point::after(self.rev)].map(|point| at::Timeline { room, point });
-            let last = self.context.read().rows(from..to, true, 1)?.pop();
+            let last = self.context.read().unrestricted().rows(from..to, true, 1)?.pop();
             point = last.map_or(point, |(last, _)| last.point.next());
         }
         let mut event = TimelineRow {
@@ -208,7 +206,7 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
         self.context
             .put_invisible(at::StateLog { room, point }, &StateLogRow { name });
         if (kind, key) == (HISTORY_VISIBILITY, "") {
-            visibility::change(&mut self.row, point, content);
+            visibility::change(&mut self.row, point, content["history_visibility"].as_str());
             self.store(Touched::Timeline { room });
         }
         Ok(point)
@@ -239,12 +237,8 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
         let was = |wanted| before.is_some_and(|before| before.membership == wanted);
         let (is_joined, mut stay) = (membership == Membership::Join, before.and_then(|before| before.stay));
         if is_joined && !was(Membership::Join) {
-            let invitation = before.filter(|_| was(Membership::Invite) && self.row.shows_since_invitation);
-            let first = self
-                .row
-                .shared_from
-                .or(invitation.map(|row| row.event))
-                .unwrap_or(event);
+            let invitation = before.filter(|_| was(Membership::Invite)).map(|row| row.event);
+            let first = self.row.start_of_stay(invitation, event);
             stay = Some(Stay {
                 joined: event,
                 left: None,
@@ -268,6 +262,9 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
             is_direct: read.room(room)?.kind == RoomKind::Direct,
             returned: before.map(|before| before.returned).unwrap_or_default(),
         };
+        if let Some(stay) = row.stay.filter(|_| is_joined != was(Membership::Join)) {
+            self.record_stay(user, stay)?;
+        }
         self.row.invited += u64::from(membership == Membership::Invite);
         self.row.invited -= u64::from(was(Membership::Invite));
         self.context.put_invisible(at::MatrixMember { user, room }, &row);
@@ -276,6 +273,24 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
         }
         self.store(Touched::MatrixMember { room, user, is_joined });
         Ok(event)
+    }
+
+    /// Adds a stay that has just begun or ended to the user's history. The first one needs no row until it ends.
+    fn record_stay(&mut self, user: UserId, stay: Stay) -> Result<(), Fatal> {
+        let (read, room) = (self.context.read(), self.room);
+        if self.row.is_native || self.context.version < STAYS {
+            return Ok(());
+        }
+        let history = match (History::stored(&read, user, room)?, stay.left) {
+            (None, None) => return Ok(()),
+            (Some(earlier), None) => earlier.with(stay.start()..Bound::END),
+            (stored, Some(left)) => {
+                let end = Bound::after_messages(left.next(), &read.tail(room)?);
+                stored.unwrap_or_else(|| History::since(stay)).until(end)
+            }
+        };
+        history.store(self.context, user, room);
+        Ok(())
     }
 }
 

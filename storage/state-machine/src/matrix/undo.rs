@@ -207,7 +207,7 @@ fn last_invitation<V: View>(read: &Reader<'_, V>, room: RoomId, user: UserId) ->
     let Some(point) = current.and_then(|(_, event)| event.previous) else {
         return Ok(None);
     };
-    let event = read.require(at::Timeline { room, point })?;
+    let event = read.unrestricted().require(at::Timeline { room, point })?;
     Ok((room_state::parse(event.inline_content())["membership"] == Membership::Invite.word()).then_some(point))
 }
 
@@ -246,7 +246,7 @@ impl<V: View> Timeline<'_, '_, V> {
     /// Appends the user's member event again. It gets the user's profile, if that has changed since.
     fn repeat_member(&mut self, user: UserId, membership: Membership, point: Point) -> Result<(), Fatal> {
         let (read, room) = (self.context.read(), self.room);
-        let event = read.require(at::Timeline { room, point })?;
+        let event = read.unrestricted().require(at::Timeline { room, point })?;
         let profile = profile_since(&read, user, point)?.filter(|_| membership == Membership::Join);
         let content = profile.unwrap_or_else(|| room_state::parse(event.inline_content()));
         self.sender = event.sender;

@@ -4,7 +4,6 @@
 //! ([`crate::RedactMessage`]). A new leader continues where the previous one stopped.
 
 use crate::access::roles::RoomAccess;
-use crate::chat::history::visit_messages;
 pub use crate::chat::messages::sender::Sender;
 use crate::chat::reactions::{RemoveReaction, keys_of};
 use crate::engine::prelude::*;
@@ -172,12 +171,13 @@ pub fn next_task(view: &dyn View, space: SpaceId, messages: usize) -> Result<Opt
         }
     }
     let count = end.0.saturating_sub(next.0) as usize;
-    visit_messages(view, space, room, next, count, &mut |seq, message| {
-        if message.sender == purge.sender && message.redacted_at_ms.is_none() {
-            found.push(seq);
-        }
-        Ok(())
-    })?;
+    read.unrestricted()
+        .visit_messages(room, next, count, &mut |seq, message| {
+            if message.sender == purge.sender && message.redacted_at_ms.is_none() {
+                found.push(seq);
+            }
+            Ok(())
+        })?;
     Ok(Some(RedactionStep {
         room,
         began,

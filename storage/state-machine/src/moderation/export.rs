@@ -1,9 +1,10 @@
 //! The queries for the export of all that is stored about one user. For that user and for admins.
 
+use crate::access::content::{borrow_unrestricted, decode_unrestricted};
 use crate::chat::files::{File, FileRow};
 use crate::chat::reactions;
 use crate::engine::prelude::*;
-use crate::engine::rows::{MessageRevisionRow, MessageRowRef};
+use crate::engine::rows::MessageRevisionRow;
 use crate::engine::version::ERASURE;
 use crate::entity::{Message, MessageRevision};
 use crate::lists::keys::Key;
@@ -181,16 +182,16 @@ fn item(
     };
     Ok(Some(match key {
         Key::Message(at::Message { room, seq })
-            if MessageRowRef::from_bytes(value)?.sender == who.id && read.has_room(room)? =>
+            if borrow_unrestricted(value)?.sender == who.id && read.has_room(room)? =>
         {
             MadeItem::Message(Box::new(
-                MessageRow::from_bytes(value)?.entity(read.room(room)?.name, seq),
+                decode_unrestricted::<MessageRow>(value)?.entity(read.room(room)?.name, seq),
             ))
         }
         Key::MessageRevision(at::MessageRevision { room, seq, rev })
-            if read.require(at::Message { room, seq })?.sender == who.id && read.has_room(room)? =>
+            if read.unrestricted().require(at::Message { room, seq })?.sender == who.id && read.has_room(room)? =>
         {
-            let MessageRevisionRow { text, at_ms, .. } = Row::from_bytes(value)?;
+            let MessageRevisionRow { text, at_ms, .. } = decode_unrestricted(value)?;
             let (room, revision) = (read.room(room)?.name, MessageRevision { rev, text, at_ms });
             MadeItem::EarlierText { room, seq, revision }
         }
@@ -203,7 +204,7 @@ fn item(
             }
         }
         Key::Report(at::Report { rev }) => {
-            let row = ReportRow::from_bytes(value)?;
+            let row = decode_unrestricted::<ReportRow>(value)?;
             if row.by_id.0 != Some(who.id) {
                 return Ok(None);
             }
@@ -211,7 +212,7 @@ fn item(
             MadeItem::Report(Box::new(Report {
                 message: None,
                 copy: None,
-                ..row.entity(read, rev)?
+                ..row.entity(&read.unrestricted(), rev)?
             }))
         }
         Key::File(_) => match FileRow::from_bytes(value)? {

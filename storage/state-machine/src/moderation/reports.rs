@@ -3,10 +3,12 @@
 //! Admins see all reports. A room's moderators see those of their room, without the reporter's name. Anybody can own a
 //! room, so moderators can only take a report off their own list, and never see those about their own messages.
 
+use crate::access::content::{ContentReader, decode_unrestricted};
 use crate::access::roles::RoomAccess;
+use crate::access::stays::History;
 use crate::accounts::erased;
 use crate::engine::prelude::*;
-use crate::engine::version::{MODERATION, MODERATION_TOOLS};
+use crate::engine::version::{MODERATION, MODERATION_TOOLS, STAYS};
 use crate::entity::{Message, RoomKind};
 use crate::policy::quota;
 use crate::{fields, names};
@@ -16,7 +18,7 @@ pub struct ReportRow {
     pub(crate) room: RoomId,
     /// The room's name, stored so that the report can show it after the room is deleted.
     room_name: String,
-    seq: Seq,
+    pub(crate) seq: Seq,
     pub(crate) by: String,
     reason: String,
     at_ms: u64,
@@ -124,6 +126,7 @@ impl Rules for CloseReport {
         PrivilegedAction::SeeReports.only_if(context.caller.is_admin())?;
         let row = context
             .read()
+            .unrestricted()
             .row(at::Report { rev })?
             .ok_or(Refusal::NoReport { report: rev })?;
         context.check_conditions(Some(rev))?;
@@ -169,10 +172,15 @@ impl Rules for DismissReport {
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
         let (read, who, rev) = (context.read(), &context.caller, self.report);
-        let room = moderated_room(&read, who, &self.room)?;
+        let (room, history) = moderated_room(&read, who, &self.room)?;
         let missing = || Refusal::NoReport { report: rev };
         read.row(at::RoomReport { room, rev })?.ok_or_else(missing)?;
-        let mut row = read.require(at::Report { rev })?;
+        let history = if context.version >= STAYS {
+            history
+        } else {
+            History::UNRESTRICTED
+        };
+        let mut row = read.within(&history).row(at::Report { rev })?.ok_or_else(missing)?;
         if !row.is_shown_to(&read, who)? {
             return Err(missing().into());
         }
@@ -214,18 +222,21 @@ impl TypedQuery for ListRoomReports {
 
     /// The reporter's name is empty.
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
-        let room = moderated_room(read, who, &self.room)?;
+        let (room, history) = moderated_room(read, who, &self.room)?;
         let after = self
             .page
             .after
             .map(|rev| at::RoomReport { room, rev }.encode(read.space));
         let report = |key: &[u8], _: &[u8]| {
             let rev = at::RoomReport::decode(key)?.rev;
-            let row = ReportRow {
-                by: String::new(),
-                ..read.require(at::Report { rev })?
+            let content = read.within(&history);
+            let Some(mut row) = content.row(at::Report { rev })? else {
+                return Ok(None);
             };
-            row.is_shown_to(read, who)?.then(|| row.entity(read, rev)).transpose()
+            row.by.clear();
+            row.is_shown_to(read, who)?
+                .then(|| row.entity(&content, rev))
+                .transpose()
         };
         let group = KeyGroup::of::<at::RoomReport>(room);
         Ok(list(read, group, after, self.page.limit, report, |last| last.report)?)
@@ -236,10 +247,10 @@ fn moderated_room<V: View + ?Sized>(
     read: &Reader<'_, V>,
     who: &AuthenticatedCaller,
     name: &str,
-) -> Result<RoomId, Stop> {
-    let found = read.accessible_room(who, name)?;
+) -> Result<(RoomId, History), Stop> {
+    let (found, history) = read.readable_room(who, name)?;
     RoomAccess::of(read, who, name, &found)?.check_reports()?;
-    Ok(found.room)
+    Ok((found.room, history))
 }
 
 impl ReportRow {
@@ -251,11 +262,15 @@ impl ReportRow {
         })
     }
 
-    pub(crate) fn entity<V: View + ?Sized>(self, read: &Reader<'_, V>, report: Revision) -> Result<Report, Fatal> {
+    pub(crate) fn entity<V: View + ?Sized>(
+        self,
+        content: &ContentReader<'_, V>,
+        report: Revision,
+    ) -> Result<Report, Fatal> {
         let (room, seq) = (self.room, self.seq);
         // The room may have come back under another name.
-        let name = read.row(at::Room { room })?.map(|row| row.name);
-        let message = read.row(at::Message { room, seq })?.filter(|_| name.is_some());
+        let name = content.read.row(at::Room { room })?.map(|row| row.name);
+        let message = content.row(at::Message { room, seq })?.filter(|_| name.is_some());
         let name = name.unwrap_or(self.room_name);
         Ok(Report {
             report,
@@ -309,8 +324,8 @@ impl TypedQuery for ListReports {
         PrivilegedAction::SeeReports.only_if(who.is_admin())?;
         let after = self.after.map(|rev| at::Report { rev }.encode(read.space));
         let report = |key: &[u8], value: &[u8]| {
-            let row = ReportRow::from_bytes(value)?;
-            row.entity(read, at::Report::decode(key)?.rev).map(Some)
+            let row = decode_unrestricted::<ReportRow>(value)?;
+            row.entity(&read.unrestricted(), at::Report::decode(key)?.rev).map(Some)
         };
         let group = KeyGroup::all::<at::Report>();
         Ok(list(read, group, after, self.limit, report, |last| last.report)?)

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::access::content::decode_unrestricted;
 use crate::chat::history::search;
 use crate::chat::rooms::retained;
 use crate::chat::rooms::retention::HOUR_MS;
@@ -92,7 +93,7 @@ fn batch_start<V: View + ?Sized>(
     tail: &RoomTailRow,
     seq: Seq,
 ) -> Result<Seq, Fatal> {
-    match read.row(at::Message { room, seq })? {
+    match read.unrestricted().row(at::Message { room, seq })? {
         Some(row) => search(read, room, tail, |head| head.created_rev >= row.head.created_rev),
         None => Ok(seq),
     }
@@ -210,7 +211,7 @@ fn remove_messages<V: View>(
     let mut replies: BTreeMap<Seq, Vec<Seq>> = BTreeMap::new();
     for (key, value) in rows {
         let seq = at::Message::decode(&key)?.seq;
-        let row = MessageRow::from_bytes(&value)?;
+        let row = decode_unrestricted::<MessageRow>(&value)?;
         if let Some(client_id) = &row.client_id {
             let sender = row.sender;
             context.delete(at::ClientId {
@@ -231,7 +232,7 @@ fn remove_messages<V: View>(
             mentions::delete(context, site, user);
         }
         mentions::delete_retained(context, site, mentioned)?;
-        files::remove_references(context, room, &row.files.0)?;
+        files::remove_references(context, (room, seq), &row.files.0)?;
         first_rev.get_or_insert(row.head.created_rev);
         last = Some(row);
     }
@@ -243,7 +244,7 @@ fn remove_messages<V: View>(
     }
     let missing = || Fatal::Corrupt(format!("messages {first} to {to} of room {room} are missing"));
     let (last, first_rev) = last.zip(first_rev).ok_or_else(missing)?;
-    let next = context.read().row(at::Message { room, seq: to })?;
+    let next = context.read().unrestricted().row(at::Message { room, seq: to })?;
     let next_rev = next.map_or(context.rev, |next| next.head.created_rev);
     remove_events(context, room, first_rev, next_rev)?;
     context.announce(Change::Trimmed(room, next_rev))?;
@@ -263,7 +264,7 @@ fn remove_events<V: View>(
         .state
         .scan(&key_of(from), &key_of(to), false, EVENTS_REMOVED_MAX)?;
     for (key, value) in rows {
-        if FeedRow::from_bytes(&value)?.body.seq().is_some() {
+        if decode_unrestricted::<FeedRow>(&value)?.body.seq().is_some() {
             context.delete(at::Feed::decode(&key)?);
         }
     }

@@ -2,6 +2,7 @@
 //! again. There can be too many for one command, so the leader's cleanup does the steps after the first.
 
 use crate::access::levels;
+use crate::access::stays::{Bound, History};
 use crate::chat::members;
 use crate::chat::receipts::ReadState;
 use crate::deletion::rooms;
@@ -254,6 +255,10 @@ fn restore<V: View>(
         true => Touched::Retained { room, seq: Seq(0) },
         false => Touched::Joined { room, user },
     });
+    // The deletion of a user has ended their stay. It goes on as if they had never left.
+    if let Some(history) = History::stored(&context.read(), user, room)? {
+        history.until(Bound::END).store(context, user, room);
+    }
     context.announce(Change::MemberReturned(room, user, in_matrix))?;
     Ok(member.role)
 }

@@ -95,6 +95,10 @@ pub(crate) fn check(world: &World) {
                     && has(Key::File(at::File { file })) != has(Key::RemovedFile(at::RemovedFile { file }))
             }
             Key::RoomFile(at::RoomFile { room, file }) => has(Key::FileRoom(at::FileRoom { file, room })),
+            Key::FileMessage(at::FileMessage { room, file, seq }) => {
+                has(message(room, seq)) && has(Key::FileRoom(at::FileRoom { file, room }))
+            }
+            Key::Stays(it) => has(room(it.room)),
             Key::Unnamed(it) => has(Key::File(at::File { file: it.file })),
             Key::Dead(it) => has(Key::Window(at::Window { queue: it.queue })),
             Key::Content(_) => any!(Key::File(_)),

@@ -33,7 +33,7 @@ pub(crate) fn leader_step(world: &World, now_ms: u64) -> Option<Envelope> {
 }
 
 /// Does the leader's steps, and returns how many there were.
-fn finish(world: &mut World, now_ms: u64) -> usize {
+pub(crate) fn finish(world: &mut World, now_ms: u64) -> usize {
     let mut steps = 0;
     while let Some(step) = leader_step(world, now_ms) {
         world.apply(at(now_ms), &step).response.unwrap();

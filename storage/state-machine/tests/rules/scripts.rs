@@ -20,7 +20,7 @@ mod matrix;
 mod matrix_devices;
 mod moderation;
 mod push;
-mod runner;
+pub(crate) mod runner;
 mod sign_in;
 mod streaming;
 mod undo;
@@ -117,6 +117,7 @@ scripts! {
     sessions
     shared_locks
     strangers
+    stays
     streaming
     suspensions
     threads

@@ -343,6 +343,7 @@ pub(crate) fn room(room: &Room) -> String {
     optional(&mut line, "join", room.join.0.map(|join| format!("{join:?}")));
     optional(&mut line, "keeps", room.retention.0.map(|kept| format!("{kept:?}")));
     optional(&mut line, "attributes", room.attributes.as_ref());
+    optional(&mut line, "hides_history", room.hides_history.0.then_some(true));
     if room.posting.0 != Posting::default() {
         write!(line, " send={:?} slow={}", room.posting.0.send, room.posting.0.slow_ms).unwrap();
     }

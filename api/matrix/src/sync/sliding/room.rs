@@ -83,12 +83,7 @@ impl RoomReader<'_> {
         );
         let limit = self.selected.settings.iter().map(|it| it.timeline_limit).max();
         let is_wanted = |event: &Event| !self.ignored.hides(event);
-        let mut page = room.events(
-            from..Point::END,
-            true,
-            limit.unwrap_or(0).min(self.events_max),
-            &is_wanted,
-        )?;
+        let mut page = room.latest_events(from..Point::END, limit.unwrap_or(0).min(self.events_max), &is_wanted)?;
         page.events.reverse();
         let has_new_state = room.has_state_from(from);
         if let Some(since) = self

@@ -285,6 +285,7 @@ class Summary(TypedDict):
     created_at: str
     created_by: str
     first_seq: int
+    hide_history: NotRequired[bool]
     id: int
     join: NotRequired[Join]
     joined_seq: int
@@ -435,6 +436,7 @@ class Room(TypedDict):
     created_at: str
     created_by: str
     first_seq: int
+    hide_history: NotRequired[bool]
     id: int
     join: NotRequired[Join]
     kind: RoomKind
@@ -2671,6 +2673,7 @@ class RoomList(TypedDict):
 
 class RoomPatch(TypedDict):
     attributes: NotRequired[Attributes | None]
+    hide_history: NotRequired[bool | None]
     join: NotRequired[Join | None]
     retention: NotRequired[RetentionPatch | None]
     send: NotRequired[Senders | None]

@@ -399,9 +399,16 @@ export class Room extends RoomRequests {
       case "reaction":
         this.#timeline.apply(event);
         break;
-      case "room":
-        this.#setSummary(withRoom(this.#summary, event.data));
+      case "room": {
+        const summary = withRoom(this.#summary, event.data);
+        if (this.#summary.hide_history && !summary.hide_history) {
+          // Earlier messages have become readable.
+          void this.reload(summary);
+        } else {
+          this.#setSummary(summary);
+        }
         break;
+      }
       case "member":
         this.#members.apply(event.data);
         if (event.data.user === me.user && event.data.role) {

@@ -54,8 +54,9 @@ export function withRoom(summary: Summary, event: EventOf<"room">["data"]): Summ
   if ("deleted" in event) {
     return summary;
   }
-  const { title, attributes, join, retention, send, slow_ms, ...present } = event;
-  return { ...summary, ...present, title, attributes, join, retention, send, slow_ms, last_seq: summary.last_seq };
+  const { title, attributes, join, retention, send, slow_ms, hide_history, ...present } = event;
+  const optional = { title, attributes, join, retention, send, slow_ms, hide_history };
+  return { ...summary, ...present, ...optional, last_seq: summary.last_seq };
 }
 
 export function withEdit(summary: Summary, event: EventOf<"edit"> | EventOf<"redact">): Summary {

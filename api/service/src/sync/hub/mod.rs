@@ -19,10 +19,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use quorate_client::wire::Delta;
+use quorate_state_machine::chat::history::hidden::ListExcluded;
 use quorate_state_machine::feeds::user_feed::{Departure, GetFeedAt, TryFollowJournal, WithDepartures};
 use quorate_state_machine::{
-    Activity, Caller, Code, FeedPage, FollowJournal, GetFeed, GetFeedByRooms, GetPosition, ListActivity,
-    ListMemberships, Memberships, Position, Recipients, Rejection, Revision, RoomId, Topic, UserId,
+    Activity, Audience, Caller, Code, FeedPage, FollowJournal, GetFeed, GetFeedByRooms, GetPosition, ListActivity,
+    ListMemberships, Memberships, Position, Recipients, Rejection, Revision, RoomId, Seq, Topic, UserId,
 };
 use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard};
 use tokio_util::sync::CancellationToken;
@@ -100,6 +102,30 @@ impl Hub {
     pub(super) async fn present(&self) -> Vec<UserId> {
         let live = self.live.lock().await;
         live.as_ref().map(|live| live.index.present()).unwrap_or_default()
+    }
+
+    /// Sends appended text to the listeners who may read its message. If that cannot be decided, they all wait for the next
+    /// checkpoint.
+    pub(super) async fn emit_delta(&self, room: RoomId, delta: &Delta) {
+        let mut live = self.live.lock().await;
+        let Some(LiveIndex { index, .. }) = live.as_mut().filter(|live| live.index.has_room(room)) else {
+            return;
+        };
+        let (seq, deadline) = (Seq(delta.seq), Instant::now() + self.request_timeout);
+        for must_be_quick in [true, false] {
+            let question = ListExcluded {
+                room,
+                seq,
+                members: index.in_room(room),
+                must_be_quick,
+            };
+            if let Ok(answered) = self.replica.ask(Caller::Root, question, local(deadline)).await
+                && let Ok(Some(excluded)) = answered.answer
+            {
+                let data = (self.encoding.delta)(delta);
+                return index.emit_ephemeral(Recipients::Members(room), &excluded, Ephemeral::Delta, data);
+            }
+        }
     }
 
     /// Sends events that are not stored, such as typing, to their listeners.

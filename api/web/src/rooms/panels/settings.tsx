@@ -8,6 +8,8 @@ import { t } from "../../texts.js";
 
 const WAITS_MS = [5, 10, 30, 60, 300, 900, 3600].map((seconds) => seconds * 1000);
 const AGES_MS = [1, 7, 30, 90, 365].map((days) => days * 86_400_000);
+/** Begins the name of a room that a Matrix client has created. Only such a client sets who reads its history. */
+const MATRIX_PREFIX = "matrix:";
 
 /**
  * The form for the room's settings. It sends only what the user has changed, so that it neither undoes another
@@ -98,6 +100,22 @@ export function RoomSettings({ room }: { room: Room }): VNode {
             }}
           />
           {kind === "public" && <small>{t.staysPublic}</small>}
+        </div>
+      )}
+      {isOwner && kind === "group" && !room.name.startsWith(MATRIX_PREFIX) && (
+        <div>
+          <Choice
+            label={t.newMembersRead}
+            options={[
+              ["all", t.wholeHistory],
+              ["new", t.onlyNewMessages],
+            ]}
+            value={(change.hide_history ?? summary.hide_history) ? "new" : "all"}
+            onChange={(shown) => {
+              set({ hide_history: shown === "new" });
+            }}
+          />
+          {summary.hide_history && change.hide_history === false && <small>{t.showsHistoryAgain}</small>}
         </div>
       )}
       {isOwner && (

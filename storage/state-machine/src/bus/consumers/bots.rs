@@ -44,6 +44,7 @@ pub(crate) fn is_own<V: View + ?Sized>(read: &Reader<'_, V>, bot: UserId, change
         return Ok(false);
     };
     Ok(read
+        .unrestricted()
         .row(at::Message { room, seq })?
         .is_some_and(|row| row.sender == bot))
 }

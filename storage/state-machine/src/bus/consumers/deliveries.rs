@@ -9,7 +9,7 @@ use super::window::{Delivery, DeliveryId, Lost, Nack, Runner, WindowRow};
 use super::{Queue, QueueKind, QueueRefusal, QueueRow, VISIBILITY_MS, check_range, dead, retained};
 use crate::bus::hooks;
 use crate::engine::prelude::*;
-use crate::engine::version::{BOTS, BUS};
+use crate::engine::version::{BOTS, BUS, STAYS};
 use crate::feeds::changes::{self, ScanProgress, Start};
 use crate::fields;
 use crate::ids::Position;
@@ -166,7 +166,12 @@ fn fill<V: View + ?Sized>(
             first_at_ms: None,
         }));
     }
-    let walked = changes::scan(read, (window.cursor, &row.filter), looked_max, |item| {
+    let viewer = if read.version()? >= STAYS {
+        row.viewer(read)?
+    } else {
+        None
+    };
+    let walked = changes::scan(read, (window.cursor, &row.filter), viewer, looked_max, |item| {
         ready += usize::from(window.insert(item, now_ms));
         space -= 1;
         ready < wanted && space > 0

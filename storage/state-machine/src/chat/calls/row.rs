@@ -88,7 +88,7 @@ impl CallRow {
         let Some(row) = read.row(at::Call { room })?.filter(|row| !row.peers.is_empty()) else {
             return Ok(None);
         };
-        let message = read.row(at::Message { room, seq: row.seq })?;
+        let message = read.unrestricted().row(at::Message { room, seq: row.seq })?;
         Ok(message.filter(|it| it.redacted_at_ms.is_none()).map(|_| row))
     }
 
@@ -170,7 +170,7 @@ impl CallRow {
         let (read, seq) = (context.read(), self.seq);
         let is_direct = read.require(at::Room { room })?.kind == RoomKind::Direct;
         let are_all_declining = !self.declined.is_empty() && self.declined.len() as u64 + 1 >= read.tail(room)?.members;
-        let mut message = read.require(at::Message { room, seq })?;
+        let mut message = read.unrestricted().require(at::Message { room, seq })?;
         context.next_revision();
         self.state = match self.state {
             State::Waiting if self.peers.is_empty() => State::Missed(context.rev),

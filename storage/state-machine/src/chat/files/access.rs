@@ -3,7 +3,6 @@
 
 use super::references::{FILE_ROOMS_MAX, FileRoomRow};
 use super::{File, FileRow, LinkKey};
-use crate::access::history::Floor;
 use crate::engine::file_id::FileId;
 use crate::engine::prelude::*;
 use crate::entity::UserRole;
@@ -135,13 +134,7 @@ pub(super) fn may_read_as_user<V: View + ?Sized>(
         if split_fatal(read.check_room_access(&plain, &room.name, &found))?.is_err() || plain.used_admin_access.take() {
             continue;
         }
-        // A member of a Matrix room may be barred from the messages before they joined.
-        let floor = Floor::of(read, &plain, &found)?.seq;
-        if FileRoomRow::from_bytes(&value)?
-            .last_seq
-            .0
-            .is_none_or(|seq| seq >= floor)
-        {
+        if FileRoomRow::from_bytes(&value)?.is_readable(read, &plain, &found, row.file.id)? {
             return Ok(true);
         }
     }

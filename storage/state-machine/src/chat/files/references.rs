@@ -3,7 +3,7 @@
 
 use super::access::{may_read, may_read_as_user};
 use super::{FileRow, UNREFERENCED_TTL_MS, pack, unpack};
-use crate::access::history::Floor;
+use crate::access::stays::History;
 use crate::engine::file_id::FileId;
 use crate::engine::prelude::*;
 use crate::engine::version::{AVATAR_ACCESS, DISK_ERASURE, FILES};
@@ -21,7 +21,46 @@ pub(crate) struct FileRoomRow {
     pub(super) last_seq: Since<5, Option<Seq>>,
     /// True if only other users than the uploader have sent the file to the room.
     pub(super) is_forwarded: Since<5, bool>,
+    /// Whether a message has got the file since cluster version 6. Each such message has a `FileMessage` row.
+    is_indexed: Since<6, bool>,
+    /// What [`Self::last_unindexed`] returned at that time.
+    last_unindexed: Since<6, Option<Seq>>,
 }
+
+impl FileRoomRow {
+    /// Returns the last message that got the file before cluster version 6. It is 0 if that message is unknown.
+    fn last_unindexed(&self) -> Option<Seq> {
+        match self.is_indexed.0 {
+            true => self.last_unindexed.0,
+            false => Some(self.last_seq.0.unwrap_or_default()),
+        }
+    }
+
+    /// Returns whether the caller, who may enter the room, may read one of its messages with the file.
+    pub(super) fn is_readable<V: View + ?Sized>(
+        &self,
+        read: &Reader<'_, V>,
+        who: &AuthenticatedCaller,
+        found: &RoomNameRow,
+        file: FileId,
+    ) -> Result<bool, Fatal> {
+        let (room, history) = (found.room, History::of(read, who, found)?);
+        if history.is_whole() || self.last_unindexed().is_some_and(|seq| history.has_message(seq)) {
+            return Ok(true);
+        }
+        for part in history.seqs(Seq(0)..Seq(u64::MAX)) {
+            let [from, to] = [part.start, part.end].map(|seq| at::FileMessage { room, file, seq });
+            if !read.rows(from..to, false, 1)?.is_empty() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+/// The number of references from one message. An edit adds its references before it removes the earlier ones.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct FileMessageRow(u32);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct RoomFileRow {}
@@ -122,7 +161,7 @@ fn check_forwarding<V: View>(
     forwarded: &mut u64,
 ) -> Result<(), Stop> {
     let is_others = row.sender != context.caller.id && !context.caller.is_root();
-    if !is_others || !here.map_or(Ok(true), |here| is_below_floor(context, room, here))? {
+    if !is_others || !here.map_or(Ok(true), |here| is_hidden(context, room, row.file.id, here))? {
         return Ok(());
     }
     // Ignore admin rights. Otherwise an admin could post the file to their own room and read it there unaudited.
@@ -158,9 +197,16 @@ fn count_message<V: View>(
         messages: here.map_or(0, |here| here.messages) + 1,
         last_seq: context.since(Some(last_seq)),
         is_forwarded: context.since(is_forwarded),
+        is_indexed: context.since(true),
+        last_unindexed: context.since(here.and_then(|here| here.last_unindexed())),
     };
     let file = row.file.id;
     context.put(at::FileRoom { file, room }, &here);
+    if here.is_indexed.0 {
+        let key = at::FileMessage { room, file, seq };
+        let count = context.read().row(key)?.map_or(0, |row| row.0);
+        context.put(key, &FileMessageRow(count + 1));
+    }
     Ok(())
 }
 
@@ -192,28 +238,33 @@ fn count_room<V: View>(
     Ok(())
 }
 
-/// Returns whether all the room's messages with the file are older than the history that the caller may read.
-fn is_below_floor<V: View>(context: &Context<'_, V>, room: RoomId, here: FileRoomRow) -> Result<bool, Fatal> {
-    let (read, Some(last_seq)) = (context.read(), here.last_seq.0) else {
-        return Ok(false);
-    };
+/// Returns whether all the room's messages with the file are hidden from the caller.
+fn is_hidden<V: View>(context: &Context<'_, V>, room: RoomId, file: FileId, here: FileRoomRow) -> Result<bool, Fatal> {
+    let read = context.read();
     let found = read.require(at::RoomName {
         name: &read.room(room)?.name,
     })?;
-    Ok(last_seq < Floor::of(&read, &context.caller, &found)?.seq)
+    Ok(!here.is_readable(&read, &context.caller, &found, file)?)
 }
 
 /// Removes the file references of a message that is being redacted or removed.
 pub(crate) fn remove_references<V: View>(
     context: &mut Context<'_, V>,
-    room: RoomId,
+    (room, seq): (RoomId, Seq),
     packed: &[u8],
 ) -> Result<(), Fatal> {
     for file in unpack(packed)?.into_iter().filter(|file| !file.is_removed()) {
-        let key = at::FileRoom { file: file.id, room };
+        let file = file.id;
+        let key = at::FileMessage { room, file, seq };
+        match context.read().row(key)? {
+            Some(FileMessageRow(count @ 2..)) => context.put(key, &FileMessageRow(count - 1)),
+            Some(_) => context.delete(key),
+            None => {}
+        }
+        let key = at::FileRoom { file, room };
         let row = context.read().require(key)?;
         match row.messages - 1 {
-            0 => release_from_room(context, room, file.id)?,
+            0 => release_from_room(context, room, file)?,
             messages => context.put(key, &FileRoomRow { messages, ..row }),
         }
     }

@@ -5,13 +5,13 @@
 //! others (`lists/cleanup.rs`).
 
 use super::{File, FileRoomRow, FileRow, access, deleted, pack, references, unpack};
+use crate::access::content::{borrow_unrestricted, decode_unrestricted};
 use crate::accounts::blocks;
 use crate::chat::contents::{self, Content, Digest};
 use crate::chat::edits;
 use crate::chat::rooms::retained;
 use crate::engine::file_id::FileId;
 use crate::engine::prelude::*;
-use crate::engine::rows::MessageRowRef;
 use crate::engine::version::ERASURE;
 use crate::lists::refusals::moderation::ModerationRefusal;
 
@@ -185,15 +185,15 @@ fn search_room<V: View>(
     let mut last = None;
     for (key, value) in &rows {
         let seq = *last.insert(at::Message::decode(key)?.seq);
-        let mut files = unpack(MessageRowRef::from_bytes(value)?.files.0)?;
+        let mut files = unpack(borrow_unrestricted(value)?.files.0)?;
         let Some(found) = files.iter_mut().find(|found| found.id == file && !found.is_removed()) else {
             continue;
         };
         let removed = std::mem::replace(found, File::removed(file));
-        let mut row = MessageRow::from_bytes(value)?;
+        let mut row = decode_unrestricted::<MessageRow>(value)?;
         row.files.0 = pack(&files);
         edits::store_amended(context, room, seq, row)?;
-        references::remove_references(context, room, &pack(&[removed]))?;
+        references::remove_references(context, (room, seq), &pack(&[removed]))?;
     }
     Ok(last)
 }

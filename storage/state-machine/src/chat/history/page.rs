@@ -2,8 +2,10 @@
 
 use std::ops::Range;
 
+use crate::access::content::{ContentReader, decode_unrestricted};
+use crate::access::stays::History;
 use crate::engine::prelude::*;
-use crate::engine::rows::{FeedRow, MessageRowRef};
+use crate::engine::rows::FeedRow;
 use crate::entity::{Message, MessageRef};
 use crate::ids::Epoch;
 
@@ -50,6 +52,7 @@ pub struct StoredPage<'a> {
     pub(super) undeleted_rev: Revision,
     /// The user who reads the page.
     pub(super) reader: UserId,
+    pub(super) history: &'a History,
     /// The page's seqs are `start..stop`. All of these messages exist.
     pub(super) start: u64,
     pub(super) stop: u64,
@@ -64,6 +67,11 @@ impl<'a> StoredPage<'a> {
 
     pub(crate) fn reader(&self) -> UserId {
         self.reader
+    }
+
+    pub(crate) fn content(&self) -> ContentReader<'a, dyn View + 'a> {
+        let (view, space) = (self.view, self.space);
+        Reader { view, space }.within(self.history)
     }
 
     pub fn room(&self) -> RoomId {
@@ -115,7 +123,7 @@ impl<'a> StoredPage<'a> {
         self.view
             .visit(&start, &end, false, EVENTS_SCANNED_MAX, &mut |_, value| {
                 events += 1;
-                edited |= FeedRow::from_bytes(value)?.body.modifies_message();
+                edited |= decode_unrestricted::<FeedRow>(value)?.body.modifies_message();
                 Ok(())
             })?;
         // If the scan reached its limit, a later event may be an edit.
@@ -131,38 +139,16 @@ impl<'a> StoredPage<'a> {
         let Range { start, end } = seqs;
         let wanted = usize::try_from(end.saturating_sub(start)).expect("a page is bounded");
         let mut found = 0;
-        visit_messages(self.view, self.space, self.room, Seq(start), wanted, &mut |seq, row| {
-            found += 1;
-            visit(&row.entity(self.room_name, seq));
-            Ok(())
-        })?;
+        self.content()
+            .visit_messages(self.room, Seq(start), wanted, &mut |seq, row| {
+                found += 1;
+                visit(&row.entity(self.room_name, seq));
+                Ok(())
+            })?;
         if found < wanted {
             let detail = format!("room {} is missing messages between {start} and {end}", self.room);
             return Err(Fatal::Corrupt(detail));
         }
         Ok(())
     }
-}
-
-/// Calls `visit` for up to `limit` messages starting at `from`, without copying them. A missing sequence number is
-/// reported as corruption.
-pub(crate) fn visit_messages(
-    view: &dyn View,
-    space: SpaceId,
-    room: RoomId,
-    from: Seq,
-    limit: usize,
-    visit: &mut dyn FnMut(Seq, MessageRowRef<'_>) -> Result<(), Fatal>,
-) -> Result<(), Fatal> {
-    let start = at::Message { room, seq: from }.encode(space);
-    let end = KeyGroup::of::<at::Message>(room).range(space).end;
-    let mut seq = from;
-    view.visit(&start, &end, false, limit, &mut |key, value| {
-        if at::Message::decode(key)? != (at::Message { room, seq }) {
-            return Err(Fatal::Corrupt(format!("message {seq} of room {room} is missing")));
-        }
-        visit(seq, MessageRowRef::from_bytes(value)?)?;
-        seq = Seq(seq.0 + 1);
-        Ok(())
-    })
 }

@@ -1,6 +1,7 @@
 //! Relates the points of history visibility to messages.
 
 use crate::access::event_ids::Point;
+use crate::access::stays::Bound;
 use crate::chat::history::search;
 use crate::engine::prelude::*;
 
@@ -26,8 +27,20 @@ pub(crate) fn first_seq_from<V: View + ?Sized>(
     }
 }
 
-/// Returns whether some member may have a floor above this message. It reads no member.
+pub(crate) fn bound_at<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    tail: &RoomTailRow,
+    point: Point,
+) -> Result<Bound, Fatal> {
+    Ok(Bound::new(point, first_seq_from(read, room, tail, point)?))
+}
+
+/// Returns whether the message may be hidden from some member. It reads no member.
 pub(crate) fn may_hide<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, seq: Seq) -> Result<bool, Fatal> {
+    if read.row(at::Room { room })?.is_none_or(|row| row.hides_history.0) {
+        return Ok(true);
+    }
     let row = read.row(at::MatrixRoom { room })?.filter(|row| !row.is_native);
     Ok(match row.map(|row| row.shared_from) {
         None => false,

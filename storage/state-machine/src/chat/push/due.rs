@@ -6,6 +6,7 @@ use std::collections::btree_map::Entry;
 
 use super::devices::Endpoints;
 use super::{NotifyLevel, PushCursor, QuietHours, Target, check_root, has_devices};
+use crate::access::stays::History;
 use crate::accounts::blocks;
 use crate::chat::calls::{self, CallRow, KIND_CALL};
 use crate::chat::messages::KIND_SYSTEM;
@@ -347,7 +348,8 @@ struct LiveMessage {
 
 impl LiveMessage {
     fn find(read: &Read<'_>, room: RoomId, seq: Seq) -> Result<Option<Self>, Fatal> {
-        let row = read.row(at::Message { room, seq })?;
+        // The message is read once for all users. `notice` applies each user's history.
+        let row = read.unrestricted().row(at::Message { room, seq })?;
         let Some(row) = row.filter(|row| row.redacted_at_ms.is_none()) else {
             return Ok(None);
         };
@@ -431,7 +433,7 @@ fn notice(read: &Read<'_>, room: &Room, said: &LiveMessage, due: Due) -> Result<
         return Ok(None);
     }
     let account = read.user(user)?;
-    if !account.may_act() {
+    if !account.may_act() || !History::of_user(read, user, room.id)?.has_message(said.seq) {
         return Ok(None);
     }
     let name = account.name;

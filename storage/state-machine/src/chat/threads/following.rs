@@ -145,7 +145,7 @@ pub(super) fn add_first_followers<V: View>(
     }
     for seq in messages {
         if users.len() < OLD_REPLIES_READ_MAX
-            && let Some(message) = read.row(at::Message { room, seq })?
+            && let Some(message) = read.unrestricted().row(at::Message { room, seq })?
         {
             users.insert(message.sender);
             users.extend(mentions::mentioned_users(&read, message.mentions.0.as_deref())?);

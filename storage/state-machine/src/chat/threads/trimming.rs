@@ -80,7 +80,11 @@ pub(crate) fn trim<V: View>(
             row.removed_root = Since(Some(RemovedRoot {
                 rev: context.rev,
                 removed_at_ms: context.wall_ms,
-                sent_at_ms: context.read().require(at::Message { room, seq: thread })?.sent_at_ms,
+                sent_at_ms: context
+                    .read()
+                    .unrestricted()
+                    .require(at::Message { room, seq: thread })?
+                    .sent_at_ms,
             }));
             ended.push(next..thread);
             next = Seq(thread.0 + 1);

@@ -166,7 +166,7 @@ impl TypedQuery for ListUnreadThreads {
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
         let (name, limit) = (&self.0.room, self.0.limit as usize);
-        let found = read.accessible_room(who, name)?;
+        let (found, history) = read.readable_room(who, name)?;
         let (room, mut by_last_reply) = (found.room, BTreeMap::new());
         if let Some(member) = read.member(room, who.id, &who.name)? {
             let mut threads = unread_replies(read, room, &member)?;
@@ -178,7 +178,7 @@ impl TypedQuery for ListUnreadThreads {
         }
         let mut rest = by_last_reply.range(..self.0.after.unwrap_or(Seq(u64::MAX))).rev();
         let page = rest.by_ref().take(limit);
-        let items = page.map(|(_, &(thread, row))| render(read, room, name, thread, row, who));
+        let items = page.map(|(_, &(thread, row))| render(&read.within(&history), room, name, thread, row, who));
         let items: Vec<Thread> = items.collect::<Result<_, Fatal>>()?;
         let next = rest.next().and(items.last()).map(|last| last.last_seq);
         Ok(ListPage { items, next })

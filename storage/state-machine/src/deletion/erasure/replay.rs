@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::EraseUser;
+use crate::access::content::borrow_unrestricted;
 use crate::accounts::erased::{ERASED_NAME, ErasureRow, Proof, is_erased};
 use crate::engine::prelude::*;
-use crate::engine::rows::MessageRowRef;
 
 /// Returns the users who are erased or are being erased, each with the time at which that was done.
 pub fn erased_users(view: &dyn View) -> Result<BTreeMap<UserId, Option<u64>>, Fatal> {
@@ -40,7 +40,7 @@ pub fn commands_to_erase(view: &dyn View, users: &BTreeSet<UserId>) -> Result<Ve
     if !nameless.is_empty() {
         let range = KeyGroup::all::<at::Message>().range(space);
         view.visit(&range.start, &range.end, false, usize::MAX, &mut |_, value| {
-            let row = MessageRowRef::from_bytes(value)?;
+            let row = borrow_unrestricted(value)?;
             if row.sender_name != ERASED_NAME && nameless.remove(&row.sender) {
                 commands.push(EraseUser::new(row.sender_name.to_owned(), Some(row.sender)));
             }

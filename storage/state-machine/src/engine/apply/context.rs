@@ -8,7 +8,7 @@ use crate::engine::codec::{self, Since};
 use crate::engine::command::Conditions;
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::rejection::{Fatal, Stop};
-use crate::engine::rows::{FeedRow, Row, SystemRow, TimersRow};
+use crate::engine::rows::{FeedRow, PlainRow, Row, SystemRow, TimersRow};
 use crate::engine::version::FEEDS;
 use crate::engine::view::{Overlay, View};
 use crate::ids::{Revision, RoomId, Seq, SpaceId};
@@ -217,7 +217,7 @@ impl<'a, V: View> Context<'a, V> {
     }
 
     /// Reads a row without caching it, for rows that no other command in the entry will need.
-    pub(crate) fn read_uncached<'k, K: RowKey<'k>>(&self, key: K) -> Result<Option<K::Row>, Stop> {
+    pub(crate) fn read_uncached<'k, K: RowKey<'k, Row: PlainRow>>(&self, key: K) -> Result<Option<K::Row>, Stop> {
         let value = self.state.get_once(&key.encode(self.space))?;
         Ok(value
             .map(|bytes| K::Row::from_bytes(&bytes))

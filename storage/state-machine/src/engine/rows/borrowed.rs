@@ -2,13 +2,13 @@
 
 use bincode::BorrowDecode;
 
-use super::{MessageHead, MessageRow, Row};
-use crate::engine::codec::{self, DecodeError, Since};
+use super::MessageHead;
+use crate::engine::codec::Since;
 use crate::engine::streaming::Streaming;
 use crate::entity::MessageRef;
 use crate::ids::{Revision, Seq, UserId};
 
-/// The fields of [`MessageRow`], in the same order.
+/// The fields of [`super::MessageRow`], in the same order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, BorrowDecode)]
 pub(crate) struct MessageRowRef<'a> {
     pub(crate) head: MessageHead,
@@ -32,10 +32,6 @@ pub(crate) struct MessageRowRef<'a> {
 }
 
 impl<'a> MessageRowRef<'a> {
-    pub(crate) fn from_bytes(bytes: &'a [u8]) -> Result<Self, DecodeError> {
-        codec::borrow_decode_formed(MessageRow::KIND, bytes)
-    }
-
     pub(crate) fn entity(self, room: &'a str, seq: Seq) -> MessageRef<'a> {
         MessageRef {
             room,
@@ -66,6 +62,8 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::engine::codec;
+    use crate::engine::rows::{MessageRow, Row};
 
     fn text() -> impl Strategy<Value = String> {
         prop_oneof!["[a-z\"\\\\é刚😀\u{0}\n]{0,40}", Just("x".repeat(70_000))]
@@ -119,7 +117,7 @@ mod tests {
         #[test]
         fn borrowed_and_owned_decoding_agree(row in row(), damage in any::<(usize, u8)>(), cut in any::<usize>()) {
             let bytes = row.to_bytes();
-            let borrowed = MessageRowRef::from_bytes(&bytes).unwrap();
+            let borrowed = codec::borrow_decode_formed::<MessageRowRef<'_>>(MessageRow::KIND, &bytes).unwrap();
             prop_assert_eq!((borrowed.head, borrowed.sender), (row.head, row.sender));
             let message = row.entity("r".to_owned(), Seq(1));
             prop_assert_eq!(message.borrowed(), borrowed.entity("r", Seq(1)));
@@ -130,8 +128,8 @@ mod tests {
             let index = damage.0 % damaged.len();
             damaged[index] ^= damage.1;
             for bytes in [&damaged[..], &bytes[..cut % bytes.len()], &[&bytes[..], &[0]].concat()] {
-                let owned = MessageRow::from_bytes(bytes).map(|row| row.entity("r".to_owned(), Seq(1)));
-                let borrowed = MessageRowRef::from_bytes(bytes).map(|row| row.entity("r", Seq(1)).to_message());
+                let owned = codec::decode_formed::<MessageRow>(MessageRow::KIND, bytes).map(|row| row.entity("r".to_owned(), Seq(1)));
+                let borrowed = codec::borrow_decode_formed::<MessageRowRef<'_>>(MessageRow::KIND, bytes).map(|row| row.entity("r", Seq(1)).to_message());
                 prop_assert_eq!(owned.ok(), borrowed.ok());
             }
         }

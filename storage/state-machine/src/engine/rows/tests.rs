@@ -25,14 +25,14 @@ use crate::{
 fn golden<R: Row + PartialEq + std::fmt::Debug>(row: R, bytes: &str) {
     let encoded = row.to_bytes();
     assert_eq!(hex::encode(&encoded), bytes);
-    assert_eq!(R::from_bytes(&encoded).unwrap(), row);
+    assert_eq!(codec::decode_formed::<R>(R::KIND, &encoded).unwrap(), row);
     // Decoding rejects missing bytes, extra bytes, another kind, and the form of a later build.
-    assert!(R::from_bytes(&encoded[..encoded.len() - 1]).is_err());
-    assert!(R::from_bytes(&[encoded.as_slice(), &[0]].concat()).is_err());
+    assert!(codec::decode_formed::<R>(R::KIND, &encoded[..encoded.len() - 1]).is_err());
+    assert!(codec::decode_formed::<R>(R::KIND, &[encoded.as_slice(), &[0]].concat()).is_err());
     for (at, more) in [(0, 1), (1, u8::try_from(VERSION_MAX).unwrap())] {
         let mut other = encoded.clone();
         other[at] += more;
-        assert!(R::from_bytes(&other).is_err());
+        assert!(codec::decode_formed::<R>(R::KIND, &other).is_err());
     }
 }
 
@@ -260,6 +260,7 @@ fn rows() {
             join: Since(None),
             retention: Since(None),
             absences: Since::default(),
+            hides_history: Since(false),
         },
         "13010172010101540005060161",
     );
@@ -274,6 +275,7 @@ fn rows() {
             has_hidden: Since::default(),
             is_matrix: Since::default(),
             undeleted_rev: Since::default(),
+            hides_history: Since(false),
         },
         "1401030204",
     );
@@ -888,6 +890,7 @@ fn outcomes() {
         join: Since(None),
         retention: Since(None),
         absences: Since::default(),
+        hides_history: Since(false),
     };
     for (response, bytes) in [
         (

@@ -1,8 +1,8 @@
 //! Adds the current content to the items of the change feed.
 
-use super::{Item, NamedObject};
-use crate::access::history::Floor;
-use crate::bus::consumers::bots;
+use super::{Item, NamedObject, room_of};
+use crate::access::stays::History;
+use crate::bus::consumers::{Queue, bots};
 use crate::bus::records::{self, Record};
 use crate::chat::receipts::MemberReceipts;
 use crate::engine::prelude::*;
@@ -93,12 +93,7 @@ impl TypedQuery for RenderChanges<'_> {
         let mut views = render_up_to_limit(read, system.elapsed_ms, self.items)?;
         for view in &mut views {
             let is_member = |room| bots::is_member(read, who.id, room, view.item.position.revision);
-            let is_hidden = match view.item.touched {
-                Touched::Edited { room, seq } | Touched::Redacted { room, seq } => {
-                    seq < Floor::seq_of(read, who.id, room)?
-                }
-                _ => false,
-            };
+            let is_hidden = !is_readable(read, who.id, view.item.position.revision, view.item.touched)?;
             if is_hidden || view.item.room().map(is_member).transpose()? != Some(true) {
                 (view.room, view.content) = (None, Content::Gone);
             }
@@ -107,6 +102,58 @@ impl TypedQuery for RenderChanges<'_> {
     }
 }
 
+/// Like [`RenderChanges`], for one delivery of a hook. The change is gone if it has become hidden from the hook's maker
+/// while it waited. The answer is `None` if the hook was deleted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RenderForHook<'a> {
+    pub hook: &'a str,
+    pub item: Item,
+}
+
+impl TypedQuery for RenderForHook<'_> {
+    type Answer = Option<ChangeView>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, system, who }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        who.check_bus()?;
+        let (item, Some(hook)) = (self.item, read.row(Queue::hook(self.hook.to_owned()).key())?) else {
+            return Ok(None);
+        };
+        let mut view = render_up_to_limit(read, system.elapsed_ms, &[item])?.remove(0);
+        if let Some(user) = hook.viewer(read)?
+            && !is_readable(read, user, item.position.revision, item.touched)?
+        {
+            view.content = Content::Gone;
+        }
+        Ok(Some(view))
+    }
+}
+
+/// Returns whether a change is in the history of a member of its room.
+pub(super) fn is_readable<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    user: UserId,
+    rev: Revision,
+    change: Touched,
+) -> Result<bool, Fatal> {
+    let Some(room) = room_of(change) else { return Ok(true) };
+    let history = History::of_user(read, user, room)?;
+    Ok(match change {
+        _ if history.is_whole() => true,
+        Touched::Edited { seq, .. } | Touched::Redacted { seq, .. } if !history.has_message(seq) => false,
+        Touched::InRoom { .. } => read.within(&history).row(at::Feed { room, rev, index: 0 })?.is_some(),
+        _ => history.has_revision(rev),
+    })
+}
+
+/// Shows all rooms, as to a service. The changes for a bot or an owner's hook must also pass [`is_readable`].
 pub(super) fn render_up_to_limit<V: View + ?Sized>(
     read: &Reader<'_, V>,
     now_ms: u64,
@@ -146,6 +193,7 @@ fn in_room<V: View + ?Sized>(
 ) -> Result<Option<Content>, Fatal> {
     Ok(match touched {
         Touched::Messages { first: seq, .. } => read
+            .unrestricted()
             .row(at::Message { room, seq })?
             .map(|row| Content::InRoom(RoomChangeBody::Message(Box::new(row.entity(name.to_owned(), seq))))),
         Touched::RoomDeleted { .. } => Some(Content::RoomDeleted(room)),
@@ -156,7 +204,7 @@ fn in_room<V: View + ?Sized>(
             let (member, tail) = (read.member(room, user, &row.name)?, read.tail(room)?);
             member.map(|member| Content::Receipt(MemberReceipts::of(row.name, &tail, &member)))
         }
-        _ => feed_event_at(read, room, name, rev)?.map(Content::InRoom),
+        _ => feed_event_at(&read.unrestricted(), room, name, rev)?.map(Content::InRoom),
     })
 }
 

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use crate::access::content::borrow_unrestricted;
 use crate::chat::files;
 use crate::chat::rooms::retained;
 use crate::engine::journal;
 use crate::engine::prelude::*;
-use crate::engine::rows::{JournalRow, MessageRowRef};
+use crate::engine::rows::JournalRow;
 use crate::engine::streaming::Streaming;
 
 /// The maximum number of rows of the journal of changes that are read from one view of the state.
@@ -43,7 +44,7 @@ pub fn texts(
     let key = |(room, seq)| at::Message { room, seq }.encode(space);
     let (mut seen, mut next) = (0, None);
     view.visit(&key(range.start), &key(range.end), false, limit, &mut |key, value| {
-        let (at::Message { room, seq }, row) = (RowKey::decode(key)?, MessageRowRef::from_bytes(value)?);
+        let (at::Message { room, seq }, row) = (RowKey::decode(key)?, borrow_unrestricted(value)?);
         visit(Text {
             id: (room, seq),
             created: row.head.created_rev,

@@ -6,7 +6,7 @@ use super::{
     BYTES_MAX, EVENTS_MAX, FeedEvent, FeedEventBody, FeedPage, ReadRange, Recipients, SingleUser, check,
     events_of_caller, steps,
 };
-use crate::access::history::Floor;
+use crate::access::stays::History;
 use crate::chat::receipts::{MemberReceipts, RECEIPT_BROADCAST_MEMBERS_MAX, unread};
 use crate::engine::journal;
 use crate::engine::prelude::*;
@@ -189,17 +189,18 @@ impl Merge {
         if tail.feed_rev.0 > after.revision {
             self.add_receipts(read, (room, &row.name, &tail), &member, after)?;
         }
+        let history = History::of_user(read, who.id, room)?;
+        let content = &read.within(&history);
         let mut seq = first_message(read, room, &tail, after)?;
         loop {
-            let items = message_items(read, room, &row.name, &tail, seq, ITEMS_PER_READ)?;
+            let items = message_items(content, room, &row.name, &tail, seq, ITEMS_PER_READ)?;
             seq.0 += items.len() as u64;
             if !self.add_items(room, &row.name, items, after) {
                 break;
             }
         }
-        let first_seq = Floor::seq_of(read, who.id, room)?;
         loop {
-            let items = feed_items(read, room, &row.name, after, first_seq, ITEMS_PER_READ)?;
+            let items = feed_items(content, room, &row.name, after, ITEMS_PER_READ)?;
             if let Some(last) = items.last() {
                 after = Position {
                     revision: last.rev,

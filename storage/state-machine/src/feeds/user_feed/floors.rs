@@ -1,26 +1,27 @@
-//! Keeps the edits and redactions of hidden messages from the members of a Matrix room.
+//! Keeps the changes of hidden messages from a room's members.
 //!
-//! Such an event has the whole message, and all members share one copy of it. So a page of events says who must not get it.
+//! All members share one copy of such an event. So a page of events says who must not get it.
 
 use std::collections::BTreeMap;
 
 use super::{Audience, FeedEvent, JournalStep};
-use crate::access::history::Floor;
+use crate::access::stays::{History, QUICK_MEMBERS_MAX};
 use crate::chat::history::visibility;
 use crate::engine::prelude::*;
 
-/// The number of members whose floors a query that must be quick may read.
-const QUICK_MEMBERS_MAX: usize = 64;
-
-/// The first message that a member may read, for those members from whom a page's events show a hidden one.
+/// The history of those members from whom a page's events may show a hidden message.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[non_exhaustive]
-pub struct Floors(BTreeMap<(RoomId, UserId), Seq>);
+pub struct Floors(BTreeMap<(RoomId, UserId), History>);
 
 impl Floors {
     /// Returns whether the user must not get an event with this [`FeedEvent::changed_message`].
     pub fn hides(&self, changed: Option<(RoomId, Seq)>, user: UserId) -> bool {
-        changed.is_some_and(|(room, seq)| self.0.get(&(room, user)).is_some_and(|first| seq < *first))
+        changed.is_some_and(|(room, seq)| {
+            self.0
+                .get(&(room, user))
+                .is_some_and(|history| !history.has_message(seq))
+        })
     }
 
     /// Reads the floors that concern `steps`. `None` if `must_be_quick`, and many members would have to be read.
@@ -53,9 +54,9 @@ impl Floors {
                 _ => None,
             });
             for user in listeners.into_iter().chain(joining) {
-                let first = Floor::seq_of(read, user, room)?;
-                if seq < first {
-                    floors.insert((room, user), first);
+                let history = History::of_user(read, user, room)?;
+                if seq < history.last_start().seq {
+                    floors.insert((room, user), history);
                 }
             }
         }

@@ -7,6 +7,7 @@ use super::{Event, RoomView, Snapshot};
 use crate::access::event_ids::Point;
 use crate::access::event_kinds::MEMBER;
 use crate::access::room_state::{self, RoomStateRow, state_name};
+use crate::access::stays::History;
 use crate::accounts::blocks;
 use crate::chat::push;
 use crate::engine::prelude::*;
@@ -90,9 +91,10 @@ impl Snapshot<'_> {
     pub fn any_room(&self, id: RoomId) -> Result<Option<RoomView<'_>>, Stop> {
         self.check_root()?;
         let row = self.read.row(at::MatrixRoom { room: id })?;
-        let visible = Point::START..Point::after(self.position.revision);
         let row = row.filter(|row| row.deleted.is_none());
-        Ok(row.map(|row| RoomView::new(self, id, visible, row)).transpose()?)
+        Ok(row
+            .map(|row| RoomView::new(self, id, History::UNRESTRICTED, row))
+            .transpose()?)
     }
 
     /// Returns this state as the user sees it, or `None` if the user was deleted or is suspended.

@@ -3,11 +3,13 @@
 use std::ops::Range;
 
 use super::{RoomView, Snapshot};
+use crate::access::content::ContentKey;
 use crate::access::event_ids::{EventId, Point};
 use crate::access::event_kinds::{MESSAGE, MESSAGES, REDACTION};
 use crate::access::room_state::{StoredContent, TimelineRow, Transaction};
 use crate::chat::history::visibility;
 use crate::engine::prelude::*;
+use crate::engine::streaming::Streaming;
 use crate::matrix::messages;
 use crate::matrix::rows::OriginalRow;
 use crate::matrix::timeline::related_key;
@@ -93,19 +95,34 @@ impl Snapshot<'_> {
 impl RoomView<'_> {
     /// Returns an event, if the caller may read it.
     pub fn event(&self, point: Point) -> Result<Option<Event>, Fatal> {
-        let (read, room) = (&self.snapshot.read, self.id);
-        let stored = match messages::at_point(read, room, point)? {
+        let (content, room) = (self.content(), self.id);
+        let stored = match messages::at_point(&content, room, point)? {
             Some((seq, row)) => Some(Stored::Message(seq, Box::new(row))),
-            None => read.row(at::Timeline { room, point })?.map(Box::new).map(Stored::Other),
+            None => content
+                .row(at::Timeline { room, point })?
+                .map(Box::new)
+                .map(Stored::Other),
         };
-        let events = stored
-            .filter(|_| self.visible.contains(&point))
-            .map(|stored| self.render(point, stored));
-        Ok(events
-            .transpose()?
-            .into_iter()
-            .flatten()
-            .find(|event| event.id.point == point))
+        let events = self.render(point, stored)?;
+        Ok(events.into_iter().find(|event| event.id.point == point))
+    }
+
+    /// Like [`Self::events`] backwards, but the page ends at the start of a stay. A sync needs that, because a client
+    /// would take a state event of an earlier stay for the room's present state.
+    #[doc(hidden)]
+    pub fn latest_events(
+        &self,
+        range: Range<Point>,
+        limit: usize,
+        is_wanted: &dyn Fn(&Event) -> bool,
+    ) -> Result<EventPage, Fatal> {
+        let mut stays = self.history.points(range);
+        let Some(last) = stays.next_back() else {
+            return Ok(EventPage::default());
+        };
+        let mut page = self.events(last.clone(), true, limit, is_wanted)?;
+        page.next = page.next.or(stays.next().map(|_| last.start));
+        Ok(page)
     }
 
     /// Returns the first `limit` events in the range that `is_wanted` accepts, from its end if `backwards`.
@@ -161,29 +178,54 @@ impl RoomView<'_> {
         }
     }
 
-    /// Returns the first `limit` rows in the range, each with the point of its first event.
-    fn rows(&self, range: &Range<Point>, backwards: bool, limit: usize) -> Result<Vec<(Point, Stored)>, Fatal> {
-        let (read, room, mut rows) = (&self.snapshot.read, self.id, Vec::new());
-        if range.is_empty() {
-            return Ok(rows);
+    /// Returns the first `limit` rows in the range, each with the point of its first event. A hidden row is `None`.
+    fn rows(&self, range: &Range<Point>, backwards: bool, limit: usize) -> Result<Vec<(Point, Option<Stored>)>, Fatal> {
+        self.in_stays(range.clone(), backwards, limit, |part, limit| {
+            self.rows_of_stay(part, backwards, limit)
+        })
+    }
+
+    /// Calls `find` for the readable parts of the range, until it has returned `limit` items. It gets the number that is
+    /// still missing.
+    pub(super) fn in_stays<T>(
+        &self,
+        range: Range<Point>,
+        backwards: bool,
+        limit: usize,
+        find: impl Fn(Range<Point>, usize) -> Result<Vec<T>, Fatal>,
+    ) -> Result<Vec<T>, Fatal> {
+        let (mut parts, mut items) = (self.history.points(range), Vec::new());
+        while items.len() < limit
+            && let Some(part) = if backwards { parts.next_back() } else { parts.next() }
+        {
+            items.extend(find(part, limit - items.len())?);
         }
+        Ok(items)
+    }
+
+    fn rows_of_stay(
+        &self,
+        range: Range<Point>,
+        backwards: bool,
+        limit: usize,
+    ) -> Result<Vec<(Point, Option<Stored>)>, Fatal> {
+        let (read, content, room, mut rows) = (&self.snapshot.read, self.content(), self.id, Vec::new());
         let first = visibility::first_seq_from(read, room, &self.tail, range.start)?;
         if first <= self.tail.last_seq {
-            // The range may end among the parts of a message.
+            // The range may end among the parts of a message. Otherwise the last row is not in it.
             let end = Seq(visibility::first_seq_from(read, room, &self.tail, range.end)?.0 + 1);
-            for (key, row) in read.rows(
-                at::Message { room, seq: first }..at::Message { room, seq: end },
-                backwards,
-                limit,
-            )? {
+            let [from, to] = [first, end].map(|seq| at::Message { room, seq });
+            for (key, row) in content.rows(from..to, backwards, limit + 1)? {
                 let point = Point::of_message(row.head.created_rev, key.seq, 0);
-                rows.push((point, Stored::Message(key.seq, Box::new(row))));
+                if point < range.end {
+                    rows.push((point, Some(Stored::Message(key.seq, Box::new(row)))));
+                }
             }
         }
         if self.row.event_rev >= range.start.rev {
             let [from, to] = [range.start, range.end].map(|point| at::Timeline { room, point });
-            let others = read.rows(from..to, backwards, limit)?.into_iter();
-            rows.extend(others.map(|(key, row)| (key.point, Stored::Other(Box::new(row)))));
+            let others = content.scan(from..to, backwards, limit)?.into_iter();
+            rows.extend(others.map(|(key, row)| (key.point, row.map(Box::new).map(Stored::Other))));
         }
         rows.sort_by_key(|(point, _)| *point);
         if backwards {
@@ -193,25 +235,24 @@ impl RoomView<'_> {
         Ok(rows)
     }
 
-    fn render(&self, point: Point, stored: Stored) -> Result<Vec<Event>, Fatal> {
-        let (read, room) = (&self.snapshot.read, self.id);
+    fn render(&self, point: Point, stored: Option<Stored>) -> Result<Vec<Event>, Fatal> {
+        let (content, room) = (self.content(), self.id);
         let row = match stored {
-            Stored::Message(seq, row) => return self.render_message(seq, *row),
-            Stored::Other(row) => *row,
+            None => return Ok(Vec::new()),
+            Some(Stored::Message(seq, row)) => return self.render_message(seq, *row),
+            Some(Stored::Other(row)) => *row,
         };
         let (seq, relation) = match row.content {
-            StoredContent::Inline(_) if self.hides(point, &row)? => return Ok(Vec::new()),
-            StoredContent::Inline(_) => return Ok(vec![self.snapshot.inline_event(room, point, row)?]),
-            // An edit has the whole text of a message that the caller may not read.
-            StoredContent::Related(seq, _) if self.visible.start > Point::START && self.point_of(seq)?.is_none() => {
+            StoredContent::Inline(_) if self.hides(point, &row)? || self.redacts_hidden_event(&row)? => {
                 return Ok(Vec::new());
             }
+            StoredContent::Inline(_) => return Ok(vec![self.snapshot.inline_event(room, point, row)?]),
             StoredContent::Related(seq, relation) => (seq, relation),
         };
         let mut event = self.snapshot.inline_event(room, point, row)?;
-        if let Some(related) = read.row(related_key(room, seq, relation, point))? {
+        if let Some(related) = content.row(related_key(room, seq, relation, point))? {
             event.content = related.content;
-        } else if let Some(message) = read.row(at::Message { room, seq })? {
+        } else if let Some(message) = content.row(at::Message { room, seq })? {
             event.redacted_by.get_or_insert(Point::first_event(message.rev));
         } else {
             // Retention has removed the message.
@@ -220,7 +261,34 @@ impl RoomView<'_> {
         Ok(vec![event])
     }
 
-    fn render_message(&self, seq: Seq, row: MessageRow) -> Result<Vec<Event>, Fatal> {
+    /// Returns whether this is the redaction of a hidden event that is no message. The caller may have a state event from
+    /// before their stay, and must learn of its redaction.
+    fn redacts_hidden_event(&self, row: &TimelineRow) -> Result<bool, Fatal> {
+        let Some(point) = row
+            .redacts
+            .filter(|target| target.seq().is_none() && !self.history.is_whole())
+        else {
+            return Ok(false);
+        };
+        let key = at::Timeline { room: self.id, point };
+        Ok(match self.snapshot.read.unrestricted().row(key)? {
+            Some(target) => target.state_key.is_none() && !key.is_in(&target, &self.history),
+            None => !self.history.has_point(point),
+        })
+    }
+
+    fn render_message(&self, seq: Seq, mut row: MessageRow) -> Result<Vec<Event>, Fatal> {
+        // The event of a native message is made from its present row. The caller gets nothing that may have been
+        // added to it while they were away.
+        let was_away = |rev| !self.history.has_revision(rev);
+        let streaming = row.streaming.0;
+        let has_grown = streaming != Streaming::Never && was_away(streaming.ended_rev().unwrap_or(row.rev));
+        if was_away(row.rev) {
+            row.mentions.0 = None;
+            if row.has_edited_extras.0 {
+                row.files.0.clear();
+            }
+        }
         let (read, room) = (&self.snapshot.read, self.id);
         let id_of = |part| EventId::new(room, Point::of_message(row.head.created_rev, seq, part));
         let mut event = self.snapshot.new_event(id_of(0), row.sender, row.sent_at_ms, MESSAGE)?;
@@ -232,7 +300,7 @@ impl RoomView<'_> {
             return Ok(vec![event]);
         };
         event.may_have_edits = self.row.event_rev > row.head.created_rev;
-        let contents = match read.row(at::Original { room, seq })? {
+        let contents = match self.content().row(at::Original { room, seq })? {
             Some(OriginalRow::Event(sent)) => {
                 event.transaction_id = self.snapshot.own_transaction(row.sender, sent.transaction);
                 event.kind = sent.kind;
@@ -240,10 +308,10 @@ impl RoomView<'_> {
             }
             original => {
                 event.may_have_edits = original.is_some();
-                let text = if let Some(OriginalRow::Text(first)) = &original {
-                    first
-                } else {
-                    text
+                let text = match &original {
+                    _ if has_grown => "",
+                    Some(OriginalRow::Text(first)) => first,
+                    _ => text,
                 };
                 messages::native_contents(read, room, &row, text)?
                     .iter()
@@ -266,8 +334,8 @@ impl RoomView<'_> {
             return Ok(None);
         };
         let (snapshot, room) = (self.snapshot, self.id);
-        let row = snapshot.read.row(at::Timeline { room, point })?;
-        let redaction = match row.filter(|row| row.kind == REDACTION && point < self.visible.end) {
+        let row = self.content().row(at::Timeline { room, point })?;
+        let redaction = match row.filter(|row| row.kind == REDACTION) {
             Some(row) => snapshot.inline_event(room, point, row)?,
             // Clients need a redaction even if it is from before Matrix was enabled, or they may not read it.
             None => snapshot.new_event(EventId::new(room, point), event.sender_number, event.at_ms, REDACTION)?,
@@ -278,9 +346,9 @@ impl RoomView<'_> {
         }))
     }
 
-    /// Returns the state event that this one replaced, unless that happened before the caller's history begins.
+    /// Returns the state event that this one replaced, unless that happened outside the caller's stays.
     pub fn replaced_by(&self, event: &Event) -> Result<Option<Event>, Fatal> {
-        let previous = event.previous.filter(|_| event.id.point >= self.visible.start);
+        let previous = event.previous.filter(|_| self.history.has_point(event.id.point));
         previous.map_or(Ok(None), |point| self.follow_back(point, Point::END))
     }
 }

@@ -30,9 +30,14 @@ impl RoomView<'_> {
         let hides_invitation =
             |point, event: &TimelineRow| Ok(has(event, "invite") && self.role_at(point)? == Role::Member);
         match event.previous {
-            Some(point) if has(event, "leave") => {
-                hides_invitation(point, &self.snapshot.read.require(at::Timeline { room, point })?)
-            }
+            Some(point) if has(event, "leave") => hides_invitation(
+                point,
+                &self
+                    .snapshot
+                    .read
+                    .unrestricted()
+                    .require(at::Timeline { room, point })?,
+            ),
             _ => hides_invitation(point, event),
         }
     }
@@ -43,7 +48,7 @@ impl RoomView<'_> {
         while roles.last().is_none_or(|last| last.since > wanted) {
             let event = match roles.last().map(|last| last.previous) {
                 None => state_event(read, room, POWER_LEVELS, "")?,
-                Some(Some(point)) => Some((point, read.require(at::Timeline { room, point })?)),
+                Some(Some(point)) => Some((point, read.unrestricted().require(at::Timeline { room, point })?)),
                 Some(None) => None,
             };
             let Some((since, event)) = event else {

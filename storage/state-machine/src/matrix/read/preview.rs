@@ -33,7 +33,7 @@ impl Snapshot<'_> {
             at::RoomState { room, name }.encode(read.space)
         });
         let points = read.map_rows(from..to, false, usize::MAX, |_, row: RoomStateRow| Ok(row.event))?;
-        let event = |point| self.inline_event(room, point, read.require(at::Timeline { room, point })?);
+        let event = |point| self.inline_event(room, point, read.unrestricted().require(at::Timeline { room, point })?);
         points.into_iter().map(event).collect()
     }
 

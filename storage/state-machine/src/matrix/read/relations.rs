@@ -6,7 +6,7 @@ use super::{Event, EventPage, RoomView};
 use crate::access::event_ids::Point;
 use crate::access::room_state::Relation;
 use crate::chat::history::visibility;
-use crate::chat::threads::LastReplyRow;
+use crate::chat::threads::{LastReplyRow, readable_replies};
 use crate::engine::prelude::*;
 use crate::matrix::messages;
 use crate::matrix::timeline::related_key;
@@ -25,11 +25,9 @@ impl RoomView<'_> {
         backwards: bool,
         limit: usize,
     ) -> Result<EventPage, Fatal> {
-        let (read, room) = (&self.snapshot.read, self.id);
         let Some(seq) = message.id.point.seq() else {
             return Ok(EventPage::default());
         };
-        let range = range.start.max(self.visible.start)..range.end.min(self.visible.end);
         let mut points = Vec::new();
         for (relation, name) in [
             (Relation::Edit, "m.replace"),
@@ -37,12 +35,7 @@ impl RoomView<'_> {
             (Relation::Other, ""),
         ] {
             if rel_type.is_none_or(|wanted| wanted == name || relation == Relation::Other) {
-                let [from, to] = [range.start, range.end].map(|point| related_key(room, seq, relation, point));
-                points.extend(
-                    read.rows(from..to, backwards, limit + 1)?
-                        .into_iter()
-                        .map(|(key, _)| key.point),
-                );
+                points.extend(self.related_points(seq, relation, range.clone(), backwards, limit + 1)?);
             }
         }
         if rel_type.is_none_or(|wanted| wanted == "m.thread") {
@@ -64,6 +57,22 @@ impl RoomView<'_> {
         })
     }
 
+    /// Returns the points of the first `limit` events in the range that have this relation to the message.
+    fn related_points(
+        &self,
+        seq: Seq,
+        relation: Relation,
+        range: Range<Point>,
+        backwards: bool,
+        limit: usize,
+    ) -> Result<Vec<Point>, Fatal> {
+        self.in_stays(range, backwards, limit, |part, limit| {
+            let [from, to] = [part.start, part.end].map(|point| related_key(self.id, seq, relation, point));
+            let rows = self.content().rows(from..to, backwards, limit)?;
+            Ok(rows.into_iter().map(|(key, _)| key.point).collect())
+        })
+    }
+
     /// Returns the points of the first `limit` replies in the range.
     fn replies(&self, thread: Seq, range: &Range<Point>, backwards: bool, limit: usize) -> Result<Vec<Point>, Fatal> {
         let (read, room) = (&self.snapshot.read, self.id);
@@ -74,12 +83,14 @@ impl RoomView<'_> {
                 seq: visibility::first_seq_from(read, room, &self.tail, point)?,
             })
         };
-        let mut points = Vec::new();
-        // The first message may begin before the range.
-        for (key, _) in read.rows(key_of(range.start)?..key_of(range.end)?, backwards, limit + 1)? {
-            points.extend(messages::point_of(read, room, key.seq)?.filter(|point| range.contains(point)));
-        }
-        Ok(points)
+        self.in_stays(range.clone(), backwards, limit, |range, limit| {
+            let mut points = Vec::new();
+            // The first message may begin before the range.
+            for (key, _) in read.rows(key_of(range.start)?..key_of(range.end)?, backwards, limit + 1)? {
+                points.extend(messages::point_of(read, room, key.seq)?.filter(|point| range.contains(point)));
+            }
+            Ok(points)
+        })
     }
 
     /// Returns a message's newest edit that the caller may read.
@@ -87,10 +98,10 @@ impl RoomView<'_> {
         let Some(seq) = message.id.point.seq().filter(|_| message.may_have_edits) else {
             return Ok(None);
         };
-        let [from, to] =
-            [self.visible.start, self.visible.end].map(|point| related_key(self.id, seq, Relation::Edit, point));
-        let last = self.snapshot.read.rows(from..to, true, 1)?.pop();
-        last.map_or(Ok(None), |(key, _)| self.event(key.point))
+        let last = self
+            .related_points(seq, Relation::Edit, self.visible.clone(), true, 1)?
+            .pop();
+        last.map_or(Ok(None), |point| self.event(point))
     }
 
     /// Returns the number of replies in a message's thread, the last of them, and whether the caller follows the thread.
@@ -108,7 +119,7 @@ impl RoomView<'_> {
             return Ok(None);
         };
         let (mut count, is_followed) = (
-            row.reply_count(),
+            readable_replies(&self.content(), (room, thread), &row)?.0,
             read.row(at::Follow { room, user, thread })?.is_some(),
         );
         let mut range = self.visible.clone();

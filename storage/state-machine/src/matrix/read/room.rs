@@ -2,8 +2,8 @@
 //!
 //! | caller | Matrix room | native room |
 //! |---|---|---|
-//! | member | from the point that the history visibility gave them | all |
-//! | former member | the same, up to their leave, until they forget the room | nothing |
+//! | member | their stays | all, or their stays if the room hides its history |
+//! | former member | the same, until they forget the room | nothing |
 //! | other user | since the room is `world_readable` | all, if it is `public` |
 
 use std::cell::RefCell;
@@ -15,10 +15,13 @@ use serde_json::json;
 use super::invitations::RoleSince;
 use super::{Event, Snapshot};
 use crate::access::bans;
+use crate::access::content::ContentReader;
 use crate::access::event_ids::{EventId, Point};
 use crate::access::event_kinds::{AVATAR, CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, MEMBER, NAME, TOPIC};
-use crate::access::history::{MatrixRoomRow, Membership};
+use crate::access::history::{MatrixRoomRow, Membership, Stay};
 use crate::access::room_state::state_event;
+use crate::access::stays::{Bound, History};
+use crate::chat::history::visibility::bound_at;
 use crate::engine::prelude::*;
 use crate::entity::Role;
 use crate::lists::refusals::matrix::MatrixRefusal;
@@ -28,8 +31,9 @@ use crate::matrix::{NativeRoom, directory, messages};
 pub struct RoomView<'a> {
     pub(super) snapshot: &'a Snapshot<'a>,
     pub id: RoomId,
-    /// The points of the events that the caller may read.
+    /// From the first event that the caller may read to the last. The events between two stays are hidden.
     pub visible: Range<Point>,
+    pub(super) history: History,
     pub(super) row: MatrixRoomRow,
     pub(super) tail: RoomTailRow,
     /// The caller's roles that have been read so far, the newest first.
@@ -95,7 +99,10 @@ impl Snapshot<'_> {
     /// Returns the caller's current member event, which the caller may always read.
     pub fn own_member_event(&self, room: RoomId, own: &OwnMembership) -> Result<Event, Fatal> {
         let Some(deletion) = self.read.require(at::MatrixRoom { room })?.deleted else {
-            let row = self.read.require(at::Timeline { room, point: own.event })?;
+            let row = self
+                .read
+                .unrestricted()
+                .require(at::Timeline { room, point: own.event })?;
             return self.inline_event(room, own.event, row);
         };
         let content = json!({ "membership": own.membership.word(), "reason": "The room was deleted" });
@@ -143,27 +150,30 @@ impl Snapshot<'_> {
         let stay = read
             .row(at::MatrixMember { user: who.id, room: id })?
             .and_then(|own| own.stay);
-        let now = Point::after(self.position.revision);
-        let visible = match stay {
-            Some(stay) if stay.left.is_none() => stay.first..now,
+        let stays = |last| Ok::<_, Fatal>(History::stored(read, who.id, id)?.unwrap_or_else(|| History::since(last)));
+        let history = match stay {
+            Some(stay) if stay.left.is_none() => stays(stay)?,
             _ => {
                 let Ok(NativeRoom { name, found }) = split_fatal(NativeRoom::find(read, id))? else {
                     return Ok(None);
                 };
                 let is_welcome = who.rights.public_rooms && split_fatal(bans::check(read, who, &name, &found))?.is_ok();
-                let own = stay
-                    .filter(|_| found.is_matrix.0)
-                    .and_then(|stay| Some(stay.first..stay.left?.next()));
+                let bound = |point| bound_at(read, id, &read.tail(id)?, point);
+                let own = match stay {
+                    Some(stay @ Stay { left: Some(left), .. }) if found.is_matrix.0 => {
+                        Some(stays(stay)?.until(bound(left.next())?))
+                    }
+                    _ => None,
+                };
                 match (row.world_readable_from.filter(|_| is_welcome), own) {
-                    (Some(_), _) if !found.is_matrix.0 => Point::START..now,
-                    (Some(from), Some(own)) if own.end >= from => own.start.min(from)..now,
-                    (Some(from), _) => from..now,
+                    (Some(_), _) if !found.is_matrix.0 => History::UNRESTRICTED,
+                    (Some(from), own) => own.unwrap_or(History::NONE).with(bound(from)?..Bound::END),
                     (None, Some(own)) => own,
                     (None, None) => return Ok(None),
                 }
             }
         };
-        RoomView::new(self, id, visible, row).map(Some)
+        RoomView::new(self, id, history, row).map(Some)
     }
 
     /// Returns the rooms that the caller is in or is invited to, the most recently changed first. Each has a revision
@@ -188,18 +198,32 @@ impl<'a> RoomView<'a> {
     pub(super) fn new(
         snapshot: &'a Snapshot<'a>,
         id: RoomId,
-        visible: Range<Point>,
+        history: History,
         row: MatrixRoomRow,
     ) -> Result<Self, Fatal> {
-        let tail = snapshot.read.tail(id)?;
+        let (tail, now) = (snapshot.read.tail(id)?, Point::after(snapshot.position.revision));
+        let visible = history
+            .points(Point::START..now)
+            .reduce(|first, last| first.start..last.end);
         Ok(Self {
             snapshot,
             id,
-            visible,
+            visible: visible.unwrap_or(now..now),
+            history,
             row,
             tail,
             roles: RefCell::default(),
         })
+    }
+
+    pub(super) fn content(&self) -> ContentReader<'_, dyn View + 'a> {
+        self.snapshot.read.within(&self.history)
+    }
+
+    /// Returns whether the point is in one of the caller's stays.
+    #[doc(hidden)]
+    pub fn is_in_stay(&self, point: Point) -> bool {
+        self.history.has_point(point)
     }
 
     /// Returns the numbers of joined and of invited users. In a native room, only present moderators get the second.
@@ -213,11 +237,12 @@ impl<'a> RoomView<'a> {
     /// Returns the point of a message's event, or `None` if the caller may not read the message.
     pub fn point_of(&self, seq: Seq) -> Result<Option<Point>, Fatal> {
         let point = messages::point_of(&self.snapshot.read, self.id, seq)?;
-        Ok(point.filter(|point| self.visible.contains(point)))
+        Ok(point.filter(|_| self.history.has_message(seq)))
     }
 
     pub fn last_message(&self) -> Result<Option<Point>, Fatal> {
-        self.point_of(self.tail.last_seq)
+        let last = self.history.seqs(self.tail.seqs()).pop();
+        last.map_or(Ok(None), |part| self.point_of(Seq(part.end.0 - 1)))
     }
 
     /// Returns the room's name in `/v1`.

@@ -22,7 +22,7 @@ pub enum StateScope {
 }
 
 impl RoomView<'_> {
-    /// Returns a part of the state as it was before the point. The caller gets no state from outside the visible range.
+    /// Returns a part of the state as it was before the point. The caller gets no state from outside their stays.
     pub fn state(&self, scope: StateScope, before: Point) -> Result<Vec<Event>, Fatal> {
         let (read, room) = (&self.snapshot.read, self.id);
         let all = KeyGroup::of::<at::RoomState>(room).range(read.space);
@@ -95,9 +95,16 @@ impl RoomView<'_> {
     }
 
     pub(super) fn follow_back(&self, mut point: Point, before: Point) -> Result<Option<Event>, Fatal> {
-        let (room, before) = (self.id, before.clamp(self.visible.start, self.visible.end));
+        // Between two stays, the caller knows the state at the end of the first.
+        let stay = self.history.points(Point::START..before.next()).next_back();
+        let (room, before) = (self.id, stay.map_or(self.visible.start, |stay| stay.end.min(before)));
         loop {
-            let row = self.snapshot.read.require(at::Timeline { room, point })?;
+            // The state during a stay may have been set before it.
+            let row = self
+                .snapshot
+                .read
+                .unrestricted()
+                .require(at::Timeline { room, point })?;
             match row.previous {
                 _ if point < before && !self.hides(point, &row)? => {
                     return self.snapshot.inline_event(room, point, row).map(Some);

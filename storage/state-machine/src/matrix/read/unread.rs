@@ -5,7 +5,6 @@ use crate::access::event_ids::{EventId, Point};
 use crate::chat::receipts::{self, RECEIPT_BROADCAST_MEMBERS_MAX};
 use crate::chat::threads;
 use crate::engine::prelude::*;
-use crate::matrix::messages;
 use crate::matrix::receipts::{MAIN, last_seq_through};
 use crate::matrix::rows::{MatrixReceiptsRow, Receipt};
 
@@ -70,7 +69,7 @@ impl RoomView<'_> {
         if let Some(point) = private.map(|receipt| receipt.event).max()
             && let seq = last_seq_through(read, room, point)?
             && seq > member.read.0
-            && let Some(message) = read.row(at::Message { room, seq })?
+            && let Some(message) = read.unrestricted().row(at::Message { room, seq })?
         {
             (member.read, member.read_count) = (Since(seq), message.count);
         }
@@ -92,7 +91,7 @@ impl RoomView<'_> {
         if with_threads && self.tail.has_threads.0 {
             let mentions = threads::unread_mentions(read, room, &member)?;
             for (thread, replies) in threads::unread_replies(read, room, &member)? {
-                if let Some(root) = messages::point_of(read, room, thread)?.filter(|root| self.visible.contains(root)) {
+                if let Some(root) = self.point_of(thread)? {
                     counts.push(count(
                         Some(EventId::new(room, root)),
                         replies,

@@ -6,9 +6,9 @@ use serde_json::Value;
 use super::SendEvent;
 use crate::access::event_ids::{EventId, Point, parse_media_uri};
 use crate::access::event_kinds::{ENCRYPTED, MESSAGE, MESSAGES, REACTION};
-use crate::access::history::Floor;
 use crate::access::levels::Power;
 use crate::access::room_state::{Relation, Transaction, server_name};
+use crate::access::stays::History;
 use crate::accounts::blocks;
 use crate::chat::edits::EditMessage;
 use crate::chat::files;
@@ -18,6 +18,7 @@ use crate::chat::reactions::{self, React};
 use crate::engine::apply::Response;
 use crate::engine::file_id::FileId;
 use crate::engine::prelude::*;
+use crate::engine::version::STAYS;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::content::{self, ID_BYTES_MAX};
 use crate::matrix::rows::{OriginalRow, SentEvent};
@@ -102,7 +103,7 @@ pub(super) fn send<V: View>(
     let edits_message = kind == MESSAGE && is_own && is_plain_edit(&content);
     match (kind, relation, &target) {
         (_, _, Some((seq, row))) if edits_message => {
-            if read.row(at::Original { room: id, seq: *seq })?.is_none() {
+            if read.unrestricted().row(at::Original { room: id, seq: *seq })?.is_none() {
                 mirror::keep_original_text(context, id, *seq, row.clone());
             }
             let (room, text) = (room.name.clone(), native_text(&content[NEW_CONTENT]).to_owned());
@@ -156,8 +157,19 @@ fn find_message<V: View>(
     let Some(point) = id.as_str().and_then(|id| EventId::parse_in(room.found.room, id)) else {
         return Ok(None);
     };
-    let floor = Floor::of(&context.read(), &context.caller, &room.found)?;
-    Ok(messages::at_point(&context.read(), room.found.room, point)?.filter(|(seq, _)| *seq >= floor.seq))
+    let history = History::of(&context.read(), &context.caller, &room.found)?;
+    messages::at_point(&context.read().within(&history), room.found.room, point)
+}
+
+/// Returns the thread that a relation names. A new member may reply in it although its first message is hidden.
+fn find_thread<V: View>(context: &Context<'_, V>, room: &NativeRoom, relation: &Value) -> Result<Option<Seq>, Fatal> {
+    let (id, event) = (room.found.room, &relation["event_id"]);
+    let root = match event.as_str().and_then(|event| EventId::parse_in(id, event)) {
+        _ if relation["rel_type"] != "m.thread" => None,
+        Some(point) if context.version >= STAYS => messages::at_point(&context.read().unrestricted(), id, point)?,
+        _ => find_message(context, room, event)?,
+    };
+    Ok(root.filter(|(_, root)| root.thread.0.is_none()).map(|(seq, _)| seq))
 }
 
 fn react<V: View>(context: &mut Context<'_, V>, room: &NativeRoom, seq: Seq, content: &Value) -> Result<(), Stop> {
@@ -196,8 +208,7 @@ fn send_message<V: View>(
     transaction: Option<Transaction>,
 ) -> Result<Point, Stop> {
     let (relation, id) = (&content["m.relates_to"], room.found.room);
-    let root = find_message(context, room, &relation["event_id"])?;
-    let thread = root.filter(|(_, root)| relation["rel_type"] == "m.thread" && root.thread.0.is_none());
+    let thread = find_thread(context, room, relation)?;
     let target = find_message(context, room, &relation["m.in_reply_to"]["event_id"])?;
     let file = readable_file(context, &content)?;
     let text = match native_text(&content) {
@@ -214,7 +225,7 @@ fn send_message<V: View>(
         reply_to: target
             .filter(|_| relation["is_falling_back"] != true)
             .map(|(seq, _)| seq),
-        thread: Since(thread.map(|(seq, _)| seq)),
+        thread: Since(thread),
         mentions: Since(mentions),
         files: Since(file.into_iter().collect()),
         ..NewMessage::default()

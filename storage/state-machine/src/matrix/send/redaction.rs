@@ -5,9 +5,9 @@ use serde_json::{Value, json};
 use super::state;
 use crate::access::event_ids::Point;
 use crate::access::event_kinds::{CREATE, ENCRYPTION, HISTORY_VISIBILITY, JOIN_RULES, NAME, POWER_LEVELS};
-use crate::access::history::Floor;
 use crate::access::roles::RoomAccess;
 use crate::access::room_state::{Relation, StoredContent, Transaction, state_event};
+use crate::access::stays::History;
 use crate::chat::edits::{self, RedactMessage};
 use crate::chat::reactions;
 use crate::engine::prelude::*;
@@ -30,11 +30,11 @@ pub(super) fn send<V: View>(
 ) -> Result<Point, Stop> {
     let (read, who, id) = (context.read(), &context.caller, room.found.room);
     MatrixRefusal::InvalidValue.unless(content.to_string().len() <= CONTENT_BYTES_MAX)?;
-    MatrixRefusal::NoEvent.unless(target.rev >= Floor::of(&read, who, &room.found)?.rev)?;
+    MatrixRefusal::NoEvent.unless(History::of(&read, who, &room.found)?.has_revision(target.rev))?;
     let access = RoomAccess::of(&read, who, &room.name, &room.found)?;
-    if let Some((seq, row)) = messages::at_point(&read, id, target)? {
+    if let Some((seq, row)) = messages::at_point(&read.unrestricted(), id, target)? {
         access.check_redact(row.sender == who.id)?;
-        let parts = messages::part_count(&row, read.row(at::Original { room: id, seq })?.as_ref())?;
+        let parts = messages::part_count(&row, read.unrestricted().row(at::Original { room: id, seq })?.as_ref())?;
         match row.text {
             Some(_) => drop(run_native(
                 context,
@@ -57,6 +57,7 @@ pub(super) fn send<V: View>(
     }
 
     let event = read
+        .unrestricted()
         .row(at::Timeline {
             room: id,
             point: target,
@@ -88,20 +89,23 @@ pub(super) fn send<V: View>(
 fn undo_edit<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq, edit: Point) -> Result<(), Fatal> {
     let read = context.read();
     let [from, to] = [edit, Point::END].map(|point| related_key(room, seq, Relation::Edit, point));
-    let edits = read.rows(from..to, false, 2)?;
+    let edits = read.unrestricted().rows(from..to, false, 2)?;
     // The message may have been redacted or removed.
     if edits.first().is_none_or(|(key, _)| key.point != edit) {
         return Ok(());
     }
     let next = edits.get(1).map(|(key, _)| key.point.rev);
     let text_key = |rev| at::MessageRevision { room, seq, rev };
-    let texts = read.rows(
+    let texts = read.unrestricted().rows(
         text_key(edit.rev)..text_key(next.unwrap_or(Revision(u64::MAX))),
         false,
         usize::MAX,
     )?;
-    let earlier = read.rows(text_key(Revision(0))..text_key(edit.rev), true, 1)?.pop();
-    let mut message = read.require(at::Message { room, seq })?;
+    let earlier = read
+        .unrestricted()
+        .rows(text_key(Revision(0))..text_key(edit.rev), true, 1)?
+        .pop();
+    let mut message = read.unrestricted().require(at::Message { room, seq })?;
     // A streaming message and a call have no earlier texts.
     let Some((_, earlier)) = earlier else { return Ok(()) };
     for (key, _) in texts {

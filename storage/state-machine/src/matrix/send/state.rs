@@ -6,9 +6,9 @@ use serde_json::Value;
 
 use crate::access::event_ids::{EventId, Point};
 use crate::access::event_kinds::{CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, NAME, PINNED_EVENTS, POWER_LEVELS};
-use crate::access::history::Floor;
 use crate::access::levels::{self, Power};
 use crate::access::room_state::{self, state_event};
+use crate::access::stays::History;
 use crate::accounts::blocks;
 use crate::chat::members::{self, PutMember};
 use crate::chat::pins::{self, PinMessage};
@@ -103,19 +103,19 @@ fn set_join_rule<V: View>(context: &mut Context<'_, V>, room: &NativeRoom, conte
 /// Pins the listed messages natively, as far as the caller may read them and the native limit allows.
 fn set_pins<V: View>(context: &mut Context<'_, V>, room: &NativeRoom, content: &Value) -> Result<(), Stop> {
     let (read, id) = (context.read(), room.found.room);
-    let floor = Floor::of(&read, &context.caller, &room.found)?.seq;
+    let history = History::of(&read, &context.caller, &room.found)?;
     let (hidden, before): (BTreeSet<Seq>, _) = pins::pins(&read, id)?
         .iter()
         .map(|(seq, _)| *seq)
-        .partition(|seq| *seq < floor);
+        .partition(|seq| !history.has_message(*seq));
     let points = content::strings(&content["pinned"]).filter_map(|event| EventId::parse_in(id, event));
     let mut after = BTreeSet::new();
     for point in points.take(pins::PINS_MAX) {
-        let message = messages::at_point(&read, id, point)?;
+        let message = messages::at_point(&read.within(&history), id, point)?;
         let has_space = hidden.len() + after.len() < pins::PINS_MAX;
         after.extend(
             message
-                .filter(|(seq, row)| *seq >= floor && row.text.is_some() && has_space)
+                .filter(|(_, row)| row.text.is_some() && has_space)
                 .map(|(seq, _)| seq),
         );
     }

@@ -1,6 +1,7 @@
 //! Script verbs for rooms, members, messages, receipts and files.
 
 use quorate_state_machine::chat::files::deleted::FreeFileSpace;
+use quorate_state_machine::chat::history::hidden::HideHistory;
 use quorate_state_machine::chat::members::CheckTyping;
 use quorate_state_machine::chat::posting::UpdatePosting;
 use quorate_state_machine::disk_erasure::{EraseDisks, PrepareDiskErasure};
@@ -36,10 +37,18 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
             members: comma_list(part, "members"),
             attributes: part.take("attributes"),
         }),
-        "update-room" => match (update_room(part), senders(part), part.number("slow")) {
-            (update, None, None) => update.into(),
-            (update, send, slow_ms) => UpdatePosting::new(update, send, slow_ms).into(),
-        },
+        "update-room" => {
+            let posting = UpdatePosting::new(update_room(part), senders(part), part.number("slow"));
+            match (
+                part.take("hide_history").map(|hide| hide == "1"),
+                posting.send,
+                posting.slow_ms,
+            ) {
+                (Some(hide), ..) => HideHistory { posting, hide }.into(),
+                (None, None, None) => posting.update.into(),
+                (None, ..) => posting.into(),
+            }
+        }
         "delete-room" => Command::DeleteRoom(DeleteRoom { room: word(part) }),
         "direct" => Command::OpenDirect(OpenDirect { user: word(part) }),
         "put-member" => Command::PutMember(PutMember {

@@ -9,7 +9,7 @@ use quorate_state_machine::bus::hooks::{Endpoint, ListRunningHooks, PauseHook, P
 use quorate_state_machine::bus::incoming::{AddIncoming, DeleteIncoming, FindIncoming, ListIncoming};
 use quorate_state_machine::engine::apply::Response;
 use quorate_state_machine::feeds::changes::{
-    ChangeKind, ChangeSelector, ChangeView, Content, Item, ListChanges, RenderChanges, Start,
+    ChangeKind, ChangeSelector, ChangeView, Content, Item, ListChanges, RenderChanges, RenderForHook, Start,
 };
 use quorate_state_machine::{Caller, Command, Revision, RoomChangeBody, RoomId, TokenHash};
 
@@ -134,14 +134,36 @@ pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) 
             })
         }
         "bus-render" => {
+            let queue = queue(part);
             let question = ListDeliveries {
-                queue: queue(part),
+                queue: queue.clone(),
                 state: DeliveryState::Pending,
                 after: None,
                 limit: 100,
             };
             let pending = world.query(Caller::Root, question).answer.unwrap().items;
             let items: Vec<Item> = pending.iter().map(|it| it.item).collect();
+            if queue.kind == QueueKind::Hook {
+                let render = |item| {
+                    world
+                        .query(
+                            caller.clone(),
+                            RenderForHook {
+                                hook: &queue.name,
+                                item,
+                            },
+                        )
+                        .answer
+                        .unwrap()
+                };
+                return Some(
+                    items
+                        .into_iter()
+                        .filter_map(render)
+                        .map(|view| describe_change(&view))
+                        .collect(),
+                );
+            }
             show::answer(&world.query(caller, RenderChanges { items: &items }), |all| {
                 all.iter().map(describe_change).collect()
             })

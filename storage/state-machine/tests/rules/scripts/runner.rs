@@ -72,8 +72,8 @@ const QUERY_VERBS: &[RunQuery] = &[
 ];
 
 #[derive(Default)]
-pub(super) struct Runner {
-    world: World,
+pub(crate) struct Runner {
+    pub(crate) world: World,
     /// The current clocks. They keep their values until a line sets `at=` or `wall=`. Both are equal until `wall=` is
     /// used.
     meta: EntryMeta,
@@ -97,7 +97,7 @@ impl Runner {
     }
 
     /// Runs one line of a script, and returns its output.
-    pub(super) fn line(&mut self, text: &str) -> Vec<String> {
+    pub(crate) fn line(&mut self, text: &str) -> Vec<String> {
         let mut line = Line::parse(text);
         let caller = match line.caller.take() {
             None => Caller::Root,
