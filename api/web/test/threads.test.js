@@ -56,7 +56,7 @@ test("a room loads each message once, however many replies lie between its messa
   page.on("request", (request) => request.url().includes("/sparse/messages?") && requests.push(request.url()));
   await page.evaluate(() => (window.location.hash = "#/room/sparse"));
   const main = page.getByRole("main");
-  await main.getByText("This is where the room begins.").waitFor();
+  await main.getByText("There are no earlier messages to show.").waitFor();
   assert.deepEqual(await main.locator(".qr-text").allTextContents(), ["before 150", "before 20000", "before 150"]);
   const loaded = requests.length;
   assert.ok(loaded < 50, `${loaded} requests`);
@@ -196,7 +196,7 @@ test("a first message that retention has removed does not look like that of an e
   await until(async () => (await state(1)).replies === 3, "retention has run", 120_000);
   const page = await open();
   await page.getByRole("main").getByRole("link", { name: "Only replies in threads are left." }).click();
-  const expired = "The first message is no longer kept.";
+  const expired = "The first message is not available.";
   await panelOf(page).getByRole("link", { name: expired }).waitFor();
   assert.doesNotMatch(await panelOf(page).textContent(), /erased|deleted/);
   await panelOf(page).getByRole("link", { name: expired }).click();

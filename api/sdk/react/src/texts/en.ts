@@ -26,7 +26,7 @@ export const en = {
   loading: "Loading …",
   loadFailed: "The messages could not be loaded.",
   retry: "Try again",
-  beginning: "This is where the room begins.",
+  beginning: "There are no earlier messages to show.",
   messageTo: (room: string) => `Message to ${room}`,
   messageToPerson: (name: string) => `Message to ${name}`,
   replyHere: "Reply in the thread",
@@ -57,7 +57,7 @@ export const en = {
   unfollowed: "You do not follow this thread.",
   markAllRead: "Mark all as read",
   olderThreads: "Use the search to find older threads.",
-  rootExpired: "The first message is no longer kept.",
+  rootExpired: "The first message is not available.",
   onlyReplies: "Only replies in threads are left.",
   noReplies: "No replies yet.",
   typing: (names: readonly string[]) =>
@@ -101,7 +101,7 @@ export const en = {
   failed: (detail: string) => `That did not work: ${detail}`,
 
   moreResults: "Show more",
-  messageGone: "This message is no longer there.",
+  messageGone: "This message is not available.",
 
   attach: "Attach files",
   attached: "Attached files",

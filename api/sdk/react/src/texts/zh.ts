@@ -27,7 +27,7 @@ export const zh: Texts = {
   loading: "正在加载……",
   loadFailed: "消息加载失败。",
   retry: "重试",
-  beginning: "聊天室从这里开始。",
+  beginning: "没有可显示的更早消息。",
   messageTo: (room) => `发消息到${room}`,
   messageToPerson: (name) => `发消息给 ${name}`,
   replyHere: "在话题中回复",
@@ -58,7 +58,7 @@ export const zh: Texts = {
   unfollowed: "你未关注此话题。",
   markAllRead: "全部标为已读",
   olderThreads: "更早的话题请通过搜索查找。",
-  rootExpired: "第一条消息已超过保留期限。",
+  rootExpired: "无法查看第一条消息。",
   onlyReplies: "这里只剩下话题中的回复。",
   noReplies: "还没有回复。",
   typing: (names) => (names.length <= 2 ? `${names.join("、")} 正在输入……` : "多人正在输入……"),
@@ -97,7 +97,7 @@ export const zh: Texts = {
   failed: (detail) => `操作失败：${detail}`,
 
   moreResults: "显示更多",
-  messageGone: "这条消息已不存在。",
+  messageGone: "无法查看这条消息。",
 
   attach: "添加附件",
   attached: "附件",
