@@ -49,8 +49,8 @@ impl Bound {
     }
 }
 
-/// A user's stays. In a Matrix room, the row exists once a stay has ended. In a native room, it exists for those who
-/// have joined or left since the room began to hide its history.
+/// A user's stays. In a Matrix room, the row exists once a stay has ended. In a native group, it exists for former
+/// members, and for those who have joined while the history was hidden.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct StaysRow(Vec<Range<Bound>>);
 

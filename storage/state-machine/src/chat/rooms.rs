@@ -497,7 +497,7 @@ pub(super) fn update<V: View>(
         if context.read().role(&context.caller, room)? != Some(Role::Owner) {
             return Err(ChatRefusal::HistoryForbidden.into());
         }
-        if !hide {
+        if before.hides_history.0 && !hide {
             context.delete_if_any(&KeyGroup::of::<at::Stays>(room))?;
         }
         row.hides_history = Since(hide);

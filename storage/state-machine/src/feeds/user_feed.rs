@@ -12,6 +12,7 @@ mod floors;
 mod recounts;
 mod selected;
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -179,7 +180,7 @@ impl FollowJournal<'_> {
         let page = ReadRange {
             after: self.after,
             through: system.revision,
-            may_split_batch: false,
+            caller: None,
             must_be_quick,
             only: None,
         };
@@ -255,7 +256,7 @@ impl GetFeed<'_> {
         let page = ReadRange {
             after,
             through,
-            may_split_batch: true,
+            caller: Some(who),
             must_be_quick: false,
             only,
         };
@@ -326,8 +327,8 @@ fn events_of_caller<V: View + ?Sized>(
 struct ReadRange<'a> {
     after: Position,
     through: Revision,
-    /// Whether the page may end in the middle of a batch of messages.
-    may_split_batch: bool,
+    /// The only reader, if the page is not shared. The page may then end in the middle of a batch of messages.
+    caller: Option<&'a AuthenticatedCaller>,
     /// Whether to give up if the changes need much work.
     must_be_quick: bool,
     /// The only revisions in the range that need to be read, if they are known.
@@ -343,7 +344,7 @@ fn steps<V: View + ?Sized>(
     let ReadRange {
         after,
         through,
-        may_split_batch: may_cut,
+        caller,
         must_be_quick,
         only,
     } = page;
@@ -379,7 +380,8 @@ fn steps<V: View + ?Sized>(
         read,
         names: BTreeMap::new(),
         joined: BTreeSet::new(),
-        may_cut,
+        caller,
+        joined_revs: BTreeMap::new(),
         event_count: 0,
         bytes: 0,
         stopped: None,
@@ -581,7 +583,9 @@ struct FeedBuilder<'a, V: View + ?Sized> {
     names: BTreeMap<RoomId, Option<String>>,
     /// Rooms that a user in the audience has joined within this page.
     joined: BTreeSet<RoomId>,
-    may_cut: bool,
+    caller: Option<&'a AuthenticatedCaller>,
+    /// Cached revisions of the caller's last joins.
+    joined_revs: BTreeMap<RoomId, Revision>,
     event_count: usize,
     bytes: usize,
     /// The position at which the page ends, if that is in the middle of a batch.
@@ -606,6 +610,16 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
         let name = self.read.row(at::Room { room })?.map(|row| row.name);
         self.names.insert(room, name.clone());
         Ok(name)
+    }
+
+    /// Returns whether [`events_of_caller`] would drop the room's messages of this revision, so that they need not be read.
+    fn is_before_join(&mut self, room: RoomId, rev: Revision) -> Result<bool, Fatal> {
+        let Some(who) = self.caller else { return Ok(false) };
+        if let Entry::Vacant(entry) = self.joined_revs.entry(room) {
+            let member = self.read.member(room, who.id, &who.name)?;
+            entry.insert(member.map(|member| member.joined_rev.0).unwrap_or_default());
+        }
+        Ok(rev < self.joined_revs[&room])
     }
 
     /// Returns the users in the audience who share a room with `user`, including `user`.
@@ -644,11 +658,14 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
         let has_room = |room| audience.has_room(room) || self.joined.contains(&room);
         match touched {
             Touched::Messages { room, first, last } if has_room(room) => {
+                if self.is_before_join(room, rev)? {
+                    return Ok(events);
+                }
                 let Some(name) = self.name(room)? else {
                     return Ok(events);
                 };
                 for (unit, seq) in (skip..).zip(first.0 + u64::from(skip)..=last.0) {
-                    if self.may_cut && self.is_full() {
+                    if self.caller.is_some() && self.is_full() {
                         self.stopped = Some(position_of(unit));
                         break;
                     }

@@ -8,7 +8,7 @@ use crate::chat::posting::UpdatePosting;
 use crate::chat::rooms;
 use crate::engine::prelude::*;
 use crate::engine::version::STAYS;
-use crate::entity::Room;
+use crate::entity::{Room, RoomKind};
 
 /// Like [`UpdatePosting`], and also says whether the group hides its history. For owners.
 ///
@@ -92,14 +92,23 @@ pub(crate) fn begin_stay<V: View>(
         let start = Bound::after_messages(Point::before(context.rev), &read.tail(room)?);
         let earlier = History::stored(&read, user, room)?.unwrap_or(History::NONE);
         earlier.with(start..Bound::END).store(context, user, room);
+    } else if has_stays(context, found) {
+        context.delete_invisible(at::Stays { room: found.room, user });
     }
     Ok(())
+}
+
+/// Returns whether the room is a native group. It records each leave, because it may hide its history before the user
+/// returns.
+fn has_stays<V: View>(context: &Context<'_, V>, found: &RoomNameRow) -> bool {
+    context.version >= STAYS && found.kind == RoomKind::Group && !found.is_matrix.0
 }
 
 /// Call it when a membership ends.
 pub(crate) fn end_stay<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
     let read = context.read();
-    if read.room(room)?.hides_history.0 {
+    let name = &read.room(room)?.name;
+    if read.room_named(name)?.is_some_and(|found| has_stays(context, &found)) {
         let end = Bound::after_messages(Point::after(context.rev), &read.tail(room)?);
         History::of_member(&read, user, room)?
             .until(end)

@@ -83,7 +83,7 @@ impl TypedQuery for GetFeedByRooms<'_> {
         let page = ReadRange {
             after: if after.revision < next { before } else { after },
             through: next,
-            may_split_batch: true,
+            caller: Some(who),
             must_be_quick: false,
             only: None,
         };

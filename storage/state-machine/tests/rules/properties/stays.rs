@@ -327,3 +327,22 @@ fn a_member_keeps_their_last_hundred_stays() {
     }
     assert_eq!(story.paged(true), story.seqs(|sent| sent.is_readable)[1..]);
 }
+
+#[test]
+fn the_feed_of_a_member_who_returns_passes_a_long_gap_in_one_page() {
+    let mut story = Story::new(Kind::Native);
+    for _ in 0..300 {
+        story.run("@ada send ROOM hidden");
+    }
+    story.play(Step::JoinOrLeave);
+    let page = story.runner.world.user_feed(ben(), CREATED.parse().unwrap());
+    assert!(!page.answer.unwrap().more);
+}
+
+#[test]
+fn a_group_that_hides_nothing_shows_the_gap() {
+    let mut story = Story::new(Kind::Native);
+    story.run("update-room ROOM hide_history=0;put-member ROOM ben;remove-member ROOM ben");
+    story.run("@ada send ROOM absent;put-member ROOM ben");
+    assert_eq!(story.timeline(false).0, [1]);
+}
