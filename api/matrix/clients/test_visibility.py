@@ -59,7 +59,7 @@ def test_a_member_who_returns_pages_back_from_the_sync_to_the_earlier_stay(creat
     synced = bob.sync()["rooms"]["join"][room.id]
     timeline = synced["timeline"]
     assert "Last title" in str(synced["state"]) and "title" not in str(timeline) and timeline["limited"]
-    earlier = bob.events_before(room, timeline["prev_batch"])
+    earlier = list(bob.events_before(room, timeline["prev_batch"]))
     assert "First title" in str(earlier)
     assert "Secret" not in str([synced, earlier, bob.sync(during)])
 
