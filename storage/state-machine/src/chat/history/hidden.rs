@@ -1,4 +1,4 @@
-//! Native groups that hide their history. A member then reads only their [stays](crate::access::stays). Those who were
+//! Native groups that hide their history. A member then reads only their stays (`access/stays.rs`). Those who were
 //! members before keep the whole history.
 
 use crate::access::event_ids::Point;
