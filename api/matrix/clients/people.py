@@ -141,8 +141,9 @@ class User:
     def state(self, room):
         return contents(self.get(f"{room.matrix}/state"))
 
-    def messages(self, room):
-        return self.get(f"{room.v1}/messages", limit=500, **{"with": "reactions"})["messages"]
+    def messages(self, room, after=0):
+        page = self.get(f"{room.v1}/messages", after=after, limit=500, **{"with": "reactions"})
+        return page["messages"] + (self.messages(room, page["last_seq"]) if page["more_after"] else [])
 
     def roles(self, room):
         return {member["user"]: member["role"] for member in self.get(f"{room.v1}/members")["members"]}

@@ -293,8 +293,12 @@ async fn a_departure_is_reported_before_a_page_that_omits_the_room() {
 async fn a_page_with_only_an_early_departure_moves_the_position_of_its_event() {
     let node = node().await;
     let start = overview(&node, ANN, "").await["position"].clone();
-    for _ in 0..3 {
-        node.send_messages("tea", &["omitted"; 100]).await;
+    node.send_messages("tea", &["omitted"]).await;
+    // These edits fill a page, and are then omitted too.
+    for round in 0..6 {
+        let edit = json!({"text": round.to_string().repeat(60_000)});
+        let edited = crate::harness::ask(&node, "root", "PATCH", "/v1/rooms/tea/messages/1", edit).await;
+        edited.expect(200);
     }
     let member = "/v1/rooms/tea/members/ann";
     node.send_empty("DELETE", member, &[]).await.expect(204);
