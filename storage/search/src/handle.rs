@@ -183,10 +183,11 @@ impl Search {
         let stage_end = || Instant::now() + STAGE_TIMEOUT.min(deadline.saturating_duration_since(Instant::now()) / 2);
 
         let mut shown = shared.published.subscribe();
-        if !shown.borrow().has_reached(position) {
+        let is_ready = |shown: &Published| shown.has_reached(position) && !shown.is_in_burst;
+        if !is_ready(&shown.borrow()) {
             shared.throttle.want(position.revision.0);
             shared.wake();
-            let caught_up = shown.wait_for(|shown| shown.is_lagging || shown.has_reached(position));
+            let caught_up = shown.wait_for(|shown| shown.is_lagging || is_ready(shown));
             drop(timeout_at(stage_end().into(), caught_up).await);
         }
         let until = stage_end();
@@ -267,6 +268,8 @@ pub(crate) struct Published {
     pub(crate) at: (Epoch, Revision),
     /// Whether the index is unable to catch up soon. Searches then do not wait for it.
     pub(crate) is_lagging: bool,
+    /// Whether the index has just begun to defer messages. Searches then wait for those too.
+    pub(crate) is_in_burst: bool,
     pub(crate) status: Status,
     /// The revision up to which deleted words are known to be in no file.
     pub(crate) erased_through: u64,

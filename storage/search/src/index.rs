@@ -7,6 +7,7 @@ use quorate_state_machine::chat::search::Text;
 use tantivy::schema::{FAST, Field, IndexRecordOption, NumericOptions, Schema, TextFieldIndexing, TextOptions};
 use tantivy::{IndexSettings, ReloadPolicy, Searcher, TantivyDocument};
 
+use crate::deferred;
 use crate::directory::IndexDirectory;
 use crate::throttle::Throttled;
 use crate::words::WordTokenizer;
@@ -17,6 +18,8 @@ pub(crate) const ROOM: Field = Field::from_field_id(1);
 /// new term for every message is expensive.
 pub(crate) const COLUMNS: [&str; 4] = ["room", "seq", "sender", "sent_at_ms"];
 const TOKENIZER: &str = "words";
+/// About the size of a placeholder in memory.
+const PLACEHOLDER_BYTES: usize = 160;
 /// How long the searcher and the file cache stay in memory after the last search.
 const READER_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -121,14 +124,25 @@ pub(crate) struct Batch {
 impl Batch {
     pub(crate) fn add(&mut self, message: Text<'_>) {
         let Some(text) = message.text else { return };
-        let (room, seq) = message.id;
-        let numbers = [room.0, seq.0, message.sender.0, message.sent_at_ms];
-        let bytes = 2 * size_of::<u32>() + text.len() + message.file_names.len() + size_of_val(&numbers);
+        let bytes = 2 * size_of::<u32>() + deferred::size(&message);
         let mut document = TantivyDocument::with_capacity(bytes);
         document.add_text(WORDS, text);
         if !message.file_names.is_empty() {
             document.add_text(WORDS, message.file_names);
         }
+        self.push(document, &message, bytes);
+    }
+
+    /// Adds a placeholder instead of the message's words.
+    pub(crate) fn defer(&mut self, message: Text<'_>) {
+        let mut document = TantivyDocument::with_capacity(PLACEHOLDER_BYTES);
+        document.add_pre_tokenized_text(WORDS, deferred::placeholder(&message));
+        self.push(document, &message, PLACEHOLDER_BYTES);
+    }
+
+    fn push(&mut self, mut document: TantivyDocument, message: &Text<'_>, bytes: usize) {
+        let (room, seq) = message.id;
+        let numbers = [room.0, seq.0, message.sender.0, message.sent_at_ms];
         for (field, number) in (ROOM.field_id()..).zip(numbers) {
             document.add_u64(Field::from_field_id(field), number);
         }

@@ -11,6 +11,7 @@ use quorate_state_machine::engine::query::{StateProgress, progress};
 use quorate_state_machine::engine::version::JOURNAL;
 use quorate_state_machine::{Epoch, Revision};
 
+use crate::deferred::{SHARE_BYTES_MIN, next_share};
 use crate::directory::IndexDirectory;
 use crate::handle::{IndexError, Shared, Status, catch_panic};
 use crate::index::Index;
@@ -33,6 +34,8 @@ const THROTTLE_CHANGES_MIN: u64 = 1000;
 /// An index that is this many times further behind than its options allow is no longer throttled, because it must not
 /// fall behind the journal.
 const OVERDUE_FACTOR: u32 = 3;
+/// Searches wait for deferred messages only this long after the first was deferred. That covers a short burst.
+const BURST_TIME: Duration = Duration::from_secs(1);
 /// The bounds of the backoff after a failure. It doubles each time.
 const BACKOFF_MIN: Duration = Duration::from_millis(250);
 const BACKOFF_MAX: Duration = Duration::from_secs(60);
@@ -97,6 +100,7 @@ fn run_indexer(
     // The revision that the running erasure covers.
     let mut erasing = None;
     let mut is_busy = false;
+    let (mut share, mut deferring_since) = (SHARE_BYTES_MIN, None);
     loop {
         if let Some(fault) = index.fault.get() {
             return Err(IndexError::Unusable(fault.clone()));
@@ -111,13 +115,13 @@ fn run_indexer(
         let is_wanted = shared.throttle.wanted() > mark.revision;
         let is_pressing =
             is_wanted || behind >= options.behind_changes_max || current_at.elapsed() >= options.behind_max;
-        let is_due = !mark.is_built() || (behind > 0 && is_pressing);
+        let is_due = !mark.is_built() || mark.has_deferred || (behind > 0 && is_pressing);
         // After a crash the state may be behind the index. Wait until it has caught up, or the initial build would skip
         // the messages that the state still lacks.
         let steps = is_due && now.revision.0 >= mark.revision && shared.has_space_for(STEP_FREE_BYTES_MIN);
         // Merges start right after a step, when few changes wait.
         is_busy = behind >= THROTTLE_CHANGES_MIN || (is_busy && writer.has_merges());
-        let is_overdue = behind / u64::from(OVERDUE_FACTOR) >= options.behind_changes_max;
+        let is_overdue = mark.has_deferred || behind / u64::from(OVERDUE_FACTOR) >= options.behind_changes_max;
         let may_throttle = is_busy && mark.is_built() && !is_overdue && !shared.is_erasure_pending();
         shared.throttle.set(may_throttle.then_some(Period {
             indexed: mark.revision,
@@ -128,12 +132,16 @@ fn run_indexer(
         let (began, mut commits) = (Instant::now(), false);
         if steps {
             let was_built = mark.is_built();
-            step(shared, &mut writer, &mut mark, now.revision)?;
+            step(shared, &mut writer, &mut mark, &now, share)?;
             commits = writer.has_changes || (writer.messages() > 0 && stored_at.elapsed() >= PROGRESS_SAVE_INTERVAL);
             if commits {
                 writer.commit(&serde_json::to_string(&mark).expect("a mark always serializes"))?;
                 stored_at = Instant::now();
             }
+            (share, deferring_since) = match mark.has_deferred {
+                true => (next_share(share, began.elapsed()), deferring_since.or(Some(began))),
+                false => (SHARE_BYTES_MIN, None),
+            };
             if mark.is_built() && !was_built {
                 tracing::info!(messages = writer.messages(), "the search index is built");
             }
@@ -146,6 +154,7 @@ fn run_indexer(
             shown.index = Some(index.clone());
             shown.at = (Epoch(mark.epoch), Revision(mark.revision));
             shown.is_lagging = !mark.is_built() || (is_due && !steps);
+            shown.is_in_burst = deferring_since.is_some_and(|since| since.elapsed() < BURST_TIME);
             shown.status = Status {
                 is_built: mark.is_built(),
                 messages: writer.messages(),
@@ -167,11 +176,12 @@ fn run_indexer(
             shared.published.send_modify(|shown| shown.erased_through = revision);
         }
         index.release_if_idle();
-        if is_current && commits {
+        let is_done = is_current && !mark.has_deferred;
+        if is_done && commits {
             // A throttled step has had its pauses, and a search may be waiting by now.
             let worked = if is_throttled { Duration::ZERO } else { began.elapsed() };
             std::thread::sleep((worked * 4).clamp(COMMIT_PAUSE_MIN, COMMIT_PAUSE_MAX));
-        } else if is_current || !steps {
+        } else if is_done || !steps {
             // Check the state again after a wake-up or a time-out alike.
             let _ = woken.recv_timeout(POLL_INTERVAL);
         }

@@ -11,6 +11,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod blocks;
+mod deferred;
 mod deletions;
 mod directory;
 mod folding;

@@ -12,8 +12,8 @@ use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, DocSet, Searcher, SegmentReader, TERMINATED, Term};
 
 use crate::index::{COLUMNS, WORDS};
-use crate::prefix;
 use crate::query::SearchQuery;
+use crate::{deferred, prefix};
 
 /// The maximum number of query words that are looked up in the index, as each costs memory and time. Further words are
 /// only checked against the texts of the suggested messages.
@@ -68,8 +68,36 @@ pub(crate) fn rank(
         complete =
             complete && Instant::now() < until && collect(segment, &lookups, request, readable, until, &mut best)?;
     }
+    let complete = complete && !may_lack_deferred(searcher, request, readable, until)?;
     let ranks = best.into_sorted_vec().into_iter().map(|Reverse(rank)| rank).collect();
     Ok(Suggestions { ranks, complete })
+}
+
+/// Returns whether the request covers a [`deferred`] message, or the time ran out. Messages that the caller may not read
+/// do not count.
+fn may_lack_deferred(
+    searcher: &Searcher,
+    request: &Request,
+    readable: &ReadableSeqs,
+    until: Instant,
+) -> tantivy::Result<bool> {
+    let query = TermQuery::new(deferred::marker(), IndexRecordOption::Basic);
+    let lookups = [Lookup::Whole(
+        query.weight(EnableScoring::disabled_from_searcher(searcher))?,
+    )];
+    let request = Request {
+        order: Order::Newest,
+        below: None,
+        limit: 1,
+        ..request.clone()
+    };
+    let mut found = BinaryHeap::new();
+    for segment in searcher.segment_readers() {
+        if !collect(segment, &lookups, &request, readable, until, &mut found)? || !found.is_empty() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// How the index is asked for one phrase of the query.

@@ -11,6 +11,7 @@ use quorate_state_machine::engine::query::StateProgress;
 use quorate_state_machine::{Revision, RoomId, Seq};
 use serde::{Deserialize, Serialize};
 
+use crate::deferred::{self, IDLE_SHARE_BYTES, Usage};
 use crate::deletions::{DeleteQuery, RoomDeletions};
 use crate::handle::{IndexError, Shared};
 use crate::index::Batch;
@@ -34,6 +35,9 @@ pub(crate) struct Progress {
     pub(crate) revision: u64,
     /// The room and seq at which the initial build continues. `None` if the build is complete.
     unread: Option<(u64, u64)>,
+    /// Whether the index may have placeholders of [`deferred`] messages.
+    #[serde(default)]
+    pub(crate) has_deferred: bool,
 }
 
 impl Progress {
@@ -44,6 +48,7 @@ impl Progress {
             epoch: now.epoch.0,
             revision: now.revision.0,
             unread: Some((0, 0)),
+            has_deferred: false,
         }
     }
 
@@ -59,19 +64,20 @@ impl Progress {
 }
 
 /// Indexes the next batch of changes, and advances `mark`, which records the index's progress. The caller must commit
-/// the index.
+/// the index. `share` is the number of bytes that each sender gets while a search waits or messages are deferred.
 pub(crate) fn step(
     shared: &Shared,
     writer: &mut Writer,
     mark: &mut Progress,
-    towards: Revision,
+    now: &StateProgress,
+    share: usize,
 ) -> Result<(), IndexError> {
     let (space, count_max) = (shared.options.space, shared.options.step_messages);
     let mut stale = TextChanges {
         through: Revision(mark.revision),
         ..TextChanges::default()
     };
-    while stale.through < towards && stale.count < count_max {
+    while stale.through < now.revision && stale.count < count_max {
         if !shared.read(|view| stale.read_on(view, space, count_max))? {
             return Err(IndexError::Unusable(
                 "the search index is too far behind: the changes that it needs are no longer in the journal of \
@@ -79,6 +85,14 @@ pub(crate) fn step(
                     .to_owned(),
             ));
         }
+    }
+
+    let (resumed, has_deferred) = match mark.has_deferred {
+        true => deferred::select(&writer.index.searcher()?, share, count_max)?,
+        false => (Vec::new(), false),
+    };
+    for (room, seq) in resumed {
+        stale.rooms.entry(room).or_default().rewritten.insert(seq);
     }
 
     let mut gone = Vec::new();
@@ -95,20 +109,35 @@ pub(crate) fn step(
     writer.remove(DeleteQuery(gone))?;
 
     let unread = mark.unread.map_or(END, |(room, seq)| (RoomId(room), Seq(seq)));
+    let may_defer = mark.is_built() && now.version >= deferred::VERSION;
+    let (indexed, had_deferred) = (mark.revision, mark.has_deferred);
+    let current_share = || match (may_defer, had_deferred || shared.throttle.wanted() > indexed) {
+        (false, _) => usize::MAX,
+        (true, false) => IDLE_SHARE_BYTES,
+        (true, true) => share,
+    };
     let mut copier = Copier {
         shared,
         writer,
         through: stale.through,
         batch: Batch::default(),
+        share: &current_share,
+        usage: Usage::default(),
+        has_deferred,
     };
     for (room, stale) in stale.rooms {
-        let rewritten = stale.rewritten.into_iter().map(|seq| seq..Seq(seq.0 + 1));
-        for seqs in rewritten.chain(stale.sent) {
+        let rewritten = Vec::from_iter(stale.rewritten);
+        let runs = rewritten.chunk_by(|a, b| a.0 + 1 == b.0);
+        for seqs in runs
+            .map(|run| run[0]..Seq(run[0].0 + run.len() as u64))
+            .chain(stale.sent)
+        {
             copier.copy((room, seqs.start)..unread.min((room, seqs.end)), u64::MAX)?;
         }
     }
     mark.unread = copier.copy(unread..END, count_max)?.map(|(room, seq)| (room.0, seq.0));
     mark.revision = stale.through.0;
+    mark.has_deferred = copier.has_deferred;
     Ok(copier.writer.add(copier.batch)?)
 }
 
@@ -118,6 +147,10 @@ struct Copier<'a> {
     /// The last revision that this indexing step covers. Messages created after it are left to a later step.
     through: Revision,
     batch: Batch,
+    /// Returns a sender's share. It shrinks if a search arrives during the step.
+    share: &'a dyn Fn() -> usize,
+    usage: Usage,
+    has_deferred: bool,
 }
 
 impl Copier<'_> {
@@ -128,10 +161,17 @@ impl Copier<'_> {
             let limit = left.min(READ_BATCH_MESSAGES);
             left -= limit;
             shared.throttle.pause();
+            let share = (self.share)();
             let next = shared.read(|view| {
                 texts(view, shared.options.space, range.clone(), limit as usize, &mut |text| {
-                    if text.created <= through {
+                    if text.created > through || text.text.is_none() {
+                        return;
+                    }
+                    if self.usage.admit(text.sender, share, || deferred::size(&text)) {
                         self.batch.add(text);
+                    } else {
+                        self.batch.defer(text);
+                        self.has_deferred = true;
                     }
                 })
             })?;

@@ -28,7 +28,7 @@ const MERGED_MESSAGES_MAX: usize = 250_000;
 const SMALL_MERGE_MESSAGES: u64 = 20_000;
 
 pub(crate) struct Writer {
-    index: Arc<Index>,
+    pub(crate) index: Arc<Index>,
     open: Option<IndexWriter>,
     used: Instant,
     queued_bytes: usize,

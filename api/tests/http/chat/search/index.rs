@@ -236,3 +236,36 @@ async fn too_many_searches_of_one_caller_are_refused() {
     assert!(!late.await.unwrap().complete);
     assert_eq!(found(&node, "root", "tea").await, NOTHING);
 }
+
+#[tokio::test]
+async fn the_long_texts_of_one_sender_do_not_hold_up_other_senders() {
+    let node = Node::with_fixtures().await;
+    let index = node.replica.index(1, |options| options.behind_max = Duration::MAX);
+    until(async || index.search().status().is_built).await;
+    // The first 18 texts fill the sender's share of a step.
+    let long = format!("flood{}end", " ".repeat(60_000));
+    node.send_messages("hall", &[long.as_str(); 21]).await;
+    change(
+        &node,
+        "POST",
+        "rooms/hall/messages",
+        json!({"text": "tea", "sender": "bob"}),
+    )
+    .await;
+    node.send_messages("hall", &["late"]).await;
+
+    index.allow_steps(1);
+    assert_eq!(found(&node, "root", "tea&sender=bob").await, ["[tea]"]);
+    // Only a search that covers a deferred message is incomplete. `ann` is not in the room.
+    assert_eq!(found(&node, "ann", "late").await, NOTHING);
+    let partial = ask(&node, "root", "late").await;
+    assert!(marked(&partial).is_empty() && partial["complete"] == false, "{partial}");
+
+    change(&node, "DELETE", "rooms/hall/messages/20", json!({})).await;
+    change(&node, "PATCH", "rooms/hall/messages/21", json!({"text": "coffee"})).await;
+    index.allow_steps(ANY);
+    assert_eq!(found(&node, "root", "late").await, ["[late]"]);
+    assert_eq!(found(&node, "root", "coffee").await, ["[coffee]"]);
+    let status = index.search().status();
+    assert_eq!((status.messages, status.failures), (22, 0));
+}

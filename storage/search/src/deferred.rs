@@ -1,0 +1,102 @@
+//! Gives each sender a share of an indexing step, so that one sender's texts do not hold up those of the others.
+//!
+//! A message beyond the share is deferred: the index gets a placeholder with its numeric fields and without its words.
+//! A later step replaces the placeholder, as it does an edited message. Placeholders are committed and deleted like
+//! other documents, so no separate queue is needed.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use quorate_state_machine::chat::search::{MessageId, Text};
+use quorate_state_machine::{RoomId, Seq, UserId};
+use tantivy::postings::Postings;
+use tantivy::schema::IndexRecordOption;
+use tantivy::tokenizer::{PreTokenizedString, Token};
+use tantivy::{DocSet, Searcher, TERMINATED, Term};
+
+use crate::index::{COLUMNS, WORDS};
+
+/// Before this cluster version, a node may go back to a build that would never replace placeholders.
+pub(crate) const VERSION: u32 = 6;
+/// The bounds of a sender's share of one step, while a search waits or messages are deferred.
+pub(crate) const SHARE_BYTES_MIN: usize = 1 << 20;
+const SHARE_BYTES_MAX: usize = 8 << 20;
+/// A sender's share at other times. A full step of ordinary messages fits.
+pub(crate) const IDLE_SHARE_BYTES: usize = 64 << 20;
+/// The share grows while steps are faster than this, because few large steps cost less than many small ones.
+const STEP_TIME: Duration = Duration::from_millis(300);
+/// The only word of a placeholder. No text has this word. Its position is the size of the message.
+const MARKER: &str = "\0";
+
+/// Returns the share for the step after one that took this long.
+pub(crate) fn next_share(share: usize, took: Duration) -> usize {
+    let next = if took < STEP_TIME { share * 2 } else { share / 2 };
+    next.clamp(SHARE_BYTES_MIN, SHARE_BYTES_MAX)
+}
+
+/// The bytes that each sender has in one step.
+#[derive(Default)]
+pub(crate) struct Usage(HashMap<UserId, usize>);
+
+impl Usage {
+    /// Counts a message, unless its sender has used up the share. Returns whether it was counted.
+    pub(crate) fn admit(&mut self, sender: UserId, share: usize, bytes: impl FnOnce() -> usize) -> bool {
+        let used = self.0.entry(sender).or_default();
+        let is_admitted = *used < share;
+        if is_admitted {
+            *used += bytes();
+        }
+        is_admitted
+    }
+}
+
+/// Returns the bytes that a message counts for. Its numeric fields count too, so no message is free.
+pub(crate) fn size(message: &Text<'_>) -> usize {
+    message.text.map_or(0, str::len) + message.file_names.len() + COLUMNS.len() * size_of::<u64>()
+}
+
+pub(crate) fn marker() -> Term {
+    Term::from_field_text(WORDS, MARKER)
+}
+
+pub(crate) fn placeholder(message: &Text<'_>) -> PreTokenizedString {
+    let token = Token {
+        text: MARKER.to_owned(),
+        position: size(message),
+        ..Token::default()
+    };
+    PreTokenizedString {
+        text: String::new(),
+        tokens: vec![token],
+    }
+}
+
+/// Returns one share of each sender's deferred messages, at most `count_max` in all, and whether others are left.
+pub(crate) fn select(searcher: &Searcher, share: usize, count_max: u64) -> tantivy::Result<(Vec<MessageId>, bool)> {
+    let (mut selected, mut has_more) = (Vec::new(), false);
+    let (mut usage, mut positions) = (Usage::default(), Vec::new());
+    for segment in searcher.segment_readers() {
+        let words = segment.inverted_index(WORDS)?;
+        let Some(mut deferred) = words.read_postings(&marker(), IndexRecordOption::WithFreqsAndPositions)? else {
+            continue;
+        };
+        let [rooms, seqs, senders, _] = COLUMNS.map(|name| segment.fast_fields().column_first_or_default::<u64>(name));
+        let (rooms, seqs, senders) = (rooms?, seqs?, senders?);
+        while deferred.doc() != TERMINATED {
+            let doc = deferred.doc();
+            let bytes = || {
+                deferred.positions(&mut positions);
+                positions[0] as usize
+            };
+            if !segment.is_deleted(doc) {
+                if (selected.len() as u64) < count_max && usage.admit(UserId(senders.get_val(doc)), share, bytes) {
+                    selected.push((RoomId(rooms.get_val(doc)), Seq(seqs.get_val(doc))));
+                } else {
+                    has_more = true;
+                }
+            }
+            deferred.advance();
+        }
+    }
+    Ok((selected, has_more))
+}
