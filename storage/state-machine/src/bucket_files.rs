@@ -4,6 +4,7 @@
 //! object has a random id, so its key is never used again. A deletion that arrives late therefore harms nothing.
 
 use crate::chat::contents::{self, Content, Digest};
+use crate::chat::files::deleted::free_quota;
 use crate::engine::prelude::*;
 use crate::engine::version::BUCKET_FILES;
 use crate::ids::Epoch;
@@ -13,6 +14,8 @@ const URL_BYTES_MAX: usize = 512;
 pub const UPLOAD_MS_MAX: u64 = 2 * 3_600_000;
 /// The object of a deleted file stays this long, unless disks are erased. A running backup may still need it.
 const DELETED_KEEP_MS: u64 = 24 * 3_600_000;
+/// From this cluster version, a deleted file counts against the quota until its object is deleted.
+const CHARGED_OBJECTS: u32 = 6;
 /// An object that another one has replaced stays this long, for reads that have just looked it up.
 const REPLACED_KEEP_MS: u64 = 10_000;
 /// The number of rows that one command or look-up goes through.
@@ -70,6 +73,8 @@ pub struct UnusedObject {
     pub state: ObjectState,
     /// The time on the replicated clock at which an upload is given up, or a released object is deleted.
     pub due_ms: u64,
+    /// The user against whose quota the object of a deleted file counts.
+    charged: Since<6, Option<UserId>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -144,8 +149,16 @@ fn unused_key(object: &Object) -> at::UnusedObject {
 }
 
 fn put_unused<V: View>(context: &mut Context<'_, V>, object: Object, state: ObjectState, after_ms: u64) {
-    let due_ms = context.now_ms().saturating_add(after_ms);
-    context.put(unused_key(&object), &UnusedObject { object, state, due_ms });
+    let (due_ms, charged) = (context.now_ms().saturating_add(after_ms), Since(None));
+    context.put(
+        unused_key(&object),
+        &UnusedObject {
+            object,
+            state,
+            due_ms,
+            charged,
+        },
+    );
 }
 
 /// Releases the content's object, if it has one.
@@ -178,9 +191,26 @@ pub(crate) fn content_referenced<V: View>(context: &mut Context<'_, V>, digest: 
     }
 }
 
-/// Releases the object of a content whose last file is gone.
-pub(crate) fn content_released<V: View>(context: &mut Context<'_, V>, digest: Digest) -> Result<(), Fatal> {
-    release_object(context, digest, DELETED_KEEP_MS)
+/// Releases the object of a content whose last file is gone. Returns whether the object now holds that file's part of
+/// the sender's quota.
+pub(crate) fn content_released<V: View>(
+    context: &mut Context<'_, V>,
+    digest: Digest,
+    sender: UserId,
+) -> Result<bool, Fatal> {
+    let Some(object) = object(context.state, context.space, digest)? else {
+        return Ok(false);
+    };
+    let is_charged = context.version >= CHARGED_OBJECTS;
+    let unused = UnusedObject {
+        object,
+        state: ObjectState::Released(context.rev),
+        due_ms: context.now_ms().saturating_add(DELETED_KEEP_MS),
+        charged: Since(is_charged.then_some(sender)),
+    };
+    context.delete(at::Object { digest });
+    context.put(unused_key(&unused.object), &unused);
+    Ok(is_charged)
 }
 
 fn check_root<V: View>(context: &Context<'_, V>) -> Result<(), Stop> {
@@ -337,8 +367,8 @@ impl Rules for RecordObject {
         check_root(context)?;
         let Self { object, step } = self;
         let is_current = location(context.state, context.space)?.bucket.as_ref() == Some(&object.bucket);
-        let state = context.read().row(unused_key(&object))?.map(|unused| unused.state);
-        match (step, state) {
+        let unused = context.read().row(unused_key(&object))?;
+        match (step, unused.as_ref().map(|unused| unused.state)) {
             (ObjectStep::Begin, None) if is_current => put_unused(context, object, ObjectState::Writing, UPLOAD_MS_MAX),
             (ObjectStep::Written, Some(ObjectState::Writing)) if is_current => {
                 match contents::is_referenced(context.state, context.space, object.content.digest)? {
@@ -350,7 +380,12 @@ impl Rules for RecordObject {
             (ObjectStep::GiveUp, Some(ObjectState::Writing | ObjectState::Written)) => {
                 put_unused(context, object, ObjectState::Released(context.rev), 0);
             }
-            (ObjectStep::Deleted, Some(ObjectState::Released(_))) => context.delete(unused_key(&object)),
+            (ObjectStep::Deleted, Some(ObjectState::Released(_))) => {
+                context.delete(unused_key(&object));
+                if let Some(unused) = unused {
+                    free_quota(context, unused.charged.0, unused.object.content)?;
+                }
+            }
             (ObjectStep::GiveUp | ObjectStep::Deleted, _) => return Ok(Applied::new(Changed)),
         }
         context.touch(Touched::Files);

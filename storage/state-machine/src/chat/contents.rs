@@ -79,7 +79,7 @@ pub(crate) fn add_reference<V: View>(context: &mut Context<'_, V>, content: Cont
 }
 
 /// Removes a file's reference to the content. With the last reference, it deletes the content's rows and returns the
-/// revision that added them.
+/// revision that added them. The queue of deleted files then releases the content's object in a bucket.
 pub(crate) fn release<V: View>(context: &mut Context<'_, V>, digest: Digest) -> Result<Option<Revision>, Fatal> {
     let mut row = context.read().require(at::Content { digest })?;
     row.files -= 1;
@@ -88,7 +88,6 @@ pub(crate) fn release<V: View>(context: &mut Context<'_, V>, digest: Digest) -> 
     } else {
         context.delete(at::Content { digest });
         context.delete(at::Kept { since: row.since });
-        bucket_files::content_released(context, digest)?;
     }
     Ok((row.files == 0).then_some(row.since))
 }

@@ -611,7 +611,8 @@ impl Refusal {
                 files_max,
             } => format!(
                 "over your quota: {bytes} of {quota_bytes} bytes and {files} of {files_max} files are in use; a \
-                 deleted file counts for up to two more minutes, or until the backups have copied it"
+                 deleted file counts for up to two more minutes (a day in a bucket), or until the backups have \
+                 copied it"
             ),
             Refusal::ClientIdOfOtherFiles { client_id, seq } => {
                 format!(

@@ -186,3 +186,31 @@ fn rooms_of_a_file_and_forwarded_files_of_a_batch_are_bounded() {
     }
     assert_eq!(run(&mut world, 0, &send(200, 0..1)), Err(Code::Invalid));
 }
+
+#[test]
+fn a_deleted_file_counts_against_the_quota_until_it_leaves_the_bucket() {
+    let mut world = World::default();
+    for (now_ms, line, is_accepted) in [
+        (0, "raise-version 6", true),
+        (0, "create-user ada", true),
+        (0, "set-location s3://one", true),
+        (0, "begin-object cat 1 s3://one", true),
+        (0, "wrote-object cat 1 s3://one", true),
+        (0, "@ada upload 1 cat", true),
+        (0, "@ada upload 2 cat", true),
+        (0, "@ada delete-file 1", true),
+        (0, "@ada delete-file 2", true),
+        (QUEUED_MS, "free-files roomy 0", true),
+        // The two files had one object, which counts once.
+        (QUEUED_MS, "@ada upload 3 dog quota=6", true),
+        (QUEUED_MS, "@ada upload 4 owl quota=6", false),
+        // A repeated step frees nothing more.
+        (QUEUED_MS, "deleted-object cat 1 s3://one", true),
+        (QUEUED_MS, "deleted-object cat 1 s3://one", true),
+        (QUEUED_MS, "@ada upload 4 owl quota=6", true),
+        (QUEUED_MS, "@ada upload 5 elk quota=6", false),
+    ] {
+        let response = crate::bus::run(&mut world, now_ms, line).response;
+        assert_eq!(response.is_ok(), is_accepted, "{line}: {response:?}");
+    }
+}

@@ -1,9 +1,11 @@
 //! The queue of files that were just deleted. The nodes read it to remove the contents from their disks. A file counts
 //! against its sender's quota until it leaves the queue, so that uploading and deleting cannot fill the disks.
+//! A file that leaves an object in a bucket counts until that object is deleted.
 //! The scheduled backups find the contents here that were deleted before they were copied.
 
 use super::FileRow;
 use super::sweep::{SWEPT_MAX, remove_released};
+use crate::bucket_files;
 use crate::chat::contents::{Content, Digest};
 use crate::engine::prelude::*;
 use crate::engine::version::PROMPT_FILE_REMOVAL;
@@ -13,7 +15,8 @@ pub const QUEUED_MS: u64 = 60_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct DeletedFileRow {
-    sender: UserId,
+    /// The sender, or `None` if the file's object in a bucket holds the quota.
+    charged: Option<UserId>,
     content: Content,
     until_ms: u64,
     /// The revision that added the content, if this was its last file.
@@ -90,14 +93,16 @@ pub(super) fn enqueue<V: View>(
     file: &FileRow,
     content_added: Option<Revision>,
 ) -> Result<(), Fatal> {
+    let is_object_charged =
+        content_added.is_some() && bucket_files::content_released(context, file.file.content.digest, file.sender)?;
     let row = DeletedFileRow {
-        sender: file.sender,
+        charged: (!is_object_charged).then_some(file.sender),
         content: file.file.content,
         until_ms: context.now_ms().saturating_add(QUEUED_MS),
         content_added,
     };
     if context.version < PROMPT_FILE_REMOVAL {
-        return free_quota(context, row);
+        return free_quota(context, row.charged, row.content);
     }
     let (rev, file) = (context.rev, file.file.id);
     context.put(at::DeletedFile { rev, file }, &row);
@@ -183,14 +188,19 @@ fn may_leave<V: View + ?Sized>(read: &Reader<'_, V>, now_ms: u64) -> Result<bool
 fn dequeue<V: View>(context: &mut Context<'_, V>, (key, row): Queued) -> Result<(), Fatal> {
     context.delete(key);
     context.touch(Touched::Files);
-    free_quota(context, row)
+    free_quota(context, row.charged, row.content)
 }
 
-fn free_quota<V: View>(context: &mut Context<'_, V>, row: DeletedFileRow) -> Result<(), Fatal> {
-    let key = at::Usage { user: row.sender };
+pub(crate) fn free_quota<V: View>(
+    context: &mut Context<'_, V>,
+    charged: Option<UserId>,
+    content: Content,
+) -> Result<(), Fatal> {
+    let Some(user) = charged else { return Ok(()) };
+    let key = at::Usage { user };
     // The sender may have been deleted.
     if let Some(mut usage) = context.read().row(key)? {
-        usage.bytes = usage.bytes.saturating_sub(row.content.bytes);
+        usage.bytes = usage.bytes.saturating_sub(content.bytes);
         usage.files -= 1;
         match usage.files {
             0 => context.delete(key),
