@@ -5,12 +5,14 @@
 
 mod follower;
 pub(crate) mod index;
+pub(crate) mod room_index;
 mod views;
 
 use std::collections::BTreeSet;
 
 pub use self::follower::GetFollowerTopics;
 pub(crate) use self::follower::{WAKE_INTERVAL_REVISIONS, topics};
+use self::room_index::RoomIndex;
 #[doc(hidden)]
 pub use self::views::RenderForHook;
 pub use self::views::{ChangeView, Content, RenderChanges};
@@ -29,6 +31,8 @@ use crate::names;
 const SCAN_REVISIONS_MAX: usize = 4096;
 /// The number of revisions read from the journal at a time.
 const REVISIONS_PER_READ: usize = 64;
+/// After a skip of at least this many revisions, a reader of one room reads only one log entry.
+const SKIP_WORTHWHILE_REVISIONS: u64 = 8;
 
 macro_rules! kinds {
     ($($kind:ident = $name:literal,)*) => {
@@ -236,7 +240,7 @@ pub(crate) struct ScanProgress {
 }
 
 /// Calls `visit` for each wanted change after a position, until it returns false or `looked_max` revisions have been
-/// scanned. Revisions skipped by means of the [`index`] do not count. Returns `None` if the journal does not reach back
+/// scanned. Revisions skipped by means of an index do not count. Returns `None` if the journal does not reach back
 /// to the position. Changes that are hidden from `viewer` are left out.
 pub(crate) fn scan<V: View + ?Sized>(
     read: &Reader<'_, V>,
@@ -256,13 +260,14 @@ pub(crate) fn scan<V: View + ?Sized>(
     {
         return skip_to_end(read, after);
     }
-    let mut looked = 0;
+    let room_index = RoomIndex::of(read, filter.room)?;
+    let mut limit = if room_index.is_some() { 1 } else { REVISIONS_PER_READ };
+    let (mut looked, mut kinds_checked_at) = (0, 0);
     while looked < looked_max {
-        let Some(changes) = journal::after(read.view, read.space, last_complete(walked.next), REVISIONS_PER_READ)?
-        else {
+        let Some(changes) = journal::after(read.view, read.space, last_complete(walked.next), limit)? else {
             return Ok(None);
         };
-        let is_last = changes.len() < REVISIONS_PER_READ;
+        let is_last = changes.len() < limit;
         looked += changes.len();
         for change in changes {
             walked.first_at_ms.get_or_insert(change.at_ms);
@@ -277,13 +282,25 @@ pub(crate) fn scan<V: View + ?Sized>(
             walked.more = false;
             break;
         }
-        let seen = walked.next.revision;
-        let Some(skipped) = index::skip(read, filter, seen)? else {
-            walked.next.revision = journal::last(read.view, read.space)?.unwrap_or(seen);
-            walked.more = false;
-            break;
-        };
-        walked.next.revision = skipped;
+        if looked - kinds_checked_at >= REVISIONS_PER_READ {
+            kinds_checked_at = looked;
+            let seen = walked.next.revision;
+            let Some(skipped) = index::skip(read, filter, seen)? else {
+                walked.next.revision = journal::last(read.view, read.space)?.unwrap_or(seen);
+                walked.more = false;
+                break;
+            };
+            walked.next.revision = skipped;
+        }
+        if let Some(room_index) = &room_index {
+            let seen = walked.next.revision;
+            walked.next.revision = room_index.skip(read, seen)?;
+            // Where the room's changes lie close together, reading on is cheaper than asking the index for each.
+            limit = match walked.next.revision.0 - seen.0 >= SKIP_WORTHWHILE_REVISIONS {
+                true => 1,
+                false => REVISIONS_PER_READ.min(limit * 2),
+            };
+        }
     }
     Ok(Some(walked))
 }
@@ -523,5 +540,6 @@ pub(crate) fn trim<V: View>(context: &mut Context<'_, V>, kept_from: Revision) -
     if !context.state.scan(&from, &to, false, 1)?.is_empty() {
         context.state.delete_range(from, to);
     }
+    room_index::trim(context, kept_from)?;
     index::trim(context, kept_from)
 }

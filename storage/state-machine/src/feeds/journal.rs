@@ -42,6 +42,9 @@ pub fn record<V: View>(state: &mut Overlay<V>, space: SpaceId, outcomes: &[Outco
     if version >= KIND_INDEX {
         changes::index::record(state, space, &all)?;
     }
+    if version >= changes::room_index::ROOM_INDEX {
+        changes::room_index::record(state, space, first, &all)?;
+    }
     let offset = |rev: Revision| u32::try_from(rev.0 - first.0).expect("an entry has fewer than 2^32 revisions");
     let touched = all.into_iter().map(|(rev, what)| (offset(rev), what)).collect();
     state.put(

@@ -73,6 +73,7 @@ use crate::engine::skipped::SkippedRow;
 use crate::feeds::audit::{AuditRow, AuditorsRow};
 use crate::feeds::changes::NamedRow;
 use crate::feeds::changes::index::{KindBlockRow, KindIndexStartRow};
+use crate::feeds::changes::room_index::{IndexedRoomRow, RoomEntryRow};
 use crate::ids::{FencingToken, LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
 use crate::matrix::app_services::{AppServicesRow, ServiceProgress as ServiceProgressRow};
 use crate::matrix::devices::cross_signing::{SigningKeys as SigningKeysRow, UserSignatureRow};
@@ -612,6 +613,12 @@ keys! {
     Journal { rev: Revision } = 0x60, JournalRow = 39, Nothing;
     /// Marks that a block of consecutive revisions contains a change of this kind.
     KindBlock { kind: u32, block: u64 } = 0x64, KindBlockRow = 206, Nothing;
+    /// The revisions for which the journal is indexed for this room. Room 0 has a copy of the newest row.
+    #[doc(hidden)]
+    IndexedRoom { room: RoomId } = 0x7b, IndexedRoomRow = 15, Room;
+    /// A log entry that changed an indexed room, by its last such change in a block of revisions.
+    #[doc(hidden)]
+    RoomEntry { block: u64, room: RoomId, last: Revision } = 0x7c, RoomEntryRow = 15, Nothing;
     /// The audit records of a revision.
     Audit { rev: Revision } = 0x63, AuditRow = 136, Nothing;
     /// Maps an hour of the replicated clock to the last revision before that hour's first change. Used to find

@@ -177,6 +177,8 @@ impl NewEpoch {
             // in the new epoch, because positions from the old epoch are refused.
             KeyGroup::all::<at::Journal>(),
             KeyGroup::all::<at::KindBlock>(),
+            KeyGroup::all::<at::IndexedRoom>(),
+            KeyGroup::all::<at::RoomEntry>(),
             KeyGroup::all::<at::Audit>(),
             KeyGroup::all::<at::Own>(),
             KeyGroup::all::<at::Named>(),

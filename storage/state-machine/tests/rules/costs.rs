@@ -439,6 +439,25 @@ fn a_group_that_wants_some_kinds_costs_the_same_however_many_others_were_written
 }
 
 #[test]
+fn the_group_of_a_room_in_use_costs_the_same_however_busy_other_rooms_are() {
+    let rows_read = |others: usize| {
+        let group = [
+            ("raise-version 6", 1),
+            ("create-room busy public", 1),
+            ("bus-group g room=r", 1),
+            ("bus-take g taker=1", 1),
+        ];
+        let others = vec![("send busy x", 1); others];
+        let (send, receipt) = ([("@ida send r x", 1)], [("@max receipts r read=3", 1)]);
+        let world = world_with_threads(&[&group, &others[..], &send, &others, &receipt, &others].concat());
+        let (rows, taken) = cost(&world, "bus-take g max=9 taker=2");
+        assert_eq!(Taken::try_from(taken).unwrap().deliveries.len(), 2);
+        rows
+    };
+    assert_eq!(rows_read(20), rows_read(200));
+}
+
+#[test]
 fn dropping_some_waiters_costs_the_same_however_many_are_left() {
     let rows_read = |locks| {
         let mut world = world_with_threads(&[]);

@@ -182,6 +182,49 @@ fn a_reader_of_some_kinds_misses_nothing() {
 }
 
 #[test]
+fn the_group_of_one_room_misses_nothing() {
+    let mut world = world_with_threads(&[("create-room busy public", 1), ("bus-group g room=r", 1)]);
+    let start = store_status(&world).revision;
+    let (other, mut delivered) = (envelope("send busy x"), Vec::new());
+    // The rounds cross the end of an index block. Some takes share their entry with the changes around them.
+    for round in 0..50 {
+        if round == 3 {
+            run(&mut world, 0, "raise-version 6").response.unwrap();
+        }
+        let own = envelope(["pin r 1", "send r x", "unpin r 1"][round % 3]);
+        let take = envelope(&format!("bus-take g max=9 taker={round}"));
+        let mut commands = vec![other.clone(); 90];
+        commands.insert(round, own);
+        commands.insert(80, take);
+        commands.insert(81, envelope("send r y"));
+        let mut outcomes = Vec::new();
+        for entry in commands.chunks(1 + round) {
+            outcomes.extend(world.entry(EntryMeta::default(), entry));
+        }
+        for delivery in Taken::try_from(outcomes.remove(80).response.unwrap())
+            .unwrap()
+            .deliveries
+        {
+            delivered.push(delivery.item);
+            run(&mut world, 0, &format!("bus-settle g ack={}", delivery.id))
+                .response
+                .unwrap();
+        }
+    }
+    let rest = Taken::try_from(run(&mut world, 0, "bus-take g max=9 taker=99").response.unwrap()).unwrap();
+    delivered.extend(rest.deliveries.iter().map(|delivery| delivery.item));
+    let mut expected = feed(&world, None);
+    expected.retain(|item| item.position.revision > start && item.room() == delivered[0].room());
+    assert_eq!(expected.len(), 100);
+    assert_eq!(delivered, expected);
+
+    let old_rows = |world: &World| count(world, |key| matches!(key, Key::RoomEntry(it) if it.block == 0));
+    assert!(old_rows(&world) > 0);
+    run(&mut world, 0, "trim-journal 4300").response.unwrap();
+    assert_eq!(old_rows(&world), 0);
+}
+
+#[test]
 fn mentions_in_threads_count_the_same_whenever_the_version_is_raised() {
     // Each line is paired with the number of mentions that `max` has after it. The first message gets seq 3.
     let lines = [

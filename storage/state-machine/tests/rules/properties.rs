@@ -232,7 +232,12 @@ fn without_journal(world: &World) -> Vec<(Vec<u8>, Vec<u8>)> {
     let view = world.memory.snapshot();
     let pairs = view.iter().map(|(key, value)| (key.to_vec(), value.to_vec()));
     pairs
-        .filter(|(key, _)| !matches!(Key::decode(key), Some((_, Key::Journal(_) | Key::KindBlock(_)))))
+        .filter(|(key, _)| {
+            !matches!(
+                Key::decode(key),
+                Some((_, Key::Journal(_) | Key::KindBlock(_) | Key::RoomEntry(_)))
+            )
+        })
         .collect()
 }
 

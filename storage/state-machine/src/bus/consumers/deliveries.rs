@@ -54,7 +54,7 @@ pub struct Taken {
 }
 
 impl Rules for TakeDeliveries {
-    // The command needs no extra disk space, because it overwrites the existing row with the queue's pending
+    // The command needs almost no extra disk space, because it overwrites the existing row with the queue's pending
     // changes.
     const PROPERTIES: Properties = Properties::new(BUS, Guests::Refused).long().frees_space();
     const IN_MATRIX: InMatrix = InMatrix::Nothing;
@@ -82,6 +82,9 @@ impl Rules for TakeDeliveries {
         }
         if !hooks::may_deliver(context, &self.queue, &row)? {
             return Ok(Applied::new(Taken::default()));
+        }
+        if let Some(room) = row.filter.room {
+            changes::room_index::renew(context, room)?;
         }
         let (now_ms, mut window) = (context.now_ms(), before.clone());
         if window.runner != self.runner {
