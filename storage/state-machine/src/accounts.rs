@@ -7,6 +7,8 @@ pub mod bot_keys;
 pub mod confirmation;
 pub(crate) mod devices;
 pub(crate) mod erased;
+#[doc(hidden)]
+pub mod erased_names;
 pub mod factors;
 #[doc(hidden)]
 pub mod former_accounts;

@@ -3,6 +3,7 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
+use quorate_state_machine::accounts::erased_names::FindErased;
 use quorate_state_machine::accounts::erasure::{Erasure, ListErasures};
 use quorate_state_machine::{Code, UserId};
 use serde_json::json;
@@ -22,6 +23,11 @@ const ID: Parameter = Parameter::optional(
     || json!({"type": "integer", "minimum": 0}),
     "List only the erasure of the user with this id.",
 );
+const USER: Parameter = Parameter::optional(
+    "user",
+    || json!({"type": "string"}),
+    "List only the last erasure of a user who had this name. It takes the place of `id`.",
+);
 
 pub(super) fn routes(table: Table) -> Table {
     table.add(
@@ -31,7 +37,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .errors(&[Code::Forbidden])
         .list()
-        .query(&[ID]),
+        .query(&[ID, USER]),
         list,
     )
 }
@@ -40,7 +46,14 @@ async fn list(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
     let (after, limit) = page_params(&params, LIST)?;
     let after = after.map(|id| cursor::number(&id).map(UserId)).transpose()?;
-    let only = params.get(ID.name).map(user_id).transpose()?;
+    let mut only = params.get(ID.name).map(user_id).transpose()?;
+    if let Some(user) = params.get(USER.name).map(str::to_owned) {
+        let found = call.read(call.read_intent(&params)?, FindErased { user }).await?;
+        if found.answer.is_none() {
+            return Ok(reply::json(StatusCode::OK, &wire::ErasureList::default())?.with_position(found.position));
+        }
+        only = found.answer;
+    }
     let question = match only {
         Some(UserId(id)) => ListErasures::new(id.checked_sub(1).map(UserId), 1),
         None => ListErasures::new(after, limit),

@@ -27,6 +27,18 @@ pub struct EverBannedRow {}
 #[non_exhaustive]
 pub struct FormerAccountKeyRow([u8; 32]);
 
+impl FormerAccountKeyRow {
+    /// Derives the key from the current request's id and time, because the rules have no other source of randomness.
+    pub(super) fn derive<V: View>(context: &Context<'_, V>) -> Self {
+        let seed = format!("{} {} {}", context.request_id, context.wall_ms, context.rev);
+        Self(Blake2b256::digest(seed).into())
+    }
+
+    pub(super) fn hash(self, name: &str) -> TokenHash {
+        TokenHash(Blake2b256::new_with_prefix(self.0).chain_update(name).finalize().into())
+    }
+}
+
 /// The banned or blocked accounts that had a name or an identity.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 #[non_exhaustive]
@@ -144,15 +156,13 @@ pub(crate) fn end_succession<V: View>(context: &mut Context<'_, V>, former: User
     Ok(())
 }
 
-/// Derives the key from the current request's id and time, because the rules have no other source of randomness.
 fn create_key<V: View>(context: &mut Context<'_, V>) -> FormerAccountKeyRow {
-    let seed = format!("{} {} {}", context.request_id, context.wall_ms, context.rev);
-    let secret = FormerAccountKeyRow(Blake2b256::digest(seed).into());
+    let secret = FormerAccountKeyRow::derive(context);
     context.put(at::FormerAccountKey {}, &secret);
     secret
 }
 
-fn key_of(FormerAccountKeyRow(secret): FormerAccountKeyRow, name: &str) -> at::FormerAccounts {
-    let hash = TokenHash(Blake2b256::new_with_prefix(secret).chain_update(name).finalize().into());
+fn key_of(secret: FormerAccountKeyRow, name: &str) -> at::FormerAccounts {
+    let hash = secret.hash(name);
     at::FormerAccounts { hash }
 }

@@ -15,6 +15,7 @@ use crate::access::room_state::{MatrixRow, MatrixUserRow, RoomStateRow, Timeline
 use crate::access::stays::StaysRow;
 use crate::accounts::blocks::{BlockedRow, EverBlockedRow};
 use crate::accounts::erased::ErasureRow;
+use crate::accounts::erased_names::ErasedNameRow;
 use crate::accounts::factors::FactorsRow;
 use crate::accounts::former_accounts::{
     EverBannedRow, FormerAccountKeyRow, FormerAccountsRow, PredecessorsRow, SuccessorRow,
@@ -275,10 +276,13 @@ keys! {
     Cleanup { user: UserId } = 0xb1, CleanupRow = 209, Nothing;
     /// Marks a user who has ever been banned from a room.
     EverBanned { user: UserId } = 0xb2, EverBannedRow = 210, User;
-    /// The key of the hashes in `FormerAccounts`.
+    /// The key of the hashes in `FormerAccounts` and `ErasedName`.
     FormerAccountKey {} = 0xb3, FormerAccountKeyRow = 211, Nothing;
     /// The banned or blocked accounts that had a name or an identity, keyed by its hash.
     FormerAccounts { hash: TokenHash } = 0xb4, FormerAccountsRow = 212, Nothing;
+    /// The erased user who had a name, keyed by its hash.
+    #[doc(hidden)]
+    ErasedName { hash: TokenHash } = 0x65, ErasedNameRow = 15, Nothing;
     /// The earlier accounts whose bans and blocks apply to the user.
     Predecessors { user: UserId } = 0xb5, PredecessorsRow = 213, User;
     /// The latest account that has this user as a predecessor.

@@ -68,6 +68,16 @@ impl Client {
         Ok(self.call(LIST_ERASURES, [])?.query("id", [id]).await?.erasures.pop())
     }
 
+    /// Returns the last erasure of a user who had this name. Admins only. Erasures before cluster version 6 are not found.
+    pub async fn erasure_of_name(&self, user: &str) -> Result<Option<Erasure>, Error> {
+        match self.call(LIST_ERASURES, [])?.query("user", [user]).await {
+            Ok(mut list) => Ok(list.erasures.pop()),
+            // The name is invalid, or a node of an older release lacks the parameter or the route.
+            Err(error) if matches!(error.code(), Some("bad_request" | "not_found")) => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
     /// Writes a zip of all that is stored about a user to `out`, and returns its size. For that user and for admins. The
     /// call has no deadline, and fails if the node does.
     pub async fn export_user(&self, user: &str, out: &mut (impl Write + Send)) -> Result<u64, Error> {
