@@ -88,7 +88,8 @@ pub(super) async fn signed_in(call: &Call<'_>) -> Reply {
     let url = client_url(call)?;
     let app = match url.scheme() {
         "http" | "https" => url.origin().ascii_serialization(),
-        scheme => format!("the app that opens {scheme}: links"),
+        // A browser's own scheme can name a web site in any part of the URL.
+        _ => format!("the app that opens {url}"),
     };
     page(
         call,
