@@ -115,6 +115,8 @@ def test_the_hierarchy_and_summaries_show_only_rooms_that_the_caller_may_enter(a
     assert [summary(bob, room) for room in rooms] == ["join", "invite", "leave", "leave", NOT_FOUND]
     assert [summary(eve, room) for room in rooms] == ["leave", *[NOT_FOUND] * 4]
     assert error_of(bob.request("GET", f"{CLIENT_V1}/rooms/{hidden.id}/hierarchy")) == FORBIDDEN
+    ok(ROOT.request("PATCH", f"/v1/users/{bob.name}", {"guest": True}))
+    assert [summary(bob, room) for room in (space, restricted)] == ["join", NOT_FOUND]
 
 
 @pytest.mark.parametrize("creator", APIS, ids=lambda api: f"{api} room")

@@ -8,6 +8,7 @@ use crate::access::room_state::RoomStateRow;
 use crate::access::rooms::may_join_restricted;
 use crate::accounts::blocks;
 use crate::engine::prelude::*;
+use crate::policy::enforce;
 
 impl Snapshot<'_> {
     /// Returns a room that the caller is in, is invited to, may join or may read.
@@ -19,9 +20,9 @@ impl Snapshot<'_> {
         let (found, preview) = (read.require(at::RoomName { name: &name })?, self.public_room(room)?);
         let own = self.membership(room)?.map(|own| own.membership);
         let is_public = who.rights.public_rooms && (found.is_open() || preview.is_world_readable);
+        let may_join = may_join_restricted(read, who, &found)? && enforce::may_find_room(read, who, room, false)?;
         let is_shown = matches!(own, Some(Membership::Join | Membership::Invite))
-            || ((is_public || may_join_restricted(read, who, &found)?)
-                && split_fatal(bans::check(read, who, &name, &found))?.is_ok());
+            || ((is_public || may_join) && split_fatal(bans::check(read, who, &name, &found))?.is_ok());
         Ok(is_shown.then_some(preview))
     }
 
