@@ -232,7 +232,7 @@ def test_a_users_own_rules_apply_in_their_order_and_reach_the_other_devices(gate
     assert bob.get(f"{CLIENT}/notifications")["notifications"] == []
 
 
-def test_a_pusher_ends_with_a_rejection_a_sign_out_or_another_users_pusher(nodes, gateway, ada):
+def test_a_pusher_ends_with_a_rejection_or_a_sign_out_and_another_user_pauses_it(nodes, gateway, ada):
     bob = nodes.user("bob", password=PASSWORD)
     login = {"type": "m.login.password", "user": bob.name, "password": PASSWORD}
     device = User(bob.name, ok(bob.request("POST", f"{CLIENT}/login", login))["access_token"], bob.url)
@@ -242,11 +242,11 @@ def test_a_pusher_ends_with_a_rejection_a_sign_out_or_another_users_pusher(nodes
     ok(bob.request("POST", f"{CLIENT}/pushers/set", deleted.pusher | {"kind": None}))
     Phone(ada, gateway, sold.pushkey)
     Phone(ada, gateway, shared.pushkey, append=True)
-    assert pushkeys(bob) == [rejected.pushkey, shared.pushkey]
+    assert pushkeys(bob) == [rejected.pushkey, sold.pushkey, shared.pushkey]
 
     gateway.respond = lambda _: (200, {"rejected": [rejected.pushkey]})
     ada.say(room, "first")
-    until(lambda: pushkeys(bob) == [shared.pushkey])
+    until(lambda: pushkeys(bob) == [sold.pushkey, shared.pushkey])
     shared.receive(ada.say(room, "second").event_id)
     assert (len(rejected.notifications()), len(gateway.requests)) == (1, 3)
 

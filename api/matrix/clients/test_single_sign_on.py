@@ -147,6 +147,11 @@ def test_the_app_must_have_a_url_that_runs_no_code(path):
         assert refusal(ANYBODY.request("GET", path, redirectUrl=url)) == (400, "M_INVALID_PARAM")
 
 
+def test_the_page_names_a_host_behind_the_scheme_of_a_browser():
+    for url in ("googlechromes://other.example/", "firefox://open-url?url=https://other.example/"):
+        assert f"{url}</strong>" in ANYBODY.request("GET", f"{CLIENT}/login/sso/done", redirectUrl=url).text
+
+
 def test_a_login_token_signs_in_once_in_the_whole_cluster(issuer):
     person = unique("ada")
     login_token = issuer.login_token(person)
@@ -191,6 +196,7 @@ def test_the_fallback_page_confirms_one_session_of_the_same_person(issuer):
 def test_the_audit_records_a_confirmation_at_the_issuer(folder, issuer):
     ada = issuer.sign_in(unique("ada"))
     ok(issuer.confirm(ada.name, delete_devices(ada).json()["session"]))
+    ada.matrix.create_room()
     # The records are in order, so the confirmation is written before the sign-out.
     ok(ada.request("POST", f"{CLIENT}/logout", {}))
 
@@ -201,6 +207,7 @@ def test_the_audit_records_a_confirmation_at_the_issuer(folder, issuer):
 
     [record] = [record for record in until(records) if record["event"] == "session.confirm"]
     assert (record["outcome"], record["issuer"], record["subject"]) == ("done", issuer.url, ada.name)
+    assert [record["address"] for record in records() if record["event"] == "room.create"] == ["127.0.0.1"]
 
 
 def test_the_issuer_does_not_stand_in_for_a_second_factor(nodes, issuer):

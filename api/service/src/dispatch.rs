@@ -2,6 +2,7 @@
 //! log.
 
 use quorate_state_machine::engine::apply::Response as Done;
+use quorate_state_machine::matrix::kinds;
 use quorate_state_machine::{
     AnyQuery, Caller, Code, Command, Conditions, Envelope, GetPosition, Idempotency, Position, QueryResult, Rejection,
     SpaceId, TypedCommand, TypedQuery,
@@ -119,6 +120,19 @@ pub struct Read<A> {
     _share: Option<Share>,
 }
 
+/// Returns whether a command of the Matrix API may be audited as a native one. A new message is not, so it stays small.
+fn runs_audited_commands(command: &Command) -> bool {
+    match command {
+        Command::SendEvent(event) if [kinds::MESSAGE, kinds::ENCRYPTED].contains(&event.kind.as_str()) => {
+            event.sent_at_ms.is_some() || event.content.contains("m.replace")
+        }
+        Command::SendEvent(_) | Command::CreateMatrixRoom(_) | Command::EditDevices(_) | Command::AddServiceUser(_) => {
+            true
+        }
+        _ => false,
+    }
+}
+
 impl Service {
     /// Proposes the command and waits for its outcome. If the command is audited, the audit log records where the
     /// request came from, or that it was refused.
@@ -130,7 +144,7 @@ impl Service {
     ) -> Result<Committed<Done>, Error> {
         let (request, event) = (context.request, self.audit.event_of(&command));
         let (mut envelope, options) = terms.into_envelope(context, command);
-        if event.is_some() {
+        if event.is_some() || (self.replica.is_audited() && runs_audited_commands(&envelope.command)) {
             envelope.request_id = self.audit.origin(request, context.is_anonymous).to_string();
         }
         let committed = self.propose(envelope, options, request.path_and_query()).await;
@@ -198,6 +212,9 @@ impl Service {
             level,
             min_position: None,
         };
+        if *caller != Caller::Root {
+            self.check_contact()?;
+        }
         let mut query = pending(caller, question);
         let asked = self.run_in_time(&mut query, options).await;
         asked.map_err(|error| Error::from_replica(error, true, path_and_query))?;
@@ -271,6 +288,9 @@ impl Service {
         consistency: Consistency,
         query: &mut dyn AnyQuery,
     ) -> Result<Result<(), TooLarge>, Error> {
+        if context.caller != Caller::Root {
+            self.check_contact()?;
+        }
         let mut limited = Limited::new(query, &context.caller, QUICK_BYTES_MAX);
         self.run_query(context.request, &mut limited, consistency.options(context))
             .await?;

@@ -1,5 +1,6 @@
 //! The parts of the service, which all requests on a node share.
 
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, Weak};
 
 use quorate_state_machine::UserId;
@@ -59,6 +60,8 @@ pub struct Service {
     /// Cancelled when the server begins to shut down, which ends all streams.
     pub closing: CancellationToken,
     pub(crate) cut_off: Arc<Notify>,
+    /// See [`Self::check_contact`].
+    pub(crate) refuses_users: AtomicBool,
     pub(crate) key_use: KeyUse,
     pub(crate) files: Files,
     pub(crate) checks: Checks,
@@ -121,6 +124,7 @@ impl Service {
             push: Arc::new(push),
             audit: Audit::new(Arc::clone(&replica), closing.clone()),
             cut_off: Arc::default(),
+            refuses_users: AtomicBool::new(false),
             files: Files::new(&limits),
             name_indexes: NameIndexes::new(),
             hubs: Mutex::default(),
@@ -144,7 +148,7 @@ impl Service {
         service
     }
 
-    /// Completes when this read replica has been unready for so long that a stream should move to another node.
+    /// Completes when this node has been unready for so long that a stream should move to another node.
     pub fn cut_off(&self) -> impl Future<Output = ()> + Send + use<> {
         Arc::clone(&self.cut_off).notified_owned()
     }

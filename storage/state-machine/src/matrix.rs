@@ -32,6 +32,8 @@ pub(crate) mod users;
 pub(crate) mod visibility;
 
 pub use self::account_data::{ForgetRoom, PutAccountData};
+#[doc(hidden)]
+pub use self::app_services::sessions::OpenServiceSession;
 pub use self::app_services::{
     AddServiceUser, AdvanceAppService, AppService, EventCursor, EventRange, ListAppServices, Namespace, PutAppService,
     Registration, ServiceProgress,

@@ -7,6 +7,8 @@
 pub(crate) mod enforce;
 pub mod look_alikes;
 pub mod quota;
+#[doc(hidden)]
+pub mod strict;
 
 use crate::engine::prelude::*;
 pub use crate::engine::rights::{Rights, RightsPatch, UserSearch};
@@ -36,6 +38,12 @@ pub struct Policy {
     pub guest_issuers: Vec<String>,
     /// The revision of the last change, or 0 if no policy was ever chosen.
     pub rev: Revision,
+    /// Whether access that an app, an issuer or an admin gave ends when the giver's does. See `accounts/grants`.
+    #[doc(hidden)]
+    pub strict_grants: Since<6, bool>,
+    /// Whether a node that stays without a leader refuses the reads of users.
+    #[doc(hidden)]
+    pub require_leader: Since<6, bool>,
 }
 
 /// A ready-made policy.
@@ -63,6 +71,8 @@ impl Policy {
             admin_second_factor: false,
             guest_issuers: Vec::new(),
             rev: Revision(0),
+            strict_grants: Since(false),
+            require_leader: Since(false),
         }
     }
 
@@ -108,7 +118,7 @@ pub(crate) fn rights_of<V: View + ?Sized>(
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 #[non_exhaustive]
 pub struct UpdatePolicy {
-    /// Replaces all but `guest_issuers` and `admin_second_factor`.
+    /// Replaces the rights and the rules for passwords.
     pub preset: Option<Preset>,
     pub users: RightsPatch,
     pub guests: RightsPatch,
@@ -158,6 +168,8 @@ impl Rules for UpdatePolicy {
             admin_second_factor: self.admin_second_factor.unwrap_or(before.admin_second_factor),
             guest_issuers: self.guest_issuers.unwrap_or_else(|| before.guest_issuers.clone()),
             rev: before.rev,
+            strict_grants: before.strict_grants,
+            require_leader: before.require_leader,
         };
         // Choosing the default for the first time is a change too: it ends the nodes' warning.
         if policy != before || before.rev == Revision(0) {

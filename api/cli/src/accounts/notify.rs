@@ -34,7 +34,7 @@ pub enum Notify {
         /// A browser's Web Push subscription: the result of PushSubscription.toJSON()
         #[arg(long, group = "target", value_name = "JSON", value_parser = parse_subscription)]
         web_push: Option<WebPush>,
-        /// Remove this device when another user adds the same URL, as for a phone; a browser always is
+        /// Pause this device when another user adds the same URL, as for a phone; a browser always is
         #[arg(long)]
         exclusive: bool,
         /// Send a notification again, with the same id, if it may not have arrived; by default none is sent twice
@@ -127,6 +127,7 @@ fn row(device: PushDevice) -> Vec<String> {
         DeviceKind::WebPush => "web push",
     };
     let options = match (device.exclusive, device.at_least_once) {
+        _ if device.paused => "paused: another user has added this address",
         (true, true) => "exclusive, at least once",
         (true, false) => "exclusive",
         (false, true) => "at least once",

@@ -56,6 +56,12 @@ pub enum Policy {
         /// Whether admins who sign in with a password alone have only a user's rights, until they show a second factor
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         admin_second_factor: Option<bool>,
+        /// Whether users of an app cannot add a way to sign in, and what an admin has set for others ends with that role
+        #[arg(long, value_name = "true|false", hide_possible_values = true)]
+        strict_grants: Option<bool>,
+        /// Whether a node that has had no leader for 8 s refuses the reads of users, and ends its streams
+        #[arg(long, value_name = "true|false", hide_possible_values = true)]
+        require_leader: Option<bool>,
         /// Issuer (`iss`) whose tokens create guests; may be repeated, and replaces the earlier list
         #[arg(long, value_name = "ISSUER", conflicts_with = "no_guest_issuers")]
         guest_issuer: Vec<String>,
@@ -77,6 +83,8 @@ impl Policy {
                 confirm_password,
                 issuer_passwords,
                 admin_second_factor,
+                strict_grants,
+                require_leader,
                 guest_issuer,
                 no_guest_issuers,
             } => {
@@ -90,6 +98,8 @@ impl Policy {
                     ("confirm_password", confirm_password.map(Value::from)),
                     ("issuer_passwords", issuer_passwords.map(Value::from)),
                     ("admin_second_factor", admin_second_factor.map(Value::from)),
+                    ("strict_grants", strict_grants.map(Value::from)),
+                    ("require_leader", require_leader.map(Value::from)),
                     ("guest_issuers", has_issuers.then(|| guest_issuer.into())),
                 ])?;
                 client.update_policy(&patch).await?
@@ -126,6 +136,8 @@ fn rows(policy: &wire::Policy) -> Vec<Vec<String>> {
         row(["confirm_password", &policy.confirm_password.to_string(), ""]),
         row(["issuer_passwords", &policy.issuer_passwords.to_string(), ""]),
         row(["admin_second_factor", &policy.admin_second_factor.to_string(), ""]),
+        row(["strict_grants", &policy.strict_grants.to_string(), ""]),
+        row(["require_leader", &policy.require_leader.to_string(), ""]),
     ];
     rows.extend(
         policy

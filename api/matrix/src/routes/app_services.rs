@@ -3,8 +3,11 @@
 use std::time::Instant;
 
 use http::{Method, StatusCode};
-use quorate_state_machine::matrix::{AddServiceUser, ids};
-use quorate_state_machine::{Code, OpenSession};
+use quorate_service::replica::Level;
+use quorate_state_machine::accounts::grants::ENDING_GRANTS;
+use quorate_state_machine::engine::version::GetVersion;
+use quorate_state_machine::matrix::{AddServiceUser, OpenServiceSession, ids};
+use quorate_state_machine::{Code, Command, OpenSession};
 use serde_json::json;
 
 use super::sessions;
@@ -78,7 +81,13 @@ pub(super) async fn sign_in(call: &Call<'_>, typed: &str, label: String) -> Resu
         device: Some(label.clone()),
         ttl_ms: call.service.accounts.session_ttl_ms,
     };
-    Ok((sessions::open(call, session).await?, user))
+    let version = call.query(call.anonymous(), Level::Local, GetVersion::default).await?;
+    let service = caller(call)?.stored.registration.as_token;
+    let command = |token| match session(token) {
+        session if version >= ENDING_GRANTS => Command::from(OpenServiceSession { service, session }),
+        session => session.into(),
+    };
+    Ok((sessions::open(call, command).await?, user))
 }
 
 /// Calls the service back, so that it learns whether this node reaches it.

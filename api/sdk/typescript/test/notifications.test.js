@@ -51,5 +51,5 @@ test("a device has its options, and loses an exclusive address to the next user"
   const [{ exclusive, at_least_once }] = await first.notifications.devices();
   assert.deepEqual([exclusive, at_least_once], [true, true]);
   await next.notifications.setDevice("phone", { url }, { exclusive: true });
-  assert.deepEqual(await first.notifications.devices(), []);
+  assert.equal((await first.notifications.devices())[0].paused, true);
 });

@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::time::Instant;
 
 use futures::StreamExt;
+use quorate_state_machine::accounts::grants::links::DuringSession;
 use quorate_state_machine::chat::files::{File, ReadableFile};
 use quorate_state_machine::{Code, FileId, GetFile, Position, UserId};
 
@@ -42,7 +43,12 @@ pub async fn open(
     size_max: Option<Size>,
 ) -> Result<Download, Error> {
     let on_behalf_of = link.map(|link| link.user);
-    let read = service.read(context, consistency, GetFile { file, on_behalf_of }).await;
+    if link.is_some() {
+        service.check_contact()?;
+    }
+    let session = link.and_then(|link| Some((link.user, link.session?)));
+    let question = DuringSession(session, GetFile { file, on_behalf_of });
+    let read = service.read(context, consistency, question).await;
     let read = match link {
         Some(link) => check_link(service, link, read)?,
         None => read?,

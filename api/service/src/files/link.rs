@@ -1,13 +1,13 @@
-//! Signed links for `<img>` and `<video>`, which cannot send a token. A link contains a user and an expiry time, signed
-//! with a key in the file's row. So every node can verify a link, and creating one needs no write.
+//! Signed links for `<img>` and `<video>`, which cannot send a token. A link contains a user, a session and an expiry
+//! time, signed with a key in the file's row. So every node can verify a link, and creating one needs no write.
 
 use std::fmt;
 
 use aws_lc_rs::{constant_time, hmac};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use quorate_state_machine::UserId;
 use quorate_state_machine::chat::files::LinkKey;
+use quorate_state_machine::{Revision, UserId};
 
 const TTL_S: u64 = 15 * 60;
 
@@ -16,37 +16,50 @@ pub struct Link {
     /// The expiry time on the nodes' wall clocks. The cluster's replicated clock is not used, because it stops while
     /// the cluster is down, which would extend the link's lifetime.
     pub expires_s: u64,
+    /// The session with which the link ends.
+    pub(super) session: Option<Revision>,
     signature: Vec<u8>,
 }
 
 impl Link {
     pub fn new(key: &LinkKey, user: UserId) -> Self {
-        Self::signed(key, user, now_s() + TTL_S)
+        Self::of_session(key, user, None)
     }
 
-    fn signed(key: &LinkKey, user: UserId, expires_s: u64) -> Self {
+    #[doc(hidden)]
+    pub fn of_session(key: &LinkKey, user: UserId, session: Option<Revision>) -> Self {
+        Self::signed(key, user, session, now_s() + TTL_S)
+    }
+
+    fn signed(key: &LinkKey, user: UserId, session: Option<Revision>, expires_s: u64) -> Self {
         let key = hmac::Key::new(hmac::HMAC_SHA256, &key.0);
-        let signature = hmac::sign(&key, format!("{user}.{expires_s}").as_bytes())
+        let signature = hmac::sign(&key, signed_text(user, session, expires_s).as_bytes())
             .as_ref()
             .to_vec();
         Self {
             user,
             expires_s,
+            session,
             signature,
         }
     }
 
     pub fn parse(text: &str) -> Option<Self> {
+        let (text, signature) = text.rsplit_once('.')?;
         let mut parts = text.splitn(3, '.');
         Some(Self {
             user: UserId(number(parts.next()?)?),
             expires_s: number(parts.next()?)?,
-            signature: URL_SAFE_NO_PAD.decode(parts.next()?).ok()?,
+            session: match parts.next() {
+                Some(session) => Some(Revision(number(session)?)),
+                None => None,
+            },
+            signature: URL_SAFE_NO_PAD.decode(signature).ok()?,
         })
     }
 
     pub fn is_valid(&self, key: &LinkKey) -> bool {
-        let expected = Self::signed(key, self.user, self.expires_s).signature;
+        let expected = Self::signed(key, self.user, self.session, self.expires_s).signature;
         constant_time::verify_slices_are_equal(&expected, &self.signature).is_ok() && self.left_s() > 0
     }
 
@@ -59,11 +72,17 @@ impl fmt::Display for Link {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "{}.{}.{}",
-            self.user,
-            self.expires_s,
+            "{}.{}",
+            signed_text(self.user, self.session, self.expires_s),
             URL_SAFE_NO_PAD.encode(&self.signature)
         )
+    }
+}
+
+fn signed_text(user: UserId, session: Option<Revision>, expires_s: u64) -> String {
+    match session {
+        Some(session) => format!("{user}.{expires_s}.{session}"),
+        None => format!("{user}.{expires_s}"),
     }
 }
 

@@ -4,6 +4,7 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire::{self, schema};
 use quorate_state_machine::Code;
+use quorate_state_machine::policy::strict::UpdateStrictPolicy;
 use quorate_state_machine::policy::{
     self, GetPolicy, PASSWORD_CHARS_MIN_MAX, Policy, Preset, Rights, UpdatePolicy, UserSearch,
 };
@@ -45,7 +46,7 @@ pub(super) fn routes(table: Table) -> Table {
 #[serde(deny_unknown_fields, default)]
 #[schemars(extend("x-merge-patch" = true))]
 struct PolicyPatch {
-    /// Replaces all but `guest_issuers` and `admin_second_factor`. The other fields of the patch are applied after it.
+    /// Replaces the rights and the rules for passwords. The other fields of the patch are applied after it.
     #[serde(deserialize_with = "non_null")]
     #[schemars(with = "wire::Preset")]
     preset: Option<wire::Preset>,
@@ -67,6 +68,12 @@ struct PolicyPatch {
     #[serde(deserialize_with = "non_null")]
     #[schemars(with = "bool")]
     admin_second_factor: Option<bool>,
+    #[serde(deserialize_with = "non_null")]
+    #[schemars(with = "bool")]
+    strict_grants: Option<bool>,
+    #[serde(deserialize_with = "non_null")]
+    #[schemars(with = "bool")]
+    require_leader: Option<bool>,
     #[serde(deserialize_with = "non_null")]
     #[schemars(with = "Vec<schema::Issuer>", length(max = policy::GUEST_ISSUERS_MAX))]
     guest_issuers: Option<Set<{ policy::GUEST_ISSUERS_MAX }>>,
@@ -150,7 +157,18 @@ async fn patch(call: Call) -> Result<Response, Problem> {
     command.issuer_passwords = given.issuer_passwords;
     command.admin_second_factor = given.admin_second_factor;
     command.guest_issuers = given.guest_issuers.map(|issuers| issuers.0);
-    let committed = call.write_checked(intent, command).await?;
+    let committed = match (given.strict_grants, given.require_leader) {
+        // Clusters below version 6 accept only this command.
+        (None, None) => call.write_checked(intent, command).await?,
+        (strict_grants, require_leader) => {
+            let command = UpdateStrictPolicy {
+                update: command,
+                strict_grants,
+                require_leader,
+            };
+            call.write_checked(intent, command).await?
+        }
+    };
     Ok(reply::object(StatusCode::OK, render(&committed.result))
         .with_etag(committed.result.rev.0)
         .with_commit(&committed))
@@ -169,6 +187,8 @@ fn render(policy: &Policy) -> Object {
         .field("confirm_password", &policy.confirm_password)
         .field("issuer_passwords", &policy.issuer_passwords)
         .field("admin_second_factor", &policy.admin_second_factor)
+        .optional("strict_grants", policy.strict_grants.0.then_some(true))
+        .optional("require_leader", policy.require_leader.0.then_some(true))
         .field("guest_issuers", &policy.guest_issuers)
         .field("rev", &policy.rev.0)
 }

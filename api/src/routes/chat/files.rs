@@ -14,6 +14,7 @@ use quorate_service::files::served;
 use quorate_service::files::thumbnails::{SIDE_MAX, Size};
 use quorate_service::files::{download, upload};
 use quorate_service::replica::Level;
+use quorate_state_machine::accounts::grants::links::WithSession;
 use quorate_state_machine::chat::files::DeleteFile;
 use quorate_state_machine::{Code, FileId, GetFile, fields};
 use serde_json::{Value, json};
@@ -172,16 +173,10 @@ async fn delete(call: Call) -> Result<Response, Problem> {
 
 async fn create_link(call: Call) -> Result<Response, Problem> {
     let (intent, file) = (linearizable_intent(&call)?, file_in_path(&call)?);
-    let read = call
-        .read(
-            intent,
-            GetFile {
-                file,
-                on_behalf_of: None,
-            },
-        )
-        .await?;
-    let link = Link::new(&read.answer.link_key, read.answer.reader);
+    let on_behalf_of = None;
+    let read = call.read(intent, WithSession(GetFile { file, on_behalf_of })).await?;
+    let (readable, session) = &read.answer;
+    let link = Link::of_session(&readable.link_key, readable.reader, *session);
     let shown = wire::FileLink {
         url: format!("/v1/files/{file}?link={link}"),
         expires_at: format_ms(link.expires_s * 1000),

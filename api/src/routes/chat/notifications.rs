@@ -172,6 +172,7 @@ pub(crate) fn render_device(device: Device) -> wire::PushDevice {
         rev: device.rev.0,
         exclusive: device.exclusive.0,
         at_least_once: device.at_least_once.0,
+        paused: device.paused.0,
     }
 }
 

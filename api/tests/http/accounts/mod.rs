@@ -3,6 +3,7 @@
 mod erasure;
 mod export;
 mod factors;
+mod grants;
 pub(crate) mod identities;
 mod policy;
 mod renewal;

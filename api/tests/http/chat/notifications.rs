@@ -270,7 +270,7 @@ async fn a_phone_that_changed_hands_gets_only_its_new_users_file() {
             .expect(204);
     }
     let devices = async |who| node.send_empty("GET", "/v1/me/devices", &[who]).await.json()["devices"].take();
-    assert_eq!(devices(ANN).await, json!([]));
+    assert_eq!(devices(ANN).await[0]["paused"], true);
     assert_eq!(devices(BOB).await[0]["exclusive"], true);
     let file = node
         .send("POST", "/v1/files?name=menu.txt", &[], "tea")

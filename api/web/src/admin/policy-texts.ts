@@ -48,6 +48,11 @@ export const en = {
       "People who sign in that way may add a password. They then keep access when they lose that login.",
     ],
     admin_second_factor: ["Admins need a second factor", "Without one, an admin has only the rights of a user."],
+    strict_grants: [
+      "Access ends with its grant",
+      "Removes the passwords, identities and roles that former admins set, also yours. Users of an app cannot add a password.",
+    ],
+    require_leader: ["A node that is cut off serves nobody", "It may have missed a suspension or a sign-out."],
     guest_issuers: ["Issuers of guests", "New people from these issuers become guests. One a line, at most 8."],
   }),
   addFactorFirst: "Not saved, because you would lose your own rights. First add a second factor in your settings.",
@@ -97,6 +102,11 @@ export const zh: typeof en = {
     confirm_password: ["再次验证密码", "在修改密码或添加登录方式之前。"],
     issuer_passwords: ["企业登录之外的密码", "通过企业登录的人可以另设密码，失去企业账号后仍能登录。"],
     admin_second_factor: ["系统管理员须两步验证", "未通过两步验证时，系统管理员只有普通用户的权限。"],
+    strict_grants: [
+      "访问权随授权结束",
+      "移除前任系统管理员设置的密码、身份和角色，包括你的。通过应用登录的人不能另设密码。",
+    ],
+    require_leader: ["失联的节点停止服务", "它可能不知道账号已被停用或已退出登录。"],
     guest_issuers: ["访客的签发方", "来自这些签发方的新用户会成为访客。每行一个，最多 8 个。"],
   },
   addFactorFirst: "未保存，因为你会失去自己的权限。请先在设置中添加两步验证。",

@@ -23,6 +23,13 @@ const SWITCHES = [
   "system_messages",
   "locks",
 ] as const;
+const SIGN_IN_SWITCHES = [
+  "confirm_password",
+  "issuer_passwords",
+  "admin_second_factor",
+  "strict_grants",
+  "require_leader",
+] as const;
 /** The limits, each with the unit in which the form shows it. */
 const LIMITS = [
   ["messages_per_minute", 1],
@@ -207,13 +214,13 @@ function PolicyForm({ policy, onChange }: { policy: Policy; onChange: () => void
           }}
         />
       </Setting>
-      {(["confirm_password", "issuer_passwords", "admin_second_factor"] as const).map((name) => (
+      {SIGN_IN_SWITCHES.map((name) => (
         <Setting key={name} texts={p.signIn[name]}>
           <label>
             {p.on}{" "}
             <input
               type="checkbox"
-              defaultChecked={policy[name]}
+              defaultChecked={policy[name] ?? false}
               onChange={({ currentTarget }: Input) => {
                 set({ [name]: currentTarget.checked });
               }}

@@ -1,8 +1,9 @@
-//! Who may change how a user signs in.
+//! Who may change how a user signs in, and delete their account or Matrix devices.
 //!
 //! A stolen session must not become lasting access. So a user who has a second factor shows it again before such a
 //! change. If the policy says so, a user without one shows the password.
 
+use crate::accounts::grants::ENDING_GRANTS;
 use crate::accounts::proofs::{self, Proof};
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::sessions::row::SessionRow;
@@ -94,6 +95,10 @@ impl Rules for ChangePassword {
             return Err(AccountRefusal::AskedWithKey.into());
         }
         sessions::check_password_hash(context, &user, &self.old_hash)?;
+        let (read, who) = (context.read(), &context.caller);
+        if context.version >= ENDING_GRANTS && factors::of_user(&read, who.id)?.is_some() {
+            check(&read, who, who.id)?;
+        }
         let update = UpdateUser {
             user,
             password_hash: Patch::Set(self.new_hash),
@@ -113,14 +118,36 @@ pub(super) fn check<V: View + ?Sized>(
     if who.session.is_none() {
         return Ok(());
     }
-    let terms = sessions::own_terms(read, who)?;
     // Nobody is there to confirm for a program, so an admin's key acts for others without a confirmation.
-    if terms.is_key {
+    if sessions::own_terms(read, who)?.is_key {
         return match user == who.id {
             true => Err(AccountRefusal::AskedWithKey.into()),
             false => Ok(()),
         };
     }
+    check_confirmed(read, who)
+}
+
+/// Refuses to delete the caller's own account or Matrix device, unless their session is confirmed or needs no confirmation.
+pub(crate) fn check_removal<V: View>(context: &Context<'_, V>, user: UserId) -> Result<(), Stop> {
+    let (read, who) = (context.read(), &context.caller);
+    let applies = user == who.id && context.version >= ENDING_GRANTS;
+    let Some((token, _)) = who.session.filter(|_| applies) else {
+        return Ok(());
+    };
+    // A Matrix client can confirm at an issuer, unless the user has both a password and a second factor.
+    if let Some(own) = read.row(at::DeviceToken { token })? {
+        let device = own.device.as_str();
+        let has_both = read.user(user)?.password_hash.is_some() && factors::of_user(&read, user)?.is_some();
+        if !has_both && read.require(at::MatrixDevice { user, device })?.confirmed_until_ms > who.now_ms {
+            return Ok(());
+        }
+    }
+    check_confirmed(&read, who)
+}
+
+fn check_confirmed<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<(), Stop> {
+    let terms = sessions::own_terms(read, who)?;
     let has_factor = factors::of_user(read, who.id)?.is_some();
     // A password that another session confirmed before the user had a factor does not count any longer.
     let is_confirmed = terms.confirmed_until_ms > who.now_ms && (terms.is_verified || !has_factor);
@@ -148,7 +175,7 @@ pub(super) fn check_identity<V: View + ?Sized>(
     user: UserId,
     account: &UserRow,
 ) -> Result<(), Stop> {
-    if user == who.id && is_bound_to_issuer(read, user, account)? {
+    if user == who.id && is_bound(read, who, user, account)? {
         return Err(AccountRefusal::OnlyThroughIssuer.into());
     }
     check(read, who, user)
@@ -199,11 +226,35 @@ pub(crate) fn lacks_required_factor<V: View + ?Sized>(
 
 pub(super) fn may_add_methods<V: View + ?Sized>(
     read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
     user: UserId,
     account: &UserRow,
 ) -> Result<bool, Fatal> {
     let rights = policy::rights_of(read, account.role.0, account.is_guest.0)?;
-    Ok(rights.passwords && !is_bound_to_issuer(read, user, account)?)
+    Ok(rights.passwords && !is_bound(read, who, user, account)?)
+}
+
+/// Returns whether the user's access must end with a grant of somebody else, so that they may add no way to sign in.
+fn is_bound<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    user: UserId,
+    account: &UserRow,
+) -> Result<bool, Fatal> {
+    let is_strict = policy::current(read)?.strict_grants.0;
+    if let Some((token, _)) = who.session.filter(|_| who.id == user)
+        && let Some(session) = read.row(at::Session { token })?
+        && (session.service.0.is_some() || (is_strict && session.grantor.0.is_some()))
+    {
+        return Ok(true);
+    }
+    if is_strict
+        && account.password_hash.is_none()
+        && factors::of_user(read, user)?.is_none_or(|it| it.passkeys.is_empty())
+    {
+        return Ok(true);
+    }
+    is_bound_to_issuer(read, user, account)
 }
 
 /// Returns whether the user must lose access when their issuer dismisses them, and so may add no other way to sign in.

@@ -37,15 +37,19 @@ pub struct Device {
     /// The revision that created the device. Earlier messages do not notify it.
     pub created_rev: Revision,
     pub rev: Revision,
-    /// Whether a web hook is removed when another user registers its URL. A browser always is, without this flag.
+    /// Whether a web hook is paused when another user registers its URL. A browser always is, without this flag.
     pub exclusive: Since<5, bool>,
     /// Whether a notification is sent again if it may not have arrived. Otherwise it is never sent twice.
     pub at_least_once: Since<5, bool>,
+    /// Whether another user has taken the address. The device is not notified until it is registered again.
+    #[doc(hidden)]
+    pub paused: Since<6, bool>,
 }
 
 impl Device {
+    /// Returns whether the device holds its address alone.
     pub(crate) fn is_exclusive(&self) -> bool {
-        self.exclusive.0 || self.target.keys.is_some()
+        !self.paused.0 && (self.exclusive.0 || self.target.keys.is_some())
     }
 }
 

@@ -267,7 +267,7 @@ impl TypedQuery for GetFactors {
             passkeys: factors.passkeys,
             recovery_codes: factors.recovery_codes.len(),
             is_required: account.role.0 == UserRole::Admin && policy::current(read)?.admin_second_factor,
-            may_add: confirmation::may_add_methods(read, user, &account)?,
+            may_add: confirmation::may_add_methods(read, who, user, &account)?,
         })
     }
 }

@@ -4,13 +4,20 @@
 //! Tokens and hooks are checked when they are used. Sessions are ended instead, which also closes their streams and
 //! removes their devices.
 
+pub(crate) mod dismissal;
+#[doc(hidden)]
+pub mod links;
+
 use std::ops::Range;
 
 use crate::accounts::sessions;
 use crate::engine::prelude::*;
 
+/// The cluster version from which links, devices, the sessions of bridges and what admins have set end with their grant.
+#[doc(hidden)]
+pub const ENDING_GRANTS: u32 = 6;
 /// The maximum number of sessions that one command ends.
-const SESSIONS_PER_STEP_MAX: usize = 500;
+pub(crate) const SESSIONS_PER_STEP_MAX: usize = 500;
 
 /// The admin who gave out a secret in another user's name, if any.
 pub(crate) type Grantor = Since<5, Option<UserId>>;

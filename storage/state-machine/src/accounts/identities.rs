@@ -4,6 +4,7 @@
 //! this module finds the user who has that identity. Users are matched by issuer and subject, never by name. The same
 //! name may belong to another user in this store, or the issuer may reassign it.
 
+use crate::accounts::grants::dismissal::{self, Grant};
 use crate::accounts::sessions::{self, NewSession};
 use crate::accounts::users::{self, NewUser};
 use crate::accounts::{confirmation, former_accounts, suspensions};
@@ -162,6 +163,7 @@ impl Rules for LinkIdentity {
             Some(_) => return Err(Refusal::IdentityTaken.into()),
             None => link(context, user, &self.identity)?,
         }
+        dismissal::record(context, user, Grant::of(&self.identity), true)?;
         Ok(Applied::new(Changed))
     }
 }
@@ -198,11 +200,7 @@ impl Rules for UnlinkIdentity {
             confirmation::check_identity(&context.read(), &context.caller, user, &row)?;
         }
         context.check_conditions(Some(row.rev))?;
-        let name = &self.identity.name();
-        former_accounts::remember(context, user, name)?;
-        context.delete(at::Identity { name });
-        context.delete(at::UserIdentity { user, name });
-        context.touch(Touched::User { user });
+        unlink(context, user, &self.identity)?;
         Ok(Applied::new(Deleted))
     }
 }
@@ -249,7 +247,10 @@ pub(crate) fn restore_for_user<V: View>(context: &mut Context<'_, V>, user: User
         let name = &identity.name();
         match context.read().row(at::Identity { name })? {
             None => context.put(at::Identity { name }, &IdentityRow { user }),
-            Some(_) => context.delete(at::UserIdentity { user, name }),
+            Some(_) => {
+                context.delete(at::UserIdentity { user, name });
+                dismissal::record(context, user, Grant::of(&identity), false)?;
+            }
         }
     }
     Ok(())
@@ -317,6 +318,15 @@ pub(super) fn link<V: View>(context: &mut Context<'_, V>, user: UserId, identity
     context.put(at::UserIdentity { user, name }, &UserIdentityRow {});
     context.touch(Touched::User { user });
     Ok(())
+}
+
+pub(super) fn unlink<V: View>(context: &mut Context<'_, V>, user: UserId, identity: &Identity) -> Result<(), Fatal> {
+    let name = &identity.name();
+    former_accounts::remember(context, user, name)?;
+    context.delete(at::Identity { name });
+    context.delete(at::UserIdentity { user, name });
+    context.touch(Touched::User { user });
+    dismissal::record(context, user, Grant::of(identity), false)
 }
 
 /// The maximum number of names to try for a new user.

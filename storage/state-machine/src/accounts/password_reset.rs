@@ -1,6 +1,7 @@
 //! Password reset, for a user who has lost their password or never had one. An admin requests a token and gives it to
 //! the user, who can set a password with it once.
 
+use crate::accounts::grants::dismissal::{self, Grant};
 use crate::accounts::grants::{self, Grantor};
 use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{confirmation, factors, suspensions};
@@ -99,6 +100,7 @@ impl Rules for SetPassword {
         context.put(at::User { user }, &row);
         context.touch(Touched::User { user });
         delete_token(context, user)?;
+        dismissal::record(context, user, Grant::Password, false)?;
         factors::after_new_password(context, user, false)?;
         sessions::end_all(context, user, KeepSession::None)?;
         Ok(Applied::new(Deleted))

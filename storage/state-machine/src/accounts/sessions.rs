@@ -148,6 +148,10 @@ impl Rules for EndOneSession {
         let user = target_user(&read, &context.caller, self.user.as_deref())?;
         let found: Option<UserSessionRow> = read.row(at::UserSession { user, began: session })?;
         let UserSessionRow { token } = found.ok_or(Refusal::NoSuchSession { session })?;
+        // Ending the session of a Matrix device deletes its keys.
+        if context.caller.session != Some((token, session)) && read.row(at::DeviceToken { token })?.is_some() {
+            confirmation::check_removal(context, user)?;
+        }
         context.check_conditions(Some(session))?;
         end(context, user, session, token)?;
         Ok(Applied::new(Deleted))

@@ -7,6 +7,7 @@
 //!
 //! A renamed user keeps the old name as an alias. Nobody else can take it until the user is deleted.
 
+use crate::accounts::grants::dismissal::{self, Grant};
 use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{confirmation, factors, former_accounts, password_reset};
 use crate::engine::command::Patch;
@@ -456,6 +457,7 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateUser) -> Result<
         enforce::check_password(&context.read(), &row)?;
     }
     let id = add(context, &row)?;
+    dismissal::record(context, id, Grant::Password, row.password_hash.is_some())?;
     former_accounts::inherit(context, id, &row.name)?;
     Ok(Applied::new(row.entity(id)))
 }
@@ -539,11 +541,16 @@ pub(super) fn update<V: View>(
         return Err(Refusal::VersionTooLow { needed, version }.into());
     }
     let (id, before) = authorize(context, &name)?;
+    // Naming the present role takes its grant over, but not for one's own account.
+    let granted_role = role.filter(|_| context.caller.id != id);
     let role = role.filter(|role| *role != before.role.0);
     if role.is_some() && !context.caller.is_admin() {
         return Err(PrivilegedAction::GiveRoles.into());
     }
     context.check_conditions(Some(before.rev))?;
+    if let Some(role) = granted_role {
+        dismissal::record(context, id, Grant::Role, role != UserRole::User)?;
+    }
     let mut row = before.clone();
     if let Some(name) = new_name {
         if before.display_name == before.name {
@@ -615,6 +622,7 @@ pub(super) fn update<V: View>(
         context.announce(Change::ProfileChanged(id))?;
     }
     if locked_out || row.password_hash != before.password_hash {
+        dismissal::record(context, id, Grant::Password, sets_password)?;
         password_reset::delete_token(context, id)?;
         factors::after_new_password(context, id, locked_out)?;
         sessions::end_all(context, id, KeepSession::Own)?;
@@ -640,6 +648,7 @@ fn set_role<V: View>(context: &mut Context<'_, V>, user: UserId, now: &UserRow, 
         UserRole::User | UserRole::Service => context.delete(at::Admin { user }),
     }
     if now.role.0 == UserRole::Admin && context.version >= STEPWISE_DELETION {
+        dismissal::begin_sweep(context)?;
         context.submit(PendingChange::Demoted(user))?;
     }
     Ok(())
@@ -735,6 +744,7 @@ pub(crate) fn reinstate<V: View>(
         context.put(at::Admin { user }, &AdminRow {});
     }
     context.touch(Touched::User { user });
+    dismissal::begin_sweep(context)?;
     Ok(context.announce(Change::UserCreated(user))?)
 }
 

@@ -4,9 +4,10 @@
 //! rest to the leader, which finishes it in steps (`lists/cleanup.rs`). The user's own rows are deleted last,
 //! so no membership ever refers to a user who does not exist.
 
+use crate::accounts::grants::dismissal;
 use crate::accounts::retained::is_retained;
 use crate::accounts::sessions::{self, KeepSession};
-use crate::accounts::{former_accounts, identities, suspensions, users};
+use crate::accounts::{confirmation, former_accounts, identities, suspensions, users};
 use crate::bus::consumers::bots;
 use crate::chat::{files, invitations, members, push};
 use crate::deletion::steps;
@@ -42,6 +43,7 @@ impl Rules for DeleteUser {
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Deleted>, Stop> {
         let (user, row) = users::authorize(context, &self.user)?;
+        confirmation::check_removal(context, user)?;
         context.check_conditions(Some(row.rev))?;
         users::check_not_last_admin(context, &row)?;
         if context.version < STEPWISE_DELETION {
@@ -64,6 +66,9 @@ impl Rules for DeleteUser {
 
 /// Keeps a user from acting while the leader finishes the deletion.
 pub(crate) fn lock_out<V: View>(context: &mut Context<'_, V>, user: UserId, mut row: UserRow) -> Result<(), Stop> {
+    if row.role.0 == UserRole::Admin {
+        dismissal::begin_sweep(context)?;
+    }
     (row.is_deleting, row.role, row.rev) = (Since(true), Since(UserRole::User), context.rev);
     context.delete(at::Admin { user });
     context.put(at::User { user }, &row);
@@ -148,6 +153,9 @@ fn leave_rooms_at_once<V: View>(context: &mut Context<'_, V>, user: UserId, name
 
 /// Deletes the rows of a user who is no longer in any room.
 pub(crate) fn remove_account<V: View>(context: &mut Context<'_, V>, user: UserId, row: &UserRow) -> Result<(), Stop> {
+    if row.role.0 == UserRole::Admin {
+        dismissal::begin_sweep(context)?;
+    }
     for name in &users::all_names(context, user, row)? {
         look_alikes::remove(context, user, name);
         former_accounts::remember(context, user, name)?;

@@ -4,6 +4,7 @@
 //! The command that causes the work does the first step, which is usually the only one. Otherwise it stores a task, and
 //! the leader proposes [`ContinueCleanup`] until no task is left. A new leader continues where the previous one stopped.
 
+use crate::accounts::grants::dismissal;
 use crate::accounts::suspensions;
 use crate::bus::eviction;
 use crate::chat::{files, push};
@@ -40,6 +41,8 @@ impl Rules for ContinueCleanup {
         push::continue_backfill(context)?;
         matrix::continue_backfill(context)?;
         matrix::earlier_stays::continue_backfill(context)?;
+        matrix::app_services::sessions::continue_ending(context)?;
+        dismissal::continue_sweep(context)?;
         context.next_revision();
         undo::continue_work(context)?;
         if let Some((user, task)) = next_task(context.state, context.space)? {
@@ -57,6 +60,8 @@ pub fn is_due<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal>
     let tasks = [
         KeyGroup::all::<at::Cleanup>(),
         KeyGroup::all::<at::Eviction>(),
+        KeyGroup::all::<at::EndedService>(),
+        KeyGroup::all::<at::GrantSweep>(),
         KeyGroup::all::<at::RemovedFile>(),
         KeyGroup::all::<at::LookAlikeBackfill>(),
         KeyGroup::all::<at::AddressBackfill>(),

@@ -68,13 +68,14 @@ use crate::lists::upgrades::RaiseVersion;
 use crate::matrix::{
     AddServiceUser, AddSignatures, AdvanceAppService, ClaimKeys, ClaimedKeys, CreateMatrixRoom, EditDevices,
     EditKeyBackup, EditPushRule, EditPusher, EnableMatrix, ForgetRoom, KeepUpload, KeyBackupState, NoteSync,
-    PublishRoom, PutAccountData, PutAlias, PutAppService, PutReadMarkers, PutSigningKeys, SendEvent, SendToDevices,
-    SentToDevices, UploadKeys,
+    OpenServiceSession, PublishRoom, PutAccountData, PutAlias, PutAppService, PutReadMarkers, PutSigningKeys,
+    SendEvent, SendToDevices, SentToDevices, UploadKeys,
 };
 use crate::moderation::bans::BanUser;
 use crate::moderation::bulk_redactions::{AdvanceRedactions, RedactAllOf};
 use crate::moderation::reports::{CloseReport, DismissReport, ReportMessage};
 use crate::moderation::retention::TrimRoom;
+use crate::policy::strict::UpdateStrictPolicy;
 use crate::policy::{Policy, UpdatePolicy};
 use crate::undo::{self, ExpireDeletions, SetUndo, Undelete};
 
@@ -369,6 +370,10 @@ commands! {
     WaiveAccounts -> Changed, once;
     #[doc(hidden)]
     HideHistory -> Room, keyed;
+    #[doc(hidden)]
+    UpdateStrictPolicy -> Box<Policy>, keyed;
+    #[doc(hidden)]
+    OpenServiceSession -> SessionCreated, once;
 }
 
 impl Command {

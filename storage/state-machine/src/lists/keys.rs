@@ -21,6 +21,7 @@ use crate::accounts::former_accounts::{
     EverBannedRow, FormerAccountKeyRow, FormerAccountsRow, PredecessorsRow, SuccessorRow,
 };
 use crate::accounts::grants::GrantedSessionRow;
+use crate::accounts::grants::dismissal::{GrantSweepRow, GrantsRow};
 use crate::accounts::identities::{IdentityRow, UserIdentityRow};
 use crate::accounts::issuers::IssuedRow;
 use crate::accounts::one_time::{SignInKey as SignInKeyRow, UsedExpiryRow, UsedRow};
@@ -76,6 +77,7 @@ use crate::feeds::changes::NamedRow;
 use crate::feeds::changes::index::{KindBlockRow, KindIndexStartRow};
 use crate::feeds::changes::room_index::{IndexedRoomRow, RoomEntryRow};
 use crate::ids::{FencingToken, LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
+use crate::matrix::app_services::sessions::{EndedServiceRow, ServiceSessionRow};
 use crate::matrix::app_services::{AppServicesRow, ServiceProgress as ServiceProgressRow};
 use crate::matrix::devices::cross_signing::{SigningKeys as SigningKeysRow, UserSignatureRow};
 use crate::matrix::devices::key_backup::{BackupKeyRow, KeyBackupsRow};
@@ -344,6 +346,19 @@ keys! {
     Outbox<'a> { user: UserId, rev: Revision, seq: Seq, device: &'a str } = 0x88, OutboxRow = 168, Nothing;
     /// The number of the user's `Outbox` rows.
     OutboxSize { user: UserId } = 0x89, OutboxSizeRow = 169, Nothing;
+
+    /// The password, role and identities that admins have set for the user.
+    #[doc(hidden)]
+    Grants { user: UserId } = 0x8a, GrantsRow = 15, User;
+    /// The progress of removing what dismissed admins have set.
+    #[doc(hidden)]
+    GrantSweep {} = 0x8b, GrantSweepRow = 15, Nothing;
+    /// A session that the application service with this token has opened.
+    #[doc(hidden)]
+    ServiceSession { service: TokenHash, began: Revision } = 0x8c, ServiceSessionRow = 15, Nothing;
+    /// The former token of a service, while it may still have sessions.
+    #[doc(hidden)]
+    EndedService { service: TokenHash } = 0x8d, EndedServiceRow = 15, Nothing;
 
     /// The fields of a room that rarely change: name, kind, title, attributes.
     Room { room: RoomId } = 0x20, RoomRow = 19, Nothing;

@@ -145,6 +145,7 @@ impl NewEpoch {
             KeyGroup::all::<at::Session>(),
             KeyGroup::all::<at::UserSession>(),
             KeyGroup::all::<at::GrantedSession>(),
+            KeyGroup::all::<at::ServiceSession>(),
             KeyGroup::all::<at::PasswordToken>(),
             KeyGroup::all::<at::SignInKey>(),
             KeyGroup::all::<at::Used>(),

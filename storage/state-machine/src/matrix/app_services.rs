@@ -2,6 +2,8 @@
 //!
 //! The nodes match a service's regular expressions. The rules only keep the plain prefixes of its exclusive ids free.
 
+pub(crate) mod sessions;
+
 use std::fmt;
 
 use super::{content, run_native, users};
@@ -198,6 +200,7 @@ impl Rules for PutAppService {
         let known = services.0.extract_if(.., |service| service.id == id).last();
         MatrixRefusal::NoService.unless(known.is_some() || self.registration.is_some())?;
         context.check_conditions(known.as_ref().map(|known| known.rev))?;
+        let old_token = known.as_ref().map(|known| known.registration.as_token);
         if let Some(registration) = self.registration {
             MatrixRefusal::Disabled.unless(super::is_ready(&read)?)?;
             MatrixRefusal::TooManyServices.unless(services.0.len() < SERVICES_MAX)?;
@@ -219,6 +222,9 @@ impl Rules for PutAppService {
             });
         } else {
             context.delete(at::ServiceProgress { id });
+        }
+        if let Some(token) = old_token.filter(|old| services.0.iter().all(|it| it.registration.as_token != *old)) {
+            sessions::end(context, token, context.rev)?;
         }
         context.put(at::AppServices {}, &services);
         context.touch(Touched::Policy);

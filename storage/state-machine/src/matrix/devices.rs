@@ -41,7 +41,7 @@ pub(crate) struct DeviceRow {
     /// How long the session lasts after a use. `None` if a use does not prolong it.
     pub(super) idle_ttl_ms: Option<u64>,
     /// The time on the replicated clock until which a sign-in at an issuer counts as interactive authentication.
-    pub(super) confirmed_until_ms: u64,
+    pub(crate) confirmed_until_ms: u64,
     /// The signed identity keys, as JSON.
     pub(super) keys: Option<String>,
     pub(super) fallback_keys: Vec<keys::FallbackKey>,
@@ -57,7 +57,7 @@ impl DeviceRow {
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct DeviceTokenRow {
-    pub(super) device: String,
+    pub(crate) device: String,
 }
 
 /// Returns the label with which a new session becomes the session of this device.
@@ -148,8 +148,8 @@ fn attach<V: View>(
     Ok(())
 }
 
-/// Records that the user of this session has signed in at an issuer again. It confirms nothing in `/v1`, where a user
-/// with a second factor must show that.
+/// Records that the user of this session has signed in at an issuer again. It confirms no change of how the user
+/// signs in.
 pub(crate) fn confirm<V: View>(context: &mut Context<'_, V>, user: UserId, token: TokenHash) -> Result<(), Stop> {
     let own = context.read().row(at::DeviceToken { token })?;
     let device = &own.ok_or(MatrixRefusal::NoDevice)?.device;
@@ -316,6 +316,7 @@ impl Rules for NoteSync {
         super::begin(context)?;
         let (user, (id, mut row)) = (context.caller.id, of_caller(context)?);
         to_device::delete_received(context, user, row.number, self.received)?;
+        pushers::resume(context, &id)?;
         if context.now_ms() >= row.note_due_ms() {
             (row.seen_at_ms, row.noted_ms) = (context.wall_ms, context.now_ms());
             context.put_invisible(at::MatrixDevice { user, device: &id }, &row);

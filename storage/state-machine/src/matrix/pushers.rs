@@ -5,6 +5,7 @@ use std::fmt;
 use super::devices::{self, key_changes};
 use super::{content, users};
 use crate::access::room_state;
+use crate::accounts::grants::ENDING_GRANTS;
 use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
 use crate::lists::refusals::matrix::MatrixRefusal;
@@ -25,6 +26,8 @@ pub struct Pusher {
     pub(super) device: String,
     /// The hash of the app id and the push key.
     address: TokenHash,
+    /// Whether another user has taken the phone. The pusher gets nothing until it is set again, or its device syncs.
+    pub(super) is_paused: Since<6, bool>,
 }
 
 impl fmt::Debug for Pusher {
@@ -45,7 +48,7 @@ pub(crate) struct PusherUsersRow(Vec<UserId>);
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
 pub enum EditPusher {
-    /// Sets a pusher of the caller. Unless it `is_shared`, other users lose their pushers for this phone.
+    /// Sets a pusher of the caller. Unless it `is_shared`, the pushers of other users for this phone are paused.
     Put {
         json: String,
         is_shared: bool,
@@ -95,8 +98,12 @@ impl Rules for EditPusher {
         remove_where(context, user, is_same)?;
         if let Self::Put { json, is_shared } = self {
             let others = context.read().row(at::PusherUsers { hash })?.unwrap_or_default();
-            for other in others.0.into_iter().filter(|_| !is_shared) {
-                remove_where(context, other, is_same)?;
+            for (newer, other) in others.0.into_iter().rev().enumerate().filter(|_| !is_shared) {
+                // The earliest user gives way, so that paused pushers cannot keep a new user out.
+                match context.version < ENDING_GRANTS || newer + 1 == PUSHERS_MAX {
+                    true => remove_where(context, other, is_same)?,
+                    false => set_paused(context, other, true, is_same)?,
+                }
             }
             let pusher = Pusher {
                 json,
@@ -104,6 +111,7 @@ impl Rules for EditPusher {
                 created_rev: known.map_or(context.rev, |known| known.created_rev),
                 device: devices::of_caller(context)?.0,
                 address: hash,
+                is_paused: Since(false),
             };
             add(context, pusher)?;
         }
@@ -121,6 +129,28 @@ fn add<V: View>(context: &mut Context<'_, V>, pusher: Pusher) -> Result<(), Stop
     context.put(at::Pushers { user }, &pushers);
     context.put(at::PusherUsers { hash }, &users);
     key_changes::wake(context, user);
+    Ok(())
+}
+
+/// Resumes the pushers of the caller's device. A device that syncs has not changed hands.
+pub(super) fn resume<V: View>(context: &mut Context<'_, V>, device: &str) -> Result<(), Fatal> {
+    set_paused(context, context.caller.id, false, |pusher| pusher.device == device)
+}
+
+fn set_paused<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    is_paused: bool,
+    is_meant: impl Fn(&Pusher) -> bool,
+) -> Result<(), Fatal> {
+    let before = context.read().row(at::Pushers { user })?.unwrap_or_default();
+    let mut pushers = before.clone();
+    for pusher in pushers.0.iter_mut().filter(|pusher| is_meant(pusher)) {
+        pusher.is_paused = Since(is_paused);
+    }
+    if pushers != before {
+        context.put_invisible(at::Pushers { user }, &pushers);
+    }
     Ok(())
 }
 

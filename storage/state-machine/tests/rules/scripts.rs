@@ -82,6 +82,7 @@ scripts! {
     following
     former_accounts
     grants
+    grants_ending
     guests
     history
     hooks

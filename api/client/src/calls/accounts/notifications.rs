@@ -26,7 +26,7 @@ pub struct PushTarget {
     #[serde(default, deserialize_with = "object", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "WebPush")]
     pub web_push: Option<WebPush>,
-    /// Whether `url` belongs to one user at a time, as a phone's does. The device is then removed when another user
+    /// Whether `url` belongs to one user at a time, as a phone's does. The device is then paused when another user
     /// registers the same URL. That always holds for `web_push`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub exclusive: bool,
@@ -93,12 +93,15 @@ pub struct PushDevice {
     pub created_at: String,
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
-    /// Whether this web hook is removed when another user registers its URL.
+    /// Whether this web hook is paused when another user registers its URL.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub exclusive: bool,
     /// Whether a notification is sent again if it may not have arrived.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub at_least_once: bool,
+    /// Whether another user has taken the address. The device is not notified until it is registered again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub paused: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

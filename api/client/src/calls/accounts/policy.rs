@@ -24,6 +24,12 @@ pub struct Policy {
     pub issuer_passwords: bool,
     /// Whether an admin's session has only a user's rights if it began with a password alone.
     pub admin_second_factor: bool,
+    /// Whether users of an app cannot add a way to sign in, and what an admin has set for others ends with that role.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub strict_grants: bool,
+    /// Whether a node that has had no leader for 8 s refuses the reads of users, and ends its streams.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub require_leader: bool,
     /// The issuers whose tokens create guests.
     #[schemars(with = "Vec<schema::Issuer>")]
     pub guest_issuers: Vec<String>,

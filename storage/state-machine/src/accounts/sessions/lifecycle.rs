@@ -55,6 +55,8 @@ pub(crate) struct NewSession {
     pub(crate) terms: SessionTerms,
     /// Whether a Matrix client prolongs the session by using it.
     pub(crate) is_renewable: bool,
+    /// See [`SessionRow::service`].
+    pub(crate) service: Option<TokenHash>,
 }
 
 impl NewSession {
@@ -65,6 +67,7 @@ impl NewSession {
             ttl_ms,
             terms: SessionTerms::default(),
             is_renewable: false,
+            service: None,
         }
     }
 }
@@ -80,6 +83,7 @@ pub(crate) fn begin<V: View>(
         ttl_ms,
         terms,
         is_renewable,
+        service,
     } = new;
     let account = context.read().user(user)?;
     if account.is_deleting.0 {
@@ -111,6 +115,7 @@ pub(crate) fn begin<V: View>(
         expires_ms: context.now_ms().saturating_add(ttl_ms),
         grantor,
         terms: Since(terms),
+        service: Since(service),
     };
     if let Some(admin) = session.grantor.0 {
         context.put(at::GrantedSession { admin, began }, &GrantedSessionRow { user });
@@ -326,6 +331,9 @@ pub(super) fn end<V: View>(
     context.delete(at::Session { token });
     if let Some(admin) = session.grantor.0 {
         context.delete(at::GrantedSession { admin, began });
+    }
+    if let Some(service) = session.service.0 {
+        context.delete(at::ServiceSession { service, began });
     }
     context.announce(Change::SessionEnded(at::UserSession { user, began }, token, &session))?;
     private_events::record(context, user, PrivateEvent::SessionEnded { session: began })?;

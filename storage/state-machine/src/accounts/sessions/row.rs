@@ -15,6 +15,8 @@ pub(crate) struct SessionRow {
     pub(crate) expires_ms: u64,
     pub(crate) grantor: Grantor,
     pub(crate) terms: Since<5, SessionTerms>,
+    /// The token of the application service that opened the session.
+    pub(crate) service: Since<6, Option<TokenHash>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]

@@ -1,5 +1,5 @@
 //! Gives an exclusive address to the user who registered it last, so that a phone that changes hands gets no
-//! notifications of its earlier user.
+//! notifications of its earlier user. That user's device is paused, and registering it again takes the address back.
 //!
 //! Only exclusive devices are in the index, and only they can lose their address. So a user cannot take away a web hook
 //! that many users share, and a registration changes the devices of at most one other user.
@@ -8,6 +8,7 @@ use blake2::{Blake2b256, Digest};
 
 use super::{devices, has_devices};
 use crate::accounts::devices::{Device, of_user};
+use crate::accounts::grants::ENDING_GRANTS;
 use crate::engine::prelude::*;
 use crate::engine::version::DEVICE_OPTIONS;
 
@@ -108,7 +109,16 @@ fn index_existing<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result
 }
 
 fn evict<V: View>(context: &mut Context<'_, V>, user: UserId, url: &str) -> Result<(), Fatal> {
-    if devices::remove_where(context, user, |device| device.target.url == url)? {
+    let before = of_user(&context.read(), user)?;
+    let mut now = before.clone();
+    if context.version < ENDING_GRANTS {
+        now.retain(|device| device.target.url != url);
+    }
+    for device in now.iter_mut().filter(|device| device.target.url == url) {
+        (device.paused, device.rev) = (Since(true), context.rev);
+    }
+    if now != before {
+        devices::save(context, user, now)?;
         context.touch(Touched::Data { user });
     }
     Ok(())

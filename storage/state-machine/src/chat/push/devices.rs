@@ -100,6 +100,7 @@ impl Rules for RegisterDevice {
         let mut new = Device {
             exclusive: Since(self.exclusive && self.target.keys.is_none()),
             at_least_once: Since(self.at_least_once),
+            paused: Since(false),
             device: self.device,
             target: self.target,
             session: context.caller.session.map(|(_, began)| began),
@@ -208,7 +209,7 @@ impl Endpoints {
         devices.sort_by_key(|device| !device.at_least_once.0);
         let mut found = Self::default();
         for device in devices {
-            if device.created_rev < rev && !found.targets.contains(&device.target) {
+            if device.created_rev < rev && !device.paused.0 && !found.targets.contains(&device.target) {
                 if device.at_least_once.0 {
                     found.at_least_once.push((device.device, device.target.clone()));
                 }
@@ -234,7 +235,7 @@ pub(super) fn remove_where<V: View>(
     Ok(any)
 }
 
-fn save<V: View>(context: &mut Context<'_, V>, user: UserId, devices: Vec<Device>) -> Result<(), Fatal> {
+pub(super) fn save<V: View>(context: &mut Context<'_, V>, user: UserId, devices: Vec<Device>) -> Result<(), Fatal> {
     let before = of_user(&context.read(), user)?;
     addresses::release(context, user, &before, &devices)?;
     let (had_some, has_some) = (!before.is_empty(), !devices.is_empty());

@@ -986,6 +986,7 @@ fn sessions() {
             expires_ms: 3,
             grantor: Since::default(),
             terms: Since::default(),
+            service: Since::default(),
         },
         "210101fb2c010101640203",
     );

@@ -171,7 +171,7 @@ impl Snapshot<'_> {
         Ok(UserKeys { devices, signing })
     }
 
-    /// Returns the caller's pushers. If `only_signed_in`, leaves out those whose device has lost its session.
+    /// Returns the caller's pushers. If `only_signed_in`, leaves out paused ones and those whose device has lost its session.
     pub fn pushers(&self, only_signed_in: bool) -> Result<Vec<Pusher>, Fatal> {
         let (read, user, mut pushers) = (&self.read, self.who.id, Vec::new());
         for pusher in read.row(at::Pushers { user })?.unwrap_or_default().0 {
@@ -180,7 +180,7 @@ impl Snapshot<'_> {
             if !only_signed_in
                 || read
                     .row(at::Session { token })?
-                    .is_some_and(|it| it.ends_ms() > self.who.now_ms)
+                    .is_some_and(|it| it.ends_ms() > self.who.now_ms && !pusher.is_paused.0)
             {
                 pushers.push(pusher);
             }

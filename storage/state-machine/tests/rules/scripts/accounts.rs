@@ -5,6 +5,7 @@ use quorate_state_machine::accounts::presence::FindWatchable;
 use quorate_state_machine::accounts::users::UpdateUserFlags;
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::policy::look_alikes::CheckSignUpNames;
+use quorate_state_machine::policy::strict::UpdateStrictPolicy;
 use quorate_state_machine::policy::{GetPolicy, Preset, UpdatePolicy};
 use quorate_state_machine::{
     AllowPassword, BlockUser, Caller, CheckPasswordToken, Command, CreateSession, CreateUser, DeleteUser,
@@ -33,6 +34,11 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
         }
         "make-bot" | "unmake-bot" => UpdateUserFlags::new(update_user(part), None, Some(verb == "make-bot")).into(),
         "set-policy" => update_policy(part).into(),
+        "strict-grants" => Command::UpdateStrictPolicy(UpdateStrictPolicy {
+            update: update_policy(part),
+            strict_grants: Some(word(part) == "true"),
+            require_leader: None,
+        }),
         "delete-user" => Command::DeleteUser(DeleteUser { user: word(part) }),
         "continue-cleanup" => ContinueCleanup::default().into(),
         "sign-in" => Command::CreateSession(CreateSession {

@@ -3,10 +3,10 @@
 use quorate_state_machine::matrix::push_rules::RuleEdit;
 use quorate_state_machine::matrix::{
     AddServiceUser, AddSignatures, AdvanceAppService, BackupKey, BackupScope, ClaimKeys, EditDevices, EditKeyBackup,
-    EditPushRule, EditPusher, EventCursor, EventRange, Namespace, NoteSync, PublicKey, PutAppService, PutSigningKeys,
-    ReadMatrix, Registration, SendToDevices, Snapshot, UploadKeys,
+    EditPushRule, EditPusher, EventCursor, EventRange, Namespace, NoteSync, OpenServiceSession, PublicKey,
+    PutAppService, PutSigningKeys, ReadMatrix, Registration, SendToDevices, Snapshot, UploadKeys,
 };
-use quorate_state_machine::{Caller, Command, Revision, UserId};
+use quorate_state_machine::{Caller, Command, OpenSession, Revision, UserId};
 use serde_json::json;
 
 use super::accounts::token_hash;
@@ -75,6 +75,15 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
             PutAppService::new(id, Some(registration)).into()
         }
         "remove-service" => PutAppService::new(word(part), None).into(),
+        "service-session" => Command::OpenServiceSession(OpenServiceSession {
+            service: token_hash(&word(part)),
+            session: OpenSession {
+                user: word(part),
+                token: token_hash(&word(part)),
+                device: part.take("device"),
+                ttl_ms: 10_000,
+            },
+        }),
         "service-user" => AddServiceUser::new(word(part)).into(),
         "advance" => {
             let id = word(part);
@@ -104,6 +113,7 @@ pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) 
             }
             "device-lists" => state.device_lists(since, &state.changed_rooms(since, None)?)?.changed,
             "pushers" => state.pushers(false)?.into_iter().map(|it| it.json).collect(),
+            "active-pushers" => vec![state.pushers(true)?.len().to_string()],
             "backup" => {
                 let mut scope = BackupScope::default();
                 scope.version = state.backup_version(None)?.version;
