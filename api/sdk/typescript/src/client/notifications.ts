@@ -32,7 +32,7 @@ export interface WebPush {
 }
 
 export interface DeviceOptions {
-  /** Removes the device when another user registers the same URL, as for a phone. That always holds for a browser. */
+  /** Pauses the device when another user registers the same URL, as for a phone. That always holds for a browser. */
   exclusive?: boolean;
   /** Sends a notification again, with the same `id`, if it may not have arrived. By default none is sent twice. */
   atLeastOnce?: boolean;
