@@ -10,6 +10,7 @@ use quorate_client::wire::{BatchPost, Message};
 
 use super::encoding::OptionalEncoding;
 use super::lines::{Blanks, TextLine};
+use super::marks::Mark;
 
 /// Converts the lines of one file to messages. The methods are called in the order in which they are declared. The file
 /// is read from the start three times: for `check`, for `compare` and for `message`.
@@ -49,6 +50,12 @@ pub(crate) trait Format: Debug {
         None
     }
 
+    /// Returns a text under which the imports of the file are noted. It stays the same when the file grows.
+    fn label(&self) -> String;
+
+    /// Receives each finished import of the file into the room, oldest first.
+    fn resume(&mut self, mark: Mark);
+
     /// Receives a page of the room's existing messages, starting with the newest page. Returns `Break` once it is known
     /// which lines of the file are already imported.
     fn scan_history(&mut self, page: &[Message]) -> ControlFlow<()>;
@@ -72,6 +79,11 @@ pub(crate) trait Format: Debug {
     fn begin(&mut self, last_seq: u64);
 
     fn message(&mut self, number: u64, line: &TextLine) -> Result<BatchPost, String>;
+
+    /// Returns whether the seqs are predicted, so that an empty message must take the place of a line that is left out.
+    fn predicts_seqs(&self) -> bool {
+        false
+    }
 
     /// Returns the idempotency key for a batch, or `None` if each message has its own key. `room` is the room's id,
     /// because a room name can be reused.

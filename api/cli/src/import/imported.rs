@@ -71,7 +71,7 @@ impl ImportedLines {
             },
         };
         self.lines.insert(line, seen);
-        self.through = self.through.max(line);
+        self.add_through(line);
         if self.last.as_ref().is_none_or(|(last, _)| *last < line) {
             self.last = Some((
                 line,
@@ -81,6 +81,11 @@ impl ImportedLines {
                 },
             ));
         }
+    }
+
+    /// Records that all lines up to this one were imported.
+    pub(crate) fn add_through(&mut self, line: u64) {
+        self.through = self.through.max(line);
     }
 
     /// Records the message if its sender was erased, because its `client_id` then no longer names a line.

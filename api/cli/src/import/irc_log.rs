@@ -14,6 +14,7 @@ use super::imported::{ImportedLines, ParsedLine};
 use super::key::FileKey;
 use super::lines::TextLine;
 use super::log_line::{self, LineKind};
+use super::marks::Mark;
 use super::nick::user_name;
 use super::raw_line;
 use super::timestamp::{Day, LineTimestamp};
@@ -159,6 +160,14 @@ impl Format for IrcLog {
 
     fn understood(&self) -> Option<u64> {
         (!self.raw).then_some(self.understood)
+    }
+
+    fn label(&self) -> String {
+        self.key.client_id(1)
+    }
+
+    fn resume(&mut self, mark: Mark) {
+        self.imported.add_through(mark.lines);
     }
 
     /// Continues until it finds the message for the first line, or the history ends. It cannot stop earlier, because

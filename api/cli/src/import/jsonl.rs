@@ -1,9 +1,9 @@
 //! Imports JSON lines as written by `quorate export`: one message per line, in the API's format. Messages from other
 //! systems need only a sender, a time and a text.
 //!
-//! Messages keep their fields, so the import adds no `client_id`. Two other mechanisms make it safe to repeat. The
-//! room's newest messages show how many lines are already imported, and each batch has an idempotency key derived from
-//! the file name and its line numbers.
+//! Messages keep their fields, so the import adds no `client_id`. Three other mechanisms make it safe to repeat. A
+//! finished import leaves a [`Mark`]. The room's newest messages show how far an interrupted one came. And each batch has
+//! an idempotency key derived from the file name and its line numbers.
 //!
 //! Fields that the store assigns are not imported: `room`, `rev`, `sender_id`, `count`, `edited_at` and `redacted_at`.
 //! A redacted message is imported with an empty text, so that later messages keep their seqs.
@@ -21,6 +21,7 @@ use serde::Deserialize;
 use super::format::Format;
 use super::key::FileKey;
 use super::lines::{Blanks, TextLine};
+use super::marks::Mark;
 
 /// The fields that are read from a line. All other fields are ignored.
 #[derive(Deserialize)]
@@ -53,6 +54,8 @@ pub(crate) struct JsonLines {
     seqs: Vec<u64>,
     /// See [`Format::senders_that_must_exist`].
     old_names: BTreeMap<String, (u64, String)>,
+    first_time: Option<String>,
+    marks: Vec<Mark>,
     /// The number of lines that the room already has.
     done: u64,
     base: u64,
@@ -65,6 +68,8 @@ impl JsonLines {
             fingerprints: Vec::new(),
             seqs: Vec::new(),
             old_names: BTreeMap::new(),
+            first_time: None,
+            marks: Vec::new(),
             done: 0,
             base: 0,
         }
@@ -72,8 +77,11 @@ impl JsonLines {
 
     /// Maps an original seq to the seq in the target room. Returns `None` if the file has no such message.
     fn target_seq(&self, seq: u64) -> Option<u64> {
-        let index = self.seqs.binary_search(&seq).ok()?;
-        Some(self.base + index as u64 + 1)
+        let line = self.seqs.binary_search(&seq).ok()? as u64 + 1;
+        match self.marks.iter().find(|mark| line <= mark.lines) {
+            Some(mark) => (mark.last_seq + line).checked_sub(mark.lines),
+            None => Some(self.base + line),
+        }
     }
 }
 
@@ -94,6 +102,7 @@ impl Format for JsonLines {
         if let Some(why) = quorate_names::refusal(&given.sender) {
             self.old_names.entry(given.sender).or_insert((number, why));
         }
+        self.first_time.get_or_insert(given.sent_at);
         self.seqs.push(seq);
         self.fingerprints.push(fingerprint_outgoing(&message));
         Ok(())
@@ -103,19 +112,30 @@ impl Format for JsonLines {
         &self.old_names
     }
 
-    /// Finds how many lines were imported before: the longest start of the file that ends with the room's newest messages.
+    fn label(&self) -> String {
+        self.first_time.clone().unwrap_or_default()
+    }
+
+    fn resume(&mut self, mark: Mark) {
+        self.marks.push(mark);
+    }
+
+    /// Finds how many lines were imported before: those up to the last mark, and the longest start of the rest that ends
+    /// with the room's newest messages.
     fn scan_history(&mut self, newest: &[Message]) -> ControlFlow<()> {
+        let mark = self.marks.last().copied().unwrap_or_default();
+        let rest = &self.fingerprints[mark.lines as usize..];
         let there: Vec<(Unchanged, u64)> = newest.iter().map(fingerprint).collect();
         let fits = |lines: &usize| {
-            let mut pairs = self.fingerprints[..*lines].iter().rev().zip(there.iter().rev());
+            let mut pairs = rest[..*lines].iter().rev().zip(there.iter().rev());
             pairs.all(|(line, &(unchanged, hash))| line[unchanged as usize] == hash)
         };
         // A log may have identical lines with the same timestamp, so more lines can match than were really imported.
         // Never count more lines as imported than the room has messages.
         let last_seq = newest.last().map_or(0, |message| message.seq);
-        let most = usize::try_from(last_seq).unwrap_or(usize::MAX);
-        let lines = (1..=self.fingerprints.len().min(most)).rev().find(fits);
-        self.done = lines.unwrap_or_default() as u64;
+        let most = usize::try_from(last_seq.saturating_sub(mark.last_seq)).unwrap_or(usize::MAX);
+        let lines = (1..=rest.len().min(most)).rev().find(fits);
+        self.done = mark.lines + lines.unwrap_or_default() as u64;
         ControlFlow::Break(())
     }
 
@@ -135,6 +155,10 @@ impl Format for JsonLines {
         post.mentions = given.mentions;
         post.files = given.file_ids;
         Ok(post)
+    }
+
+    fn predicts_seqs(&self) -> bool {
+        true
     }
 
     fn batch_key(&self, room: u64, first: u64, last: u64) -> Option<String> {
@@ -224,7 +248,7 @@ type Fingerprints = [u64; 3];
 
 fn fingerprint(message: &Message) -> (Unchanged, u64) {
     let unchanged = match message.edited_at.is_some() || message.redacted_at.is_some() {
-        true if message.sender == ERASED_NAME => Unchanged::Time,
+        _ if message.sender == ERASED_NAME => Unchanged::Time,
         true => Unchanged::TimeAndSender,
         false => Unchanged::All,
     };

@@ -1,7 +1,8 @@
 //! Derives the client ids and idempotency keys that make an import safe to repeat, from the file name and the line
-//! numbers.
+//! numbers. Also derives the keys of its records.
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use sha2::{Digest, Sha256};
 
 /// The maximum length of the encoded file name. A `client_id` has at most 128 bytes, and also holds the format and the
 /// line number.
@@ -50,6 +51,16 @@ impl FileKey {
         // Accept only the exact form that `client_id` produces: no sign and no leading zero.
         (number > 0 && self.client_id(number) == client_id).then_some(number)
     }
+}
+
+/// Returns the key of the record about the thing of this kind and id.
+pub(super) fn hashed_key(kind: &str, id: &str) -> String {
+    format!("{kind}{:032x}", stable_hash(id))
+}
+
+/// Returns a hash that is the same in every build.
+pub(super) fn stable_hash(text: &str) -> u128 {
+    u128::from_be_bytes(Sha256::digest(text)[..16].try_into().expect("a digest has 32 bytes"))
 }
 
 #[cfg(test)]

@@ -13,9 +13,12 @@ mod jsonl;
 mod key;
 mod lines;
 mod log_line;
+mod marks;
 mod nick;
 mod raw_line;
+mod requests;
 mod run;
+mod senders;
 mod threads;
 mod timestamp;
 
@@ -35,6 +38,8 @@ use encoding::OptionalEncoding;
 use format::{Format, Source};
 use irc_log::IrcLog;
 use jsonl::JsonLines;
+pub use run::MemberChanges;
+use run::Options;
 use timestamp::iso_date;
 
 const IRC_HELP: &str = "\
@@ -136,6 +141,9 @@ pub enum Import {
         /// The number of lines to send per request, from 1 to 1000
         #[arg(long, default_value_t = 200, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1000))]
         batch_lines: u16,
+        /// Create the room and the senders again if they were deleted since an earlier import. Erased users stay erased
+        #[arg(long)]
+        recreate: bool,
     },
     /// Import messages from JSON lines, as written by `quorate export` or converted from another chat system
     #[command(after_help = JSONL_HELP)]
@@ -151,12 +159,15 @@ pub enum Import {
         /// The number of lines to send per request, from 1 to 1000
         #[arg(long, default_value_t = 200, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1000))]
         batch_lines: u16,
+        /// Create the room and the senders again if they were deleted since an earlier import. Erased users stay erased
+        #[arg(long)]
+        recreate: bool,
     },
 }
 
 impl Import {
     pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
-        let (mut sources, room, batch_lines, threads) = match self {
+        let (mut sources, room, batch_lines, threads, recreate) = match self {
             Import::Slack(archive) => return archive.import(System::Slack, &client, output).await,
             Import::Mattermost(archive) => return archive.import(System::Mattermost, &client, output).await,
             Import::Discord(archive) => return archive.import(System::Discord, &client, output).await,
@@ -171,38 +182,55 @@ impl Import {
                 raw,
                 threads,
                 batch_lines,
+                recreate,
             } => {
                 if threads.is_some() && files.len() > 1 {
                     return Err(Failure::Usage(
                         "--threads applies to a single log: import one file at a time".into(),
                     ));
                 }
-                (irc_sources(&files, date, encoding, raw)?, room, batch_lines, threads)
+                (
+                    irc_sources(&files, date, encoding, raw)?,
+                    room,
+                    batch_lines,
+                    threads,
+                    recreate,
+                )
             }
             Import::Jsonl {
                 file,
                 room,
                 encoding,
                 batch_lines,
-            } => (jsonl_sources(&file, encoding)?, room, batch_lines, None),
+                recreate,
+            } => (jsonl_sources(&file, encoding)?, room, batch_lines, None, recreate),
         };
-        let summary = run::import(
-            &client,
-            &room,
-            &mut sources,
-            usize::from(batch_lines),
-            threads.as_deref(),
-        )
-        .await?;
+        let options = Options {
+            threads,
+            recreate,
+            ..Options::default()
+        };
+        let summary = run::import(&client, &room, &mut sources, usize::from(batch_lines), options).await?;
         output.value(&summary, || summary.text())
     }
 }
 
-/// Imports a file of JSON lines into a room.
-pub async fn jsonl(client: &Client, file: &PathBuf, room: &str, output: &Output) -> Result<(), Failure> {
+/// Imports a file of JSON lines into a room, even if an earlier copy of the room was deleted.
+pub async fn jsonl(
+    client: &Client,
+    file: &PathBuf,
+    room: &str,
+    members: MemberChanges,
+    output: &Output,
+) -> Result<(), Failure> {
     const BATCH_LINES: usize = 200;
     let mut sources = jsonl_sources(file, None)?;
-    let summary = run::import(client, room, &mut sources, BATCH_LINES, None).await?;
+    let options = Options {
+        threads: None,
+        recreate: true,
+        members,
+    };
+    let summary = run::import(client, room, &mut sources, BATCH_LINES, options).await?;
     output.value(&summary, || summary.text())
 }
 

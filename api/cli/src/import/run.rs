@@ -1,30 +1,39 @@
 //! Runs an import of any format: reads the files line by line, creates missing users, and sends the lines in batches.
 //! Batches are sent sequentially, so that the messages have the order of the lines.
 
-use std::collections::{HashMap, HashSet};
-use std::path::Path;
+use std::collections::HashMap;
+use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime};
 
-use futures::StreamExt;
-use quorate_client::wire::{BatchPost, NewRoom, NewUser, Room, RoomKind};
+use quorate_client::wire::{BatchPost, NewRoom, Room, RoomKind};
 use quorate_client::{Client, Error, Level, PageFrom};
-use quorate_state_machine::names::ROOT;
 use serde::Serialize;
 
 use super::format::Source;
 use super::lines::{Lines, failed_to_read};
+use super::marks::Marks;
+use super::requests::{concurrently, found};
+use super::senders::{self, Senders};
 use super::threads::Threads;
 use crate::terminal::exit::Failure;
 use crate::terminal::progress::{Progress, rate};
 
 /// The maximum size of a batch's JSON. It stays safely below the API's limit of 4 MiB.
 pub(super) const BATCH_BYTES_MAX: usize = 3 << 20;
-/// The number of users created concurrently: enough to share the Raft log's fsyncs, but few enough not to crowd out
-/// other clients.
-const USERS_AT_ONCE: usize = 64;
 /// A file that was modified within this time may still have an incomplete last line. Programs write logs in blocks that
 /// can end mid-line, and flush the rest within two minutes. An older file was simply saved without a final line ending.
 const PARTIAL_LINE_AGE_MAX: Duration = Duration::from_mins(5);
+
+/// For a line's number, the users who join (`true`) or leave the room before that line is sent.
+pub type MemberChanges = HashMap<u64, Vec<(String, bool)>>;
+
+#[derive(Default)]
+pub(crate) struct Options {
+    pub(crate) threads: Option<PathBuf>,
+    /// Whether a room and senders that were deleted since an earlier import are created again.
+    pub(crate) recreate: bool,
+    pub(crate) members: MemberChanges,
+}
 
 /// The summary of an import.
 #[derive(Debug, Default, Serialize)]
@@ -37,6 +46,8 @@ pub(crate) struct Summary {
     understood: Option<u64>,
     /// The number of lines that this run sent. An earlier run imported the others.
     sent: u64,
+    /// The number of new lines whose sender was erased or deleted.
+    left_out: u64,
     /// The number of blank lines, which become no messages.
     blank: u64,
     /// The names of the logs whose last line has no line ending yet. That line is left for the next run.
@@ -61,9 +72,12 @@ impl Summary {
             "{}: {} lines, {} sent in {seconds:.1} s ({rate} lines/s)",
             self.room, self.lines, self.sent
         );
-        let earlier = self.lines - self.sent - self.blank;
+        let earlier = self.lines - self.sent - self.blank - self.left_out;
         if earlier > 0 {
             text.push_str(&format!(", {earlier} already imported"));
+        }
+        if self.left_out > 0 {
+            text.push_str(&format!(", {} of erased or deleted users left out", self.left_out));
         }
         if self.blank > 0 {
             text.push_str(&format!(", {} blank", self.blank));
@@ -93,7 +107,7 @@ pub(crate) async fn import(
     room: &str,
     sources: &mut [Source],
     batch_lines: usize,
-    threads: Option<&Path>,
+    options: Options,
 ) -> Result<Summary, Failure> {
     let began = Instant::now();
     let now = SystemTime::now();
@@ -102,10 +116,11 @@ pub(crate) async fn import(
         encoding_given: sources.iter().any(|source| source.encoding.is_some()),
         ..Summary::default()
     };
-    let mut totals = Vec::new();
+    let (mut totals, mut checksums) = (Vec::new(), Vec::new());
     for source in &mut *sources {
         let checked = check_lines(source, now).await?;
         totals.push(checked.lines);
+        checksums.push(checked.checksums);
         if checked.half_written {
             summary.half_written.push(source.name.clone());
         }
@@ -113,14 +128,33 @@ pub(crate) async fn import(
             *summary.understood.get_or_insert_default() += understood;
         }
     }
-    let threads = match threads {
+    let threads = match &options.threads {
         Some(path) => Threads::read(path, totals.iter().sum())?,
         None => Threads::default(),
     };
     for source in &*sources {
         check_required_senders(client, source).await?;
     }
-    let (found, made) = ensure_room(client, room).await?;
+    let existing = found(client.room(room).await)?;
+    let mut all_marks = Vec::new();
+    for (source, checksums) in sources.iter_mut().zip(checksums) {
+        let marks = Marks::read(client, room, &source.format.label(), checksums).await?;
+        let id = existing.as_ref().map(|room| room.id);
+        let (here, deleted): (Vec<_>, Vec<_>) = marks.of_file().partition(|mark| Some(mark.room) == id);
+        if here.is_empty() && !deleted.is_empty() && !options.recreate {
+            return Err(Failure::conflict(format!(
+                "{} was imported into a room {room} that has been deleted since. Nothing was imported. To bring its \
+                 messages back, add --recreate",
+                source.name
+            )));
+        }
+        here.into_iter().for_each(|mark| source.format.resume(mark));
+        all_marks.push(marks);
+    }
+    let (found, made) = match existing {
+        Some(room) => (room, Made::Before),
+        None => create_room(client, room).await?,
+    };
     if matches!(made, Made::Before) {
         find_lines(client, &found, sources).await?;
         for (source, total) in sources.iter_mut().zip(&totals) {
@@ -132,15 +166,19 @@ pub(crate) async fn import(
         room,
         room_id: found.id,
         batch_lines,
-        // Root is not a stored user, and must not be created.
-        existing_users: HashSet::from([ROOT.to_owned()]),
+        first_seq: found.first_seq,
+        options,
+        senders: Senders::default(),
         summary,
         threads,
         seqs: HashMap::new(),
     };
-    for (source, total) in sources.iter_mut().zip(totals) {
+    for ((source, total), marks) in sources.iter_mut().zip(totals).zip(all_marks) {
         source.format.begin(found.last_seq);
         work.import_file(source, total).await?;
+        let last_seq = work.summary.last_seq.unwrap_or(found.last_seq);
+        let noted = marks.add(client, found.id, total, last_seq).await;
+        noted.map_err(|error| work.with_resume_hint(error.into()))?;
     }
     let mut summary = work.summary;
     summary.elapsed_ms = began.elapsed().as_millis() as u64;
@@ -167,7 +205,7 @@ enum Made {
     Before,
 }
 
-async fn ensure_room(client: &Client, room: &str) -> Result<(Room, Made), Failure> {
+async fn create_room(client: &Client, room: &str) -> Result<(Room, Made), Failure> {
     let new = NewRoom {
         room: room.to_owned(),
         kind: RoomKind::Public,
@@ -175,11 +213,6 @@ async fn ensure_room(client: &Client, room: &str) -> Result<(Room, Made), Failur
         members: Vec::new(),
         attributes: None,
     };
-    match client.room(room).await {
-        Ok(room) => return Ok((room, Made::Before)),
-        Err(error) if error.code() == Some("not_found") => {}
-        Err(error) => return Err(error.into()),
-    }
     match client.create_room(&new).await {
         Ok(room) => Ok((room, Made::Now)),
         // Another import has created the room in the meantime.
@@ -228,8 +261,10 @@ struct Importer<'a> {
     room: &'a str,
     room_id: u64,
     batch_lines: usize,
-    /// The users that are known to exist.
-    existing_users: HashSet<String>,
+    /// Retention has removed the messages before this one.
+    first_seq: u64,
+    options: Options,
+    senders: Senders,
     summary: Summary,
     threads: Threads,
     /// The seq of each line that was sent. Filled only with `--threads`.
@@ -265,36 +300,50 @@ impl Importer<'_> {
                 continue;
             }
             if source.format.is_imported(lines.number) {
+                self.senders
+                    .earlier
+                    .extend(message.sender.filter(|_| !self.options.recreate));
                 continue;
+            }
+            message.reply_to.take_if(|seq| *seq < self.first_seq);
+            message.thread.take_if(|seq| *seq < self.first_seq);
+            if let Some(changes) = self.options.members.remove(&lines.number) {
+                self.flush(source, &mut batch).await?;
+                self.change_members(changes).await?;
             }
             if let Some(root) = self.threads.root_of(lines.number) {
                 // If the first message of this line's thread is in the unsent batch, send the batch now to learn that
                 // message's seq.
                 if batch.lines.contains(&root) {
-                    self.send(source, std::mem::take(&mut batch))
-                        .await
-                        .map_err(|failure| self.with_resume_hint(failure))?;
+                    self.flush(source, &mut batch).await?;
                 }
                 message.thread = self.seqs.get(&root).copied().or_else(|| source.format.seq_of(root));
             }
             let bytes = serde_json::to_string(&message).expect("a message is plain JSON").len() + 1;
             if batch.messages.len() >= self.batch_lines || batch.bytes + bytes > BATCH_BYTES_MAX {
-                self.send(source, std::mem::take(&mut batch))
-                    .await
-                    .map_err(|failure| self.with_resume_hint(failure))?;
+                self.flush(source, &mut batch).await?;
                 progress.set_position(lines.number - 1);
             }
             batch.lines.push(lines.number);
             batch.bytes += bytes;
             batch.messages.push(message);
         }
-        if !batch.messages.is_empty() {
-            self.send(source, batch)
-                .await
-                .map_err(|failure| self.with_resume_hint(failure))?;
-            progress.set_position(lines.number);
-        }
+        self.flush(source, &mut batch).await?;
+        progress.set_position(lines.number);
         Ok(())
+    }
+
+    async fn change_members(&self, changes: Vec<(String, bool)>) -> Result<(), Error> {
+        let change = async |(user, joins): (String, bool)| match joins {
+            true => found(self.client.put_member(self.room, &user, None).await).map(drop),
+            false => found(self.client.remove_member(self.room, &user).await).map(drop),
+        };
+        concurrently(changes, change).await.map(drop)
+    }
+
+    async fn flush(&mut self, source: &Source, batch: &mut Batch) -> Result<(), Failure> {
+        let sent = Box::pin(self.send(source, std::mem::take(batch))).await;
+        sent.map_err(|failure| self.with_resume_hint(failure))
     }
 
     fn with_resume_hint(&self, failure: Failure) -> Failure {
@@ -307,9 +356,27 @@ impl Importer<'_> {
         failure.with_hint(format!("{} lines were sent; {advice}", self.summary.sent))
     }
 
-    async fn send(&mut self, source: &Source, batch: Batch) -> Result<(), Failure> {
-        self.create_users(&batch).await?;
-        let count = batch.messages.len() as u64;
+    async fn send(&mut self, source: &Source, given: Batch) -> Result<(), Failure> {
+        self.senders.prepare(self.client, &given.messages).await?;
+        let (mut batch, mut count) = (Batch::default(), 0);
+        for (line, mut message) in given.lines.into_iter().zip(given.messages) {
+            if self.senders.admit(&mut message) {
+                count += 1;
+            } else {
+                self.summary.left_out += 1;
+                if !source.format.predicts_seqs() {
+                    continue;
+                }
+                senders::empty(&mut message);
+            }
+            batch.lines.push(line);
+            batch.messages.push(message);
+        }
+        if batch.messages.is_empty() {
+            return Ok(());
+        }
+        // The sender of the emptied messages may be missing.
+        self.senders.prepare(self.client, &batch.messages).await?;
         let key = source
             .format
             .batch_key(self.room_id, batch.lines[0], batch.lines[batch.lines.len() - 1]);
@@ -329,33 +396,6 @@ impl Importer<'_> {
         self.summary.last_seq = Some(sent.last_seq);
         Ok(())
     }
-
-    /// Creates the batch's senders concurrently, except those that are known to exist.
-    async fn create_users(&mut self, batch: &Batch) -> Result<(), Failure> {
-        let senders = batch.messages.iter().filter_map(|message| message.sender.as_ref());
-        let mut new: Vec<&String> = senders
-            .filter(|sender| !self.existing_users.contains(*sender))
-            .collect();
-        new.sort();
-        new.dedup();
-        let client = self.client;
-        let made = futures::stream::iter(new).map(async |user| {
-            let new = NewUser {
-                user: user.clone(),
-                ..NewUser::default()
-            };
-            match client.create_user(&new).await {
-                Ok(_) => Ok(user.clone()),
-                Err(error) if error.code() == Some("already_exists") => Ok(user.clone()),
-                Err(error) => Err(error),
-            }
-        });
-        let made: Vec<Result<String, Error>> = made.buffer_unordered(USERS_AT_ONCE).collect().await;
-        for user in made {
-            self.existing_users.insert(user?);
-        }
-        Ok(())
-    }
 }
 
 /// The result of the check pass over a file.
@@ -365,6 +405,8 @@ struct Checked {
     /// The number of those lines that were recognised.
     understood: Option<u64>,
     half_written: bool,
+    /// For each number of lines from 0 on, the checksum of that start of the file.
+    checksums: Vec<u32>,
 }
 
 /// Reads the file once before anything is sent, to validate it and to count its lines for the progress display. A file
@@ -388,9 +430,13 @@ async fn read_through(source: &mut Source, now: SystemTime) -> Result<Checked, F
         )));
     }
     let mut lines = Lines::open(&source.path, source.encoding, source.format.blanks()).await?;
+    let (mut hasher, mut checksums) = (crc32fast::Hasher::new(), vec![0]);
     let mut ended = true;
     let mut before_last = None;
     while let Some(line) = lines.next().await? {
+        hasher.update(line.text.as_bytes());
+        hasher.update(b"\n");
+        checksums.push(hasher.clone().finalize());
         ended = line.ended;
         before_last = source.format.understood();
         let checked = source.format.check(lines.number, &line);
@@ -412,6 +458,7 @@ async fn read_through(source: &mut Source, now: SystemTime) -> Result<Checked, F
             source.format.understood()
         },
         half_written,
+        checksums,
     })
 }
 

@@ -125,6 +125,66 @@ async fn a_log_that_grows_is_imported_again_and_another_of_its_name_is_refused()
     assert!(refused.stderr.contains("line 2 differs from message 2"), "{refused:?}");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn files_of_lines_bring_back_nothing_that_was_deleted() {
+    let cluster = Cluster::options().nodes(1).start().await.unwrap();
+    cluster.wait_version(crate::CLUSTER_VERSION).await.unwrap();
+    let ask = async |call: Call, status| cluster.expect(1, call, status).await.unwrap();
+    let path = cluster.folder().join("2020-01-01.log");
+    let import = async |format: &str, lines: &str, flags: &[&str]| {
+        std::fs::write(&path, lines).unwrap();
+        let args = [&["import", format, path.to_str().unwrap(), "--room"], flags].concat();
+        cli::run(cluster.cli(&args), IMPORT_TIMEOUT)
+            .await
+            .unwrap()
+            .code
+            .unwrap()
+    };
+    let texts = async |room: &str| {
+        let page = ask(Call::get(messages(room)), 200).await.json().unwrap();
+        let all = page["messages"].as_array().unwrap().iter();
+        Vec::from_iter(all.map(|message| message["text"].as_str().unwrap_or_default().to_owned()))
+    };
+    let line = |sender: &str, year: u32, text: &str| {
+        let sent_at = format!("{year}-01-01T00:00:00Z");
+        format!("{}\n", json!({"sender": sender, "sent_at": sent_at, "text": text}))
+    };
+    let first = line("ada", 2020, "secret") + &line("bob", 2020, "redacted");
+    assert_eq!(import("jsonl", &first, &["tea"]).await, 0);
+    ask(Call::post(messages("tea"), &json!({"text": "later"})), 201).await;
+    ask(Call::delete("/v1/rooms/tea/messages/2"), 204).await;
+    ask(Call::delete("/v1/users/bob"), 204).await;
+    ask(Call::delete("/v1/users/ada?erase=true"), 202).await;
+    eventually("the erasure ends", WAIT_LIMIT, async || {
+        let found = ask(Call::get("/v1/erasures?user=ada"), 200).await.json().unwrap();
+        found["erasures"][0]["done_at"]
+            .as_str()
+            .map(drop)
+            .ok_or("it is running")
+    })
+    .await
+    .unwrap();
+
+    let grown = first + &line("bob", 2021, "deleted") + &line("kim", 2021, "new");
+    assert_eq!(import("jsonl", &grown, &["tea"]).await, 0);
+    assert_eq!(texts("tea").await, ["", "", "later", "", "new"]);
+    let log = "[07:15] <ada> secret\n[07:16] <kim> hello\n";
+    assert_eq!(import("irc", log, &["quay"]).await, 0);
+    ask(Call::delete("/v1/rooms/quay"), 204).await;
+    assert_eq!(import("irc", log, &["quay"]).await, 1);
+    assert_eq!(import("irc", log, &["quay", "--recreate"]).await, 0);
+    assert_eq!(texts("quay").await, ["hello"]);
+    for user in ["/v1/users/ada", "/v1/users/bob"] {
+        ask(Call::get(user), 404).await;
+    }
+
+    // A new person takes the name, and gets only what was written after the erasure.
+    cluster.create_user(1, "ada").await.unwrap();
+    let both = line("ada", 2020, "secret") + &line("ada", 2200, "mine");
+    assert_eq!(import("jsonl", &both, &["hall"]).await, 0);
+    assert_eq!(texts("hall").await, ["", "mine"]);
+}
+
 fn import(cluster: &Cluster, log: &Log) -> tokio::process::Command {
     cluster.cli(&["import", "irc", log.path.to_str().unwrap(), "--room", &log.room])
 }

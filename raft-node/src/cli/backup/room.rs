@@ -12,7 +12,7 @@ use std::path::Path;
 
 use anyhow::Context;
 use jiff::Timestamp;
-use quorate_cli::import;
+use quorate_cli::import::{self, MemberChanges};
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::{Output, escape_text};
 use quorate_client::Client;
@@ -84,14 +84,15 @@ pub(super) async fn restore(
         if authors.renamed().next().is_some() || !attachments.is_empty() {
             write_lines(&state, name, &lines, &mut authors, &mut attachments).await?;
         }
-        target.create_room(&old.room).await?;
-        let (left_out, owner) = target.add_members(&old).await?;
+        target.create_room(&old.room, old.stays.is_some()).await?;
+        let changes = target.member_changes(&old).await?;
         // Printing the summary is the import's last step, so all messages are imported if only that fails. Finish
         // restoring the room in that case too.
-        let printed = match import::jsonl(client, &lines, target.name, output).await {
+        let printed = match import::jsonl(client, &lines, target.name, changes, output).await {
             printed @ (Ok(()) | Err(Failure::StdoutClosed | Failure::OutputFailed(_))) => printed,
             Err(failure) => return Err(failure),
         };
+        let (left_out, owner) = target.add_members(&old).await?;
         // A banned user's messages could not have been imported.
         let unbanned = target.ban(&old.bans).await?;
         target.finish(&old.room).await?;
@@ -114,6 +115,8 @@ pub(super) async fn restore(
             ),
             list("these files were lost before the backup was taken", lost),
             owner,
+            (old.stays.is_some() && old.room.kind == RoomKind::Public)
+                .then(|| format!("{room} is a group now, because only a group can hide its history")),
             old.room
                 .retention
                 .0
@@ -225,13 +228,13 @@ impl<'a> Target<'a> {
         )))
     }
 
-    async fn create_room(&self, old: &Room) -> Result<(), Failure> {
+    async fn create_room(&self, old: &Room, hides_history: bool) -> Result<(), Failure> {
         let new = NewRoom {
             room: self.name.to_owned(),
             // A direct room becomes a group. Two users can have only one direct room, and it may already exist.
             kind: match old.kind {
-                RoomKind::Public => wire::RoomKind::Public,
-                RoomKind::Group | RoomKind::Direct => wire::RoomKind::Group,
+                RoomKind::Public if !hides_history => wire::RoomKind::Public,
+                _ => wire::RoomKind::Group,
             },
             title: old.title.clone(),
             members: Vec::new(),
@@ -246,6 +249,11 @@ impl<'a> Target<'a> {
                 self.check().await?;
             }
             Err(error) => return Err(error.into()),
+        }
+        if hides_history {
+            self.client
+                .update_room(self.name, &json!({ "hide_history": true }))
+                .await?;
         }
         if let Some(join) = old.join.0 {
             let join = match join {
@@ -274,6 +282,32 @@ impl<'a> Target<'a> {
             names.extend(some.iter().map(name_of));
         }
         Ok(names)
+    }
+
+    /// Returns the joins and leaves between the messages that give each member the same stays as in the old room.
+    async fn member_changes(&self, old: &OldRoom) -> Result<MemberChanges, Failure> {
+        let names = self.names_of(old.members.iter().map(|(user, _)| user)).await?;
+        let (caller, mut changes) = (self.client.me().await?.user, MemberChanges::new());
+        for (index, name) in names.into_iter().enumerate() {
+            // The caller owns the new room, and so cannot leave it.
+            let Some(name) = name.filter(|name| *name != caller) else {
+                continue;
+            };
+            let mut change = |line: u64, joins: bool| changes.entry(line).or_default().push((name.clone(), joins));
+            let Some(stays) = old.stays.as_ref().map(|all| &all[index]) else {
+                change(1, true);
+                continue;
+            };
+            // An interrupted restore may have added the member.
+            if stays.first().is_none_or(|stay| stay.start > 1) {
+                change(1, false);
+            }
+            for stay in stays {
+                change(stay.start, true);
+                change(stay.end, false);
+            }
+        }
+        Ok(changes)
     }
 
     /// Adds the members whose accounts still exist. Returns the names of the others, and a note if the owner is gone.
@@ -311,7 +345,8 @@ impl<'a> Target<'a> {
         Ok((left_out, note))
     }
 
-    /// Bans the users again whose accounts still exist. Returns the names of the others.
+    /// Bans the users again. The ban of a deleted user passes to the account that has the name now, as it would have in the
+    /// old room. Returns the names for which that is not possible.
     async fn ban(&self, bans: &[(OldUser, wire::NewBan)]) -> Result<Vec<String>, Failure> {
         let (names, mut left_out) = (self.names_of(bans.iter().map(|(user, _)| user)).await?, Vec::new());
         for ((user, ban), name) in bans.iter().zip(names) {
@@ -319,7 +354,12 @@ impl<'a> Target<'a> {
             match name {
                 _ if until.is_some_and(|until| until <= Timestamp::now()) => {}
                 Some(name) => self.client.ban(self.name, &name, ban).await?,
-                None => left_out.push(user.name.clone()),
+                None => match self.client.ban(self.name, &user.name, ban).await {
+                    Err(error) if matches!(error.code(), Some("not_found" | "forbidden" | "conflict")) => {
+                        left_out.push(user.name.clone())
+                    }
+                    banned => banned?,
+                },
             }
         }
         Ok(left_out)

@@ -38,7 +38,7 @@ All messages are read before anything is sent. They wait in a temporary file in 
 Standard error lists what is left out or changed, and standard output the totals.
 
 You can repeat the command after an interruption, or with a newer export. It sends only what is new,
-and applies later edits.
+and applies later edits. What was deleted here stays deleted, unless --recreate names it.
 
 The new users have no password; see `quorate user reset-password`. A person or a channel whose name
 is taken gets a number after the name. Use --dry-run first to see these.";
@@ -60,6 +60,13 @@ pub struct Archive {
     /// its id. Repeat the option for more channels, or give '*' for all such channels
     #[arg(long, value_name = "CHANNEL")]
     public: Vec<String>,
+    /// Import this channel or person again although the room or user was deleted. Give the name or the id in the export.
+    /// Repeat the option, or give '*' for all. Erased users stay erased
+    #[arg(long, value_name = "NAME")]
+    recreate: Vec<String>,
+    /// The id of a person who is not the erased user of the same name, and so is imported. Repeat it for more people
+    #[arg(long, value_name = "ID")]
+    namesake: Vec<String>,
     /// A name for the installation that wrote the export. Exports with different names share no people and no rooms
     #[arg(long, value_name = "NAME")]
     source: Option<String>,
@@ -70,6 +77,12 @@ pub struct Archive {
 }
 
 impl Archive {
+    fn recreates(&self, id: &str, name: &str) -> bool {
+        self.recreate
+            .iter()
+            .any(|given| [id, name, "*"].contains(&given.as_str()))
+    }
+
     pub(super) async fn import(self, system: System, client: &Client, output: &Output) -> Result<(), Failure> {
         let unreadable = |error| Failure::Usage(format!("failed to read {}: {error:#}", self.path.display()));
         let mut files = Files::list(&self.path).map_err(unreadable)?;

@@ -57,6 +57,8 @@ pub(super) struct Channel {
     pub(super) access: Access,
     pub(super) is_archived: bool,
     pub(super) members: BTreeSet<PersonId>,
+    /// Whether the export has only the messages of this channel, so that its members are those who wrote.
+    pub(super) is_unlisted: bool,
     /// The members who become owners of the room.
     pub(super) owners: BTreeSet<PersonId>,
     pub(super) messages: Vec<Position>,
@@ -101,7 +103,7 @@ pub(super) struct Attachment {
 /// The place of a message in the temporary file. Positions sort by time, and then in the order of reading.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Position {
-    order_ms: i64,
+    pub(super) order_ms: i64,
     offset: u64,
     bytes: usize,
 }

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
-use quorate_client::wire::{Message, MessagePage, PostBatch, SentBatch};
+use quorate_client::wire::{Message, MessagePage, NewUser, PostBatch, SentBatch};
 use quorate_state_machine::UserId;
 use quorate_state_machine::accounts::erasure::{ERASED_NAME, erased_client_id};
 use quorate_state_machine::limits::TEXT_BYTES_MAX;
@@ -54,7 +54,7 @@ impl Store {
             "r",
             &mut irc_sources(files, None, None, false)?,
             10,
-            None,
+            Options::default(),
         )
         .await
     }
@@ -110,6 +110,12 @@ fn answer(method: &str, path: &str, body: &[u8], state: &mut State) -> FakeRespo
             (200, serde_json::to_value(page).expect("JSON"))
         }
         ("POST", "/v1/rooms/r/messages/batch") => return batch(body, state),
+        ("GET", path) if path.starts_with("/v1/users/") => {
+            let user = json!({"user": "", "id": 1, "display_name": "", "created_at": "", "rev": 1});
+            (200, user)
+        }
+        // Like an older release, the fake has neither erasures nor records.
+        (_, path) if path == "/v1/erasures" || path.starts_with("/v1/records/") => refusal(404, "not_found"),
         other => panic!("unexpected request: {other:?}"),
     })
 }
@@ -165,6 +171,13 @@ fn batch(body: &[u8], state: &mut State) -> FakeResponse {
     }
 }
 
+fn with_threads(path: &Path) -> Options {
+    Options {
+        threads: Some(path.to_owned()),
+        ..Options::default()
+    }
+}
+
 fn file(directory: &TempDir, name: &str, bytes: &[u8]) -> PathBuf {
     let path = directory.path().join(name);
     let mut file = std::fs::File::create(&path).expect("a file");
@@ -189,7 +202,7 @@ async fn the_summary_recommends_an_encoding_only_if_none_was_given() {
     for encoding in [None, Some(encoding_rs::UTF_8), Some(encoding_rs::GBK)] {
         let client = testing::client(&Store::start().await.url);
         let mut sources = irc_sources(&files, None, encoding, false).expect("a source");
-        let text = import(&client, "r", &mut sources, 10, None)
+        let text = import(&client, "r", &mut sources, 10, Options::default())
             .await
             .expect("an import")
             .text();
@@ -249,7 +262,14 @@ async fn blank_lines_are_skipped_but_keep_their_number() {
     let threads = file(&directory, "threads.txt", b"3 5 -\n");
     for (sent, words) in [(3, "lines/s), 3 blank"), (0, "3 already imported, 3 blank")] {
         let mut sources = irc_sources(&log, None, None, false).expect("a log");
-        let summary = import(&testing::client(&store.url), "r", &mut sources, 10, Some(&threads)).await;
+        let summary = import(
+            &testing::client(&store.url),
+            "r",
+            &mut sources,
+            10,
+            with_threads(&threads),
+        )
+        .await;
         let summary = summary.expect("an import");
         assert_eq!((summary.lines, summary.sent), (6, sent));
         assert!(summary.text().contains(words), "{}", summary.text());
@@ -440,7 +460,7 @@ async fn a_log_that_an_earlier_build_imported_is_not_doubled() {
             .collect();
     });
     let mut sources = irc_sources(&[log], None, Some(encoding_rs::WINDOWS_1252), false).expect("a log");
-    let summary = import(&testing::client(&store.url), "r", &mut sources, 10, None).await;
+    let summary = import(&testing::client(&store.url), "r", &mut sources, 10, Options::default()).await;
     assert_eq!(summary.expect("an import").sent, 0);
     assert_eq!(store.texts(), there.map(|(_, text)| text));
 }
@@ -459,7 +479,7 @@ async fn other_file_types_are_refused_without_raw() {
             "{failure:?}"
         );
         let mut sources = irc_sources(&[path], None, None, true).expect("a file");
-        let summary = import(&testing::client(&store.url), "r", &mut sources, 10, None).await;
+        let summary = import(&testing::client(&store.url), "r", &mut sources, 10, Options::default()).await;
         assert_eq!(summary.expect(name).understood, None);
     }
     assert_eq!(
@@ -482,7 +502,14 @@ async fn an_annotation_makes_threads() {
     store.state.lock().expect("no test panics while holding it").refuse_from = Some(1);
     let import_it = async || {
         let mut sources = irc_sources(std::slice::from_ref(&path), None, None, false).expect("a log");
-        import(&testing::client(&store.url), "r", &mut sources, 10, Some(&threads)).await
+        import(
+            &testing::client(&store.url),
+            "r",
+            &mut sources,
+            10,
+            with_threads(&threads),
+        )
+        .await
     };
     import_it().await.expect_err("it is interrupted");
     store.state.lock().expect("no test panics while holding it").refuse_from = None;

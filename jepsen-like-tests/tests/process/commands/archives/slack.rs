@@ -188,6 +188,41 @@ async fn a_newer_export_adds_what_is_new_and_undoes_no_change() {
         &site.import(&[]).await.1,
         &["channel quay: the channel has become private"],
     );
+
+    let (totals, lines) = site.import(&["--source", "other", "--dry-run"]).await;
+    assert_mentions(&totals, &["people 3/0/1"]);
+    assert_mentions(&lines, &["person U3: an admin has erased a user of that name"]);
+    let namesake = ["--source", "other", "--dry-run", "--namesake", "U3"];
+    assert_mentions(&site.import(&namesake).await.0, &["people 4/0/0"]);
+}
+
+#[tokio::test]
+async fn what_was_deleted_comes_back_only_on_purpose() {
+    let site = start(&[]).await;
+    site.import(&[]).await;
+    site.cluster.sign_in(1, "jon").await.unwrap();
+    let unreact = Call::delete("/v1/rooms/quay/messages/2/reactions/%3Aoar%3A");
+    site.call(unreact.as_user("jon"), 204).await;
+    for path in ["/v1/rooms/quay/messages/2/pin", "/v1/rooms/crew", "/v1/users/tide-bot"] {
+        site.call(Call::delete(path), 204).await;
+    }
+    let before = site.transcript().await;
+    let (totals, lines) = site.import(&[]).await;
+    assert_mentions(
+        &totals,
+        &["people 0/3/1", "rooms 0/3/1", "reactions 0/1/1", "pins 0/0/1"],
+    );
+    assert_mentions(&lines, &["channel crew: its room was deleted (see --recreate)"]);
+    assert_eq!(site.transcript().await, before);
+    assert_mentions(
+        &site.import(&["--recreate", "crew"]).await.0,
+        &["people 0/3/1", "rooms 1/3/0"],
+    );
+
+    // The only owner has left the channel.
+    site.write("groups.json", json!([{"id": "G1", "name": "crew", "members": ["U1"]}]));
+    site.import(&[]).await;
+    assert_mentions(&site.transcript().await, &["crew (group) ines*\n"]);
 }
 
 #[tokio::test]

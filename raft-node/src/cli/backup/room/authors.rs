@@ -92,9 +92,18 @@ impl Authors {
                 if account.is_some_and(|user| user.user == *name) {
                     continue;
                 }
-                if account.is_none() && is_erased(client, *id).await? {
-                    self.erased.insert(author.clone());
-                    continue;
+                if account.is_none() {
+                    // An earlier restore may have made a later user of this author.
+                    let namesake = client.erasure_of_name(name).await?.map(|erasure| erasure.id);
+                    if namesake > Some(*id) || is_erased(client, *id).await? {
+                        self.erased.insert(author.clone());
+                        continue;
+                    }
+                    // The import creates no user with the name of an erased one.
+                    if namesake.is_some() {
+                        self.renamed.insert(author.clone(), with_id_suffix(name, *id));
+                        continue;
+                    }
                 }
                 let named = match client.user(name).await {
                     Ok(user) => Some(user),

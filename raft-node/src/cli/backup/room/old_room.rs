@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::io::Write;
+use std::ops::Range;
 
 use jiff::Timestamp;
 use quorate_cli::terminal::exit::Failure;
 use quorate_client::wire;
+use quorate_state_machine::chat::history::hidden::readable_parts;
 use quorate_state_machine::matrix::{Protection, protection_of};
 use quorate_state_machine::moderation::bans::ListBans;
 use quorate_state_machine::{
@@ -27,7 +29,9 @@ pub(super) struct OldRoom {
     pub(super) room: Room,
     pub(super) members: Vec<(OldUser, Role)>,
     pub(super) bans: Vec<(OldUser, wire::NewBan)>,
-    protection: Option<Protection>,
+    /// If the room hides its history: for each of `members`, the numbers of the lines that the member may read.
+    pub(super) stays: Option<Vec<Vec<Range<u64>>>>,
+    is_encrypted: bool,
 }
 
 pub(super) struct OldUser {
@@ -75,7 +79,7 @@ impl OldRoom {
         let Ok(room) = query_as_root(view, GetRoom { room: name.to_owned() })? else {
             return Ok(None);
         };
-        let mut members = Vec::new();
+        let mut members: Vec<(OldUser, Role)> = Vec::new();
         let mut after = None;
         loop {
             let page = ListMembers {
@@ -89,9 +93,15 @@ impl OldRoom {
             }
             after = page.next;
             if after.is_none() {
+                let protection = protection_of(view, room.id)?;
+                let stays = members
+                    .iter()
+                    .map(|(user, _)| readable_parts(view, room.id, UserId(user.id)));
+                let stays = (protection == Some(Protection::HiddenHistory)).then(|| stays.collect::<Result<_, _>>());
                 return Ok(Some(Self {
                     bans: read_bans(view, name)?,
-                    protection: protection_of(view, room.id)?,
+                    stays: stays.transpose()?,
+                    is_encrypted: protection == Some(Protection::Encryption),
                     room,
                     members,
                 }));
@@ -99,16 +109,13 @@ impl OldRoom {
         }
     }
 
-    /// Refuses a room whose copy would show more than the room did. The copy is a native room.
     pub(super) fn check_restorable(&self) -> Result<(), Failure> {
-        let why = match self.protection {
-            None => return Ok(()),
-            Some(Protection::Encryption) => "is encrypted, and its messages can be decrypted only in the same room",
-            Some(Protection::HiddenHistory) => "hides its history from later members, and a copy would show it to them",
-        };
+        if !self.is_encrypted {
+            return Ok(());
+        }
         Err(Failure::conflict(format!(
-            "the room {} {why}. Nothing was restored. Try `quorate room undelete`, or restore the whole cluster with \
-             --data-dir",
+            "the room {} is encrypted, and its messages can be decrypted only in the same room. Nothing was restored. \
+             Try `quorate room undelete`, or restore the whole cluster with --data-dir",
             self.room.room
         )))
     }

@@ -1,6 +1,8 @@
 //! Native groups that hide their history. A member then reads only their stays (`access/stays.rs`). Those who were
 //! members before keep the whole history.
 
+use std::ops::Range;
+
 use crate::access::event_ids::Point;
 use crate::access::stays::{Bound, History, QUICK_MEMBERS_MAX};
 use crate::chat::history::visibility::may_hide;
@@ -115,6 +117,17 @@ pub(crate) fn end_stay<V: View>(context: &mut Context<'_, V>, room: RoomId, user
             .store(context, user, room);
     }
     Ok(())
+}
+
+/// Returns the messages that a member may read without an admin's rights, in any kind of room. The oldest message that
+/// the room has counts as 1.
+pub fn readable_parts(view: &dyn View, room: RoomId, user: UserId) -> Result<Vec<Range<u64>>, Fatal> {
+    let space = SpaceId::MAIN;
+    let read = Reader { view, space };
+    let all = read.tail(room)?.seqs();
+    let parts = History::of_member(&read, user, room)?.seqs(all.clone());
+    let number = |seq: Seq| seq.0 - all.start.0 + 1;
+    Ok(parts.iter().map(|part| number(part.start)..number(part.end)).collect())
 }
 
 /// Returns those of a room's members who may not read one of its messages. Root only.

@@ -91,7 +91,7 @@ pub(super) fn read(input: &mut Input<'_>, export: &mut Export) -> Result<()> {
                          wrote in it; if it belongs to a listed channel, give it that channel's name"
                     ));
                 }
-                (channel.name, channel.access) = (name.to_owned(), Access::Private);
+                (channel.name, channel.access, channel.is_unlisted) = (name.to_owned(), Access::Private, true);
                 channel.members.insert(message.sender);
             }
             Ok(())

@@ -32,8 +32,8 @@ pub(super) struct History {
     /// The messages, by the [`key`] of their id in the export.
     pub(super) messages: HashMap<u64, Stored>,
     pub(super) pins: HashSet<u64>,
-    /// The time of the oldest remaining message, if the room's retention has removed earlier ones. If no message
-    /// remains, it is the time of the newest one that was imported.
+    /// If the room's retention has removed messages, the time of the oldest remaining one or of the newest one that was
+    /// imported, whichever is later. The oldest alone would not do, because a room need not be in the order of the times.
     pub(super) removed_through_ms: Option<i64>,
 }
 
@@ -46,7 +46,7 @@ impl History {
         newest_imported_ms: Option<i64>,
     ) -> Result<Self, Error> {
         let mut history = Self::default();
-        let (mut from, mut oldest_ms) = (PageFrom::Newest, newest_imported_ms);
+        let (mut from, mut oldest_ms) = (PageFrom::Newest, None);
         loop {
             let page = client
                 .history_with_reactions(room, &from, LIMIT_MAX, Level::Linearizable)
@@ -76,7 +76,7 @@ impl History {
             from = PageFrom::Before(page.first_seq);
         }
         let has_removed = client.room(room).await?.first_seq > 1;
-        history.removed_through_ms = oldest_ms.filter(|_| has_removed);
+        history.removed_through_ms = oldest_ms.max(newest_imported_ms).filter(|_| has_removed);
         let pins = client.pins(room).await?.pins;
         history.pins = pins.into_iter().map(|pin| pin.message.seq).collect();
         Ok(history)

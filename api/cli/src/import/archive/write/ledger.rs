@@ -1,4 +1,5 @@
-//! The records in which an import notes the users, rooms and members that it has made.
+//! The records in which an import notes the users, rooms, members, reactions and pins that it has made. It makes each
+//! only once, so that what was deleted stays deleted.
 //!
 //! Only admins and services can write records. Names and attributes would not do, because any user can choose them,
 //! and would then be added to another person's private rooms. The keys are hashes and a user's record holds only an id
@@ -10,12 +11,20 @@ use quorate_client::wire::{PutRecord, Record, Txn, TxnMethod, TxnOperation, Writ
 use quorate_client::{Client, Error};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use sha2::{Digest, Sha256};
 
+use crate::import::key::hashed_key;
 use crate::pagination;
 
 pub(super) const USER: &str = "user:";
 pub(super) const ROOM: &str = "room:";
+/// A room's set of the users whom an import has added.
+pub(super) const MEMBERS: &str = "members:";
+/// A room's set of the members whom an import has found missing from their channel.
+pub(super) const FORMER_MEMBERS: &str = "former:";
+/// A room's set of the hashes of imported reactions and pins.
+pub(super) const ADDITIONS: &str = "additions:";
+/// The number of a set's items that one record notes. It keeps the record within its limit.
+pub(super) const ITEMS_AT_ONCE: usize = 1000;
 
 /// The user or room that an import has made of a person or channel.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -37,9 +46,7 @@ pub(super) struct Ledger<'a> {
 
 /// Returns the key of the record for the person or channel with this id in the export.
 pub(super) fn key(kind: &str, id: &str) -> String {
-    let hash = Sha256::digest(id);
-    let hash = u128::from_be_bytes(hash[..16].try_into().expect("a digest has 32 bytes"));
-    format!("{kind}{hash:032x}")
+    hashed_key(kind, id)
 }
 
 impl<'a> Ledger<'a> {
@@ -100,18 +107,22 @@ impl<'a> Ledger<'a> {
         self.put(key, json!(Link { name, id, email_hash })).await
     }
 
-    /// Returns the ids of the users whom an import has added to the room.
-    pub(super) async fn members(&self, room: u64) -> Result<HashSet<u64>, Error> {
-        let records = self.list(&format!("members:{room}:")).await?.into_iter();
+    /// Returns one of a room's sets. It is empty if a dry run has not created the room.
+    pub(super) async fn set(&self, kind: &str, room: Option<u64>) -> Result<HashSet<u64>, Error> {
+        let Some(room) = room else {
+            return Ok(HashSet::new());
+        };
+        let records = self.list(&format!("{kind}{room}:")).await?.into_iter();
         let lists = records.filter_map(|record| serde_json::from_value::<Vec<u64>>(record.value).ok());
         Ok(lists.flatten().collect())
     }
 
-    pub(super) async fn add_members(&self, room: u64, users: &[u64]) -> Result<(), Error> {
-        match users.first() {
-            Some(first) => self.put(&format!("members:{room}:{first}"), json!(users)).await,
-            None => Ok(()),
+    /// Adds items that the set does not have yet.
+    pub(super) async fn add(&self, kind: &str, room: u64, items: &[u64]) -> Result<(), Error> {
+        for some in items.chunks(ITEMS_AT_ONCE) {
+            self.put(&format!("{kind}{room}:{}", some[0]), json!(some)).await?;
         }
+        Ok(())
     }
 
     /// Returns the time of the newest message that an import has noted for the room.

@@ -10,8 +10,8 @@ use quorate_state_machine::fields;
 use quorate_state_machine::limits::TEXT_BYTES_MAX;
 
 use super::history::{EDITED_AT, History, Stored, key};
-use super::ledger::Ledger;
-use super::people::{ERASED, Users};
+use super::ledger::{ADDITIONS, Ledger};
+use super::people::Users;
 use super::reactions::{self, Additions};
 use super::rooms::Target;
 use super::sessions::Sessions;
@@ -31,6 +31,7 @@ const ZONE_STEP_MS: i64 = 15 * 60 * 1000;
 
 pub(super) struct RoomWriter<'a> {
     job: &'a Job<'a>,
+    ledger: &'a Ledger<'a>,
     users: &'a Users,
     room: &'a Target,
     channel: &'a Channel,
@@ -50,12 +51,14 @@ pub(super) struct RoomWriter<'a> {
     batch_bytes: usize,
     /// The reactions and pins that wait to be added, with the keys of their messages.
     additions: Vec<(u64, Additions)>,
+    /// The hashes of the reactions and pins that earlier imports have added.
+    added: HashSet<u64>,
 }
 
 impl<'a> RoomWriter<'a> {
     pub(super) async fn write(
         job: &'a Job<'a>,
-        ledger: &Ledger<'_>,
+        ledger: &'a Ledger<'a>,
         users: &'a Users,
         room: &'a Target,
         channel: &'a Channel,
@@ -72,7 +75,9 @@ impl<'a> RoomWriter<'a> {
                 Some(_) => History::read(job.client, &room.name, &prefix, noted_ms).await?,
                 None => History::default(),
             },
+            added: ledger.set(ADDITIONS, room.id).await?,
             job,
+            ledger,
             users,
             room,
             channel,
@@ -97,7 +102,7 @@ impl<'a> RoomWriter<'a> {
         if writer.shifted > 0 {
             job.report.changed(&format!(
                 "the messages of {1} keep the time zone of their first import ({0} differ); to change it, delete \
-                 the room and import again",
+                 the room and import again with --recreate",
                 writer.shifted, room.name
             ));
         }
@@ -145,8 +150,10 @@ impl<'a> RoomWriter<'a> {
         let Some(sent_ms) = message.sent_ms.filter(|time| format_time(*time).is_some()) else {
             return Some("it has no valid time");
         };
+        if let Err(reason) = self.users.find(message.sender) {
+            return Some(reason);
+        }
         Some(match stored {
-            _ if self.users.get(message.sender).is_none() => ERASED,
             // An older export may give the same time in another zone.
             Some(stored) if (stored.sent_ms - sent_ms) % ZONE_STEP_MS != 0 => "another message has the same id",
             Some(stored) if stored.is_seen => "the export has it twice",
@@ -326,24 +333,23 @@ impl<'a> RoomWriter<'a> {
         let (mut reactions, mut seen) = (message.reactions, HashSet::new());
         reactions.retain(|reaction| seen.insert(reaction.clone()));
         reactions.retain(|(key, person)| {
-            let reason = match self.users.get(*person) {
-                None => ERASED,
-                Some(account) if self.room.kind == RoomKind::Public && !account.is_guest => return true,
-                Some(_) if self.channel.members.contains(person) => return true,
-                Some(_) => "the user is not a member of the room",
+            let reason = match self.users.find(*person) {
+                Err(reason) => reason,
+                Ok(account) if self.room.kind == RoomKind::Public && !account.is_guest => return true,
+                Ok(_) if self.channel.members.contains(person) => return true,
+                Ok(_) => "the user is not a member of the room",
             };
             let subject = format!("reaction {key} of {} to {subject}", self.users.name(*person));
             report.leave_out(What::Reactions, 1, subject, reason);
             false
         });
-        let is_pinned = self.history.pins.contains(&stored.seq);
-        report.add_existing(What::Pins, usize::from(message.is_pinned && is_pinned));
         let additions = Additions {
             seq: 0,
             subject,
             reactions,
             has_reactions: stored.has_reactions,
-            pin: message.is_pinned && !is_pinned,
+            pin: message.is_pinned,
+            is_pinned: self.history.pins.contains(&stored.seq),
         };
         if additions.pin || !additions.reactions.is_empty() {
             self.additions.push((key(&message.id), additions));
@@ -370,14 +376,12 @@ impl<'a> RoomWriter<'a> {
             seq: self.history.messages[&key].seq,
             ..additions
         });
-        reactions::add(
-            self.job,
-            self.users,
-            &self.room.name,
-            additions.collect(),
-            self.sessions,
-        )
-        .await
+        let (job, room, additions) = (self.job, &self.room.name, additions.collect());
+        let added = reactions::add(job, self.users, room, additions, &self.added, self.sessions).await?;
+        match self.room.id.filter(|_| !job.options.dry_run) {
+            Some(id) => self.ledger.add(ADDITIONS, id, &added).await,
+            None => Ok(()),
+        }
     }
 }
 

@@ -1,7 +1,7 @@
 //! Sends an [`Export`] to the cluster: first the people, then one channel after the other.
 //!
-//! The state of an import is in the cluster, so it can be repeated from any machine. `ledger` records the users, rooms
-//! and members that it has made. Messages are recognised by their `client_id`.
+//! The state of an import is in the cluster, so it can be repeated from any machine. `ledger` records the users, rooms,
+//! members, reactions and pins that it has made. Messages are recognised by their `client_id`.
 
 mod history;
 mod ledger;
@@ -13,14 +13,14 @@ mod rooms;
 mod sessions;
 mod uploads;
 
-use futures::{StreamExt, TryStreamExt};
 use quorate_client::wire::{AcquireLock, Me};
-use quorate_client::{Client, Error, RenewingLock};
+use quorate_client::{Client, RenewingLock};
 
 use super::Archive;
 use super::files::Files;
 use super::model::Export;
 use super::report::Report;
+use crate::import::requests::{concurrently, found, or_refusal};
 use crate::terminal::exit::Failure;
 use ledger::Ledger;
 use messages::RoomWriter;
@@ -28,9 +28,6 @@ use people::Users;
 use rooms::Rooms;
 use sessions::Sessions;
 
-/// The number of concurrent requests: enough to share the Raft log's fsyncs, but few enough not to crowd out other
-/// clients.
-const REQUESTS_AT_ONCE: usize = 32;
 /// The time for which the lock of a killed import remains.
 const LOCK_TTL_MS: u64 = 20_000;
 
@@ -95,33 +92,5 @@ impl Job<'_> {
             }
         }
         Ok(())
-    }
-}
-
-/// Runs `work` for several items at once, and returns the results in the order of the items.
-async fn concurrently<I, T>(
-    items: impl IntoIterator<Item = I>,
-    work: impl AsyncFn(I) -> Result<T, Error>,
-) -> Result<Vec<T>, Error> {
-    let work = futures::stream::iter(items).map(|item| work(item));
-    work.buffered(REQUESTS_AT_ONCE).try_collect().await
-}
-
-/// Separates a refusal of this one request, which the import reports and survives, from the errors that stop it.
-fn or_refusal<T>(result: Result<T, Error>) -> Result<Result<T, String>, Error> {
-    match result {
-        Err(Error::Refused(problem)) if matches!(problem.status, 400 | 403 | 404 | 409 | 413 | 422 | 429) => {
-            Ok(Err(Error::Refused(problem).to_string()))
-        }
-        Err(Error::Invalid(why)) => Ok(Err(why)),
-        result => result.map(Ok),
-    }
-}
-
-/// Converts the answer for something that does not exist to `None`.
-fn found<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
-    match result {
-        Err(error) if error.code() == Some("not_found") => Ok(None),
-        result => result.map(Some),
     }
 }

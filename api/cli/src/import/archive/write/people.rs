@@ -18,7 +18,9 @@ use crate::import::archive::model::{Person, PersonId};
 use crate::import::archive::report::What;
 use crate::import::archive::text::first;
 
-pub(super) const ERASED: &str = "an admin has erased the user";
+const ERASED: &str = "an admin has erased the user";
+const ERASED_NAMESAKE: &str = "an admin has erased a user of that name (if that was another person, see --namesake)";
+const DELETED: &str = "the user was deleted (see --recreate)";
 
 #[derive(Debug, Clone)]
 pub(super) struct Account {
@@ -38,12 +40,12 @@ impl From<&User> for Account {
     }
 }
 
-/// The account of each person, or `None` for a person whose user was erased.
-pub(super) struct Users(Vec<Option<Account>>);
+/// The account of each person, or the reason why the person is left out.
+pub(super) struct Users(Vec<Result<Account, &'static str>>);
 
 /// What the import must do for a person.
 enum Step {
-    Nothing(Option<Account>),
+    Nothing(Result<Account, &'static str>),
     Link(Account),
     Create(String),
 }
@@ -76,11 +78,15 @@ impl Users {
             if !job.options.dry_run {
                 ledger.link(&key, None, email_hash(person), account.id).await?;
             }
-            Ok(Some(account))
+            Ok(Ok(account))
         });
         let users = Self(accounts.await?);
         for (person, account) in people.iter().zip(&users.0) {
-            if let Some(Account { name, .. }) = account.as_ref().filter(|_| person.is_deactivated && !person.is_bot) {
+            if let Some(Account { name, .. }) = account
+                .as_ref()
+                .ok()
+                .filter(|_| person.is_deactivated && !person.is_bot)
+            {
                 job.report.changed(&format!(
                     "user {name} is deactivated in the export, but the import locks nobody out; give them no password or \
                      login, or suspend them after the last import"
@@ -91,7 +97,11 @@ impl Users {
     }
 
     pub(super) fn get(&self, person: PersonId) -> Option<&Account> {
-        self.0[person].as_ref()
+        self.find(person).ok()
+    }
+
+    pub(super) fn find(&self, person: PersonId) -> Result<&Account, &'static str> {
+        self.0[person].as_ref().map_err(|reason| *reason)
     }
 
     pub(super) fn name(&self, person: PersonId) -> &str {
@@ -137,13 +147,11 @@ async fn plan(job: &Job<'_>, ledger: &Ledger<'_>) -> Result<Vec<Step>, Error> {
         let link = links.get(&ledger::key(USER, &person.id));
         let id = link.and_then(|link| link.id);
         let account = id.and_then(|id| linked.get(&id));
-        if let (Some(id), None) = (id, account)
-            && found(client.erasure(id).await)?
-                .flatten()
-                .is_some_and(|erasure| !erasure.unmatched)
+        if account.is_none()
+            && let Some(reason) = reason_to_leave_out(job, person, wanted, id, &ids).await?
         {
-            report.leave_out(What::People, 1, format!("person {}", person.id), ERASED);
-            steps.push(Step::Nothing(None));
+            report.leave_out(What::People, 1, format!("person {}", person.id), reason);
+            steps.push(Step::Nothing(Err(reason)));
             continue;
         }
         check_same_person(person, link, &ledger.collection).map_err(Error::Invalid)?;
@@ -157,7 +165,7 @@ async fn plan(job: &Job<'_>, ledger: &Ledger<'_>) -> Result<Vec<Step>, Error> {
             {
                 report.changed(&format!(
                     "person {0} stays user {1}, because --merge-users applies only to new people; to merge with \
-                     {wanted}, delete {1} and the imported rooms, and import again",
+                     {wanted}, delete {1} and the imported rooms, and import again with --recreate",
                     person.id, account.name
                 ));
             }
@@ -165,7 +173,7 @@ async fn plan(job: &Job<'_>, ledger: &Ledger<'_>) -> Result<Vec<Step>, Error> {
             let lacks_hash = link.is_some_and(|link| link.email_hash.is_none()) && email_hash(person).is_some();
             steps.push(match lacks_hash {
                 true => Step::Link(account),
-                false => Step::Nothing(Some(account)),
+                false => Step::Nothing(Ok(account)),
             });
             continue;
         }
@@ -196,6 +204,31 @@ async fn plan(job: &Job<'_>, ledger: &Ledger<'_>) -> Result<Vec<Step>, Error> {
         steps.push(Step::Create(name));
     }
     Ok(steps)
+}
+
+/// Returns why a person without a user gets none. `earlier` is the user that an import has made of this person, and
+/// `imported` are those of all people.
+async fn reason_to_leave_out(
+    job: &Job<'_>,
+    person: &Person,
+    name: &str,
+    earlier: Option<u64>,
+    imported: &[u64],
+) -> Result<Option<&'static str>, Error> {
+    if let Some(id) = earlier {
+        if found(job.client.erasure(id).await)?
+            .flatten()
+            .is_some_and(|erasure| !erasure.unmatched)
+        {
+            return Ok(Some(ERASED));
+        }
+        if !job.options.recreates(&person.id, &person.name) {
+            return Ok(Some(DELETED));
+        }
+    }
+    let erasure = job.client.erasure_of_name(name).await?;
+    let may_be_erased = erasure.is_some_and(|erasure| !imported.contains(&erasure.id));
+    Ok((may_be_erased && !job.options.namesake.contains(&person.id)).then_some(ERASED_NAMESAKE))
 }
 
 /// Returns a hash of the e-mail address, if the person has one and the id alone does not identify the person.

@@ -9,7 +9,10 @@ use super::sessions::Sessions;
 use super::{Job, concurrently, or_refusal};
 use crate::import::archive::model::PersonId;
 use crate::import::archive::report::What;
+use crate::import::key::stable_hash;
 use crate::pagination;
+
+const REMOVED: &str = "it was removed after an earlier import";
 
 /// What a message gets after it is sent.
 pub(super) struct Additions {
@@ -20,15 +23,19 @@ pub(super) struct Additions {
     /// Whether the message already has reactions, which may be some of `reactions`.
     pub(super) has_reactions: bool,
     pub(super) pin: bool,
+    /// Whether the room already has the pin.
+    pub(super) is_pinned: bool,
 }
 
+/// Adds the reactions and pins whose hashes are not among the `earlier` ones. Returns the new hashes to note.
 pub(super) async fn add(
     job: &Job<'_>,
     users: &Users,
     room: &str,
     messages: Vec<Additions>,
+    earlier: &HashSet<u64>,
     sessions: &mut Sessions,
-) -> Result<(), Error> {
+) -> Result<Vec<u64>, Error> {
     let Job { client, report, .. } = job;
     // A dry run opens no sessions.
     let mut clients = HashMap::new();
@@ -44,10 +51,17 @@ pub(super) async fn add(
             true => existing(job, room, *seq).await?,
             false => HashSet::new(),
         };
+        let mut present = Vec::new();
         for (key, person) in &message.reactions {
-            let user = users.name(*person);
+            let (user, id) = (users.name(*person), users.get(*person).map_or(0, |account| account.id));
+            let (hash, subject) = (hash_of(*seq, id, key), format!("reaction {key} of {user} to {subject}"));
             if existing.contains(&(key.clone(), user.to_owned())) {
                 report.add_existing(What::Reactions, 1);
+                present.push(hash);
+                continue;
+            }
+            if earlier.contains(&hash) {
+                report.leave_out(What::Reactions, 1, subject, REMOVED);
                 continue;
             }
             let added = match clients.get(person) {
@@ -55,30 +69,37 @@ pub(super) async fn add(
                 Some(Err(why)) => Err(why.clone()),
                 None => Ok(()),
             };
-            match added {
+            match added.map(|()| present.push(hash)) {
                 Ok(()) => report.add_new(What::Reactions, 1),
-                Err(why) => report.refused(
-                    What::Reactions,
-                    1,
-                    format!("reaction {key} of {user} to {subject}"),
-                    &why,
-                ),
+                Err(why) => report.refused(What::Reactions, 1, subject, &why),
             }
         }
-        if message.pin {
+        let hash = hash_of(*seq, 0, "");
+        if message.pin && message.is_pinned {
+            report.add_existing(What::Pins, 1);
+            present.push(hash);
+        } else if message.pin && earlier.contains(&hash) {
+            report.leave_out(What::Pins, 1, format!("the pin of {subject}"), REMOVED);
+        } else if message.pin {
             let pinned = if job.options.dry_run {
                 Ok(())
             } else {
                 client.pin(room, *seq).await
             };
-            match or_refusal(pinned)? {
+            match or_refusal(pinned)?.map(|()| present.push(hash)) {
                 Ok(()) => report.add_new(What::Pins, 1),
                 Err(why) => report.refused(What::Pins, 1, format!("the pin of {subject}"), &why),
             }
         }
-        Ok(())
+        Ok(present)
     });
-    added.await.map(drop)
+    let present = added.await?.into_iter().flatten();
+    Ok(present.filter(|hash| !earlier.contains(hash)).collect())
+}
+
+/// Identifies a reaction, or with an empty key a pin. It has 53 bits, which any reader of JSON keeps exact.
+fn hash_of(seq: u64, user: u64, key: &str) -> u64 {
+    (stable_hash(&format!("{seq} {user} {key}")) >> (u128::BITS - 53)) as u64
 }
 
 /// Returns the key and the user of each reaction to a message.

@@ -1,4 +1,4 @@
-//! Finds or creates the room for each channel of an export, and adds its members.
+//! Finds or creates the room for each channel of an export, and adds and removes its members.
 
 use std::collections::{HashMap, HashSet};
 
@@ -7,7 +7,7 @@ use quorate_client::wire::{Attributes, NewRoom, Role, Room, RoomKind, TxnMethod,
 use quorate_state_machine::limits::{TITLE_BYTES_MAX, USER_LOOKUP_MAX};
 use serde_json::json;
 
-use super::ledger::{self, Ledger, Link, ROOM};
+use super::ledger::{self, FORMER_MEMBERS, ITEMS_AT_ONCE, Ledger, Link, MEMBERS, ROOM};
 use super::names::{Names, label, name_for};
 use super::people::{Account, Users};
 use super::sessions::Sessions;
@@ -19,8 +19,6 @@ use crate::pagination;
 
 /// The length to which a topic is cut. It keeps a room's attributes within their limit.
 const TOPIC_BYTES_MAX: usize = 4096;
-/// The number of members that one record notes. It keeps the record within its limit.
-const MEMBERS_AT_ONCE: usize = 1000;
 
 /// The room that gets a channel's messages.
 pub(super) struct Target {
@@ -93,12 +91,18 @@ impl<'a> Rooms<'a> {
                 if room.kind == RoomKind::Group && channel.access == Access::Public {
                     report.changed(&format!(
                         "room {} stays private, because a room keeps its kind; to make it public, delete it and import \
-                         again",
+                         again with --recreate",
                         room.room
                     ));
                 }
                 report.add_existing(What::Rooms, 1);
                 Target::from(room)
+            }
+            None if link.id.is_some() && !self.job.options.recreates(&channel.id, &channel.name) => {
+                let reason = "its room was deleted (see --recreate)";
+                report.leave_out(What::Rooms, 1, subject, reason);
+                report.leave_out(What::Messages, count, messages, reason);
+                return Ok(None);
             }
             None if channel.access == Access::Direct && count == 0 => {
                 report.leave_out(What::Rooms, 1, subject, "it is a direct conversation without messages");
@@ -123,6 +127,9 @@ impl<'a> Rooms<'a> {
         };
         if room.kind != RoomKind::Direct {
             self.add_members(channel, &room).await?;
+        }
+        if room.kind == RoomKind::Group && self.job.export.lists_members {
+            self.remove_former_members(channel, &room).await?;
         }
         if let Some(id) = room.id.filter(|_| !is_finished && !self.job.options.dry_run) {
             self.leave(channel, &room, &members).await?;
@@ -207,13 +214,7 @@ impl<'a> Rooms<'a> {
     /// Adds each member only once, so that a repeated import does not bring back those who have left or were removed.
     async fn add_members(&self, channel: &Channel, room: &Target) -> Result<(), Error> {
         let Job { client, report, .. } = self.job;
-        let added = match room.id {
-            Some(id) => self.ledger.members(id).await?,
-            None => HashSet::new(),
-        };
-        if room.kind == RoomKind::Group && self.job.export.lists_members {
-            self.name_former_members(channel, room, added.clone()).await?;
-        }
+        let added = self.ledger.set(MEMBERS, room.id).await?;
         let members = channel
             .members
             .iter()
@@ -224,7 +225,7 @@ impl<'a> Rooms<'a> {
             report.add_new(What::Members, new.len());
             return Ok(());
         };
-        for some in new.chunks(MEMBERS_AT_ONCE) {
+        for some in new.chunks(ITEMS_AT_ONCE) {
             let ids = concurrently(some, async |(person, account)| {
                 let role = (channel.owners.contains(person) && !account.is_guest).then_some(Role::Owner);
                 let added = or_refusal(client.put_member(&room.name, &account.name, role).await)?;
@@ -240,41 +241,76 @@ impl<'a> Rooms<'a> {
                 Ok(added.ok().map(|_| account.id))
             });
             let ids: Vec<u64> = ids.await?.into_iter().flatten().collect();
-            self.ledger.add_members(id, &ids).await?;
+            self.ledger.add(MEMBERS, id, &ids).await?;
         }
         Ok(())
     }
 
-    /// Names the members whom an earlier import has `added`, and whom the channel no longer has.
-    async fn name_former_members(
-        &self,
-        channel: &Channel,
-        room: &Target,
-        mut added: HashSet<u64>,
-    ) -> Result<(), Error> {
+    /// Removes the members whom an earlier import has added, and whom the channel no longer has, before they can read
+    /// its new messages. Each is removed only once, so that an owner can add them again.
+    async fn remove_former_members(&self, channel: &Channel, room: &Target) -> Result<(), Error> {
         let Job { client, report, .. } = self.job;
+        let mut former = &self.ledger.set(MEMBERS, room.id).await? - &self.ledger.set(FORMER_MEMBERS, room.id).await?;
         for account in channel.members.iter().filter_map(|person| self.users.get(*person)) {
-            added.remove(&account.id);
+            former.remove(&account.id);
         }
-        if added.is_empty() {
+        let Some(id) = room.id.filter(|_| !former.is_empty()) else {
             return Ok(());
-        }
+        };
+        // An older export lacks those who have joined since.
+        let is_older = channel.messages.last().map(|last| last.order_ms) < self.ledger.newest_ms(id).await?;
         let members = pagination::all(None, async |limit, cursor| {
             let page = client.members(&room.name, limit, cursor.as_deref()).await?;
             Ok((page.members, page.next_cursor))
         });
         let members: HashSet<String> = members.await?.into_iter().map(|member| member.user).collect();
-        for ids in Vec::from_iter(added).chunks(USER_LOOKUP_MAX) {
+        for ids in Vec::from_iter(former).chunks(USER_LOOKUP_MAX) {
             let users = client.find_users(&[], ids).await?;
             for user in users.iter().filter(|user| members.contains(&user.user)) {
+                let removed = if is_older || channel.is_unlisted || channel.members.is_empty() {
+                    Err("the export may be older than an earlier one, or lacks the list of members".to_owned())
+                } else if self.job.options.dry_run {
+                    Ok(())
+                } else {
+                    or_refusal(self.remove(channel, room, &user.user, &members).await)?
+                };
+                if removed.is_ok() && !self.job.options.dry_run {
+                    self.ledger.add(FORMER_MEMBERS, id, &[user.id]).await?;
+                }
+                let outcome = match removed {
+                    Ok(()) => format!("and is removed from {}", room.name),
+                    Err(why) => format!("but stays a member of {}: {why}", room.name),
+                };
                 report.changed(&format!(
-                    "{} is not in channel {} in this export, but stays a member of {} and can read its new messages; \
-                     remove the member if that is wrong",
-                    user.user, channel.name, room.name
+                    "{} is not in channel {} in this export, {outcome}",
+                    user.user, channel.name
                 ));
             }
         }
         Ok(())
+    }
+
+    /// Removes a member. The last owner cannot leave, so one of the `present` members then becomes an owner first.
+    async fn remove(
+        &self,
+        channel: &Channel,
+        room: &Target,
+        user: &str,
+        present: &HashSet<String>,
+    ) -> Result<(), Error> {
+        let client = self.job.client;
+        let people = channel.owners.iter().chain(&channel.members);
+        let mut accounts = people.filter_map(|person| self.users.get(*person));
+        let successor = accounts.find(|account| !account.is_guest && present.contains(&account.name));
+        match (client.remove_member(&room.name, user).await, successor) {
+            (Err(Error::Refused(problem)), Some(successor)) if problem.status == 409 => {
+                client
+                    .put_member(&room.name, &successor.name, Some(Role::Owner))
+                    .await?;
+                client.remove_member(&room.name, user).await
+            }
+            (removed, _) => removed,
+        }
     }
 
     /// Removes the importing admin from a group that the admin was not in. The creator of a room is its owner, and the

@@ -29,6 +29,35 @@ async fn a_room_comes_back_with_bans_and_an_owner_or_is_refused() {
         let create = Call::post("/_matrix/client/v3/createRoom", &room);
         ask(create.as_user("bob"), 200).await;
     }
+    let rooms = ask(Call::get("/v1/rooms"), 200).await.json().unwrap();
+    let titled = |title: &str| {
+        let room = rooms["rooms"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|it| it["title"] == title);
+        room.unwrap()["room"].as_str().unwrap().to_owned()
+    };
+    let den = json!({"room": "den", "kind": "group"});
+    ask(Call::post("/v1/rooms", &den).as_user("bob"), 201).await;
+    quorate(cluster, &["room", "update", "den", "--hide-history", "true"], 0).await;
+    let eve = "/v1/rooms/den/members/eve";
+    let join = || Some((Call::put(eve, &json!({})), 201));
+    for (change, text) in [
+        (None, "before"),
+        (join(), "first stay"),
+        (Some((Call::delete(eve), 204)), "gap"),
+        (join(), "second stay"),
+    ] {
+        if let Some((call, status)) = change {
+            ask(call, status).await;
+        }
+        ask(
+            Call::post(messages("den"), &json!({ "text": text })).as_user("bob"),
+            201,
+        )
+        .await;
+    }
     site.schedule(&[]).await;
     let room = json!({"room": "plans", "kind": "group", "members": ["bob", "eve"]});
     ask(Call::post("/v1/rooms", &room).as_user("ada"), 201).await;
@@ -63,16 +92,22 @@ async fn a_room_comes_back_with_bans_and_an_owner_or_is_refused() {
     let members: Vec<_> = members.map(|it| (it["user"].as_str(), it["role"].as_str())).collect();
     assert_eq!(members, [(Some("bob"), Some("owner"))]);
 
-    let rooms = ask(Call::get("/v1/rooms"), 200).await.json().unwrap();
-    for (title, ..) in protections {
-        let room = rooms["rooms"]
-            .as_array()
-            .unwrap()
-            .iter()
-            .find(|it| it["title"] == title);
-        let flags = ["--room", room.unwrap()["room"].as_str().unwrap(), "--to", "copy"];
-        let said = site.backup("restore", &flags, 1).await.stderr;
-        assert!(said.contains(title) && said.contains("Nothing was restored"), "{said}");
+    for (room, to) in [("den", "den-2"), (&*titled("hides"), "hides-2")] {
+        site.backup("restore", &["--room", room, "--to", to], 0).await;
+        let copy = ask(Call::get(format!("/v1/rooms/{to}")), 200).await.json().unwrap();
+        assert_eq!(copy["hide_history"], true);
     }
+    for (seq, status) in (1..).zip([404, 200, 404, 200]) {
+        let message = || Call::get(format!("{}/{seq}", messages("den-2")));
+        ask(message().as_user("eve"), status).await;
+        ask(message().as_user("bob"), 200).await;
+    }
+
+    let flags = ["--room", &titled("encrypted"), "--to", "copy"];
+    let said = site.backup("restore", &flags, 1).await.stderr;
+    assert!(
+        said.contains("is encrypted") && said.contains("Nothing was restored"),
+        "{said}"
+    );
     ask(Call::get("/v1/rooms/copy"), 404).await;
 }
