@@ -190,7 +190,8 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
         clock.clone(),
         metrics.proposals.clone(),
         on_fatal.clone(),
-    );
+    )
+    .with_users_of(state.clone());
     let core = Arc::new_cyclic(|core: &Weak<NodeCore<S>>| {
         let round_trips = RoundTrips::new(config);
         let within = round_timeout(round_trips.expected());

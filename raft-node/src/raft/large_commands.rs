@@ -2,27 +2,30 @@
 //!
 //! They are proposed one at a time, and each is followed by a pause. So they never fill the proposer's queue, small
 //! commands wait behind at most one of them, and the disks have time for flushes and compactions. A slower disk makes
-//! the pauses longer.
+//! the pauses longer. Users take turns.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::{Mutex, OwnedMutexGuard, Semaphore};
+use quorate_service::admission::fair_queue::{FairPermit, FairQueue};
+use tokio::sync::{Mutex, OwnedMutexGuard};
 use tokio::time::{Instant, sleep_until, timeout_at};
+
+use crate::raft::proposer::queue::User;
 
 /// The pause after a large command is this many times as long as that command took. So large commands occupy the log
 /// for at most about a third of the time.
 const PAUSE_FACTOR: u32 = 2;
 /// The longest pause. A command that timed out waiting for a majority must not delay the next one for long.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
-/// The bytes of commands that may wait for a permit. Further commands are refused.
-const WAITING_BYTES_MAX: usize = 64 << 20;
+/// The commands that may wait for a permit. Beyond it, the newest of the user with the most is refused.
+const WAITING_MAX: usize = 32;
 
 #[derive(Clone)]
 pub(crate) struct LargeCommands {
-    /// When the next command may start. The lock is fair, and the [`LargePermit`] holds it.
+    /// When the next command may start. The [`LargePermit`] holds the lock.
     next_start: Arc<Mutex<Instant>>,
-    waiting_bytes: Arc<Semaphore>,
+    turns: Arc<FairQueue<User>>,
 }
 
 /// The right to propose a large command. It stays with the command until its entry is decided, even if the caller has
@@ -30,30 +33,34 @@ pub(crate) struct LargeCommands {
 pub(crate) struct LargePermit {
     next_start: OwnedMutexGuard<Instant>,
     start: Instant,
+    _turn: FairPermit<User>,
 }
 
 impl LargeCommands {
     pub(crate) fn new() -> Self {
         Self {
             next_start: Arc::new(Mutex::new(Instant::now())),
-            waiting_bytes: Arc::new(Semaphore::new(WAITING_BYTES_MAX)),
+            turns: FairQueue::new(1, WAITING_MAX),
         }
     }
 
-    /// Waits for the earlier large commands, and returns the permit to propose this one. Returns `None` if too many
-    /// bytes are waiting already, or if the command cannot start within half of the time left until `deadline`.
-    pub(crate) async fn acquire(&self, bytes: u32, deadline: Instant) -> Option<LargePermit> {
-        let _waiting = self.waiting_bytes.try_acquire_many(bytes).ok()?;
+    /// Waits for the user's turn, and returns the permit to propose the command. Returns `None` if too many
+    /// are waiting already, or if the command cannot start within half of the time left until `deadline`.
+    pub(crate) async fn acquire(&self, user: User, deadline: Instant) -> Option<LargePermit> {
         let now = Instant::now();
         let latest_start = now + deadline.saturating_duration_since(now) / 2;
-        let lock = self.next_start.clone().lock_owned();
-        let next_start = timeout_at(latest_start, lock).await.ok()?;
+        let _turn = timeout_at(latest_start, self.turns.acquire(user)).await.ok()??;
+        let next_start = self.next_start.clone().lock_owned().await;
         if *next_start > latest_start {
             return None;
         }
         sleep_until(*next_start).await;
         let start = Instant::now();
-        Some(LargePermit { next_start, start })
+        Some(LargePermit {
+            next_start,
+            start,
+            _turn,
+        })
     }
 }
 
@@ -66,37 +73,40 @@ impl Drop for LargePermit {
 #[cfg(test)]
 mod tests {
     use futures::future::join_all;
+    use quorate_state_machine::UserId;
 
     use super::*;
 
     /// Submits all commands at once, each with a deadline of 5 s and a duration of `takes_ms`. Returns when each one
     /// starts, in ms, or `None` if it is refused.
-    async fn starts(commands: usize, mib: u32, takes_ms: u64) -> Vec<Option<u128>> {
+    async fn starts(users: &[u64], takes_ms: u64) -> Vec<Option<u128>> {
         let (large, arrival) = (LargeCommands::new(), Instant::now());
-        let propose = || async {
-            let _permit = large.acquire(mib << 20, arrival + Duration::from_secs(5)).await?;
+        let propose = async |user: u64| {
+            let _permit = large
+                .acquire(Some(UserId(user)), arrival + Duration::from_secs(5))
+                .await?;
             let start = arrival.elapsed().as_millis();
             tokio::time::sleep(Duration::from_millis(takes_ms)).await;
             Some(start)
         };
-        join_all((0..commands).map(|_| propose())).await
+        join_all(users.iter().map(|user| propose(*user))).await
     }
 
     #[tokio::test(start_paused = true)]
     async fn large_commands_get_a_third_of_the_time() {
-        assert_eq!(starts(3, 4, 100).await, [Some(0), Some(300), Some(600)]);
+        assert_eq!(starts(&[1; 3], 100).await, [Some(0), Some(300), Some(600)]);
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_pause_is_bounded_and_a_late_command_is_not_started() {
-        assert_eq!(starts(3, 4, 1000).await, [Some(0), Some(2000), None]);
-        assert_eq!(starts(2, 4, 2000).await, [Some(0), None]);
+        assert_eq!(starts(&[1; 3], 1000).await, [Some(0), Some(2000), None]);
+        assert_eq!(starts(&[1; 2], 2000).await, [Some(0), None]);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_bytes_that_wait_are_bounded() {
-        let started = starts(8, 16, 10).await;
-        assert_eq!(started[..4], [Some(0), Some(30), Some(60), Some(90)]);
-        assert_eq!(started[5..], [None; 3]);
+    async fn a_user_who_fills_the_queue_takes_turns_with_another() {
+        let started = starts(&[&[1; 40][..], &[2]].concat(), 10).await;
+        assert_eq!(started[40], Some(60));
+        assert_eq!(started.iter().flatten().count(), 1 + WAITING_MAX);
     }
 }

@@ -1,6 +1,8 @@
 //! Batches commands into log entries, for throughput. Commands that arrive while earlier entries are in flight are
 //! proposed together as one entry, so they share one round trip and one fsync per node.
 
+pub(crate) mod queue;
+
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -11,13 +13,15 @@ use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ClientWriteError, RaftError};
+use quorate_state_machine::engine::codec::{self, Kind};
 use quorate_state_machine::engine::command::is_delayable;
-use quorate_state_machine::{EntryMeta, Outcome, PackedEntry};
+use quorate_state_machine::{Caller, EntryMeta, Outcome, PackedEntry, Query, SpaceId, WhoAmI, query};
 use quorate_storage::FatalHook;
 use quorate_storage::state::StateStore;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 use tokio::time::Instant;
 
+use self::queue::{Queue, User, Waiting};
 use crate::clock::Clock;
 use crate::metrics::ProposalMetrics;
 use crate::raft::batching::Batching;
@@ -35,11 +39,8 @@ const ENTRIES_IN_FLIGHT_MAX: usize = 2;
 const BATCH_COMMANDS_MAX: usize = 1024;
 /// An entry takes no more commands once it has this many bytes. Its last command may have a little over 4 MiB.
 const BATCH_BYTES_MAX: usize = 1 << 20;
-/// The maximum number of queued commands. Beyond it, new ones are refused with 429. At 10,000 commands a second, a full
-/// queue already means a wait of 0.4 s.
-const QUEUE_COMMANDS_MAX: usize = 4096;
-/// The maximum age of the oldest queued command while entries are being committed. Beyond it, new commands are refused
-/// with 429 at once: they would wait even longer, and callers prefer a quick retry to a time-out after seconds. A
+/// The maximum age of the oldest queued command while entries are being committed. Beyond it, the users with the most
+/// in the queue get 429 at once: they would wait even longer, and callers prefer a quick retry to a time-out. A
 /// healthy queue empties every few milliseconds, and a disk's temporary stalls are shorter than this limit.
 const QUEUE_AGE_MAX: Duration = Duration::from_secs(1);
 /// If no entry was committed for this long, the queue counts as stalled rather than overloaded. A command then waits
@@ -48,9 +49,8 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a read receipt may be delayed to share a log entry with other commands, so that many users marking messages
 /// as read cause few log entries.
 const DELAY_MAX: Duration = Duration::from_millis(900);
-/// The maximum bytes of commands that are queued or in flight. Beyond it, new ones are refused with 429. Without a
-/// majority, they would otherwise pile up until their deadlines.
-const QUEUE_BYTES_MAX: usize = 64 << 20;
+/// The maximum bytes of delayable commands that are queued or in flight. Beyond it, new ones are refused with 429.
+const DELAYABLE_BYTES_MAX: usize = 64 << 20;
 /// Keeps the caller of a skipped command from retrying in a tight loop.
 const SKIPPED_DELAY: Duration = Duration::from_millis(20);
 
@@ -81,12 +81,14 @@ struct QueuedCommand {
     due: Instant,
     stage: Arc<AtomicU8>,
     answer: Answer,
-    /// Reserves the command's size out of the `QUEUE_BYTES_MAX` budget.
-    permit: OwnedSemaphorePermit,
+    /// Reserves a delayable command's size out of `DELAYABLE_BYTES_MAX`.
+    permit: Option<OwnedSemaphorePermit>,
     large: Option<LargePermit>,
 }
 
 type Answer = oneshot::Sender<Result<Outcome, ProposeError>>;
+/// Returns the user who has sent an encoded envelope.
+type FindUser = Arc<dyn Fn(&[u8]) -> User + Send + Sync>;
 
 const QUEUED: u8 = 0;
 const PROPOSED: u8 = 1;
@@ -94,7 +96,7 @@ const CANCELLED: u8 = 2;
 
 #[derive(Clone)]
 pub struct Proposer {
-    queue: mpsc::Sender<QueuedCommand>,
+    find_user: FindUser,
     /// Commands that may be delayed to share an entry with others.
     delayable: mpsc::Sender<QueuedCommand>,
     arrived: Arc<Notify>,
@@ -114,26 +116,23 @@ impl Proposer {
         metrics: ProposalMetrics,
         on_fatal: FatalHook,
     ) -> Self {
-        let (queue, waiting) = mpsc::channel(QUEUE_COMMANDS_MAX);
-        let (patient, may_wait) = mpsc::channel(QUEUE_COMMANDS_MAX);
+        let (patient, may_wait) = mpsc::channel(queue::COMMANDS_MAX);
         let (flow, arrived) = (SharedFlow::default(), Arc::new(Notify::new()));
         let pump = Batcher {
             raft,
             flow: flow.clone(),
-            front: None,
             arrived: arrived.clone(),
             applied: applied.clone(),
             metrics: metrics.clone(),
-            waiting,
             delayable: may_wait,
             delayed: VecDeque::new(),
             due: None,
             clock,
         };
         spawn_critical("the proposer", on_fatal, pump.run());
-        let bytes = Arc::new(Semaphore::new(QUEUE_BYTES_MAX));
+        let bytes = Arc::new(Semaphore::new(DELAYABLE_BYTES_MAX));
         Self {
-            queue,
+            find_user: Arc::new(|_| None),
             delayable: patient,
             arrived,
             bytes,
@@ -145,16 +144,30 @@ impl Proposer {
         }
     }
 
+    /// Shares the queue among the users of this state. All sessions of a user have one share.
+    pub(crate) fn with_users_of(self, state: impl StateStore) -> Self {
+        let find_user: FindUser = Arc::new(move |envelope| {
+            let (space, caller) = caller_of(envelope)?;
+            let mut who = Query {
+                space,
+                caller,
+                question: WhoAmI,
+            };
+            // An unreadable state stops the node when the command is applied.
+            Some(state.read(|view| query(view, &mut who)).ok()?.answer.ok()?.id)
+        });
+        Self { find_user, ..self }
+    }
+
     /// Proposes an encoded envelope on this node and waits until it is applied here.
     pub async fn propose(&self, command: Bytes, deadline: Instant) -> Result<Outcome, ProposeError> {
         if self.skipped.contains(&command) {
             tokio::time::sleep(SKIPPED_DELAY).await;
             return Err(ProposeError::Expired);
         }
-        let size = u32::try_from(command.len()).unwrap_or(u32::MAX);
         let mut large = None;
         if command.len() > BATCH_BYTES_MAX {
-            large = Box::pin(self.large.acquire(size, deadline)).await;
+            large = Box::pin(self.large.acquire((self.find_user)(&command), deadline)).await;
             if large.is_none() {
                 return self.failed(ProposeError::Overloaded);
             }
@@ -163,35 +176,24 @@ impl Proposer {
         let stage = Arc::new(AtomicU8::new(QUEUED));
         let applied_before = self.applied.borrow().index();
         let now = Instant::now();
-        if self.flow.lock().is_overloaded(now) {
-            return self.failed(ProposeError::Overloaded);
-        }
-        let Ok(permit) = self.bytes.clone().try_acquire_many_owned(size) else {
-            return self.failed(ProposeError::Overloaded);
-        };
-        let (queue, timeout) = match is_delayable(&command) {
-            // This command may wait to share a log entry with others. It waits for at most half of the time until its
-            // deadline, to leave time for replication.
-            true => (
-                &self.delayable,
-                DELAY_MAX.min(deadline.saturating_duration_since(now) / 2),
-            ),
-            false => (&self.queue, Duration::ZERO),
-        };
         let waiting = QueuedCommand {
             command: command.clone(),
             since: now,
-            due: now + timeout,
+            due: now,
             stage: stage.clone(),
             answer,
-            permit,
+            permit: None,
             large,
         };
-        match queue.try_send(waiting) {
-            Ok(()) => self.arrived.notify_one(),
-            Err(mpsc::error::TrySendError::Full(_)) => return self.failed(ProposeError::Overloaded),
-            Err(mpsc::error::TrySendError::Closed(_)) => return self.failed(ProposeError::Stopped),
+        if self.delayable.is_closed() {
+            return self.failed(ProposeError::Stopped);
         }
+        if !is_delayable(&command) {
+            self.enqueue(waiting);
+        } else if self.delay(waiting, deadline).is_none() {
+            return self.failed(ProposeError::Overloaded);
+        }
+        self.arrived.notify_one();
         self.metrics.pending.inc();
         let result = tokio::time::timeout_at(deadline, outcome).await;
         self.metrics.pending.dec();
@@ -225,6 +227,33 @@ impl Proposer {
         }
     }
 
+    /// Queues the command, and answers the commands that the queue refuses.
+    fn enqueue(&self, command: QueuedCommand) {
+        let (bytes, since) = (command.command.len(), command.since);
+        let Some(new) = self.flow.lock().queue.push_if_short(Waiting { command, bytes, since }) else {
+            return;
+        };
+        let user = (self.find_user)(&new.command.command);
+        let mut flow = self.flow.lock();
+        let (head, last_commit) = (flow.queue.oldest(), flow.last_commit);
+        let is_slow = QueueProgress { head, last_commit }.is_overloaded(since);
+        let refused = flow.queue.push(user, new, is_slow);
+        drop(flow);
+        for command in refused {
+            // Sending fails if the caller has stopped waiting.
+            let _ = command.answer.send(Err(ProposeError::Overloaded));
+        }
+    }
+
+    /// Queues a command that may wait to share a log entry with others. It waits for at most half of the time until its
+    /// deadline, to leave time for replication. Returns `None` if too many wait.
+    fn delay(&self, mut command: QueuedCommand, deadline: Instant) -> Option<()> {
+        let bytes = u32::try_from(command.command.len()).ok()?;
+        command.permit = Some(self.bytes.clone().try_acquire_many_owned(bytes).ok()?);
+        command.due += DELAY_MAX.min(deadline.saturating_duration_since(command.since) / 2);
+        self.delayable.try_send(command).ok()
+    }
+
     fn failed(&self, error: ProposeError) -> Result<Outcome, ProposeError> {
         let reason = match &error {
             ProposeError::NotLeader => "not_leader",
@@ -238,6 +267,12 @@ impl Proposer {
     }
 }
 
+/// Decodes only the first two fields of an envelope.
+fn caller_of(envelope: &[u8]) -> Option<(SpaceId, Caller)> {
+    let (fields, _) = codec::decode_prefix(Kind::ENVELOPE, codec::form(envelope)?, envelope).ok()?;
+    Some(fields)
+}
+
 /// Cancels the command and returns `given_up` if it is still queued. Otherwise returns `Unknown`.
 fn cancel_unless_proposed(stage: &AtomicU8, given_up: ProposeError, unknown: &str) -> ProposeError {
     match stage.compare_exchange(QUEUED, CANCELLED, Ordering::AcqRel, Ordering::Acquire) {
@@ -247,7 +282,6 @@ fn cancel_unless_proposed(stage: &AtomicU8, given_up: ProposeError, unknown: &st
 }
 
 /// The progress of the queue, used to detect overload.
-#[derive(Debug, Default)]
 struct QueueProgress {
     /// When the oldest queued command arrived.
     head: Option<Instant>,
@@ -263,12 +297,19 @@ impl QueueProgress {
     }
 }
 
-/// The lock is held for a few instructions, never across an await.
-#[derive(Debug, Clone, Default)]
-struct SharedFlow(Arc<Mutex<QueueProgress>>);
+#[derive(Default)]
+struct Flow {
+    /// The waiting commands that may not be delayed.
+    queue: Queue<QueuedCommand>,
+    last_commit: Option<Instant>,
+}
+
+/// The lock is held for one operation on the queue, never across an await.
+#[derive(Clone, Default)]
+struct SharedFlow(Arc<Mutex<Flow>>);
 
 impl SharedFlow {
-    fn lock(&self) -> MutexGuard<'_, QueueProgress> {
+    fn lock(&self) -> MutexGuard<'_, Flow> {
         self.0.lock().expect("nothing panics while it holds the lock")
     }
 }
@@ -276,13 +317,10 @@ impl SharedFlow {
 struct Batcher<S: StateStore> {
     raft: Raft<S>,
     flow: SharedFlow,
-    /// The oldest waiting command. It is taken out of the channel so that its age is known.
-    front: Option<QueuedCommand>,
-    /// Announces each new command. So an entry can wait for commands while they stay in the channel, which bounds them.
+    /// Announces each new command.
     arrived: Arc<Notify>,
     applied: watch::Receiver<AppliedState>,
     metrics: ProposalMetrics,
-    waiting: mpsc::Receiver<QueuedCommand>,
     delayable: mpsc::Receiver<QueuedCommand>,
     /// The commands taken from `delayable`, at most `BATCH_COMMANDS_MAX`.
     delayed: VecDeque<QueuedCommand>,
@@ -302,7 +340,7 @@ impl<S: StateStore> Batcher<S> {
             let paced = pacing
                 .wait_until(queued, now)
                 .filter(|_| has_room && (1..BATCH_COMMANDS_MAX).contains(&queued));
-            let may_pack = (self.front.is_some() || is_due) && has_room && paced.is_none();
+            let may_pack = (queued > 0 || is_due) && has_room && paced.is_none();
             let wake_at = paced.or(self.due.filter(|_| !is_due));
             tokio::select! {
                 biased;
@@ -312,18 +350,15 @@ impl<S: StateStore> Batcher<S> {
                         self.flow.lock().last_commit = Some(Instant::now());
                     }
                 }
-                next = self.waiting.recv(), if self.front.is_none() => {
-                    let Some(next) = next else { break };
-                    self.front = Some(next);
-                    self.publish_head();
-                }
-                () = self.arrived.notified(), if paced.is_some() => {}
-                Some(patient) = self.delayable.recv(), if self.delayed.len() < BATCH_COMMANDS_MAX => {
+                () = self.arrived.notified(), if queued == 0 || paced.is_some() => {}
+                patient = self.delayable.recv(), if self.delayed.len() < BATCH_COMMANDS_MAX => {
+                    // The channel closes when the last `Proposer` is dropped.
+                    let Some(patient) = patient else { break };
                     self.due = Some(self.due.map_or(patient.due, |due| due.min(patient.due)));
                     self.delayed.push_back(patient);
                 }
                 () = tokio::task::yield_now(), if may_pack => {
-                    if batching.goes_on(self.waiting.len(), BATCH_COMMANDS_MAX) {
+                    if batching.goes_on(self.queued().saturating_sub(1), BATCH_COMMANDS_MAX) {
                         continue;
                     }
                     batching = Batching::default();
@@ -341,19 +376,13 @@ impl<S: StateStore> Batcher<S> {
 
     /// Returns the number of waiting commands that may not be delayed.
     fn queued(&self) -> usize {
-        usize::from(self.front.is_some()) + self.waiting.len()
+        self.flow.lock().queue.len()
     }
 
     /// Builds the next entry. Returns `None` if all waiting commands have been cancelled.
     fn next_pack(&mut self) -> Option<Batch> {
         let pack = self.pack();
-        self.front = self.waiting.try_recv().ok();
-        self.publish_head();
         (!pack.answers.is_empty()).then_some(pack)
-    }
-
-    fn publish_head(&self) {
-        self.flow.lock().head = self.front.as_ref().map(|waiting| waiting.since);
     }
 
     /// Builds one log entry from the commands that are queued now. Commands that may be
@@ -362,8 +391,8 @@ impl<S: StateStore> Batcher<S> {
         let mut commands = Vec::new();
         let mut answers = Vec::new();
         let mut bytes = 0;
-        let mut next = self.front.take();
-        // If delayed commands are due, add them right after the oldest queued command, so that other queued
+        let mut next = self.flow.lock().queue.pop();
+        // If delayed commands are due, add them right after the first queued command, so that other queued
         // commands cannot crowd them out.
         let is_due = self.due.is_some_and(|due| due <= Instant::now());
         loop {
@@ -374,7 +403,7 @@ impl<S: StateStore> Batcher<S> {
             let waiting = next
                 .take()
                 .or(gathered)
-                .or_else(|| self.waiting.try_recv().ok())
+                .or_else(|| self.flow.lock().queue.pop())
                 .or_else(|| self.delayed.pop_front());
             let Some(waiting) = waiting else { break };
             let proposed = waiting
@@ -424,7 +453,7 @@ struct Proposed {
     stage: Arc<AtomicU8>,
     answer: Answer,
     /// Released when the entry's proposal has succeeded or failed.
-    _permit: OwnedSemaphorePermit,
+    _permit: Option<OwnedSemaphorePermit>,
     _large: Option<LargePermit>,
 }
 
@@ -486,5 +515,13 @@ mod tests {
             !flow(waits, None).is_overloaded(after(60_000)),
             "nothing was ever committed"
         );
+    }
+
+    #[test]
+    fn the_caller_is_read_from_an_encoded_envelope() {
+        let command = quorate_state_machine::Command::Tick(quorate_state_machine::Tick);
+        let mut envelope = crate::raft::internal_command::internal_command(command, "test");
+        envelope.caller = Caller::User("ann".to_owned());
+        assert_eq!(caller_of(&envelope.encode()), Some((envelope.space, envelope.caller)));
     }
 }

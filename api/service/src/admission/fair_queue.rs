@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 
 type Waiter<K> = oneshot::Sender<FairPermit<K>>;
 
-pub(crate) struct FairQueue<K> {
+pub struct FairQueue<K> {
     waiting_max: usize,
     /// This mutex is held for one scan of the waiters, never across an await.
     state: Mutex<State<K>>,
@@ -27,12 +27,12 @@ struct Line<K> {
 }
 
 /// A permit, held for the duration of the work. Dropping it passes it to the next waiter.
-pub(crate) struct FairPermit<K>(Arc<FairQueue<K>>);
+pub struct FairPermit<K>(Arc<FairQueue<K>>);
 
 impl<K: Eq> FairQueue<K> {
     /// Creates a queue with `at_once` permits and at most `waiting_max` waiters. When it is full, the last waiter of
     /// the longest line is refused in favour of a newcomer whose line is shorter. Otherwise the newcomer is refused.
-    pub(crate) fn new(at_once: usize, waiting_max: usize) -> Arc<Self> {
+    pub fn new(at_once: usize, waiting_max: usize) -> Arc<Self> {
         Arc::new(Self {
             waiting_max,
             state: Mutex::new(State {
@@ -43,7 +43,7 @@ impl<K: Eq> FairQueue<K> {
     }
 
     /// Waits for a permit. Returns `None` if the queue is full. Dropping the future leaves the queue.
-    pub(crate) async fn acquire(self: &Arc<Self>, of: K) -> Option<FairPermit<K>> {
+    pub async fn acquire(self: &Arc<Self>, of: K) -> Option<FairPermit<K>> {
         let (waiter, receiver) = oneshot::channel();
         self.join(of, waiter);
         receiver.await.ok()

@@ -5,7 +5,8 @@ pub mod budget;
 pub mod caller_permits;
 pub mod client_address;
 pub mod concurrency;
-pub(crate) mod fair_queue;
+#[doc(hidden)]
+pub mod fair_queue;
 pub mod metered;
 pub mod offload;
 pub mod rate_key;
