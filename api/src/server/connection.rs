@@ -172,6 +172,8 @@ impl Drop for ActiveRequest {
 pub(crate) struct WatchedBody {
     pub(crate) body: Body,
     pub(crate) _active: ActiveRequest,
+    /// Keeps the connection from being closed as idle for a new one.
+    pub(crate) _in_use: Option<Arc<()>>,
 }
 
 impl HttpBody for WatchedBody {

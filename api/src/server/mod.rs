@@ -41,7 +41,7 @@ use crate::app::App;
 use crate::routes;
 use crate::server::connection::{Activity, WatchedBody, WatchedStream};
 use crate::server::event_stream::SharedSocket;
-use crate::server::slots::Slots;
+use crate::server::slots::{Slot, Slots};
 use crate::server::stall::StallTimeout;
 use crate::server::tls::ServerTls;
 use crate::server::tls::acceptor::ClientStream;
@@ -204,7 +204,7 @@ impl Server {
         let Some(slot) = self.slots.take((!is_proxy).then_some(network), &self.force_close) else {
             return self.accept_probe(socket, peer, network);
         };
-        if slot.has_displaced {
+        for _ in 0..usize::from(slot.has_displaced) + slot.idle_closed {
             self.count_cut("displaced");
         }
         // Keep-alive detects clients that disappear silently during a long poll or a stream.
@@ -220,7 +220,8 @@ impl Server {
             let _counted = GaugeGuard::new(&server.app.metrics.connections);
             let served = async {
                 // Boxed, so that this large state is freed when a WebSocket or an event stream takes over.
-                if let Some(rest) = Box::pin(server.serve_http(socket, peer, slot.has_displaced)).await {
+                if let Some(rest) = Box::pin(server.serve_http(socket, peer, &slot)).await {
+                    let _in_use = Arc::clone(&slot.in_use);
                     rest.await;
                 }
             };
@@ -312,7 +313,7 @@ impl Server {
         self: &Arc<Self>,
         socket: TcpStream,
         peer: SocketAddr,
-        has_displaced: bool,
+        slot: &Slot,
     ) -> Option<BoxFuture<'static, ()>> {
         let limits = &self.app.limits;
         let mut socket = StallTimeout::new(socket, limits.write_stall_timeout);
@@ -322,8 +323,9 @@ impl Server {
         let handler = {
             let (server, socket) = (Arc::clone(self), socket.clone());
             let (activity, upgrade) = (Arc::clone(&activity), upgrade.clone());
+            let (has_displaced, in_use) = (slot.has_displaced, Arc::downgrade(&slot.in_use));
             service_fn(move |request: http::Request<hyper::body::Incoming>| {
-                let active = activity.request();
+                let (active, in_use) = (activity.request(), in_use.upgrade());
                 if request.uri().path() == "/v1/stream" {
                     socket_setup.get_or_init(|| set_user_timeout);
                 }
@@ -340,7 +342,11 @@ impl Server {
                         Some(socket) => socket.divert_events(answer),
                         None => answer,
                     };
-                    answer.map(|body| WatchedBody { body, _active: active })
+                    answer.map(|body| WatchedBody {
+                        body,
+                        _active: active,
+                        _in_use: in_use,
+                    })
                 })
             })
         };

@@ -1,10 +1,10 @@
 //! Shares a bounded number of connections among the addresses of clients. When they run out, the address with the most
-//! gives way.
+//! gives way. If no address has clearly the most, connections without a request give way.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, Weak};
 
 use tokio_util::sync::CancellationToken;
 
@@ -12,6 +12,8 @@ use tokio_util::sync::CancellationToken;
 const RESERVED_MAX: usize = 256;
 /// An address gives way only if it has this many connections more than the newcomer's. A browser opens up to six.
 const LEAD_MIN: usize = 8;
+/// The connections that are checked for being idle when one arrives. The next arrival goes on with the following ones.
+const CHECKED_MAX: usize = 64;
 
 /// A client's network. It is `None` for trusted proxies, which carry many clients and never give way.
 pub(super) type Source = Option<IpAddr>;
@@ -30,6 +32,8 @@ struct Open {
     last_id: u64,
     by_source: HashMap<Source, BTreeMap<u64, CancellationToken>>,
     by_count: BTreeSet<(usize, IpAddr)>,
+    by_id: BTreeMap<u64, (Source, Weak<()>)>,
+    last_checked: u64,
 }
 
 /// The place of one connection. Dropping it frees the place.
@@ -39,8 +43,12 @@ pub(super) struct Slot {
     id: u64,
     /// Cancelled when the connection must close.
     pub(super) close: CancellationToken,
-    /// Whether another connection was closed for this one.
+    /// Whether a connection of the address with the most was closed for this one.
     pub(super) has_displaced: bool,
+    /// The number of idle connections that were closed for this one.
+    pub(super) idle_closed: usize,
+    /// Each request, stream and WebSocket holds a clone. A connection without a clone is idle.
+    pub(super) in_use: Arc<()>,
 }
 
 impl Slots {
@@ -52,12 +60,44 @@ impl Slots {
         })
     }
 
-    /// Returns a slot, unless all are taken and no other address has clearly more of them.
+    /// Returns a slot, unless all are taken and no connection gives way.
     pub(super) fn take(self: &Arc<Self>, source: Source, close: &CancellationToken) -> Option<Slot> {
         let mut open = self.open();
         let own = source.and(open.by_source.get(&source)).map_or(0, BTreeMap::len);
         let has_displaced = open.count >= self.unreserved() && open.displace(own + LEAD_MIN);
-        self.add(&mut open, source, close, has_displaced)
+        let before = open.count;
+        if !has_displaced && own < LEAD_MIN {
+            self.close_idle(&mut open, source);
+        }
+        let idle_closed = before - open.count;
+        let mut slot = self.add(&mut open, source, close, has_displaced)?;
+        slot.idle_closed = idle_closed;
+        Some(slot)
+    }
+
+    /// Closes idle connections of other addresses until the newcomer does not need the reserve.
+    fn close_idle(&self, open: &mut Open, newcomer: Source) {
+        // The newest connections may not have had the time to send a request.
+        let newest = open.last_id.saturating_sub(self.max as u64 / 8);
+        for _ in 0..CHECKED_MAX {
+            if open.count < self.unreserved() {
+                return;
+            }
+            let next = open.by_id.range(open.last_checked + 1..).next();
+            let Some((&id, (source, in_use))) = next.filter(|(id, _)| **id <= newest) else {
+                open.last_checked = 0;
+                continue;
+            };
+            let (source, is_idle) = (*source, in_use.strong_count() == 1);
+            open.last_checked = id;
+            if is_idle
+                && source.is_some()
+                && source != newcomer
+                && let Some(close) = open.change(source, |all| all.remove(&id))
+            {
+                close.cancel();
+            }
+        }
     }
 
     /// Like [`Self::take`], but any address gives way, also the newcomer's.
@@ -93,6 +133,8 @@ impl Slots {
         open.last_id += 1;
         let (id, close) = (open.last_id, close.child_token());
         open.change(source, |all| all.insert(id, close.clone()));
+        let in_use = Arc::new(());
+        open.by_id.insert(id, (source, Arc::downgrade(&in_use)));
         self.publish(open);
         Some(Slot {
             slots: Arc::clone(self),
@@ -100,6 +142,8 @@ impl Slots {
             id,
             close,
             has_displaced,
+            idle_closed: 0,
+            in_use,
         })
     }
 
@@ -135,6 +179,7 @@ impl Drop for Slot {
     fn drop(&mut self) {
         let mut open = self.slots.open();
         open.change(self.source, |all| all.remove(&self.id));
+        open.by_id.remove(&self.id);
         self.slots.publish(&open);
     }
 }
@@ -157,5 +202,18 @@ mod tests {
         drop(all);
         let open = slots.open();
         assert_eq!((open.count, open.by_source.len(), open.by_count.len()), (0, 0, 0));
+    }
+
+    #[test]
+    fn idle_connections_of_many_addresses_give_way_and_busy_ones_stay() {
+        let (slots, close) = (Slots::new(32), CancellationToken::new());
+        let take = |host: u8| slots.take(Some([10, 0, 0, host].into()), &close).unwrap();
+        let busy = take(0);
+        let _request = Arc::clone(&busy.in_use);
+        let idle: Vec<_> = (1..200).map(take).collect();
+        assert!(!busy.close.is_cancelled() && !slots.is_reserve_in_use());
+        assert_eq!(idle.iter().filter(|slot| !slot.close.is_cancelled()).count(), 27);
+        drop(idle);
+        assert_eq!(slots.open().by_id.len(), 1);
     }
 }
