@@ -170,6 +170,34 @@ def test_strangers_who_fill_16_mib_of_an_inbox_leave_room_for_the_small_messages
     assert len(received) + dropped(url) - before == 5 * 64
 
 
+def test_a_page_of_search_results_ends_after_16_mib(ada):
+    room, content = ada.matrix.create_room(), text("needle") | {"x": "x" * 63 * KIB}
+    sent = [ok(ada.matrix.send_event(room, "m.room.message", content))["event_id"] for _ in range(20)]
+    criteria = {"search_term": "needle", "order_by": "recent", "filter": {"limit": 50}}
+
+    def search(context, **params):
+        wanted = criteria | {"event_context": {"before_limit": context, "after_limit": context}}
+        answer = ada.request("POST", f"{CLIENT}/search", {"search_categories": {"room_events": wanted}}, **params)
+        return ok(answer)["search_categories"]["room_events"]
+
+    until(lambda: search(0)["count"] == 20)
+    first = search(10)
+    results = first["results"] + search(10, next_batch=first["next_batch"])["results"]
+    assert [found["result"]["event_id"] for found in results] == sent[::-1]
+
+
+@long
+def test_a_page_or_timeline_above_64_mib_has_fewer_events(ada):
+    room = ada.matrix.create_room()
+    for _ in range(175):
+        # A control character takes six bytes in JSON.
+        ok(ada.request("POST", f"{room.v1}/messages", {"text": "\x01" * 64 * KIB}))
+    page = ada.get(f"{room.matrix}/messages", dir="b", limit=500)
+    timeline = ada.sync(limit=500)["rooms"]["join"][room.id]["timeline"]
+    assert (len(page["chunk"]), "end" in page) == (32, True)
+    assert (len(timeline["events"]), timeline["limited"]) == (32, True)
+
+
 @long
 def test_after_16_mib_a_sync_has_only_the_last_event_of_each_further_room(ada):
     full, further = ada.matrix.create_room(), ada.matrix.create_room()

@@ -62,6 +62,8 @@ pub(crate) struct Call<'a> {
     /// The unread body of an upload. The lock is held only to take it or to put it back.
     pub(crate) upload: Mutex<Option<Body>>,
     pub(crate) offload: Offload,
+    /// The most events that a page or a timeline may have. It is lowered if the response was too large.
+    pub(crate) events_max: usize,
 }
 
 impl Request for Call<'_> {

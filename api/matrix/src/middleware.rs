@@ -27,6 +27,8 @@ use crate::app::App;
 use crate::app_services::AppService;
 use crate::call::{Call, Reply};
 use crate::error::{Error, UNKNOWN_TOKEN};
+use crate::filter::EVENTS_MAX;
+use crate::size;
 
 /// The maximum size of a JSON body. An event is smaller, but account data and a new room may need this much.
 pub(crate) const BODY_BYTES_MAX: usize = 256 << 10;
@@ -161,7 +163,7 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
         }
         _ => (caller.clone(), app_service),
     };
-    let call = Call {
+    let mut call = Call {
         app,
         service,
         server_name,
@@ -174,8 +176,16 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
         offload: Offload::new(received.bytes.len() > LARGE_BYTES),
         body: received.bytes.clone(),
         upload: Mutex::new(upload),
+        events_max: EVENTS_MAX,
     };
-    let answered = offload::run(pin!((endpoint.handler)(&call)), &call.offload, None).await;
+    let mut answered = offload::run(pin!((endpoint.handler)(&call)), &call.offload, None).await;
+    for events_max in size::FEWER_EVENTS {
+        if (endpoint.method == Method::GET || class == Class::Wait) && size::is_too_large(&answered) {
+            drop(answered);
+            call.events_max = events_max;
+            answered = offload::run(pin!((endpoint.handler)(&call)), &call.offload, None).await;
+        }
+    }
     if let Some(rest) = call.take_upload() {
         *body = rest;
     }

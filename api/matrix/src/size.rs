@@ -3,15 +3,24 @@
 use std::io;
 
 use http::StatusCode;
+use quorate_service::admission::response_budget::{RESPONSE_BYTES_MAX, uncounted_bytes};
 use serde::Serialize;
 
+use crate::call::Reply;
 use crate::error::Error;
-use crate::filter::EVENTS_MAX;
 
-/// Once a sync has this size, each further room gets only its last event. The client pages for the others.
-const FULL_TIMELINES_BYTES_MAX: usize = 16 << 20;
-/// A response that grows beyond this size is abandoned.
-const RESPONSE_BYTES_MAX: usize = 64 << 20;
+/// At this size a page of search results ends, and each further room of a sync gets only its last event. The client
+/// pages for the others.
+const FULL_BYTES: usize = 16 << 20;
+/// A read whose response is too large is repeated with at most this many events in a page or timeline.
+pub(crate) const FEWER_EVENTS: [usize; 2] = [32, 1];
+
+pub(crate) fn is_too_large(reply: &Reply) -> bool {
+    match reply {
+        Ok(response) => uncounted_bytes(response) > RESPONSE_BYTES_MAX,
+        Err(error) => error.code == "M_TOO_LARGE",
+    }
+}
 
 /// Counts the bytes that values have as JSON.
 #[derive(Default)]
@@ -24,12 +33,12 @@ impl Size {
     }
 
     /// Returns the number of events that the next room may have.
-    pub(crate) fn events_max(&self) -> usize {
-        if self.0 > FULL_TIMELINES_BYTES_MAX {
-            1
-        } else {
-            EVENTS_MAX
-        }
+    pub(crate) fn events_max(&self, of_call: usize) -> usize {
+        if self.is_full() { 1 } else { of_call }
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        self.0 > FULL_BYTES
     }
 
     pub(crate) fn is_exceeded(&self) -> bool {

@@ -102,6 +102,7 @@ async fn wait(
             changes: &changes,
             filter,
             full_state,
+            events_max: call.events_max,
         };
         let read = call.read_local(query.is_long(), |state| Ok(response::build(state, &query)?));
         let (mut response, token) = read.await?.ok_or_else(Size::sync_error)?;

@@ -4,6 +4,7 @@
 mod access_log;
 mod media_type;
 mod request_meta;
+mod shorter_page;
 mod user_rate;
 
 use std::panic::AssertUnwindSafe;
@@ -160,7 +161,7 @@ async fn admit(
         let timeout = call.timeout().unwrap_or(app.limits.request_timeout);
         caller_permit = app.long_work.acquire_for_body(call.body.len(), timeout).await?;
     }
-    let answered = offload::run(pin!(handler(call)), &long, caller_permit).await;
+    let answered = offload::run(pin!(shorter_page::handle(handler, call)), &long, caller_permit).await;
     if let Some(rest) = lent.and_then(Arc::into_inner) {
         *body = rest.into_inner();
     }

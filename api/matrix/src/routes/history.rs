@@ -9,7 +9,7 @@ use serde::Serialize;
 use crate::call::{Call, Reply, reply};
 use crate::error::Error;
 use crate::events::{ClientEvent, Ignored, content_of, members_of_senders};
-use crate::filter::{self, EVENTS_MAX, EventFilter};
+use crate::filter::{self, EventFilter};
 use crate::tokens::{PageToken, SyncToken};
 
 const EVENTS_DEFAULT: usize = 10;
@@ -36,7 +36,7 @@ impl Paging {
         Ok(Self {
             range: start.unwrap_or(Point::START)..end.unwrap_or(Point::END),
             backwards,
-            limit: call.parsed("limit")?.unwrap_or(EVENTS_DEFAULT).min(EVENTS_MAX),
+            limit: call.parsed("limit")?.unwrap_or(EVENTS_DEFAULT).min(call.events_max),
         })
     }
 }
@@ -239,7 +239,7 @@ pub(super) async fn relations(call: &Call<'_>) -> Reply {
         };
         let mut page = room.related(&target, rel_type, range.clone(), backwards, limit.max(1))?;
         if recurses {
-            add_indirect(&room, &mut page.events, backwards)?;
+            add_indirect(&room, &mut page.events, backwards, call.events_max)?;
         }
         page.events.retain(|event| {
             let content = content_of(event);
@@ -260,9 +260,9 @@ pub(super) async fn relations(call: &Call<'_>) -> Reply {
 }
 
 /// Adds the reactions and edits of a page's replies, as far as the largest page has space for them.
-fn add_indirect(room: &RoomView<'_>, events: &mut Vec<Event>, backwards: bool) -> Result<(), Fatal> {
+fn add_indirect(room: &RoomView<'_>, events: &mut Vec<Event>, backwards: bool, events_max: usize) -> Result<(), Fatal> {
     for at in 0..events.len() {
-        if let space @ 1.. = EVENTS_MAX.saturating_sub(events.len()) {
+        if let space @ 1.. = events_max.saturating_sub(events.len()) {
             let related = room.related(&events[at], None, Point::START..Point::END, true, space)?;
             events.extend(related.events);
         }

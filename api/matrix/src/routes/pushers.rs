@@ -89,7 +89,7 @@ pub(super) async fn notifications(call: &Call<'_>) -> Reply {
     let limit = call
         .parsed("limit")?
         .unwrap_or(SEARCHED_EVENTS_MAX)
-        .clamp(1, SEARCHED_EVENTS_MAX);
+        .clamp(1, SEARCHED_EVENTS_MAX.min(call.events_max));
     let only_highlights = call.param("only") == Some("highlight");
     let read = call.read(true, |state| {
         let mut found = Vec::new();

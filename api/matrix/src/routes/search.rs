@@ -14,6 +14,7 @@ use crate::call::{Call, Reply, reply};
 use crate::error::Error;
 use crate::events::{ClientEvent, Ignored, content_of, members_of_senders};
 use crate::filter::EventFilter;
+use crate::size::Size;
 use crate::tokens::PageToken;
 
 const TERM_CHARS_MAX: usize = 256;
@@ -119,7 +120,12 @@ pub(super) async fn search(call: &Call<'_>) -> Reply {
     let read = call.read_local(true, |state| {
         let (ignored, mut results, mut highlights, mut last) =
             (Ignored::read(state)?, Vec::new(), BTreeSet::new(), None);
+        let (mut size, mut has_more) = (Size::default(), hits.more || ranks.len() == limit + EXTRA_SUGGESTIONS);
         for hit in &hits.hits {
+            if size.is_full() {
+                has_more = true;
+                break;
+            }
             let rank = ranks[hit.place];
             let Some(room) = state.find_room(rank.id.0)? else {
                 continue;
@@ -141,15 +147,15 @@ pub(super) async fn search(call: &Call<'_>) -> Reply {
                     .filter(|part| part.is_match)
                     .map(|part| part.text.clone()),
             );
-            results.push(Found {
+            let found = Found {
                 rank: rank.score,
                 context: limits
                     .map(|limits| surroundings(&room, &id, &event, limits, &ignored))
                     .transpose()?,
                 result: ClientEvent::new(&room, event, Some(&id))?,
-            });
+            };
+            results.push(size.count(found));
         }
-        let has_more = hits.more || ranks.len() == limit + EXTRA_SUGGESTIONS;
         Ok(Results {
             count: results.len(),
             highlights,

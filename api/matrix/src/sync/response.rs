@@ -35,6 +35,7 @@ pub(super) struct Query<'a> {
     pub(super) changes: &'a Changes,
     pub(super) filter: &'a Filter,
     pub(super) full_state: bool,
+    pub(super) events_max: usize,
 }
 
 impl Query<'_> {
@@ -116,7 +117,7 @@ pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<Option<(S
             id: &id,
             own,
             rules: &rules,
-            events_max: size.events_max(),
+            events_max: size.events_max(query.events_max),
         };
         match own.membership {
             _ if !filter.room.wants_room(&id) => {}

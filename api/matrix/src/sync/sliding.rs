@@ -114,6 +114,7 @@ pub(crate) async fn sync(call: &Call<'_>) -> Reply {
                 request,
                 pos,
                 changes,
+                events_max: call.events_max,
             };
             Ok(builder.build(received)?)
         };
@@ -139,6 +140,7 @@ struct Builder<'a> {
     request: &'a Request,
     pos: Option<&'a Position>,
     changes: &'a Changes,
+    events_max: usize,
 }
 
 impl Builder<'_> {
@@ -239,7 +241,7 @@ impl Builder<'_> {
                 selected,
                 live_since: self.pos.map(|pos| pos.token.revision),
                 is_direct: selection.direct.contains(&id),
-                events_max: size.events_max(),
+                events_max: size.events_max(self.events_max),
             };
             let own = state
                 .membership(room)?

@@ -12,6 +12,9 @@ use bytes::Bytes;
 use hyper::body::{Body as HttpBody, Frame, SizeHint};
 use quorate_state_machine::Caller;
 
+/// The maximum size of a response that is held in memory, in every protocol. A larger one is refused with 413.
+#[doc(hidden)]
+pub const RESPONSE_BYTES_MAX: usize = 64 << 20;
 /// The size of the pieces in which a response is passed to the connection, as fast as the client reads them. A response
 /// that was passed whole would sit in the connection's buffer without counting against the memory budget.
 const PIECE_BYTES: usize = 64 << 10;
@@ -35,7 +38,7 @@ pub fn uncounted_bytes(response: &Response) -> usize {
 }
 
 /// Counts the response against its caller's limit in the memory budget for responses. Fails if the budget has no space
-/// for it.
+/// for it, or if it is larger than 64 MiB.
 pub async fn count_response(
     service: &Service,
     claimed: impl FnOnce() -> Option<Caller>,
@@ -48,6 +51,7 @@ pub async fn count_response(
 fn count_in(budget: &Budget, mut share: Share, response: Response) -> Result<Response, Error> {
     match uncounted_bytes(&response) {
         0 => Ok(response),
+        bytes if bytes > RESPONSE_BYTES_MAX => Err(Error::too_large("the response would exceed 64 MiB: ask for less")),
         bytes => {
             budget.grow(&mut share, bytes)?;
             Ok(attach_share(share, bytes as u64, response))
@@ -146,5 +150,21 @@ mod tests {
         assert!(count_in(&budget, Share::default(), Response::new(Body::from("short"))).is_ok());
         let endless = futures::stream::iter([Ok::<_, axum::Error>(Bytes::from(vec![0; 4096]))]);
         assert!(count_in(&budget, Share::default(), Response::new(Body::from_stream(endless))).is_ok());
+    }
+
+    #[test]
+    fn no_response_exceeds_the_bound() {
+        let count = |bytes| {
+            count_in(
+                &budget(1 << 30),
+                Share::default(),
+                Response::new(Body::from(vec![0; bytes])),
+            )
+        };
+        assert!(count(RESPONSE_BYTES_MAX).is_ok());
+        assert_eq!(
+            count(RESPONSE_BYTES_MAX + 1).unwrap_err().kind,
+            crate::error::Kind::TooLarge
+        );
     }
 }
