@@ -76,7 +76,7 @@ pub struct Limits {
     ///
     /// Large responses together get three quarters of the limit, and those of one caller a quarter. Up to two responses
     /// at a time may be larger than a quarter, and each counts as only a quarter. Streams that are catching up wait for
-    /// space; together they get a quarter.
+    /// space; together they get a half. A further eighth is reserved for callers who hold little.
     pub answers_bytes_max: usize,
     /// Maximum concurrent uploads; one user may have a quarter of them. Further ones get 429 `overloaded`.
     pub uploads_max: usize,

@@ -110,6 +110,8 @@ pub async fn read(
             share = app.share_for(claimed, bytes).await;
         }
         app.bodies.grow_with_copies(&mut share, bytes, BODY_COPIES)?;
+        app.anonymous_bodies
+            .count_address(&mut share, || address_of(app, parts))?;
         // Most bodies arrive in one piece, which needs no copy.
         if first.is_empty() && all.is_empty() {
             first = data;
@@ -126,6 +128,8 @@ pub async fn read(
             share = app.share_for(claimed, expanded).await;
         }
         app.bodies.grow_expanded(&mut share, expanded, limits)?;
+        app.anonymous_bodies
+            .count_address(&mut share, || address_of(app, parts))?;
     }
     Ok(Received { bytes, share })
 }
@@ -143,14 +147,8 @@ pub async fn count_waiting(
         Some(waiting) => waiting,
         None => {
             let caller = app.limited_caller(claimed).await;
-            let address = || {
-                RateKey::Address(client_address::network(client_address::of(
-                    parts,
-                    &app.accounts.trusted_proxies,
-                )))
-            };
             waiting.insert(Waiting {
-                of_address: (caller == Some(RateKey::Anonymous)).then(|| Share::large(Some(address()))),
+                of_address: (caller == Some(RateKey::Anonymous)).then(|| Share::large(Some(address_of(app, parts)))),
                 of_caller: caller.map_or_else(Share::default, |caller| Share::large(Some(caller))),
             })
         }
@@ -165,6 +163,11 @@ pub async fn count_waiting(
         app.anonymous_bodies.grow(share, bytes)?;
     }
     app.bodies.grow(&mut waiting.of_caller, bytes)
+}
+
+fn address_of(app: &Service, parts: &Parts) -> RateKey {
+    let address = client_address::of(parts, &app.accounts.trusted_proxies);
+    RateKey::Address(client_address::network(address))
 }
 
 /// Checks that a body arrives fast enough: a minimum number of bytes in each time window. The check runs if the node is

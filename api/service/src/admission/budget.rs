@@ -1,6 +1,7 @@
 //! Limits the bytes that a node holds in memory for its callers, in total and per caller. Small requests count only
 //! against the total, so that their caller need not be looked up. Large requests together may use three quarters of the
-//! total, and those of one caller may use a quarter.
+//! total, and those of one caller may use a quarter. A further eighth is a reserve for the large requests of callers
+//! who hold little, so that a few callers cannot lock out the others.
 //!
 //! Two exceptions let every valid request succeed. A body may exceed one of these limits if nothing else counts against
 //! that limit. A response larger than a quarter of the total is counted as only a quarter.
@@ -25,11 +26,13 @@ pub const LARGE_BYTES: usize = 32 << 10;
 /// the encoded command.
 pub const BODY_COPIES: usize = 2;
 /// The maximum number of concurrent responses that exceed the per-caller limit (a quarter of the budget). Each caller
-/// may have only one. The largest possible response is a page of 220 MiB.
+/// may have only one. No response is that large unless the budget is below its default.
 const OVERSIZED_ANSWERS_MAX: usize = 2;
-/// A caller's streams pause while that caller holds 1/32 of the budget. All streams together get a quarter, so it takes
-/// eight callers to block them all.
+/// A caller's streams pause while that caller holds 1/32 of the budget. Once all streams hold a quarter, only callers
+/// who hold nothing go on, up to a half.
 const CALLER_STREAMS_DIVISOR: usize = 32;
+/// A caller may hold an eighth of what the others have left of the reserve.
+const RESERVE_DIVISOR: usize = 8;
 
 /// A limit on the bytes that a node holds for either request bodies or responses.
 #[derive(Clone)]
@@ -74,6 +77,8 @@ pub struct Share {
     events: Option<Events>,
     caller: Option<RateKey>,
     expanded: Option<OwnedSemaphorePermit>,
+    /// The same bytes in the budget of callers without a token.
+    of_address: Option<Box<Share>>,
 }
 
 /// The kind of events that a stream holds.
@@ -129,7 +134,12 @@ impl Budget {
         if own.is_some_and(|own| exceeds(*own, quarter)) {
             return Err(self.refuse(" for this caller"));
         }
-        if more > bytes_max.saturating_sub(used.all) || share.is_large && exceeds(used.large, 3 * quarter) {
+        let own = own.copied().unwrap_or(0);
+        let left = (self.large_bytes_max() + own).saturating_sub(used.large);
+        let fits_reserve = share.caller.is_some() && own.saturating_add(more) <= left / RESERVE_DIVISOR;
+        if more > bytes_max.saturating_sub(used.all)
+            || share.is_large && exceeds(used.large, 3 * quarter) && !fits_reserve
+        {
             return Err(self.refuse(""));
         }
         if becomes_oversized {
@@ -141,6 +151,22 @@ impl Budget {
         }
         self.add(&mut used, share, more);
         Ok(())
+    }
+
+    /// If `share` belongs to a caller without a token, also counts its bytes in this budget, under the caller's address.
+    pub(crate) fn count_address(&self, share: &mut Share, address: impl FnOnce() -> RateKey) -> Result<(), Error> {
+        if share.caller != Some(RateKey::Anonymous) {
+            return Ok(());
+        }
+        let of_address = share
+            .of_address
+            .get_or_insert_with(|| Box::new(Share::large(Some(address()))));
+        self.grow(of_address, share.bytes.min(self.0.bytes_max))
+    }
+
+    /// Returns the limit for large requests, with the reserve.
+    fn large_bytes_max(&self) -> usize {
+        self.0.bytes_max / 8 * 7
     }
 
     /// Counts events that a stream has read after waiting for space.
@@ -157,7 +183,7 @@ impl Budget {
         let mut share = Share::large(caller.clone());
         share.events = Some(events);
         let mut used = self.used();
-        if !self.has_caller_space(&used, caller) || events == Events::Own && !self.has_stream_space(&used) {
+        if !self.has_caller_space(&used, caller, events) || events == Events::Own && !self.has_stream_space(&used) {
             return None;
         }
         self.add(&mut used, &mut share, bytes);
@@ -166,7 +192,8 @@ impl Budget {
 
     /// Waits until the caller's streams may read more.
     pub(crate) async fn wait_for_caller_space(&self, caller: &Option<RateKey>) {
-        self.wait_until(|used| self.has_caller_space(used, caller)).await;
+        self.wait_until(|used| self.has_caller_space(used, caller, Events::Own))
+            .await;
     }
 
     /// Waits until streams may read more.
@@ -174,14 +201,15 @@ impl Budget {
         self.wait_until(|used| self.has_stream_space(used)).await;
     }
 
-    fn has_caller_space(&self, used: &Used, caller: &Option<RateKey>) -> bool {
+    fn has_caller_space(&self, used: &Used, caller: &Option<RateKey>, events: Events) -> bool {
+        let quarter = self.0.bytes_max / 4;
+        let is_scarce = events == Events::Own && (used.streams > quarter || used.large > 3 * quarter);
         let own = caller.as_ref().and_then(|caller| used.by_caller.get(caller));
-        own.is_none_or(|own| *own < self.0.bytes_max / CALLER_STREAMS_DIVISOR)
+        own.is_none_or(|own| !is_scarce && *own < self.0.bytes_max / CALLER_STREAMS_DIVISOR)
     }
 
     fn has_stream_space(&self, used: &Used) -> bool {
-        let quarter = self.0.bytes_max / 4;
-        used.streams <= quarter && used.large <= 3 * quarter
+        used.streams <= self.0.bytes_max / 2 && used.large <= self.large_bytes_max()
     }
 
     async fn wait_until(&self, holds: impl Fn(&Used) -> bool) {
@@ -249,6 +277,7 @@ impl Share {
             events: None,
             caller,
             expanded: None,
+            of_address: None,
         }
     }
 
@@ -356,12 +385,32 @@ mod tests {
         let _shared = budget.try_hold(&user(1), 3200, Events::Shared).unwrap();
         assert!(budget.try_hold(&user(1), 1, Events::Shared).is_none());
         assert!(budget.wait_for_caller_space(&user(1)).now_or_never().is_none());
-        let own = budget.try_hold(&user(2), 801, Events::Own).unwrap();
+        let own = budget.try_hold(&user(2), 1601, Events::Own).unwrap();
         assert!(budget.try_hold(&user(3), 1, Events::Own).is_none());
         assert!(budget.try_hold(&user(3), 1, Events::Shared).is_some());
         let mut waiting = Box::pin(budget.wait_for_stream_space());
         assert!(waiting.as_mut().now_or_never().is_none());
         drop(own);
         assert!(waiting.now_or_never().is_some());
+    }
+
+    #[test]
+    fn twenty_callers_leave_space_for_a_long_message() {
+        let budget = Budget::of_bodies(&Limits::default(), &Metrics::new(Registry::new()));
+        let take = |id| {
+            let mut share = Share::large(user(id));
+            budget.grow(&mut share, 192 << 10).ok().map(|()| share)
+        };
+        let _held: Vec<_> = (0..20).flat_map(|id| std::iter::from_fn(move || take(id))).collect();
+        assert!(take(20).is_some());
+    }
+
+    #[test]
+    fn a_hundred_callers_who_read_nothing_delay_only_their_own_streams() {
+        let budget = Budget::of_responses(&Limits::default(), &Metrics::new(Registry::new()));
+        let take = |id| budget.try_hold(&user(id), 256 << 10, Events::Own);
+        let _held: Vec<_> = (0..100).flat_map(|id| std::iter::from_fn(move || take(id))).collect();
+        assert!(budget.wait_for_caller_space(&user(99)).now_or_never().is_none());
+        assert!(budget.wait_for_stream_space().now_or_never().is_some() && take(100).is_some());
     }
 }

@@ -3,7 +3,8 @@
 //! none is free, the request is refused and the client retries on any node.
 //!
 //! While less than half of a class's permits are in use, no per-caller limit applies, so the caller usually need not be
-//! looked up. Of the remaining half, a single caller can take at most a quarter.
+//! looked up. Of the remaining half, a single caller can take at most a quarter. The last quarter is only for callers
+//! who hold few.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
@@ -105,6 +106,8 @@ type Counts = Arc<Mutex<HashMap<RateKey, usize>>>;
 
 /// One caller may hold at most `1 / CALLERS_MIN` of the permits to which per-caller limits apply.
 const CALLERS_MIN: usize = 4;
+/// It takes this many further callers to use up the last of those parts.
+const LAST_CALLERS_MIN: usize = 64;
 
 /// A permit for one request, released when it is dropped.
 pub struct Permit {
@@ -199,7 +202,11 @@ impl ConcurrencyLimiter {
         if let Some(caller) = caller {
             let mut counts = seats.counts.lock().expect("nothing panics while it holds the lock");
             let count = counts.entry(caller.clone()).or_default();
-            if *count >= seats.caller_max {
+            let count_max = match seats.free.available_permits() < seats.caller_max {
+                true => seats.caller_max.div_ceil(LAST_CALLERS_MIN),
+                false => seats.caller_max,
+            };
+            if *count >= count_max {
                 seats.refused.inc();
                 let detail = format!("this caller has too many {} on this node", class.plural());
                 // Close the connection. Otherwise this caller's refused requests could use up the node's connection
@@ -307,5 +314,17 @@ mod tests {
         drop(held);
         assert!(limiter.pool(Class::Read).counts.lock().unwrap().is_empty());
         assert_eq!(all(None).len(), 16);
+    }
+
+    #[test]
+    fn sixty_users_cannot_take_all_permits() {
+        let limiter = ConcurrencyLimiter::new(&Limits::default(), &Metrics::new(Registry::new()));
+        let take = |id| {
+            limiter
+                .try_acquire(Class::Write, Some(&RateKey::User(quorate_state_machine::UserId(id))))
+                .ok()
+        };
+        let _held: Vec<_> = (0..60).flat_map(|id| std::iter::from_fn(move || take(id))).collect();
+        assert!(take(60).is_some());
     }
 }

@@ -11,6 +11,6 @@ pub enum RateKey {
     /// All unauthenticated callers. They are refused later, and must not get a new bucket for each invalid name or
     /// token that they send.
     Anonymous,
-    /// The unauthenticated callers at one address. Used to limit slow request bodies.
+    /// The unauthenticated callers at one address. Used to limit slow and large request bodies.
     Address(IpAddr),
 }

@@ -7,6 +7,7 @@ use axum::body::Body;
 use bytes::Bytes;
 use futures::{StreamExt, stream};
 use quorate_api::{ApiConfig, Limits};
+use quorate_service::admission::client_address::RemoteAddr;
 use serde_json::json;
 use tower::ServiceExt;
 
@@ -109,6 +110,32 @@ async fn small_bodies_that_stall_count_for_their_caller() {
     node.send("POST", MESSAGES, &[("authorization", &ann)], long)
         .await
         .expect(201);
+}
+
+#[tokio::test(start_paused = true)]
+async fn large_bodies_without_a_token_leave_memory_to_other_addresses() {
+    let (node, _) =
+        node(|limits| (limits.bodies_bytes_max, limits.body_window) = (64 << 20, Duration::from_secs(20))).await;
+    let stalled = |host: u8, bytes: usize| {
+        let begun = stream::iter([Ok::<_, std::io::Error>(Bytes::from(vec![b' '; bytes]))]);
+        let body = Body::from_stream(begun.chain(stream::pending()));
+        let mut request = request("POST", "/v1/sessions", &[("content-type", "application/json")], body);
+        request
+            .extensions_mut()
+            .insert(RemoteAddr(([127, 0, 0, host], 1).into()));
+        request
+    };
+    // Each address tries for more than its 4 MiB. A refused body is drained for 2 s, and holds nothing meanwhile.
+    let bodies = (1..=4)
+        .flat_map(|host| [host; 8])
+        .map(|host| stalled(host, (1 << 20) / 3));
+    let _held: Vec<_> = bodies
+        .map(|body| tokio::spawn(node.router.clone().oneshot(body)))
+        .collect();
+    tokio::time::sleep(Duration::from_secs(3)).await;
+    assert!(admitted(&node, &mut Vec::new(), || stalled(5, 10)).await > 0);
+    let whole = stalled(6, 0).map(|_| Body::from("[".repeat(40_000)));
+    node.call(whole).await.expect(400);
 }
 
 #[tokio::test(start_paused = true)]
