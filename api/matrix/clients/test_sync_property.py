@@ -50,7 +50,7 @@ class Client:
             gap.insert(0, event)
         return gap
 
-    def check(self, messages, owner):
+    def check(self, messages):
         user, joined = self.user, [self.rooms[room_id] for room_id in self.timeline]
         assert set(self.timeline) == set(user.get(f"{CLIENT}/joined_rooms")["joined_rooms"])
         assert {room.name for room in joined} == {room["room"] for room in user.get("/v1/rooms")["rooms"]}
@@ -63,23 +63,7 @@ class Client:
             assert roles(state) == user.roles(room)
             assert state["m.room.name", ""]["content"]["name"] == user.get(room.v1)["title"]
             natives = unredacted(user.messages(room))
-            if state["m.room.history_visibility", ""]["content"]["history_visibility"] != "shared":
-                timeline = with_missed_changes(timeline, user, owner.events(room))
             assert render(timeline) == [render_native(native, messages[room]) for native in natives]
-
-
-def with_missed_changes(timeline, user, all_events):
-    """Adds the changes of messages from the user's absences. Matrix hides them, but /v1 shows their result."""
-    own, is_away = {event["event_id"]: event for event in timeline}, True
-    events = []
-    for event in all_events:
-        if event["type"] == "m.room.member" and event["state_key"] == user.id:
-            is_away = event["content"]["membership"] != "join"
-        if event["event_id"] in own:
-            events.append(own[event["event_id"]])
-        elif is_away and ("redacts" in event or relation(event).get("rel_type") in ("m.replace", "m.annotation")):
-            events.append(event)
-    return events
 
 
 def ids(events):
@@ -192,7 +176,7 @@ def test_the_folded_sync_equals_the_other_reads(seed, history):
                 client.user.url = rng.choice(URLS)
                 client.sync(limit=rng.randint(1, 4))
                 if rng.random() < CHECK_CHANCE or step == STEPS - 1:
-                    client.check(messages, ada)
+                    client.check(messages)
 
     # The run must not pass because nothing happened.
     assert min(done[api] for api in APIS) > STEPS / 5

@@ -5,7 +5,7 @@
 
 use std::ops::Range;
 
-use crate::access::room_state::{StoredContent, TimelineRow};
+use crate::access::room_state::{Relation, StoredContent, TimelineRow};
 use crate::access::stays::History;
 use crate::engine::codec;
 use crate::engine::prelude::*;
@@ -15,6 +15,11 @@ use crate::engine::rows::{FeedRow, MessageRowRef};
 pub(crate) trait ContentKey: for<'k> RowKey<'k> {
     /// Returns whether a user with this history of the row's room may read the row.
     fn is_in(&self, row: &RowOf<Self>, history: &History) -> bool;
+
+    /// Removes the parts of a readable row that the user may not read.
+    fn trim(&self, row: RowOf<Self>, _history: &History) -> RowOf<Self> {
+        row
+    }
 }
 
 pub(crate) type RowOf<K> = <K as RowKey<'static>>::Row;
@@ -34,7 +39,9 @@ parts_of_messages!(Message, MessageRevision, Original, Reactions, Reacted);
 
 impl ContentKey for at::Related {
     fn is_in(&self, _: &RowOf<Self>, history: &History) -> bool {
-        history.has_message(self.seq) && history.has_point(self.point)
+        let changes_message = self.relation != Relation::Other as u32;
+        history.has_message(self.seq)
+            && (history.has_point(self.point) || changes_message && history.reaches(self.point))
     }
 }
 
@@ -46,11 +53,20 @@ impl ContentKey for at::Feed {
 
 impl ContentKey for at::Timeline {
     fn is_in(&self, row: &TimelineRow, history: &History) -> bool {
-        let message = match row.content {
-            StoredContent::Related(seq, _) => Some(seq),
-            StoredContent::Inline(_) => row.redacts.and_then(|target| target.seq()),
+        let (message, is_change) = match row.content {
+            StoredContent::Related(seq, relation) => (Some(seq), relation != Relation::Other),
+            StoredContent::Inline(_) => (row.redacts.and_then(|target| target.seq()), row.redacts.is_some()),
         };
-        history.has_point(self.point) && message.is_none_or(|seq| history.has_message(seq))
+        (history.has_point(self.point) || is_change && history.reaches(self.point))
+            && message.is_none_or(|seq| history.has_message(seq))
+    }
+
+    fn trim(&self, mut row: TimelineRow, history: &History) -> TimelineRow {
+        // The reason of a redaction is no part of the redacted event.
+        if row.redacts.is_some() && !history.has_point(self.point) {
+            row.content = StoredContent::Inline("{}".to_owned());
+        }
+        row
     }
 }
 
@@ -99,7 +115,8 @@ impl<V: View + ?Sized> ContentReader<'_, V> {
 
     /// Decodes a value that a scan has found under the key.
     pub(crate) fn decode<K: ContentKey>(&self, key: K, value: &[u8]) -> Result<Option<RowOf<K>>, Fatal> {
-        Ok(Some(decode_unrestricted(value)?).filter(|row| key.is_in(row, self.history)))
+        let row = decode_unrestricted(value)?;
+        Ok(key.is_in(&row, self.history).then(|| key.trim(row, self.history)))
     }
 
     /// Scans up to `limit` keys in the range, from its end if `reverse`. A hidden row is `None`, so that the calling code

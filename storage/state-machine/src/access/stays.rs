@@ -45,7 +45,7 @@ impl Bound {
 
     /// Returns the bound at a point that follows all of the room's messages.
     pub(crate) fn after_messages(point: Point, tail: &RoomTailRow) -> Self {
-        Self::new(point, Seq(tail.last_seq.0 + 1))
+        Self::new(point, tail.seqs().end)
     }
 }
 
@@ -148,6 +148,12 @@ impl History {
 
     pub(crate) fn has_point(&self, point: Point) -> bool {
         self.points(point..point.next()).next().is_some()
+    }
+
+    /// Returns whether the point is before the end of the last stay. A member who returns learns what has become of the
+    /// messages of their earlier stays.
+    pub(crate) fn reaches(&self, point: Point) -> bool {
+        self.0.last().is_some_and(|stay| point < stay.end.point)
     }
 
     /// Returns whether a stay has any part of the revision.

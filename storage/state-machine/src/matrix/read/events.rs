@@ -116,12 +116,12 @@ impl RoomView<'_> {
         limit: usize,
         is_wanted: &dyn Fn(&Event) -> bool,
     ) -> Result<EventPage, Fatal> {
-        let mut stays = self.history.points(range);
-        let Some(last) = stays.next_back() else {
+        let Some(last) = self.history.points(range.clone()).next_back() else {
             return Ok(EventPage::default());
         };
         let mut page = self.events(last.clone(), true, limit, is_wanted)?;
-        page.next = page.next.or(stays.next().map(|_| last.start));
+        let has_earlier = range.start.max(self.visible.start) < last.start;
+        page.next = page.next.or(has_earlier.then_some(last.start));
         Ok(page)
     }
 
@@ -180,9 +180,21 @@ impl RoomView<'_> {
 
     /// Returns the first `limit` rows in the range, each with the point of its first event. A hidden row is `None`.
     fn rows(&self, range: &Range<Point>, backwards: bool, limit: usize) -> Result<Vec<(Point, Option<Stored>)>, Fatal> {
-        self.in_stays(range.clone(), backwards, limit, |part, limit| {
-            self.rows_of_stay(part, backwards, limit)
-        })
+        let mut rows = self.in_stays(range.clone(), backwards, limit, |part, limit| {
+            self.messages_of_stay(part, backwards, limit)
+        })?;
+        // The events between two stays may change readable messages.
+        if self.row.event_rev >= range.start.rev {
+            let [from, to] = [range.start, range.end].map(|point| at::Timeline { room: self.id, point });
+            let others = self.content().scan(from..to, backwards, limit)?.into_iter();
+            rows.extend(others.map(|(key, row)| (key.point, row.map(Box::new).map(Stored::Other))));
+        }
+        rows.sort_by_key(|(point, _)| *point);
+        if backwards {
+            rows.reverse();
+        }
+        rows.truncate(limit);
+        Ok(rows)
     }
 
     /// Calls `find` for the readable parts of the range, until it has returned `limit` items. It gets the number that is
@@ -203,7 +215,7 @@ impl RoomView<'_> {
         Ok(items)
     }
 
-    fn rows_of_stay(
+    fn messages_of_stay(
         &self,
         range: Range<Point>,
         backwards: bool,
@@ -222,15 +234,6 @@ impl RoomView<'_> {
                 }
             }
         }
-        if self.row.event_rev >= range.start.rev {
-            let [from, to] = [range.start, range.end].map(|point| at::Timeline { room, point });
-            let others = content.scan(from..to, backwards, limit)?.into_iter();
-            rows.extend(others.map(|(key, row)| (key.point, row.map(Box::new).map(Stored::Other))));
-        }
-        rows.sort_by_key(|(point, _)| *point);
-        if backwards {
-            rows.reverse();
-        }
         rows.truncate(limit);
         Ok(rows)
     }
@@ -243,7 +246,7 @@ impl RoomView<'_> {
             Some(Stored::Other(row)) => *row,
         };
         let (seq, relation) = match row.content {
-            StoredContent::Inline(_) if self.hides(point, &row)? || self.redacts_hidden_event(&row)? => {
+            StoredContent::Inline(_) if self.hides(point, &row)? || self.redacts_hidden_event(point, &row)? => {
                 return Ok(Vec::new());
             }
             StoredContent::Inline(_) => return Ok(vec![self.snapshot.inline_event(room, point, row)?]),
@@ -263,7 +266,7 @@ impl RoomView<'_> {
 
     /// Returns whether this is the redaction of a hidden event that is no message. The caller may have a state event from
     /// before their stay, and must learn of its redaction.
-    fn redacts_hidden_event(&self, row: &TimelineRow) -> Result<bool, Fatal> {
+    fn redacts_hidden_event(&self, redaction: Point, row: &TimelineRow) -> Result<bool, Fatal> {
         let Some(point) = row
             .redacts
             .filter(|target| target.seq().is_none() && !self.history.is_whole())
@@ -272,15 +275,16 @@ impl RoomView<'_> {
         };
         let key = at::Timeline { room: self.id, point };
         Ok(match self.snapshot.read.unrestricted().row(key)? {
-            Some(target) => target.state_key.is_none() && !key.is_in(&target, &self.history),
+            Some(target) if target.state_key.is_some() && self.history.has_point(redaction) => false,
+            Some(target) => !key.is_in(&target, &self.history),
             None => !self.history.has_point(point),
         })
     }
 
     fn render_message(&self, seq: Seq, mut row: MessageRow) -> Result<Vec<Event>, Fatal> {
         // The event of a native message is made from its present row. The caller gets nothing that may have been
-        // added to it while they were away.
-        let was_away = |rev| !self.history.has_revision(rev);
+        // added to it after their last stay.
+        let was_away = |rev| !self.history.reaches(Point::before(rev));
         let streaming = row.streaming.0;
         let has_grown = streaming != Streaming::Never && was_away(streaming.ended_rev().unwrap_or(row.rev));
         if was_away(row.rev) {

@@ -66,11 +66,15 @@ impl RoomView<'_> {
         backwards: bool,
         limit: usize,
     ) -> Result<Vec<Point>, Fatal> {
-        self.in_stays(range, backwards, limit, |part, limit| {
+        let find = |part: Range<Point>, limit| {
             let [from, to] = [part.start, part.end].map(|point| related_key(self.id, seq, relation, point));
             let rows = self.content().rows(from..to, backwards, limit)?;
             Ok(rows.into_iter().map(|(key, _)| key.point).collect())
-        })
+        };
+        match relation {
+            Relation::Other => self.in_stays(range, backwards, limit, find),
+            Relation::Edit | Relation::Annotation => find(range.start..range.end.min(self.visible.end), limit),
+        }
     }
 
     /// Returns the points of the first `limit` replies in the range.

@@ -31,7 +31,7 @@ use crate::matrix::{NativeRoom, directory, messages};
 pub struct RoomView<'a> {
     pub(super) snapshot: &'a Snapshot<'a>,
     pub id: RoomId,
-    /// From the first event that the caller may read to the last. The events between two stays are hidden.
+    /// From the first event that the caller may read to the last. Most events between two stays are hidden.
     pub visible: Range<Point>,
     pub(super) history: History,
     pub(super) row: MatrixRoomRow,
