@@ -17,6 +17,7 @@ pub(crate) mod directory;
 pub(crate) mod earlier_stays;
 mod enable;
 pub(crate) mod erasure;
+mod ignoring;
 mod messages;
 pub(crate) mod mirror;
 pub mod push_rules;

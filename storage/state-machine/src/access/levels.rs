@@ -12,6 +12,7 @@ use crate::access::event_kinds::{
 };
 use crate::access::room_state::{self, state_content, state_event};
 use crate::engine::prelude::*;
+use crate::engine::version::WRITE_GATE;
 use crate::entity::{Role, RoomKind, Senders};
 use crate::lists::refusals::matrix::MatrixRefusal;
 
@@ -214,6 +215,50 @@ pub(crate) fn check_send<V: View + ?Sized>(
     kind: &str,
 ) -> Result<(), Stop> {
     MatrixRefusal::LevelTooLow.unless(!room.is_matrix.0 || Power::of(read, who, room)?.may_send(kind))
+}
+
+/// What a command of `/v1` removes from a room for all its members.
+#[derive(PartialEq)]
+pub(crate) enum Removal {
+    Messages,
+    Room,
+}
+
+/// Refuses an owner of a Matrix room who could not reach the same by redacting all events and kicking all members.
+pub(crate) fn check_removal<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    room: &RoomNameRow,
+    removal: Removal,
+) -> Result<(), Stop> {
+    if !room.is_matrix.0 || who.is_admin() || read.version()? < WRITE_GATE {
+        return Ok(());
+    }
+    let power = Power::of(read, who, room)?;
+    let listed = &power.levels["users"];
+    let peers = keys(listed).filter(|id| listed[id].as_i64() >= Some(power.own));
+    // A listed user may have left. Each member with such a level is an owner.
+    let is_highest = peers.count() <= 1 || read.tail(room.room)?.owners <= 1;
+    MatrixRefusal::LevelTooLow.unless(power.may_redact(false))?;
+    MatrixRefusal::NotHighestLevel.unless(removal == Removal::Messages || power.may_kick() && is_highest)
+}
+
+/// Returns whether the levels let only moderators send.
+pub(crate) fn is_read_only(levels: &Value) -> bool {
+    levels["events_default"].as_i64() >= Some(MODERATOR)
+}
+
+/// Makes a Matrix room's levels show whether only moderators send. Reactions and redactions keep their levels.
+pub(crate) fn set_read_only(levels: &mut Value, wanted: bool) {
+    if is_read_only(levels) == wanted {
+        return;
+    }
+    for kind in [REACTION, REDACTION] {
+        if wanted && levels["events"][kind].is_null() {
+            levels["events"][kind] = levels["events_default"].as_i64().unwrap_or(0).into();
+        }
+    }
+    levels["events_default"] = if wanted { MODERATOR } else { 0 }.into();
 }
 
 /// Returns the role that the room's power levels give a user, if they have changed after the revision.

@@ -66,7 +66,7 @@ impl<'a> RoomAccess<'a> {
         bans::check(read, who, name, room)?;
         let role = read.role(who, room.room)?;
         let is_peer =
-            room.kind == RoomKind::Direct && role.is_some() && !who.is_admin() && read.version()? >= DIRECT_ROOM_RIGHTS;
+            read.is_direct(room)? && role.is_some() && !who.is_admin() && read.version()? >= DIRECT_ROOM_RIGHTS;
         Ok(Self {
             name,
             is_public: room.kind == RoomKind::Public && who.rights.public_rooms,
@@ -193,20 +193,18 @@ impl<'a> RoomAccess<'a> {
         } else {
             RoomAction::Redact
         };
-        self.check_by(|power| power.may_redact(own), self.may_remove(own), action)
+        self.check_removal(own, action)
     }
 
     /// Checks that the caller may remove a reaction. `own` is true if it is the caller's.
     pub(crate) fn check_remove_reaction(&self, own: bool) -> Result<(), Stop> {
-        self.check_by(
-            |power| power.may_redact(own),
-            self.may_remove(own),
-            RoomAction::RemoveReaction,
-        )
+        self.check_removal(own, RoomAction::RemoveReaction)
     }
 
-    fn may_remove(&self, own: bool) -> bool {
-        (self.is_moderator() && !self.is_peer) || (own && self.can_read_and_write())
+    fn check_removal(&self, own: bool, rule: RoomAction) -> Result<(), Stop> {
+        self.check(own || !self.is_peer, rule)?;
+        let by_role = self.is_moderator() || (own && self.can_read_and_write());
+        self.check_by(|power| power.may_redact(own), by_role, rule)
     }
 
     pub(crate) fn check_reports(&self) -> Result<(), Stop> {
@@ -239,7 +237,9 @@ impl<'a> RoomAccess<'a> {
     /// Decides `by_level` for a member of a Matrix room, and `by_role` otherwise.
     fn check_by(&self, by_level: impl FnOnce(&Power) -> bool, by_role: bool, rule: RoomAction) -> Result<(), Stop> {
         match &self.power {
-            Some(power) if self.role.is_some() => MatrixRefusal::LevelTooLow.unless(by_level(power)),
+            Some(power) if self.role.is_some() && self.blocked_by.is_none() => {
+                MatrixRefusal::LevelTooLow.unless(by_level(power))
+            }
             _ => self.check(by_role, rule),
         }
     }

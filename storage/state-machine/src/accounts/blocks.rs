@@ -4,8 +4,8 @@
 use crate::accounts::former_accounts;
 use crate::engine::prelude::*;
 use crate::engine::private_events::{self, PrivateEvent};
-use crate::engine::version::{MODERATION, MODERATION_TOOLS};
-use crate::entity::RoomKind;
+use crate::engine::version::{MODERATION, MODERATION_TOOLS, WRITE_GATE};
+
 use crate::names;
 use crate::policy::enforce;
 
@@ -52,29 +52,71 @@ impl Rules for BlockUser {
         if user == UserId::ROOT || user == other {
             return Err(Refusal::CannotBlock { user: name }.into());
         }
-        if now.is_empty() != self.blocked {
-            return Ok(Applied::new(Changed));
+        let blocked = self.blocked;
+        if !change(context, user, vec![BlockChange { other, name, blocked }])? {
+            return Err(too_many());
         }
-        if self.blocked {
-            if count(context, user)? >= BLOCKED_MAX {
-                let users_max = BLOCKED_MAX as u64;
-                return Err(Refusal::TooManyBlocked { users_max }.into());
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// A block that begins or ends.
+pub(crate) struct BlockChange {
+    pub(crate) other: UserId,
+    /// It is empty for a deleted user.
+    pub(crate) name: String,
+    pub(crate) blocked: bool,
+}
+
+/// Changes the blocks that `user` has set. Returns false if it has left out a block because of [`BLOCKED_MAX`].
+pub(crate) fn change<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    wanted: Vec<BlockChange>,
+) -> Result<bool, Fatal> {
+    let (mut made, mut known_count, mut has_all) = (Vec::new(), None, true);
+    for change @ BlockChange { other, blocked, .. } in wanted {
+        let now = blocks_of(&context.read(), other, user)?;
+        if now.is_empty() != blocked {
+            continue;
+        }
+        if blocked {
+            let count = known_count.map_or_else(|| count(context, user), Ok)?;
+            known_count = Some(count + 1);
+            if count >= BLOCKED_MAX {
+                has_all = false;
+                continue;
             }
             let (at_ms, rev) = (context.wall_ms, context.rev);
             context.put(at::Blocked { user, other }, &BlockedRow { at_ms, rev });
             context.put(at::Shunned { user: other }, &EverBlockedRow {});
-            if context.version >= MODERATION_TOOLS {
-                context.announce(Change::Blocked(user, &name))?;
-            }
         }
         for (key, _) in now {
             context.delete(key);
         }
-        let blocked = self.blocked;
-        private_events::record(context, user, PrivateEvent::Blocked { user: name, blocked })?;
-        context.touch(Touched::Data { user });
-        Ok(Applied::new(Changed))
+        made.push(change);
     }
+    if !made.is_empty() && context.version >= MODERATION_TOOLS {
+        context.announce(Change::Blocks(user, &made))?;
+    }
+    for BlockChange { name, blocked, .. } in made {
+        if !name.is_empty() {
+            private_events::record(context, user, PrivateEvent::Blocked { user: name, blocked })?;
+        }
+        context.touch(Touched::Data { user });
+    }
+    Ok(has_all)
+}
+
+pub(crate) fn too_many() -> Stop {
+    let users_max = BLOCKED_MAX as u64;
+    Refusal::TooManyBlocked { users_max }.into()
+}
+
+/// Returns whether what the caller sends to `user` alone must be dropped, because that user has blocked the caller.
+pub(crate) fn is_unwanted<V: View>(context: &Context<'_, V>, user: UserId) -> Result<bool, Fatal> {
+    let is_exempt = context.version < WRITE_GATE || context.caller.is_admin();
+    Ok(!is_exempt && is_blocked(&context.read(), context.caller.id, user)?)
 }
 
 /// Counts the users that `user` has blocked. At the limit, it first removes the blocks of deleted users.
@@ -169,7 +211,7 @@ pub(crate) fn blocker_in<V: View + ?Sized>(
     who: &AuthenticatedCaller,
     room: &RoomNameRow,
 ) -> Result<Option<String>, Fatal> {
-    if room.kind != RoomKind::Direct || who.is_admin() || ever_blocked_ids(read, who.id)?.is_empty() {
+    if !read.is_direct(room)? || who.is_admin() || ever_blocked_ids(read, who.id)?.is_empty() {
         return Ok(None);
     }
     for (key, value) in read.pairs(&KeyGroup::of::<at::Member>(room.room), 2)? {

@@ -328,8 +328,7 @@ fn require_sender<V: View + ?Sized>(
     name: &str,
 ) -> Result<RoomId, Stop> {
     let found = require_member(read, who, name)?;
-    blocks::check_direct(read, who, &found)?;
-    posting::check_sender(read, who, &found)?;
+    posting::check_message(read, who, &found)?;
     Ok(found.room)
 }
 

@@ -249,8 +249,7 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: UpdateMessage) -> Result
     let mut row = read.require_message(&context.caller, &found, &room_name, seq)?;
     let own = row.sender == context.caller.id || context.caller.is_admin();
     RoomAccess::of(&read, &context.caller, &room_name, &found)?.check_edit(own)?;
-    blocks::check_direct(&read, &context.caller, &found)?;
-    posting::check_sender(&read, &context.caller, &found)?;
+    posting::check_message(&read, &context.caller, &found)?;
     mentions::check_mention_room(context, &room_name, &found, mentions.iter())?;
     context.check_conditions(Some(row.rev))?;
     if row.text.is_none() {

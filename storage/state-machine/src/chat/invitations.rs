@@ -5,6 +5,7 @@
 use crate::access::bans;
 use crate::access::roles::RoomAccess;
 use crate::accounts::blocks;
+use crate::accounts::blocks::BlockChange;
 use crate::accounts::retained::is_retained;
 use crate::chat::members;
 use crate::engine::prelude::*;
@@ -205,13 +206,17 @@ fn is_full<V: View>(context: &Context<'_, V>, invitations: &KeyGroup) -> Result<
         == INVITATIONS_MAX)
 }
 
-/// Deletes the invitations that `user` got from the user named `by`.
-pub(crate) fn delete_from<V: View>(context: &mut Context<'_, V>, user: UserId, by: &str) -> Result<(), Fatal> {
+/// Deletes the invitations that `user` got from those whom they have just blocked.
+pub(crate) fn delete_from_blocked<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    changes: &[BlockChange],
+) -> Result<(), Fatal> {
     for room in rooms_of(context, user)? {
         let sender = context
             .read()
             .user_named(&context.read().require(at::Invitation { room, user })?.by)?;
-        if sender.is_some_and(|sender| sender.name == by) {
+        if sender.is_some_and(|sender| changes.iter().any(|it| it.blocked && it.other == sender.id)) {
             let name = context.read().room(room)?.name;
             delete(context, (room, &name), user)?;
         }

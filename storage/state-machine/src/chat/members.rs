@@ -11,6 +11,7 @@ use crate::chat::{hiding, invitations, posting};
 use crate::engine::apply::Joined;
 use crate::engine::prelude::*;
 use crate::engine::private_events::{self, PrivateEvent};
+use crate::engine::version::WRITE_GATE;
 use crate::engine::version::{DIRECT_ROOM_RIGHTS, MODERATION, VERSION_FIRST};
 use crate::entity::{Member, Role, RoomKind};
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
@@ -192,8 +193,7 @@ impl TypedQuery for CheckTyping {
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Typist, Stop> {
         let found = read.accessible_room(who, &self.room)?;
-        blocks::check_direct(read, who, &found)?;
-        posting::check_sender(read, who, &found)?;
+        posting::check_message(read, who, &found)?;
         let room = found.room;
         Ok(Typist {
             room,
@@ -304,7 +304,9 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
         return Err(fixed_members(room_name).into());
     }
     Restriction::GuestRole.unless(!named.is_guest || wanted == Role::Member)?;
-    if added.is_some() && !context.caller.rights.add_members {
+    // Matrix has no way to make somebody a member without their consent.
+    let needs_consent = found.is_matrix.0 && !context.caller.is_admin() && context.version >= WRITE_GATE;
+    if added.is_some() && (needs_consent || !context.caller.rights.add_members) {
         if !is_invited {
             invitations::create(context, (room, room_name.to_owned()), id)?;
         }

@@ -1,6 +1,8 @@
-//! Read-only rooms and slow mode. The room's name row, which a send reads anyway, holds both settings.
+//! The gate for writing in a room (docs/adr/0040-the-gate-for-writing.md): blocks, read-only rooms and slow mode. The
+//! room's name row, which a send reads anyway, holds the settings.
 
 use crate::access::{event_kinds, levels};
+use crate::accounts::blocks;
 use crate::chat::rooms::{self, UpdateRoom};
 use crate::engine::prelude::*;
 use crate::engine::version::MODERATION_TOOLS;
@@ -63,13 +65,41 @@ impl Idempotent for UpdatePosting {
     }
 }
 
-/// Refuses a caller who may read the room, but may not send or edit messages in it.
+/// Refuses a caller who may read the room, but may not send or edit messages, signal, type or call in it.
+pub(crate) fn check_message<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    room: &RoomNameRow,
+) -> Result<(), Stop> {
+    blocks::check_direct(read, who, room)?;
+    check_sender(read, who, room)
+}
+
+/// Like [`check_message`], for a Matrix event of any type. The level for that type is checked with the event.
+pub(crate) fn check_event<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    room: &RoomNameRow,
+) -> Result<(), Stop> {
+    blocks::check_direct(read, who, room)?;
+    check_read_only(read, who, room)
+}
+
+/// The part of [`check_message`] that does not hold for a repeated send.
 pub(crate) fn check_sender<V: View + ?Sized>(
     read: &Reader<'_, V>,
     who: &AuthenticatedCaller,
     room: &RoomNameRow,
 ) -> Result<(), Stop> {
     levels::check_send(read, who, room, event_kinds::MESSAGE)?;
+    check_read_only(read, who, room)
+}
+
+fn check_read_only<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    room: &RoomNameRow,
+) -> Result<(), Stop> {
     let senders = room.posting.0.send;
     let needed = match senders {
         Senders::All => return Ok(()),
@@ -115,9 +145,14 @@ pub(crate) fn charge_slow_mode<V: View>(
     found: &RoomNameRow,
     count: u64,
 ) -> Result<(), Stop> {
-    let (room, user, now_ms) = (found.room, context.caller.id, context.now_ms());
-    if check_slow_mode(&context.read(), &context.caller, found, count, now_ms)? {
-        context.put_invisible(at::LastSent { room, user }, &LastSentRow(now_ms));
+    if check_slow_mode(&context.read(), &context.caller, found, count, context.now_ms())? {
+        begin_wait(context, found.room);
     }
     Ok(())
+}
+
+/// Begins the caller's wait in a room with slow mode.
+pub(crate) fn begin_wait<V: View>(context: &mut Context<'_, V>, room: RoomId) {
+    let (user, now_ms) = (context.caller.id, context.now_ms());
+    context.put_invisible(at::LastSent { room, user }, &LastSentRow(now_ms));
 }

@@ -6,6 +6,7 @@ pub(crate) mod retention;
 use std::collections::BTreeSet;
 
 use self::retention::RetentionPatch;
+use crate::access::levels::{self, Removal};
 use crate::access::roles::{RoomAccess, RoomFields};
 use crate::access::rooms;
 use crate::access::stays::History;
@@ -390,6 +391,7 @@ pub(crate) fn insert<V: View>(
             join: Since(None),
             is_matrix: Since(false),
             undeleted_rev: Since::default(),
+            is_direct_chat: Since(false),
             hides_history: Since(false),
         },
     );
@@ -470,6 +472,7 @@ pub(super) fn update<V: View>(
     let room = found.room;
     if matches!(retention, Patch::Set(_)) {
         check_may_delete(context, &found)?;
+        levels::check_removal(&context.read(), &context.caller, &found, Removal::Messages)?;
     }
     if found.kind == RoomKind::Direct && join != Patch::Keep {
         return Err(Refusal::FixedMembers { room: name }.into());
@@ -534,7 +537,7 @@ pub(super) fn update<V: View>(
 
 /// Refuses to delete the messages of a direct room if the policy forbids it.
 pub(crate) fn check_may_delete<V: View>(context: &Context<'_, V>, room: &RoomNameRow) -> Result<(), Stop> {
-    Restriction::DeleteDirectRoom.unless(room.kind != RoomKind::Direct || context.caller.rights.delete_direct_rooms)
+    Restriction::DeleteDirectRoom.unless(!context.read().is_direct(room)? || context.caller.rights.delete_direct_rooms)
 }
 
 /// Returns the named room, if the caller passes `check` and the request's conditions hold.

@@ -62,8 +62,7 @@ impl TypedQuery for RouteSignal {
             let room = self.room.clone();
             return Err(Refusal::NotAMember { room }.into());
         }
-        blocks::check_direct(read, who, &found)?;
-        posting::check_sender(read, who, &found)?;
+        posting::check_message(read, who, &found)?;
         let to = match &self.to {
             Some(name) => match read.user_named(name)? {
                 Some(user) if read.member(room, user.id, &user.name)?.is_some() => Some((user.id, user.name)),

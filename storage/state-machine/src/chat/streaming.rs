@@ -237,8 +237,7 @@ impl Rules for RequestStop {
         if !is_allowed {
             return Err(ChatRefusal::StopForbidden.into());
         }
-        blocks::check_direct(&read, who, &found)?;
-        posting::check_sender(&read, who, &found)?;
+        posting::check_message(&read, who, &found)?;
         context.check_conditions(Some(message.rev))?;
         if let Some(mut row) = read.row(at::Streaming { room, seq })? {
             row.is_stop_requested = true;
@@ -337,8 +336,7 @@ fn require_own<V: View + ?Sized>(
     if message.sender != who.id {
         return Err(ChatRefusal::AppendForbidden.into());
     }
-    blocks::check_direct(read, who, &found)?;
-    posting::check_sender(read, who, &found)?;
+    posting::check_message(read, who, &found)?;
     let room = found.room;
     let row = read.row(at::Streaming { room, seq })?;
     Ok((room, message, row.ok_or(ChatRefusal::NotStreaming { seq })?))

@@ -1,5 +1,6 @@
 //! Deleting a room.
 
+use crate::access::levels::{self, Removal};
 use crate::chat::rooms::{authorize, check_may_delete};
 use crate::chat::{files, invitations};
 use crate::engine::prelude::*;
@@ -36,6 +37,7 @@ impl Rules for DeleteRoom {
 fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Applied<Deleted>, Stop> {
     let found = authorize(context, name, |caller| caller.check_delete())?;
     check_may_delete(context, &found)?;
+    levels::check_removal(&context.read(), &context.caller, &found, Removal::Room)?;
     match undo::rooms::retain(context, found)? {
         true => remove_retained(context, found.room, name)?,
         false => remove(context, found.room, name)?,

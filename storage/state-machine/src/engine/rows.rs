@@ -214,6 +214,8 @@ pub(crate) struct RoomNameRow {
     pub(crate) undeleted_rev: Since<6, Revision>,
     /// A copy of the field in `RoomRow`.
     pub(crate) hides_history: Since<6, bool>,
+    /// True if a Matrix client began the room as a direct chat: see [`crate::engine::read::Reader::is_direct`].
+    pub(crate) is_direct_chat: Since<6, bool>,
 }
 
 impl RoomNameRow {

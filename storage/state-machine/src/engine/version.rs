@@ -193,6 +193,9 @@ pub const SHARED_CERTIFICATE: u32 = 6;
 /// The version from which members read their earlier stays, and native groups can hide their history.
 pub(crate) const STAYS: u32 = 6;
 
+/// The version from which every Matrix event passes the gate for writing, and ignoring a user blocks them.
+pub(crate) const WRITE_GATE: u32 = 6;
+
 const _: () = assert!(VERSION_FIRST <= VERSION_MAX && VERSION_MIN <= VERSION_MAX);
 
 /// Reads the cluster version.

@@ -4,6 +4,7 @@
 //! Matrix clients see of it.
 
 use crate::access::history::MatrixMemberRow;
+use crate::accounts::blocks::BlockChange;
 use crate::accounts::sessions::row::SessionRow;
 use crate::bus::consumers::bots;
 use crate::bus::{eviction, hooks};
@@ -24,8 +25,8 @@ pub(crate) enum Change<'a> {
     ProfileChanged(UserId),
     /// The user can no longer act as a bot.
     BotEnded(UserId),
-    /// The user has blocked the user of this name.
-    Blocked(UserId, &'a str),
+    /// The user has blocked or unblocked others.
+    Blocks(UserId, &'a [BlockChange]),
     /// The user is suspended from now on, or is no longer.
     SuspensionChanged(UserId, bool),
     /// The sessions of a deleted user have ended.
@@ -81,7 +82,7 @@ impl Change<'_> {
             self,
             Self::UserCreated(_)
                 | Self::BotEnded(_)
-                | Self::Blocked(..)
+                | Self::Blocks(..)
                 | Self::SuspensionChanged(..)
                 | Self::UserDeleted(_)
                 | Self::UserErased(_)
@@ -122,7 +123,7 @@ impl<V: View> Context<'_, V> {
         }
         match change {
             Change::BotEnded(user) => bots::delete_group(self, user)?,
-            Change::Blocked(user, name) => invitations::delete_from(self, user, name)?,
+            Change::Blocks(user, changes) => invitations::delete_from_blocked(self, user, changes)?,
             Change::SuspensionChanged(user, is_suspended) => hooks::set_suspended(self, user, is_suspended)?,
             Change::SessionEnded(key, ..) => push::remove_of_session(self, key.user, key.began)?,
             Change::BeforeMemberRead(room, user) => undo::members::restore_now(self, room, user)?,

@@ -1,12 +1,13 @@
 //! What a user's clients store for each other: account data, tags, and which rooms the user has forgotten.
 
-use super::content;
 use super::rows::AccountDataRow;
+use super::{content, ignoring};
 use crate::access::event_kinds::TAG;
 use crate::access::history::{MatrixMemberRow, Membership};
 use crate::access::room_state;
+use crate::accounts::blocks;
 use crate::engine::prelude::*;
-use crate::engine::version::MATRIX;
+use crate::engine::version::{MATRIX, WRITE_GATE};
 use crate::lists::refusals::matrix::MatrixRefusal;
 
 /// The maximum size of one item. The list of direct rooms is the largest that clients store.
@@ -48,7 +49,7 @@ impl PutAccountData {
 
 impl Rules for PutAccountData {
     const PROPERTIES: Properties = Properties::new(MATRIX, Guests::Allowed);
-    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -64,9 +65,24 @@ impl Rules for PutAccountData {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
-        super::begin(context)?;
+        // A block ends invitations, whose events the mirror writes.
+        context.caller = super::caller(&context.read(), &context.caller)?;
+        context.check_conditions(None)?;
         let (user, room) = (context.caller.id, self.room);
         match self.edit {
+            Edit::Item { kind, content }
+                if (at::AccountData {
+                    user,
+                    room,
+                    kind: &kind,
+                }) == ignoring::key(user) =>
+            {
+                let (before, who) = (ignoring::list(&context.read(), user)?, context.caller.clone());
+                put(context, room, &kind, content)?;
+                if context.version >= WRITE_GATE && !ignoring::follow_list(context, &who, &before)? {
+                    return Err(blocks::too_many());
+                }
+            }
             Edit::Item { kind, content } => put(context, room, &kind, content)?,
             Edit::Tag { tag, content } => {
                 let before = context.read().row(at::AccountData { user, room, kind: TAG })?;
@@ -89,11 +105,17 @@ pub(super) fn put<V: View>(
     kind: &str,
     content: String,
 ) -> Result<(), Stop> {
-    let (user, rev) = (context.caller.id, context.rev);
-    let before = context
-        .read()
-        .row(at::AccountData { user, room, kind })?
-        .map(|row| row.content);
+    let user = context.caller.id;
+    put_at(context, at::AccountData { user, room, kind }, content)
+}
+
+pub(super) fn put_at<V: View>(
+    context: &mut Context<'_, V>,
+    key: at::AccountData<'_>,
+    content: String,
+) -> Result<(), Stop> {
+    let (at::AccountData { user, room, kind }, rev) = (key, context.rev);
+    let before = context.read().row(key)?.map(|row| row.content);
     if before.as_ref() == Some(&content) {
         return Ok(());
     }
@@ -103,7 +125,7 @@ pub(super) fn put<V: View>(
     MatrixRefusal::AccountDataTooLarge
         .unless(content.len() <= ITEM_BYTES_MAX && account.data_bytes <= USER_DATA_BYTES_MAX)?;
     context.put(at::MatrixUser { user }, &account);
-    context.put(at::AccountData { user, room, kind }, &AccountDataRow { content, rev });
+    context.put(key, &AccountDataRow { content, rev });
     context.touch(Touched::AccountData { user, room });
     Ok(())
 }

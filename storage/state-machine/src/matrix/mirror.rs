@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::rows::{OriginalRow, PublishedRow};
 use super::timeline::Timeline;
-use super::{devices, directory, enable, erasure, messages, undo, users};
+use super::{devices, directory, enable, erasure, ignoring, messages, undo, users};
 use crate::access::event_ids::{EventId, Point};
 use crate::access::event_kinds::{
     CREATE, HISTORY_VISIBILITY, JOIN_RULES, MESSAGE, NAME, PINNED_EVENTS, POWER_LEVELS, REACTION, ROOM_VERSION,
@@ -16,8 +16,8 @@ use crate::accounts::retained::is_retained;
 use crate::chat::{pins, reactions};
 use crate::engine::apply::timers;
 use crate::engine::prelude::*;
-use crate::engine::version::UNDO;
-use crate::entity::{Role, RoomKind};
+use crate::engine::version::{UNDO, WRITE_GATE};
+use crate::entity::{Role, RoomKind, Senders};
 use crate::lists::keys::Expiring;
 
 /// The maximum number of rooms that are told of a new profile. The user's other rooms keep the earlier one.
@@ -59,9 +59,8 @@ pub(crate) fn follow<V: View>(context: &mut Context<'_, V>, change: Change<'_>) 
         Change::ReceiptsReturned(room, user, receipts) => undo::restore_receipts(context, room, user, receipts.clone()),
         Change::NotReturned(room, user) => undo::leave(context, room, user),
         Change::MembersReturned => enable::continue_backfill(context),
-        Change::BotEnded(_) | Change::Blocked(..) | Change::SuspensionChanged(..) | Change::BeforeMemberRead(..) => {
-            Ok(())
-        }
+        Change::Blocks(user, changes) => ignoring::follow_blocks(context, user, changes),
+        Change::BotEnded(_) | Change::SuspensionChanged(..) | Change::BeforeMemberRead(..) => Ok(()),
     }
 }
 
@@ -111,6 +110,10 @@ pub(super) fn room_changed<V: View>(
     if is_native && before.posting != after.posting {
         let users = state_content(&timeline.context.read(), room, POWER_LEVELS)?["users"].take();
         timeline.put_state(POWER_LEVELS, "", &levels::of_native_room(after, &users))?;
+    }
+    let [was_read_only, is_read_only] = [before, after].map(|row| row.posting.0.send == Senders::Moderators);
+    if was_read_only != is_read_only {
+        timeline.mirror_read_only(is_read_only)?;
     }
     Ok(())
 }
@@ -350,6 +353,16 @@ impl<V: View> Timeline<'_, '_, V> {
             None if !is_matrix => self.mirror_role(user, Role::Member, is_matrix),
             _ => Ok(()),
         }
+    }
+
+    /// Makes the power levels of a Matrix room tell clients whether only moderators send.
+    pub(super) fn mirror_read_only(&mut self, is_read_only: bool) -> Result<(), Fatal> {
+        if self.row.is_native || self.context.version < WRITE_GATE {
+            return Ok(());
+        }
+        let mut content = state_content(&self.context.read(), self.room, POWER_LEVELS)?;
+        levels::set_read_only(&mut content, is_read_only);
+        self.put_state(POWER_LEVELS, "", &content).map(drop)
     }
 
     pub(super) fn mirror_role(&mut self, user: UserId, role: Role, is_matrix: bool) -> Result<(), Fatal> {

@@ -1,5 +1,6 @@
 //! Sends one event of any type. Each kind of event has a file that stores it and runs its native commands.
 
+mod gate;
 mod member;
 mod message;
 mod redaction;
@@ -7,6 +8,7 @@ mod state;
 
 use serde_json::Value;
 
+pub(super) use self::member::mark_direct_chat;
 pub(crate) use self::state::STATE_BYTES_MAX;
 use super::content::{self, EVENT_BYTES_MAX};
 use super::rows::SentTransactionRow;
@@ -14,6 +16,7 @@ use super::{NativeRoom, devices, users};
 use crate::access::event_ids::{EventId, Point};
 use crate::access::event_kinds::{CREATE, MEMBER, MESSAGE, REDACTION};
 use crate::access::room_state::{self, Transaction};
+use crate::chat::posting;
 use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
 use crate::fields;
@@ -176,7 +179,21 @@ pub(super) fn store<V: View>(
     event: SendEvent,
     transaction: Option<Transaction>,
 ) -> Result<Point, Stop> {
-    let content = room_state::parse(&event.content);
+    let (room, mut content) = (event.room, room_state::parse(&event.content));
+    let is_slowed = gate::admit(context, &event, &mut content)?;
+    let point = store_by_type(context, event, content, transaction)?;
+    if is_slowed {
+        posting::begin_wait(context, room);
+    }
+    Ok(point)
+}
+
+fn store_by_type<V: View>(
+    context: &mut Context<'_, V>,
+    event: SendEvent,
+    content: Value,
+    transaction: Option<Transaction>,
+) -> Result<Point, Stop> {
     if let (MEMBER, Some(user_id)) = (event.kind.as_str(), &event.state_key) {
         return member::put(context, event.room, user_id, content, event.expects_ban);
     }

@@ -6,6 +6,7 @@
 pub use crate::access::bans::BanRow;
 use crate::access::bans::bans_of;
 use crate::access::roles::RoomAccess;
+use crate::accounts::blocks;
 use crate::accounts::former_accounts;
 use crate::chat::{invitations, members};
 use crate::engine::prelude::*;
@@ -87,6 +88,12 @@ impl Rules for BanUser {
             context.delete(key);
         }
         if let Some(NewBan { until_ms, reason }) = ban {
+            // The banned user reads the reason.
+            let reason = if blocks::is_unwanted(context, user)? {
+                None
+            } else {
+                reason
+            };
             let left_ms = until_ms.map(|until| until.saturating_sub(context.wall_ms));
             let row = BanRow {
                 by: context.caller.name.clone(),

@@ -266,6 +266,7 @@ fn rows() {
     );
     golden(
         RoomNameRow {
+            is_direct_chat: Since(false),
             posting: Since::default(),
             room: RoomId(3),
             kind: RoomKind::Direct,

@@ -61,6 +61,8 @@ pub enum MatrixRefusal {
     SenderTaken,
     ServiceMovedOn,
     UserIdTaken,
+    #[doc(hidden)]
+    NotHighestLevel,
 }
 
 impl MatrixRefusal {
@@ -75,6 +77,7 @@ impl MatrixRefusal {
             | Self::Root
             | Self::NotInRoom
             | Self::LevelTooLow
+            | Self::NotHighestLevel
             | Self::FixedInNativeRoom
             | Self::FixedState
             | Self::StateOfOtherUser
@@ -122,6 +125,7 @@ impl MatrixRefusal {
             Self::Root => "root cannot use the Matrix API: sign in as a user",
             Self::NotInRoom => "there is no such room, or you are not in it",
             Self::LevelTooLow => "your power level in the room is too low for this",
+            Self::NotHighestLevel => "only a member who may remove all other members can delete a Matrix room",
             Self::InvalidValue => "a value in the event is malformed or too long",
             Self::InvalidLevels => "power levels must be integers, and the keys of `users` must be user ids",
             Self::FixedInNativeRoom => {

@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use super::key_changes;
 use crate::access::room_state;
+use crate::accounts::blocks;
 use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
 use crate::lists::refusals::matrix::MatrixRefusal;
@@ -274,6 +275,9 @@ fn claim<V: View>(
     id: &str,
     algorithm: &str,
 ) -> Result<Option<PublicKey>, Fatal> {
+    if blocks::is_unwanted(context, user)? {
+        return Ok(None);
+    }
     let (read, key) = (context.read(), at::MatrixDevice { user, device: id });
     let Some(mut row) = read.row(key)? else { return Ok(None) };
     let device = row.number;

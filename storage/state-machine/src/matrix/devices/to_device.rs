@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::key_changes;
 use crate::access::event_ids::Point;
+use crate::accounts::blocks;
 use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
 use crate::lists::refusals::matrix::MatrixRefusal;
@@ -103,6 +104,9 @@ impl Rules for SendToDevices {
             return Ok(Applied { answer, replayed: true });
         }
         for (&user, contents) in &self.messages {
+            if blocks::is_unwanted(context, user)? {
+                continue;
+            }
             for (id, device) in devices::of_user(&context.read(), user)? {
                 let Some(content) = contents.get(&id).or(contents.get("*")) else {
                     continue;

@@ -7,6 +7,7 @@ use crate::access::history::Membership::{self, Ban, Join, Leave};
 use crate::chat::invitations::Invite;
 use crate::chat::members::{PutMember, RemoveMember};
 use crate::engine::prelude::*;
+use crate::engine::version::WRITE_GATE;
 use crate::entity::RoomKind;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::timeline::Timeline;
@@ -111,10 +112,29 @@ pub(super) fn put<V: View>(
         (Join, _, _) | (_, _, false) => return Err(MatrixRefusal::WrongMembership.into()),
         _ => return Err(MatrixRefusal::NotInRoom.into()),
     }
+    if context.version >= WRITE_GATE && context.read().tail(room)?.members == 1 {
+        mark_direct_chat(context, room, &content)?;
+    }
     let mut timeline = Timeline::require(context, room)?;
     let point = timeline.put_member(id, wanted, content)?;
     timeline.mirror_member(id)?;
     Ok(point)
+}
+
+/// Gives a Matrix room the rules of a direct room, if this content of a member event invites to a direct chat.
+pub(crate) fn mark_direct_chat<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    content: &Value,
+) -> Result<(), Fatal> {
+    if content["membership"] == "invite"
+        && content["is_direct"] == true
+        && let Ok(NativeRoom { name, mut found }) = split_fatal(NativeRoom::find(&context.read(), room))?
+    {
+        found.is_direct_chat.0 = found.is_matrix.0;
+        context.put_invisible(at::RoomName { name: &name }, &found);
+    }
+    Ok(())
 }
 
 /// Counts a reason or another added field as a message. Beyond the quota it is dropped, so that the change still works.

@@ -148,6 +148,22 @@ pub(super) fn send<V: View>(
     })
 }
 
+/// Returns whether the event is a plain or an encrypted edit of one of the caller's messages.
+pub(super) fn edits_own_message<V: View>(
+    context: &Context<'_, V>,
+    room: &NativeRoom,
+    event: &SendEvent,
+    content: &Value,
+) -> Result<bool, Fatal> {
+    let is_edit = match event.kind.as_str() {
+        _ if event.state_key.is_some() => false,
+        ENCRYPTED => relation_of(content) == Some(Relation::Edit),
+        kind => kind == MESSAGE && is_plain_edit(content),
+    };
+    let is_own = |(_, row): (Seq, MessageRow)| row.sender == context.caller.id && row.text.is_some();
+    Ok(is_edit && find_message(context, room, &content["m.relates_to"]["event_id"])?.is_some_and(is_own))
+}
+
 /// Returns the message with this event id, if it is in the room and the caller may read it.
 fn find_message<V: View>(
     context: &Context<'_, V>,

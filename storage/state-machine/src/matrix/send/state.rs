@@ -12,10 +12,12 @@ use crate::access::stays::History;
 use crate::accounts::blocks;
 use crate::chat::members::{self, PutMember};
 use crate::chat::pins::{self, PinMessage};
+use crate::chat::posting::UpdatePosting;
 use crate::chat::rooms::UpdateRoom;
 use crate::engine::command::Patch;
 use crate::engine::prelude::*;
-use crate::entity::{Join, Role};
+use crate::engine::version::WRITE_GATE;
+use crate::entity::{Join, Role, Senders};
 use crate::fields;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::timeline::Timeline;
@@ -59,6 +61,15 @@ pub(super) fn put<V: View>(
             levels::check_form(content)?;
             if room.found.is_matrix.0 {
                 MatrixRefusal::LevelTooLow.unless(power.may_replace_levels(&own_id, content))?;
+                let was_read_only =
+                    room.found.posting.0.send == Senders::Moderators && levels::is_read_only(&power.levels);
+                if was_read_only && !levels::is_read_only(content) && context.version >= WRITE_GATE {
+                    let update = UpdateRoom {
+                        room: room.name.clone(),
+                        ..UpdateRoom::default()
+                    };
+                    run_native(context, UpdatePosting::new(update, Some(Senders::All), None))?;
+                }
             }
             set_roles(context, room, &power.levels, content)?;
         }
