@@ -12,6 +12,7 @@ use quorate_state_machine::chat::files;
 use quorate_state_machine::chat::removed_reactions::Scan;
 use quorate_state_machine::disk_erasure::{PrepareDiskErasure, is_deleting};
 use quorate_state_machine::engine::apply::{Response, Swept};
+use quorate_state_machine::engine::owner_index::PruneOwners;
 use quorate_state_machine::moderation::bulk_redactions::{RedactionStep, next_task};
 use quorate_state_machine::moderation::{retention, suspensions};
 use quorate_state_machine::{
@@ -34,7 +35,7 @@ const MESSAGES_AT_ONCE: usize = 1000;
 /// The maximum number of redactions in flight: enough to share log entries, few enough to leave capacity for other
 /// writes.
 const REDACTIONS_AT_ONCE: usize = 64;
-/// How long the scan for removed reactions runs before the other work gets its turn.
+/// How long a scan for removed reactions or unused entries runs before the other work gets its turn.
 const SCAN_TURN: Duration = Duration::from_secs(5);
 /// A command that is not committed within this time is retried at the next check.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -42,7 +43,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// Runs redactions and retention whenever this node leads.
 pub(crate) async fn enforce_retention<S: StateStore>(core: Arc<NodeCore<S>>) {
     let mut trimmed = Instant::now();
-    let mut reaction_scan = None;
+    let (mut reaction_scan, mut pruned_to) = (None, Vec::new());
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
         if !core.leads() {
@@ -61,6 +62,7 @@ pub(crate) async fn enforce_retention<S: StateStore>(core: Arc<NodeCore<S>>) {
             core.trim_rooms().await;
             core.sweep_files().await;
             core.free_file_space().await;
+            core.prune_owners(&mut pruned_to).await;
             trimmed = Instant::now();
         }
         if let Some(request) = erasure
@@ -177,6 +179,15 @@ impl<S: StateStore> NodeCore<S> {
                 None => return,
             }
         }
+    }
+
+    /// Checks the next entries of the index of owners, and goes on for a while if most of them are unused.
+    async fn prune_owners(&self, from: &mut Vec<u8>) {
+        let until = Instant::now() + SCAN_TURN;
+        while let Some(Some(step)) = self.scan_or_stop(|view| PruneOwners::next(view, SpaceId::MAIN, from))
+            && self.take_step(step.into(), Instant::now()).await
+            && Instant::now() < until
+        {}
     }
 
     async fn sweep_files(&self) {

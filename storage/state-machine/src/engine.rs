@@ -9,6 +9,8 @@ pub mod command;
 pub(crate) mod file_id;
 pub(crate) mod journal;
 pub mod memory;
+#[doc(hidden)]
+pub mod owner_index;
 pub(crate) mod prelude;
 #[doc(hidden)]
 pub mod private_events;

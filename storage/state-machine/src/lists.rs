@@ -7,7 +7,8 @@
 //! | `changes` | what rules announce, and who follows it |
 //! | `events`, `touched`, `audit` | what streams, the journal and the audit can report |
 //! | `timers`, `cleanup`, `upgrades`, `new_epoch` | the work for a due timer, after a large command, for a new cluster version, and after a restore |
-//! | `retained`, `traces` | what a deletion keeps, and what an erasure removes |
+//! | `retained`, `owners`, `traces` | what a deletion keeps, whose each row is, and what an erasure removes |
+//! | `migration` | what cluster version 6 adds to older rows |
 //! | `low_disk` | the commands that nearly full disks admit |
 
 pub(crate) mod apply;
@@ -19,7 +20,9 @@ pub(crate) mod conditions;
 pub mod events;
 pub mod keys;
 pub mod low_disk;
+pub(crate) mod migration;
 pub mod new_epoch;
+pub(crate) mod owners;
 pub(crate) mod query;
 pub(crate) mod refusals;
 pub(crate) mod responses;

@@ -19,6 +19,7 @@ mod enable;
 pub(crate) mod erasure;
 mod ignoring;
 mod messages;
+pub(crate) mod migration;
 pub(crate) mod mirror;
 pub mod push_rules;
 pub(crate) mod pushers;
@@ -53,6 +54,8 @@ pub use self::enable::{EnableMatrix, GetMatrix, MatrixStatus};
 pub use self::ids::{EventId, Point};
 pub use self::push_rules::EditPushRule;
 pub use self::pushers::{EditPusher, Pusher};
+#[doc(hidden)]
+pub use self::read::export::{ListMatrixData, MatrixData};
 pub use self::read::{
     Activity, ActivityPage, Change, Device, DeviceLists, DeviceState, Event, EventPage, FollowChanges, Hint, Inbox,
     OwnMembership, Profile, PublicRoom, ReadMatrix, RoomView, SignInMethods, Snapshot, StateScope, ToDeviceMessage,

@@ -15,11 +15,12 @@ use quorate_service::dispatch::Consistency;
 use quorate_service::files::download;
 use quorate_service::files::exports::ExportPermit;
 use quorate_state_machine::accounts::bot_keys::ListKeys;
-use quorate_state_machine::accounts::export::{AsUser, ListMade, Made, MadeItem};
+use quorate_state_machine::accounts::export::{AsUser, ListMade, Made, MadeItem, MadePage};
 use quorate_state_machine::accounts::factors::GetFactors;
 use quorate_state_machine::chat::files::File;
 use quorate_state_machine::chat::push::{GetNotifications, ListDevices};
 use quorate_state_machine::feeds::audit::{AuditAction, AuditDetail};
+use quorate_state_machine::matrix::{GetMatrix, ListMatrixData, MatrixData};
 use quorate_state_machine::{
     Caller, Code, GetData, GetUser, ListBlocked, ListData, ListIdentities, ListInvitations, ListRooms, ListSessions,
     TypedQuery, User,
@@ -46,6 +47,17 @@ const PIECE_BYTES: usize = 64 << 10;
 const PIECES_MAX: usize = 2;
 /// How often a long scan sends some bytes, so that a proxy does not close the connection as idle.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(5);
+
+const MATRIX_FILES: [(&str, MatrixData); 8] = [
+    ("messages", MatrixData::Messages),
+    ("events", MatrixData::Events),
+    ("account-data", MatrixData::AccountData),
+    ("devices", MatrixData::Devices),
+    ("pushers", MatrixData::Pushers),
+    ("signing-keys", MatrixData::SigningKeys),
+    ("key-backups", MatrixData::KeyBackups),
+    ("backup-keys", MatrixData::BackupKeys),
+];
 
 type Failure = Box<dyn Error + Send + Sync>;
 type Zip = ZipWriter<StreamWriter<BufWriter<Pieces>>>;
@@ -174,14 +186,20 @@ impl Export {
             ("earlier-texts.jsonl", Made::EarlierTexts),
             ("reactions.jsonl", Made::Reactions),
             ("reports.jsonl", Made::Reports),
+            ("room-texts.jsonl", Made::RoomTexts),
+            ("bans.jsonl", Made::Bans),
             ("files.jsonl", Made::Files),
         ] {
             zip.start_file(name, options)?;
-            self.each(zip, kind, |zip, item| {
-                Ok(zip.write_all(&[line(item)?, b"\n".to_vec()].concat())?)
-            })?;
+            self.each(zip, |from| ListMade::new(kind, from), write_line)?;
         }
-        self.each(zip, Made::Files, |zip, item| match item {
+        let has_matrix = self.ask(GetMatrix::default())?.server_name.is_some();
+        for (name, kind) in MATRIX_FILES.into_iter().filter(|_| has_matrix) {
+            zip.start_file(format!("matrix/{name}.jsonl"), options)?;
+            self.each(zip, |from| ListMatrixData { kind, from }, write_line)?;
+        }
+        let files = |from| ListMade::new(Made::Files, from);
+        self.each(zip, files, |zip, item| match item {
             MadeItem::File(file) => self.write_file(zip, &file, options),
             _ => Ok(()),
         })
@@ -264,15 +282,15 @@ impl Export {
         Ok(())
     }
 
-    fn each(
+    fn each<Q: TypedQuery<Answer = MadePage>>(
         &self,
         zip: &mut Zip,
-        kind: Made,
+        page_from: impl Fn(Vec<u8>) -> Q,
         visit: impl Fn(&mut Zip, MadeItem) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
         let (mut from, mut flushed) = (Some(Vec::new()), Instant::now());
         while let Some(key) = from {
-            let page = self.ask(ListMade::new(kind, key))?;
+            let page = self.ask(page_from(key))?;
             page.items.into_iter().try_for_each(|item| visit(zip, item))?;
             from = page.next;
             if flushed.elapsed() >= FLUSH_INTERVAL {
@@ -296,6 +314,10 @@ impl Export {
     }
 }
 
+fn write_line(zip: &mut Zip, item: MadeItem) -> Result<(), Failure> {
+    Ok(zip.write_all(&[line(item)?, b"\n".to_vec()].concat())?)
+}
+
 fn line(item: MadeItem) -> serde_json::Result<Vec<u8>> {
     match item {
         MadeItem::Message(sent) => Ok(message::message(*sent).finish()),
@@ -307,6 +329,7 @@ fn line(item: MadeItem) -> serde_json::Result<Vec<u8>> {
         }
         MadeItem::Report(report) => Ok(reports::render(*report).finish()),
         MadeItem::File(file) => serde_json::to_vec(&files::view(file)),
+        MadeItem::Json(text) => Ok(text.into_bytes()),
         _ => serde_json::to_vec(&json!({})),
     }
 }

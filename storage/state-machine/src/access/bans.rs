@@ -13,6 +13,8 @@ pub struct BanRow {
     /// The end of the ban on the replicated clock.
     pub(crate) expires_ms: Option<u64>,
     pub(crate) rev: Revision,
+    /// The user who set the ban, whose name may have passed to another user.
+    pub(crate) by_id: Since<6, Option<UserId>>,
 }
 
 /// Refuses the caller if they are banned from the room at `who.now_ms` on the replicated clock.

@@ -97,6 +97,20 @@ pub(crate) fn state_event<V: View + ?Sized>(
     )))
 }
 
+/// Returns whether the event at this point is part of the room's current state.
+pub(crate) fn is_current<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    point: Point,
+    event: &TimelineRow,
+) -> Result<bool, Fatal> {
+    let Some(key) = &event.state_key else { return Ok(false) };
+    let name = &state_name(&event.kind, key);
+    Ok(read
+        .row(at::RoomState { room, name })?
+        .is_some_and(|row| row.event == point))
+}
+
 /// Joins a type and a state key. Neither contains NUL.
 pub(crate) fn state_name(kind: &str, key: &str) -> String {
     format!("{kind}\0{key}")
@@ -112,6 +126,14 @@ impl TimelineRow {
             key.strip_prefix('@')?
         };
         number.parse().ok().map(UserId)
+    }
+
+    /// Returns the message with which the event's content is deleted.
+    pub(crate) fn message(&self) -> Option<Seq> {
+        match self.content {
+            StoredContent::Related(seq, _) => Some(seq),
+            StoredContent::Inline(_) => None,
+        }
     }
 
     /// Returns the content, unless it is in a `Related` row.

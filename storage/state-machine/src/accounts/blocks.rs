@@ -5,7 +5,6 @@ use crate::accounts::former_accounts;
 use crate::engine::prelude::*;
 use crate::engine::private_events::{self, PrivateEvent};
 use crate::engine::version::{MODERATION, MODERATION_TOOLS, WRITE_GATE};
-
 use crate::names;
 use crate::policy::enforce;
 

@@ -16,10 +16,12 @@ pub struct ErasureRow {
     pub(crate) done_at_ms: Option<u64>,
     pub(crate) counts: ErasedCounts,
     pub(crate) proof: Proof,
+    /// Whether a message or the Matrix id shows another name for the id.
+    pub(crate) has_other_name: Since<6, bool>,
 }
 
-/// Whether the name is known to belong to the id. If the account is deleted for good, only a message shows that, and a
-/// mistyped id must not erase somebody else.
+/// Whether the name is known to belong to the id. If the account is deleted for good, only a message or the Matrix id
+/// shows that, and a mistyped id must not erase somebody else. An id that has neither is taken as it is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) enum Proof {
     Missing,

@@ -8,7 +8,7 @@
 use crate::access::content::decode_unrestricted;
 use crate::access::roles::RoomAccess;
 use crate::access::stays::History;
-use crate::accounts::{blocks, users};
+use crate::accounts::users;
 use crate::chat::mentions::{self, Mentions, MessageLocation};
 use crate::chat::refusal::ChatRefusal;
 use crate::chat::{calls, files, posting, receipts, streaming, threads};
@@ -376,20 +376,25 @@ fn redact<V: View>(context: &mut Context<'_, V>, room_name: &str, seq: Seq) -> R
     let own = row.sender == context.caller.id;
     RoomAccess::of(&read, &context.caller, room_name, &found)?.check_redact(own)?;
     context.check_conditions(Some(row.rev))?;
-    store_redacted(context, found.room, seq, row)?;
+    store_redacted(context, (found.room, seq), row, keys::parts_of_message())?;
     Ok(Applied::new(Deleted))
 }
 
-/// Removes all content from a message, stores it and reports the redaction.
+/// Removes all content from a message, stores it and reports the redaction. `parts` has the tags under which the
+/// message may have further rows.
 pub(crate) fn store_redacted<V: View>(
     context: &mut Context<'_, V>,
-    room: RoomId,
-    seq: Seq,
+    (room, seq): (RoomId, Seq),
     mut row: MessageRow,
+    parts: impl IntoIterator<Item = u8>,
 ) -> Result<(), Fatal> {
     context.announce(Change::BeforeRedaction(room, seq))?;
-    for group in keys::of_message(room, seq) {
-        context.delete_if_any(&group)?;
+    for tag in parts {
+        let seqs = seq..Seq(seq.0 + 1);
+        match tag {
+            <at::EventFiles as RowKey>::TAG => files::events::release_of_messages(context, room, seqs)?,
+            _ => context.delete_rows(keys::seq_range(context.space, tag, room, seqs))?,
+        }
     }
     let thread = row.thread.0;
     mentions::remove_all(

@@ -6,6 +6,7 @@
 mod access;
 #[doc(hidden)]
 pub mod deleted;
+pub(crate) mod events;
 mod references;
 mod removal;
 mod sweep;
@@ -67,6 +68,8 @@ pub(crate) struct FileRow {
     is_kept: Since<5, bool>,
     /// The number of retained users who had the file as their avatar. They give nobody access to it.
     retained_avatars: Since<6, u64>,
+    /// The hashes of the items of its sender's account data that name the file. They give nobody access to it.
+    items: Since<6, Vec<u64>>,
 }
 
 /// The total size and number of a user's files.
@@ -122,6 +125,7 @@ impl Rules for AddFile {
             remove_at_ms: None,
             is_kept: Since(false),
             retained_avatars: Since(0),
+            items: Since::default(),
         };
         references::put(context, row);
         context.touch(Touched::Files);

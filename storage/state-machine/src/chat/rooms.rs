@@ -1,5 +1,6 @@
 //! Creating, changing and listing rooms. The creator of a room becomes its owner, unless the creator is root.
 
+pub(crate) mod authors;
 pub(crate) mod retained;
 pub(crate) mod retention;
 
@@ -396,6 +397,7 @@ pub(crate) fn insert<V: View>(
         },
     );
     context.put(at::Room { room }, &row);
+    authors::record(context, room, None, &row)?;
     context.put(at::RoomTail { room }, &tail);
     for (user_name, user, role) in members {
         let member = members::new_member_row(context, *user, *role, &tail);
@@ -522,17 +524,24 @@ pub(super) fn update<V: View>(
     }
     if row != before {
         quota::charge_messages(context, 1, 0)?;
-        tail.rev = context.rev;
-        context.put(at::Room { room }, &row);
-        context.put(at::RoomTail { room }, &tail);
-        context.emit_and_record(room, EventBody::Room)?;
-        context.announce(Change::RoomChanged {
-            room,
-            before: &before,
-            after: &row,
-        })?;
+        store_changed(context, room, &mut tail, &before, &row)?;
     }
     Ok(Applied::new(row.entity(room, &tail)))
+}
+
+fn store_changed<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    tail: &mut RoomTailRow,
+    before: &RoomRow,
+    after: &RoomRow,
+) -> Result<(), Fatal> {
+    tail.rev = context.rev;
+    context.put(at::Room { room }, after);
+    context.put(at::RoomTail { room }, tail);
+    authors::record(context, room, Some(before), after)?;
+    context.emit_and_record(room, EventBody::Room)?;
+    context.announce(Change::RoomChanged { room, before, after })
 }
 
 /// Refuses to delete the messages of a direct room if the policy forbids it.

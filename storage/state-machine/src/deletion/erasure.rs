@@ -1,8 +1,8 @@
 //! Erasing a user: the account is deleted together with all that the user made, and the name is removed everywhere.
 //!
 //! 1. [`EraseUser`] locks the user out, and the user leaves all rooms (`lists/cleanup.rs`).
-//! 2. A scan finds the user's traces (`scan`) and removes them (`lists/traces.rs`). Messages have no index by sender,
-//!    because that would make every send dearer. So one scan reads the whole store, for all users who wait for it.
+//! 2. A scan finds the user's traces through the index of owners (`scan`), and removes them (`lists/traces.rs`). One
+//!    scan serves all users who wait for it.
 //! 3. The account is deleted. Until then nobody can take its names.
 //!
 //! The record of an erasure stays. It holds only the user's id and numbers.
@@ -21,8 +21,9 @@ use crate::chat::files;
 use crate::deletion::steps;
 use crate::deletion::users::{lock_out, remove_account};
 use crate::engine::prelude::*;
-use crate::engine::version::ERASURE;
+use crate::engine::version::{ERASURE, OWNERS};
 use crate::lists::refusals::moderation::ModerationRefusal;
+use crate::lists::traces;
 pub use crate::lists::traces::erased_client_id;
 use crate::{names, undo};
 
@@ -88,14 +89,20 @@ impl Rules for EraseUser {
         }
         let identities = identities::identities_of(context.state, context.space, user)?;
         undo::users::purge(context, user)?;
+        let fits_matrix_id = match context.version >= OWNERS {
+            true => traces::is_made_from(&context.read(), user, &self.user)?,
+            false => None,
+        };
         let row = ErasureRow {
+            has_other_name: Since(fits_matrix_id == Some(false)),
             names: names.unwrap_or_else(|| vec![self.user]),
             subjects: identities.into_iter().map(|identity| identity.subject).collect(),
             by: context.caller.id,
             at_ms: context.wall_ms,
             done_at_ms: None,
             counts: ErasedCounts::default(),
-            proof: match !is_gone || before.is_some_and(|row| row.proof == Proof::Found) {
+            proof: match !is_gone || fits_matrix_id == Some(true) || before.is_some_and(|row| row.proof == Proof::Found)
+            {
                 true => Proof::Found,
                 false => Proof::Missing,
             },
@@ -130,7 +137,8 @@ pub(crate) fn enqueue_if_requested<V: View>(context: &mut Context<'_, V>, user: 
 /// Deletes the account of a user whose traces are gone, and marks the erasure as done.
 fn finish<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Stop> {
     let mut row = context.read().require(at::Erasure { user })?;
-    if row.proof == Proof::JustFound {
+    let is_undisputed = row.proof == Proof::Missing && !row.has_other_name.0 && context.version >= OWNERS;
+    if row.proof == Proof::JustFound || is_undisputed {
         row.proof = Proof::Found;
         context.put_invisible(at::Erasure { user }, &row);
         context.put_invisible(at::PendingErasure { user }, &PendingErasureRow {});
@@ -174,7 +182,7 @@ pub struct Erasure {
     pub at_ms: u64,
     pub done_at_ms: Option<u64>,
     pub counts: ErasedCounts,
-    /// True if nothing was erased, because the account was already deleted and no message has both its id and the name.
+    /// True if nothing was erased, because the account was already deleted and is known only by other names.
     pub is_unmatched: bool,
 }
 

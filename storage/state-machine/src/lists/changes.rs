@@ -4,6 +4,7 @@
 //! Matrix clients see of it.
 
 use crate::access::history::MatrixMemberRow;
+use crate::access::room_state::TimelineRow;
 use crate::accounts::blocks::BlockChange;
 use crate::accounts::sessions::row::SessionRow;
 use crate::bus::consumers::bots;
@@ -62,6 +63,8 @@ pub(crate) enum Change<'a> {
     Read(RoomId, Option<Seq>, Seq),
     /// Retention has removed the messages before the revision.
     Trimmed(RoomId, Revision),
+    /// A bulk redaction has reached this Matrix event of its sender.
+    BulkRedaction(at::Timeline, &'a TimelineRow),
 
     /// A room that is about to be deleted has got its `RetainedRoom` row.
     RoomRetained(RoomId),

@@ -12,6 +12,7 @@ pub use crate::deletion::steps::CleanupRow;
 use crate::deletion::steps::{ROOMS_PER_STEP_MAX, next_task, step};
 use crate::engine::prelude::*;
 use crate::engine::version::STEPWISE_DELETION;
+use crate::lists::migration;
 use crate::policy::look_alikes;
 use crate::{matrix, undo};
 
@@ -43,6 +44,7 @@ impl Rules for ContinueCleanup {
         matrix::earlier_stays::continue_backfill(context)?;
         matrix::app_services::sessions::continue_ending(context)?;
         dismissal::continue_sweep(context)?;
+        migration::step(context)?;
         context.next_revision();
         undo::continue_work(context)?;
         if let Some((user, task)) = next_task(context.state, context.space)? {
@@ -67,6 +69,7 @@ pub fn is_due<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal>
         KeyGroup::all::<at::AddressBackfill>(),
         KeyGroup::all::<at::MatrixBackfill>(),
         KeyGroup::all::<at::StaysBackfill>(),
+        KeyGroup::all::<at::Migration>(),
         KeyGroup::all::<at::RoomTask>(),
         KeyGroup::all::<at::UserTask>(),
     ];

@@ -57,6 +57,7 @@ use crate::engine::apply::{
     Acquired, AppliedAny, CommandProperties, DirectRoom, Joined, Renewed, Response, SendResponse, SessionCreated,
     TypedCommand, VersionRaised,
 };
+use crate::engine::owner_index::PruneOwners;
 use crate::engine::prelude::*;
 use crate::entity::{Message, Room, User};
 use crate::feeds::audit::{KeepAudit, NoteAudit};
@@ -374,6 +375,8 @@ commands! {
     UpdateStrictPolicy -> Box<Policy>, keyed;
     #[doc(hidden)]
     OpenServiceSession -> SessionCreated, once;
+    #[doc(hidden)]
+    PruneOwners -> Swept, once;
 }
 
 impl Command {

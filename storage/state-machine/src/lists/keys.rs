@@ -7,8 +7,11 @@
 use std::fmt::{self, Debug};
 use std::ops::Range;
 
+use super::migration::MigrationRow;
+use super::owners;
 use super::retained::{RetainedMemberRow, RetainedRoomRow, RetainedUserRoomRow, RetainedUserRow};
 use crate::access::bans::BanRow;
+use crate::access::content::decode_unrestricted;
 use crate::access::event_ids::Point;
 use crate::access::history::{MatrixMemberRow, MatrixRoomRow};
 use crate::access::room_state::{MatrixRow, MatrixUserRow, RoomStateRow, TimelineRow};
@@ -45,6 +48,7 @@ use crate::chat::checks::CheckRow;
 use crate::chat::contents::{ContentByRevisionRow, ContentRow, Digest};
 use crate::chat::direct::DirectRow;
 use crate::chat::files::deleted::DeletedFileRow;
+use crate::chat::files::events::{EventFilesRow, FileEventRow};
 use crate::chat::files::{
     DroppedRoomRow, FileMessageRow, FileRoomRow, FileRow, ReleasedRow, RemovedFileRow, RoomFileRow, UnreferencedRow,
     UsageRow,
@@ -58,6 +62,7 @@ use crate::chat::push::{
     PushKeyRow, PushSettingsRow,
 };
 use crate::chat::reactions::{ReactionsRow, UserReactionsRow};
+use crate::chat::rooms::authors::RoomAuthorsRow;
 use crate::chat::rooms::retention::RetentionIndexRow;
 use crate::chat::streaming::StreamingRow;
 use crate::chat::threads::{FollowRow, FollowerRow, LastReplyRow, ReplyRow, ThreadReadRow, ThreadRow};
@@ -68,6 +73,7 @@ use crate::disk_erasure::DiskErasure as DiskErasureRow;
 use crate::enforcement::EnforcementRow;
 use crate::engine::codec::Kind;
 use crate::engine::file_id::FileId;
+use crate::engine::owner_index::{Block, OwnedRow, Owner};
 use crate::engine::private_events::PrivateEventRow;
 use crate::engine::rejection::Fatal;
 use crate::engine::rows::*;
@@ -106,6 +112,11 @@ pub(crate) trait RowKey<'a>: Copy + Debug {
 
     /// Decodes a key of this type.
     fn decode(bytes: &'a [u8]) -> Result<Self, Fatal>;
+
+    /// Returns the users who made the row, or whom it names.
+    fn owners(&self, _row: &Self::Row) -> Vec<Owner> {
+        Vec::new()
+    }
 }
 
 /// The event that deletes a row.
@@ -132,7 +143,8 @@ macro_rules! plain_row {
 macro_rules! keys {
     ($(
         $(#[$doc:meta])*
-        $key:ident $(<$key_lifetime:lifetime>)? { $($field:ident: $part:ty),* $(,)? } = $tag:literal, $row:ident = $kind:literal, $deleted_with:ident $(, $content:ident)?;
+        $key:ident $(<$key_lifetime:lifetime>)? { $($field:ident: $part:ty),* $(,)? } = $tag:literal, $row:ident = $kind:literal, $deleted_with:ident $(, $content:ident)?
+            $(=> $owners:ident / $block_bytes:literal)?;
     )*) => {
         /// One struct for each type of key.
         pub mod at {
@@ -198,6 +210,10 @@ macro_rules! keys {
                         _ => Err(Fatal::Corrupt(format!("malformed key of {}: {bytes:02x?}", stringify!($key)))),
                     }
                 }
+
+                $(fn owners(&self, row: &Self::Row) -> Vec<Owner> {
+                    owners::$owners(self, row)
+                })?
             }
 
         )*
@@ -210,11 +226,25 @@ macro_rules! keys {
         }
 
         const DELETED_WITH: &[(u8, DeletedWith)] = &[$(($tag, DeletedWith::$deleted_with)),*];
+
+        /// The tags of the rows that have owners, each with the length of its blocks' prefix.
+        pub(crate) const OWNED: &[(u8, usize)] = &[$($(($tag, $block_bytes),)?)*];
+
+        /// Like [`RowKey::owners`], for a row of any type.
+        pub(crate) fn owners_of(key: Key<'_>, value: &[u8]) -> Result<Vec<Owner>, Fatal> {
+            Ok(match key {
+                $($(Key::$key(key) => owners::$owners(&key, &decode_unrestricted(value)?),)?)*
+                _ => Vec::new(),
+            })
+        }
     };
 }
 
 // The table of all keys. In each line, the first number is the key's tag, and the second is the kind of its row.
-// Neither is ever reused, and a key's layout never changes. Only `access/content.rs` reads a row that is marked `content`.
+// A tag is never reused, and a key's layout never changes. New rows share the kind 15, because the numbers are used up.
+//
+// Only `access/content.rs` reads a row that is marked `content`. A row with `=> FUNCTION / N` has owners, which that
+// function in `owners.rs` returns. The index of owners lists it under the first N bytes of its fields.
 keys! {
     /// The store's counters and its replicated clock: one row, written with every change.
     System {} = 0x01, SystemRow = 16, Nothing;
@@ -239,7 +269,7 @@ keys! {
     Skipped {} = 0x0f, SkippedRow = 238, Nothing;
 
     /// A user.
-    User { user: UserId } = 0x10, UserRow = 17, Nothing;
+    User { user: UserId } = 0x10, UserRow = 17, Nothing => avatar / 8;
     /// Maps a name to the user who currently has it.
     UserName<'a> { name: &'a str } = 0x11, UserNameRow = 18, Nothing;
     /// A session, by its token's hash.
@@ -254,7 +284,7 @@ keys! {
     /// The token with which the user may set a new password.
     PasswordToken { user: UserId } = 0x18, PasswordTokenRow = 49, User;
     /// A private event of the user, by revision. See [`crate::engine::private_events`].
-    Own { user: UserId, rev: Revision, index: u32 } = 0x19, PrivateEventRow = 50, User;
+    Own { user: UserId, rev: Revision, index: u32 } = 0x19, PrivateEventRow = 50, User => private_event / 8;
     /// A room that the user is invited to.
     UserInvitation { user: UserId, room: RoomId } = 0x1a, UserInvitationRow = 57, User;
     /// Marks that `user` has blocked `other`.
@@ -361,7 +391,7 @@ keys! {
     EndedService { service: TokenHash } = 0x8d, EndedServiceRow = 15, Nothing;
 
     /// The fields of a room that rarely change: name, kind, title, attributes.
-    Room { room: RoomId } = 0x20, RoomRow = 19, Nothing;
+    Room { room: RoomId } = 0x20, RoomRow = 19, Nothing => room / 8;
     /// Maps a name to the room that currently has it.
     RoomName<'a> { name: &'a str } = 0x21, RoomNameRow = 20, Nothing;
     /// The fields of a room that change with every message, such as its last seq.
@@ -374,9 +404,9 @@ keys! {
     UserRoom<'a> { user: UserId, room: &'a str } = 0x24, UserRoomRow = 23, Nothing;
 
     /// A user who is banned from the room.
-    Ban { room: RoomId, user: UserId } = 0x26, BanRow = 61, Room;
+    Ban { room: RoomId, user: UserId } = 0x26, BanRow = 61, Room => ban / 8;
     /// A user who is invited to the room.
-    Invitation { room: RoomId, user: UserId } = 0x27, InvitationRow = 62, Room;
+    Invitation { room: RoomId, user: UserId } = 0x27, InvitationRow = 62, Room => invitation / 8;
 
     /// The parts of the room's history that the user may read. The row outlives the membership.
     #[doc(hidden)]
@@ -385,10 +415,20 @@ keys! {
     #[doc(hidden)]
     StaysBackfill {} = 0x2c, StaysBackfillRow = 10, Nothing;
 
+    /// A block of rows with one tag, among which the owner has had a row.
+    #[doc(hidden)]
+    Owned { owner: u64, tag: u32, block: Block } = 0x0b, OwnedRow = 15, Nothing;
+    /// The unfinished pass over the rows from before cluster version 6.
+    #[doc(hidden)]
+    Migration {} = 0x0c, MigrationRow = 15, Nothing;
+    /// The users who wrote the room's title and attributes.
+    #[doc(hidden)]
+    RoomAuthors { room: RoomId } = 0x2e, RoomAuthorsRow = 15, Room => room_authors / 8;
+
     /// Marks a room that has a retention limit.
     Forgetful { room: RoomId } = 0x28, RetentionIndexRow = 128, Room;
     /// The progress of a bulk redaction of one sender's messages, keyed by the revision that started the redaction.
-    Purge { room: RoomId, began: Revision } = 0x29, PurgeRow = 129, Room;
+    Purge { room: RoomId, began: Revision } = 0x29, PurgeRow = 129, Room => bulk_redaction / 8;
     /// Marks an unfinished `Purge`.
     Purging { room: RoomId, began: Revision } = 0x2a, PendingPurgeRow = 130, Room;
 
@@ -396,11 +436,11 @@ keys! {
     GoneRoom { room: RoomId } = 0x25, DeletedRoomRow = 51, Nothing;
 
     /// A message.
-    Message { room: RoomId, seq: Seq } = 0x30, MessageRow = 24, Room, content;
+    Message { room: RoomId, seq: Seq } = 0x30, MessageRow = 24, Room, content => message / 15;
     /// The message that a sender first sent under a `client_id`.
     ClientId<'a> { room: RoomId, sender: UserId, client_id: &'a str } = 0x31, ClientIdRow = 25, Room;
     /// A room event other than a send. `index` numbers the events of a revision, from 0.
-    Feed { room: RoomId, rev: Revision, index: u32 } = 0x32, FeedRow = 26, Room, content;
+    Feed { room: RoomId, rev: Revision, index: u32 } = 0x32, FeedRow = 26, Room, content => room_event / 15;
     /// An earlier text of a message, keyed by the revision that set the text.
     MessageRevision { room: RoomId, seq: Seq, rev: Revision } = 0x33, MessageRevisionRow = 32, Message, content;
 
@@ -412,9 +452,9 @@ keys! {
     /// The reactions to a message, each with its count.
     Reactions { room: RoomId, seq: Seq } = 0x34, ReactionsRow = 42, Message, content;
     /// One user's reactions to a message.
-    Reacted { room: RoomId, seq: Seq, user: UserId } = 0x35, UserReactionsRow = 43, Message, content;
+    Reacted { room: RoomId, seq: Seq, user: UserId } = 0x35, UserReactionsRow = 43, Message, content => reactions / 15;
     /// A pinned message.
-    Pin { room: RoomId, seq: Seq } = 0x36, PinRow = 44, Message;
+    Pin { room: RoomId, seq: Seq } = 0x36, PinRow = 44, Message => pin / 8;
     /// A message that mentions the user. Root's id stands for a mention of the whole room.
     Mention { room: RoomId, user: UserId, seq: Seq } = 0x37, MentionRow = 52, Room;
 
@@ -449,7 +489,7 @@ keys! {
     Deletion { rev: Revision } = 0x49, DeletionRow = 233, Nothing;
     /// A deleted room that can come back.
     #[doc(hidden)]
-    RetainedRoom { room: RoomId } = 0x4a, RetainedRoomRow = 234, Room;
+    RetainedRoom { room: RoomId } = 0x4a, RetainedRoomRow = 234, Room => retained_room / 8;
     /// A deleted user who can come back.
     #[doc(hidden)]
     RetainedUser { user: UserId } = 0x4b, RetainedUserRow = 235, Nothing;
@@ -482,7 +522,7 @@ keys! {
     /// An object in a bucket that is being uploaded, or waits to be deleted.
     UnusedObject { digest: Digest, id: u64 } = 0x79, UnusedObjectRow = 244, Nothing;
     /// An uploaded file.
-    File { file: FileId } = 0x72, FileRow = 142, Nothing;
+    File { file: FileId } = 0x72, FileRow = 142, Nothing => file / 16;
     /// A room whose messages refer to the file.
     FileRoom { file: FileId, room: RoomId } = 0x73, FileRoomRow = 143, Nothing;
     /// The reverse index of `FileRoom`. It outlives the room until the sweep has released the file.
@@ -490,6 +530,12 @@ keys! {
     /// A message that has got the file since cluster version 6.
     #[doc(hidden)]
     FileMessage { room: RoomId, file: FileId, seq: Seq } = 0x2d, FileMessageRow = 11, Room;
+    /// The files that a Matrix event names. `seq` is the message that the event belongs to, or 0.
+    #[doc(hidden)]
+    EventFiles { room: RoomId, seq: Seq, point: Point } = 0x7e, EventFilesRow = 15, Message;
+    /// The reverse index of `EventFiles`.
+    #[doc(hidden)]
+    FileEvent { room: RoomId, file: FileId, point: Point } = 0x7f, FileEventRow = 15, Room;
     /// A deleted room that still has `RoomFile` rows.
     DroppedRoom { room: RoomId } = 0x75, DroppedRoomRow = 145, Nothing;
     /// The removal queue of files without references.
@@ -503,17 +549,17 @@ keys! {
     Usage { user: UserId } = 0x77, UsageRow = 147, User;
 
     /// The result stored under an idempotency key. The caller is a user or root.
-    Dedup<'a> { caller: UserId, key: &'a str } = 0x40, DedupRow = 27, Nothing;
+    Dedup<'a> { caller: UserId, key: &'a str } = 0x40, DedupRow = 27, Nothing => idempotency_record / 8;
     /// The expiry queue of `Dedup` records.
     DedupExpiry<'a> { expires_ms: u64, caller: UserId, key: &'a str } = 0x41, DedupExpiryRow = 28, Nothing;
     /// The expiry queue for everything in [`Expiring`].
     Expiry { at_ms: u64, what: Expiring } = 0x42, ExpiryRow = 31, Nothing;
 
     /// A report about a message, keyed by the revision that created the report.
-    Report { rev: Revision } = 0x43, ReportRow = 132, Nothing, content;
+    Report { rev: Revision } = 0x43, ReportRow = 132, Nothing, content => report / 7;
 
     /// A lock and its exclusive holder.
-    Lock { lock: LockId } = 0x50, LockRow = 35, Nothing;
+    Lock { lock: LockId } = 0x50, LockRow = 35, Nothing => lock / 8;
     /// Maps a name to its lock.
     LockName<'a> { name: &'a str } = 0x51, LockNameRow = 36, Nothing;
     /// A waiter for the lock, keyed by the revision at which it began to wait, so that waiters are served in order.
@@ -557,7 +603,7 @@ keys! {
     /// A dead letter of a queue.
     Dead { queue: Revision, rev: Revision, index: u32 } = 0xa3, DeadRow = 203, Nothing;
     /// An incoming hook, keyed by its room and the hash of its secret.
-    Incoming { room: RoomId, token: TokenHash } = 0xa4, IncomingRow = 204, Room;
+    Incoming { room: RoomId, token: TokenHash } = 0xa4, IncomingRow = 204, Room => incoming_hook / 8;
 
     /// The server name of the Matrix API. The row is absent until that API is enabled.
     Matrix {} = 0xd0, MatrixRow = 181, Nothing;
@@ -570,15 +616,15 @@ keys! {
     /// The counters of a room's timeline. The row outlives the room, and then marks it as deleted.
     MatrixRoom { room: RoomId } = 0xd4, MatrixRoomRow = 185, Nothing;
     /// A Matrix event that is not a message.
-    Timeline { room: RoomId, point: Point } = 0xd5, TimelineRow = 186, Room, content;
+    Timeline { room: RoomId, point: Point } = 0xd5, TimelineRow = 186, Room, content => matrix_event / 15;
     /// A room's current state event. `name` holds its type and its state key.
     RoomState<'a> { room: RoomId, name: &'a str } = 0xd6, RoomStateRow = 187, Room;
     /// An index of the state events in a timeline.
     StateLog { room: RoomId, point: Point } = 0xd7, StateLogRow = 188, Room;
     /// What a message's Matrix event shows, if the message's row does not.
-    Original { room: RoomId, seq: Seq } = 0xd8, OriginalRow = 189, Message, content;
+    Original { room: RoomId, seq: Seq } = 0xd8, OriginalRow = 189, Message, content => original / 15;
     /// The content of an edit, a reaction or another event that refers to the message.
-    Related { room: RoomId, seq: Seq, relation: u32, point: Point } = 0xd9, RelatedRow = 190, Message, content;
+    Related { room: RoomId, seq: Seq, relation: u32, point: Point } = 0xd9, RelatedRow = 190, Message, content => related / 15;
     /// The events of one user's reactions to a message.
     Annotations { room: RoomId, seq: Seq, user: UserId } = 0xda, AnnotationsRow = 191, Message;
     /// A user's Matrix membership. It outlives the native one, and the room.
@@ -586,7 +632,7 @@ keys! {
     /// A member's Matrix receipts.
     MatrixReceipts { room: RoomId, user: UserId } = 0xdc, MatrixReceiptsRow = 193, Room;
     /// An item of a user's account data. Room 0 stands for the items that belong to no room.
-    AccountData<'a> { user: UserId, room: RoomId, kind: &'a str } = 0xdd, AccountDataRow = 194, User;
+    AccountData<'a> { user: UserId, room: RoomId, kind: &'a str } = 0xdd, AccountDataRow = 194, User => account_data / 16;
     /// The event that a device sent under a transaction id, keyed by the day on the replicated clock.
     SentTransaction { day: u64, hash: TokenHash } = 0xde, SentTransactionRow = 195, Nothing;
     /// Maps a Matrix alias to its room.
@@ -606,13 +652,13 @@ keys! {
     /// The one-time keys that a device has uploaded last.
     UploadedKeys { user: UserId, device: Revision } = 0xe6, UploadedKeysRow = 152, User;
     /// A message that waits for a device.
-    ToDevice { user: UserId, device: Revision, rev: Revision } = 0xe7, ToDeviceRow = 153, User;
+    ToDevice { user: UserId, device: Revision, rev: Revision } = 0xe7, ToDeviceRow = 153, User => to_device / 8;
     /// The size of one sender's messages that wait for a device. Root stands for all senders.
     InboxSize { user: UserId, device: Revision, sender: UserId } = 0xe8, InboxSizeRow = 154, User;
     /// A user's cross-signing keys.
     SigningKeys { user: UserId } = 0xe9, SigningKeysRow = 155, User;
     /// The user's signature of another user's master key.
-    UserSignature { user: UserId, other: UserId } = 0xea, UserSignatureRow = 156, User;
+    UserSignature { user: UserId, other: UserId } = 0xea, UserSignatureRow = 156, User => signature / 8;
     /// The last change of a member's devices or keys.
     KeyChange { room: RoomId, rev: Revision, user: UserId } = 0xeb, KeyChangeRow = 157, Room;
     /// The versions of a user's key backup.
@@ -698,7 +744,7 @@ pub(crate) fn split_joined(text: &str) -> Result<(&str, &str), Fatal> {
 /// A contiguous range of keys: all keys of one type, or those that begin with the same fields.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct KeyGroup {
-    tag: u8,
+    pub(crate) tag: u8,
     first: Vec<u8>,
 }
 
@@ -721,6 +767,12 @@ impl KeyGroup {
             tag: K::TAG,
             first: text.as_bytes().to_vec(),
         }
+    }
+
+    /// Selects the keys whose encoded fields begin with `prefix`.
+    pub(crate) fn with_prefix(tag: u8, prefix: &[u8]) -> Self {
+        let first = prefix.to_vec();
+        Self { tag, first }
     }
 
     fn with_tag(tag: u8, first: impl KeyPrefix) -> Self {
@@ -762,20 +814,17 @@ pub(crate) fn room_of(key: &[u8]) -> Option<RoomId> {
     of_room(room).any(|group| group.tag == tag).then_some(room)
 }
 
-/// Returns the key groups that are deleted when a message is redacted.
-pub(crate) fn of_message(room: RoomId, seq: Seq) -> impl Iterator<Item = KeyGroup> {
+/// Returns the tags of the rows that are deleted when a message is redacted.
+pub(crate) fn parts_of_message() -> impl Iterator<Item = u8> {
     let theirs = DELETED_WITH
         .iter()
         .filter(|(_, deleted_with)| *deleted_with == DeletedWith::Message);
-    theirs.map(move |(tag, _)| KeyGroup::with_tag(*tag, (room, seq)))
+    theirs.map(|(tag, _)| *tag)
 }
 
 /// Returns the key ranges of the messages `from..to` and of the rows that belong to them, without their threads.
 pub(crate) fn of_messages(space: SpaceId, room: RoomId, from: Seq, to: Seq) -> impl Iterator<Item = Range<Vec<u8>>> {
-    let theirs = DELETED_WITH
-        .iter()
-        .filter(|(_, deleted_with)| *deleted_with == DeletedWith::Message);
-    let tags = theirs.map(|(tag, _)| *tag).chain([<at::Message as RowKey>::TAG]);
+    let tags = parts_of_message().chain([<at::Message as RowKey>::TAG]);
     tags.map(move |tag| seq_range(space, tag, room, from..to))
 }
 
@@ -792,7 +841,7 @@ pub(crate) fn of_threads(space: SpaceId, room: RoomId, from: Seq, to: Seq) -> [R
 }
 
 /// Returns the range of the keys that begin with the room and one of the seqs.
-fn seq_range(space: SpaceId, tag: u8, room: RoomId, seqs: Range<Seq>) -> Range<Vec<u8>> {
+pub(crate) fn seq_range(space: SpaceId, tag: u8, room: RoomId, seqs: Range<Seq>) -> Range<Vec<u8>> {
     let key_of = |seq: Seq| KeyGroup::with_tag(tag, (room, seq)).range(space).start;
     key_of(seqs.start)..key_of(seqs.end)
 }
@@ -864,7 +913,7 @@ macro_rules! arrays {
     )*};
 }
 
-arrays!(TokenHash, Digest, FileId);
+arrays!(TokenHash, Digest, FileId, Block);
 
 impl<'a> KeyField<'a> for &'a str {
     fn write(&self, writer: &mut Writer) {

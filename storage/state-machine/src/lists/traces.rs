@@ -1,6 +1,9 @@
 //! The rows that an erased user made or that hold the user's name, and what happens to each of them.
 //!
-//! A new row that stores a name, or text of a user, needs its place in all three functions here.
+//! A new row that stores a name, or text of a user, needs its owners in `keys!` and its place in all three functions here.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
 
 use blake2::{Blake2b256, Digest};
 
@@ -17,23 +20,29 @@ use crate::chat::mentions::{self, MessageLocation};
 use crate::chat::messages::KIND_DEFAULT;
 use crate::chat::pins::PinRow;
 use crate::chat::removed_reactions::{erase_key, may_be_personal};
+use crate::chat::rooms::authors::{self, RoomAuthorsRow};
 use crate::chat::{edits, reactions};
 use crate::deletion::rooms;
 use crate::engine::apply::dedup;
+use crate::engine::owner_index::Owner;
 use crate::engine::prelude::*;
 use crate::engine::private_events::{PrivateEvent, PrivateEventRow};
 use crate::engine::rows::{ClientIdRow, DedupRow, FeedRow};
-use crate::engine::version::UNDO;
+use crate::engine::version::{OWNERS, UNDO};
 use crate::entity::RoomKind;
-use crate::lists::keys::Key;
+use crate::lists::keys::{self, Key};
 use crate::lists::retained::RetainedRoomRow;
 use crate::matrix::erasure::ErasedIds;
+pub(crate) use crate::matrix::users::is_made_from;
 use crate::moderation::bulk_redactions::PurgeRow;
 use crate::moderation::reports::{self, ReportRow};
 use crate::{accounts, undo};
 
 /// A room with more messages than this is never deleted, because each of them would have to be read in one step.
 const DELETED_ROOM_MESSAGES_MAX: u64 = 1000;
+
+/// The number of messages whose parts are searched for at once.
+const MESSAGES_PER_RUN: u64 = 4096;
 
 /// The users whom a scan erases.
 pub(crate) struct Targets {
@@ -43,6 +52,9 @@ pub(crate) struct Targets {
     /// The retained users who had one of these names too.
     namesakes: Vec<(String, Holder)>,
     matrix_ids: ErasedIds,
+    version: u32,
+    /// A run of messages, and the tags under which any of them has parts. It saves searching for each message's parts.
+    parts: Option<(RoomId, Range<Seq>, Vec<u8>)>,
 }
 
 impl Targets {
@@ -67,7 +79,41 @@ impl Targets {
             names,
             namesakes,
             matrix_ids,
+            version: read.version()?,
+            parts: None,
         })
+    }
+
+    /// Returns the owners under which the index lists the users' traces.
+    pub(crate) fn owners(&self) -> Vec<Owner> {
+        let names = self.names.iter().map(|(name, _)| Owner::name(name));
+        let users = self.users.iter().map(|(user, _)| Owner::user(*user));
+        BTreeSet::from_iter(users.chain(names).chain(self.matrix_ids.owners()))
+            .into_iter()
+            .collect()
+    }
+
+    /// Returns the tags under which the message may have parts.
+    fn parts_of<V: View>(&mut self, context: &Context<'_, V>, room: RoomId, seq: Seq) -> Result<Vec<u8>, Fatal> {
+        if let Some((known, seqs, tags)) = &self.parts
+            && *known == room
+            && seqs.contains(&seq)
+        {
+            return Ok(tags.clone());
+        }
+        let (seqs, mut tags) = (seq..Seq(seq.0 + MESSAGES_PER_RUN), Vec::new());
+        for tag in keys::parts_of_message() {
+            let range = keys::seq_range(context.space, tag, room, seqs.clone());
+            tags.extend(
+                context
+                    .state
+                    .scan(&range.start, &range.end, false, 1)?
+                    .pop()
+                    .map(|_| tag),
+            );
+        }
+        self.parts = Some((room, seqs, tags.clone()));
+        Ok(tags)
     }
 
     pub(crate) fn store_counts<V: View>(&self, context: &mut Context<'_, V>) {
@@ -88,6 +134,24 @@ impl Targets {
             *id == sender && row.proof == Proof::Missing && row.names.iter().any(|own| own == name)
         };
         self.users.iter().position(is_proven)
+    }
+
+    /// Returns the index of the user, if nothing has shown a name for this id yet.
+    fn unnamed(&self, sender: UserId) -> Option<usize> {
+        let is_unnamed =
+            |(id, row): &(UserId, ErasureRow)| *id == sender && row.proof == Proof::Missing && !row.has_other_name.0;
+        self.users
+            .iter()
+            .position(is_unnamed)
+            .filter(|_| self.version >= OWNERS)
+    }
+
+    fn is_reporter(&self, row: &ReportRow) -> bool {
+        row.by_id.0.map_or_else(|| self.has_name(&row.by), |id| self.has(id))
+    }
+
+    fn is_mentioned_in(&self, names: Option<&str>, revs: [Revision; 2]) -> bool {
+        names.is_some_and(|names| names.split(' ').any(|name| self.is_mentioned(name, revs)))
     }
 
     fn named(&self, name: &str) -> Option<UserId> {
@@ -150,13 +214,17 @@ pub(crate) fn groups(version: u32) -> Vec<KeyGroup> {
         KeyGroup::all::<at::Own>(),
         KeyGroup::all::<at::Dedup>(),
         KeyGroup::all::<at::Audit>(),
+    ];
+    // A title goes before the event that shows it, because a native room shows its title again in a new event.
+    groups.extend((version >= OWNERS).then(KeyGroup::all::<at::RoomAuthors>));
+    groups.extend([
         KeyGroup::all::<at::Timeline>(),
         KeyGroup::all::<at::Original>(),
         KeyGroup::all::<at::Related>(),
         KeyGroup::all::<at::AccountData>(),
         KeyGroup::all::<at::ToDevice>(),
         KeyGroup::all::<at::UserSignature>(),
-    ];
+    ]);
     groups.extend((version >= UNDO).then(KeyGroup::all::<at::RetainedRoom>));
     groups
 }
@@ -183,12 +251,16 @@ pub(crate) fn is_trace(targets: &Targets, key: Key<'_>, value: &[u8]) -> Result<
         Key::Message(_) => {
             let row = borrow_unrestricted(value)?;
             let is_erased = row.sender_name == ERASED_NAME && row.redacted_at_ms.is_some();
-            let revs = [row.head.created_rev, row.rev];
-            let mentions_target = |names: &str| names.split(' ').any(|name| targets.is_mentioned(name, revs));
+
             (targets.has(row.sender) && !is_erased)
                 || targets.proven_by(row.sender, row.sender_name).is_some()
-                || row.mentions.0.is_some_and(mentions_target)
+                || targets.unnamed(row.sender).is_some()
+                || targets.is_mentioned_in(row.mentions.0, [row.head.created_rev, row.rev])
         }
+        Key::RoomAuthors(_) => RoomAuthorsRow::from_bytes(value)?
+            .users()
+            .into_iter()
+            .any(|user| targets.has(user)),
         Key::Reacted(key) => targets.has(key.user),
         Key::File(_) => targets.has(FileRow::from_bytes(value)?.sender),
         Key::Feed(key) => match &mut decode_unrestricted::<FeedRow>(value)?.body {
@@ -198,9 +270,11 @@ pub(crate) fn is_trace(targets: &Targets, key: Key<'_>, value: &[u8]) -> Result<
         },
         Key::Report(_) => {
             let row = decode_unrestricted::<ReportRow>(value)?;
-            row.by_id
-                .0
-                .map_or_else(|| targets.has_name(&row.by), |id| targets.has(id))
+            let is_in_copy = |copy: &MessageRow| {
+                targets.has(copy.sender)
+                    || targets.is_mentioned_in(copy.mentions.0.as_deref(), [copy.head.created_rev, copy.rev])
+            };
+            targets.is_reporter(&row) || targets.version >= OWNERS && row.copy.0.as_ref().is_some_and(is_in_copy)
         }
         Key::Pin(_) => {
             let row = PinRow::from_bytes(value)?;
@@ -208,7 +282,9 @@ pub(crate) fn is_trace(targets: &Targets, key: Key<'_>, value: &[u8]) -> Result<
         }
         Key::Ban(_) => {
             let row = BanRow::from_bytes(value)?;
-            targets.had_name(&row.by, row.rev)
+            row.by_id
+                .0
+                .map_or_else(|| targets.had_name(&row.by, row.rev), |id| targets.has(id))
         }
         Key::Purge(key) => targets.had_name(&PurgeRow::from_bytes(value)?.by, key.began),
         Key::Lock(_) => LockRow::from_bytes(value)?
@@ -264,9 +340,25 @@ pub(crate) fn remove<V: View>(
             targets.count(row.sender, |counts| &mut counts.files);
         }
         Key::Feed(key) => erase_in_event(context, targets, key, decode_unrestricted(value)?)?,
-        Key::Report(at::Report { rev }) => reports::delete(context, decode_unrestricted::<ReportRow>(value)?.room, rev),
+        Key::Report(key) => match decode_unrestricted::<ReportRow>(value)? {
+            row if targets.is_reporter(&row) => reports::delete(context, row.room, key.rev),
+            _ => rewrite(context, key, value, |row| {
+                row.copy.0.take_if(|copy| targets.has(copy.sender));
+                row.copy.0.iter_mut().for_each(|copy| copy.mentions.0 = None);
+            })?,
+        },
+        Key::RoomAuthors(key) => {
+            let users = decode_unrestricted::<RoomAuthorsRow>(value)?.users();
+            users
+                .into_iter()
+                .filter(|user| targets.has(*user))
+                .try_for_each(|user| authors::erase(context, key.room, user))?;
+        }
         Key::Pin(key) => rewrite(context, key, value, |row| erase(&mut row.by))?,
-        Key::Ban(key) => rewrite(context, key, value, |row| erase(&mut row.by))?,
+        Key::Ban(key) => rewrite(context, key, value, |row| {
+            erase(&mut row.by);
+            row.reason.take_if(|_| targets.version >= OWNERS);
+        })?,
         Key::Purge(key) => rewrite(context, key, value, |row| erase(&mut row.by))?,
         Key::Lock(key) => rewrite(context, key, value, |row| {
             row.broken.0.iter_mut().for_each(|broken| erase(&mut broken.info.by));
@@ -375,9 +467,15 @@ fn erase_in_message<V: View>(
     if let Some(index) = targets.proven_by(sender, &row.sender_name) {
         targets.users[index].1.proof = Proof::JustFound;
     }
+    if let Some(index) = targets.unnamed(sender) {
+        targets.users[index].1.has_other_name.0 = true;
+    }
     if !targets.has(sender) {
-        let names = row.mentions.0.take().unwrap_or_default();
         let revs = [row.head.created_rev, row.rev];
+        if !targets.is_mentioned_in(row.mentions.0.as_deref(), revs) {
+            return Ok(());
+        }
+        let names = row.mentions.0.take().unwrap_or_default();
         let (erased, kept): (Vec<&str>, Vec<&str>) =
             names.split(' ').partition(|name| targets.is_mentioned(name, revs));
         row.mentions.0 = (!kept.is_empty()).then(|| kept.join(" "));
@@ -411,7 +509,8 @@ fn erase_in_message<V: View>(
     ERASED_NAME.clone_into(&mut row.sender_name);
     KIND_DEFAULT.clone_into(&mut row.kind);
     targets.count(sender, |counts| &mut counts.messages);
-    edits::store_redacted(context, room, seq, row)
+    let parts = targets.parts_of(context, room, seq)?;
+    edits::store_redacted(context, (room, seq), row, parts)
 }
 
 /// Removes the user's names from an event, and the key of their reaction unless others react with it too.
@@ -430,7 +529,7 @@ fn erase_in_event<V: View>(
 }
 
 /// Returns the names of users in an event.
-fn names_in(body: &mut EventBody) -> impl Iterator<Item = &mut String> {
+pub(super) fn names_in(body: &mut EventBody) -> impl Iterator<Item = &mut String> {
     let names = match body {
         EventBody::Member { user, .. } | EventBody::Reaction { user, .. } | EventBody::Banned { user, .. } => {
             [Some(user), None]

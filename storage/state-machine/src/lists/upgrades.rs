@@ -8,11 +8,12 @@ use crate::engine::command::{Caller, Envelope};
 use crate::engine::prelude::*;
 use crate::engine::rows::{JournalStartRow, VersionRow};
 use crate::engine::version::{
-    DEVICE_OPTIONS, FORMER_ACCOUNTS, JOURNAL, KIND_INDEX, LOCKS_SESSIONS_EDITS, POLICY, STAYS, VERSION_FIRST,
+    DEVICE_OPTIONS, FORMER_ACCOUNTS, JOURNAL, KIND_INDEX, LOCKS_SESSIONS_EDITS, OWNERS, POLICY, STAYS, VERSION_FIRST,
 };
 use crate::feeds::audit::Note;
 use crate::feeds::changes;
 use crate::lists::commands::Command;
+use crate::lists::migration;
 use crate::matrix::earlier_stays;
 use crate::policy::look_alikes;
 
@@ -62,6 +63,9 @@ impl Rules for RaiseVersion {
         }
         if version < STAYS && to >= STAYS {
             earlier_stays::begin(context)?;
+        }
+        if version < OWNERS && to >= OWNERS {
+            migration::begin(context);
         }
         context.put_invisible(at::Version {}, &VersionRow { version: to });
         Ok(Applied::new(VersionRaised { version: to }))

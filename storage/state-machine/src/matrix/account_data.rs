@@ -1,7 +1,7 @@
 //! What a user's clients store for each other: account data, tags, and which rooms the user has forgotten.
 
 use super::rows::AccountDataRow;
-use super::{content, ignoring};
+use super::{content, ignoring, uploads};
 use crate::access::event_kinds::TAG;
 use crate::access::history::{MatrixMemberRow, Membership};
 use crate::access::room_state;
@@ -125,6 +125,7 @@ pub(super) fn put_at<V: View>(
     MatrixRefusal::AccountDataTooLarge
         .unless(content.len() <= ITEM_BYTES_MAX && account.data_bytes <= USER_DATA_BYTES_MAX)?;
     context.put(at::MatrixUser { user }, &account);
+    uploads::follow_item(context, key, before.as_deref().unwrap_or_default(), &content)?;
     context.put(key, &AccountDataRow { content, rev });
     context.touch(Touched::AccountData { user, room });
     Ok(())

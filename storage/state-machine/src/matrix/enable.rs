@@ -15,6 +15,7 @@ use crate::engine::prelude::*;
 use crate::engine::version::MATRIX;
 use crate::engine::view::Pair;
 use crate::lists::keys::Key;
+use crate::lists::migration;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::lists::refusals::moderation::ModerationRefusal;
 
@@ -82,6 +83,7 @@ impl Rules for EnableMatrix {
         context.touch(Touched::Policy);
         users::assign(context, UserId::ROOT)?;
         start_backfill(context, RoomId(0)..context.system.next_room, false);
+        migration::repeat_for_blocks(context)?;
         continue_backfill(context)?;
         Ok(Applied::new(Changed))
     }

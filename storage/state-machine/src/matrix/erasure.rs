@@ -1,5 +1,5 @@
 //! The traces of erased users in the Matrix rows. Their events are redacted, their member events lose the profile, and
-//! their ids are replaced in every content. The room's other state stays, like the title of a native room.
+//! their ids are replaced in every content. The rules that they have set for a room stay.
 
 use serde_json::json;
 
@@ -9,9 +9,12 @@ use super::timeline::{Timeline, redacted_content};
 use crate::access::content::decode_unrestricted;
 use crate::access::event_kinds::{AVATAR, NAME, REDACTION, TOPIC};
 use crate::access::room_state::{self, StoredContent, TimelineRow};
+use crate::engine::owner_index::Owner;
 use crate::engine::prelude::*;
+use crate::engine::version::OWNERS;
 use crate::entity::RoomKind;
 use crate::lists::keys::Key;
+use crate::lists::owners;
 
 /// The erased users who have a Matrix id, each with that id and the one that replaces it.
 pub(crate) struct ErasedIds(Vec<(UserId, String, String)>);
@@ -32,6 +35,10 @@ impl ErasedIds {
             }
         }
         Ok(Self(ids))
+    }
+
+    pub(crate) fn owners(&self) -> impl Iterator<Item = Owner> {
+        self.0.iter().flat_map(|(_, id, _)| owners::matrix_ids(id))
     }
 
     fn has(&self, user: UserId) -> bool {
@@ -73,6 +80,9 @@ impl ErasedIds {
         value: &[u8],
     ) -> Result<(), Fatal> {
         match key {
+            Key::Timeline(key) if context.version < OWNERS => {
+                self.erase_event_of_version_5(context, key, decode_unrestricted(value)?)?
+            }
             Key::Timeline(key) => self.erase_event(context, key, decode_unrestricted(value)?)?,
             Key::Original(key) => {
                 let mut row = decode_unrestricted::<OriginalRow>(value)?;
@@ -99,6 +109,29 @@ impl ErasedIds {
     }
 
     fn erase_event<V: View>(
+        &self,
+        context: &mut Context<'_, V>,
+        key: at::Timeline,
+        mut event: TimelineRow,
+    ) -> Result<(), Fatal> {
+        let mut timeline = Timeline::require(context, key.room)?;
+        let state_key = event.state_key.as_deref().unwrap_or_default();
+        if self.has(event.sender) || self.0.iter().any(|(_, id, _)| state_key.contains(id)) {
+            event = timeline.erase_words(key.point, event)?;
+            event.transaction = None;
+        }
+        if self.is_subject_of(&event) {
+            let content = redacted_content(&event);
+            timeline.replace_content(key.point, &mut event, &content)?;
+        }
+        if let StoredContent::Inline(content) = &mut event.content {
+            self.replace_in(content);
+        }
+        context.put_invisible(key, &event);
+        Ok(())
+    }
+
+    fn erase_event_of_version_5<V: View>(
         &self,
         context: &mut Context<'_, V>,
         key: at::Timeline,

@@ -16,7 +16,7 @@ use crate::accounts::retained::is_retained;
 use crate::chat::{pins, reactions};
 use crate::engine::apply::timers;
 use crate::engine::prelude::*;
-use crate::engine::version::{UNDO, WRITE_GATE};
+use crate::engine::version::{OWNERS, UNDO, WRITE_GATE};
 use crate::entity::{Role, RoomKind, Senders};
 use crate::lists::keys::Expiring;
 
@@ -51,6 +51,9 @@ pub(crate) fn follow<V: View>(context: &mut Context<'_, V>, change: Change<'_>) 
         Change::PinsChanged(room) => open(context, room)?.map_or(Ok(()), |mut timeline| timeline.mirror_pins()),
         Change::Read(room, thread, seq) => {
             open(context, room)?.map_or(Ok(()), |mut timeline| timeline.mirror_receipt(caller, thread, seq))
+        }
+        Change::BulkRedaction(key, event) => {
+            Timeline::require(context, key.room)?.redact_in_bulk(key.point, event.clone())
         }
         Change::Trimmed(room, before) => trim(context, room, before),
         Change::RoomRetained(room) => undo::retain_room(context, room),
@@ -91,8 +94,10 @@ pub(super) fn room_changed<V: View>(
     before: &RoomRow,
     after: &RoomRow,
 ) -> Result<(), Fatal> {
-    let is_native = !context.read().require(at::RoomName { name: &after.name })?.is_matrix.0;
-    if is_native && before.is_open() != after.is_open() && context.read().row(at::MatrixRoom { room })?.is_some() {
+    let Some(is_native) = context.read().row(at::MatrixRoom { room })?.map(|row| row.is_native) else {
+        return Ok(());
+    };
+    if is_native && before.is_open() != after.is_open() {
         publish_if_open(context, room, after);
     }
     let Some(mut timeline) = open(context, room)? else {
@@ -231,7 +236,7 @@ fn before_redaction<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Se
     Ok(())
 }
 
-/// Removes the events before the revision, except the state. Retention calls it.
+/// Removes the events before the revision, except the state. Replaced state loses its text. Retention calls it.
 fn trim<V: View>(context: &mut Context<'_, V>, room: RoomId, before: Revision) -> Result<(), Fatal> {
     let Some(mut timeline) = Timeline::open(context, room)? else {
         return Ok(());
@@ -251,7 +256,10 @@ fn trim<V: View>(context: &mut Context<'_, V>, room: RoomId, before: Revision) -
             timeline.row.trimmed_to = key.point.next();
             bytes_left = bytes_left.saturating_sub(event.inline_content().len().max(1 << 10));
             if event.state_key.is_none() {
+                timeline.release_files(key.point, &event)?;
                 timeline.context.delete_invisible(key);
+            } else if timeline.context.version >= OWNERS {
+                bytes_left = bytes_left.saturating_sub(timeline.empty_replaced(&event)?);
             }
         }
     }
@@ -260,7 +268,7 @@ fn trim<V: View>(context: &mut Context<'_, V>, room: RoomId, before: Revision) -
 }
 
 /// An untitled native room shows its name. A room without a name is shown with the names of its members.
-fn matrix_name(room: &RoomRow, is_native: bool) -> &str {
+pub(super) fn matrix_name(room: &RoomRow, is_native: bool) -> &str {
     let untitled = if is_native && room.kind != RoomKind::Direct {
         &room.name
     } else {

@@ -6,6 +6,7 @@ mod changes;
 mod device_lists;
 mod devices;
 mod events;
+pub(super) mod export;
 mod invitations;
 mod preview;
 mod relations;

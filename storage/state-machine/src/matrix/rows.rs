@@ -39,13 +39,13 @@ pub(crate) enum OriginalRow {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct SentEvent {
     pub(super) kind: String,
-    pub(super) content: String,
+    pub(crate) content: String,
     pub(super) transaction: Option<Transaction>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct RelatedRow {
-    pub(super) content: String,
+    pub(crate) content: String,
 }
 
 /// Each key with which the user reacts to the message, and its event.
@@ -69,7 +69,7 @@ pub struct Receipt {
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct AccountDataRow {
-    pub(super) content: String,
+    pub(crate) content: String,
     pub(super) rev: Revision,
 }
 

@@ -12,13 +12,13 @@ pub(super) use self::member::mark_direct_chat;
 pub(crate) use self::state::STATE_BYTES_MAX;
 use super::content::{self, EVENT_BYTES_MAX};
 use super::rows::SentTransactionRow;
-use super::{NativeRoom, devices, users};
+use super::{NativeRoom, devices, uploads, users};
 use crate::access::event_ids::{EventId, Point};
 use crate::access::event_kinds::{CREATE, MEMBER, MESSAGE, REDACTION};
 use crate::access::room_state::{self, Transaction};
 use crate::chat::posting;
 use crate::engine::prelude::*;
-use crate::engine::version::MATRIX;
+use crate::engine::version::{MATRIX, OWNERS};
 use crate::fields;
 use crate::lists::refusals::matrix::MatrixRefusal;
 
@@ -181,7 +181,12 @@ pub(super) fn store<V: View>(
 ) -> Result<Point, Stop> {
     let (room, mut content) = (event.room, room_state::parse(&event.content));
     let is_slowed = gate::admit(context, &event, &mut content)?;
+    let (first_rev, has_uploads) = (context.rev, uploads::may_be_named_in(event.content.as_bytes()));
     let point = store_by_type(context, event, content, transaction)?;
+    // An event that changes no state is answered with the earlier one.
+    if has_uploads && point.rev >= first_rev && context.version >= OWNERS {
+        uploads::attach(context, room, point)?;
+    }
     if is_slowed {
         posting::begin_wait(context, room);
     }

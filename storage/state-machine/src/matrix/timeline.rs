@@ -1,5 +1,7 @@
 //! Writes the events of a room that are not messages, and keeps the indexes of its state and its members.
 
+mod words;
+
 use serde_json::{Value, json};
 
 use super::rows::{RelatedRow, StateLogRow};
@@ -11,6 +13,7 @@ use crate::access::room_state::{
     self, Relation, RoomStateRow, StoredContent, TimelineRow, Transaction, state_event, state_name,
 };
 use crate::access::stays::{Bound, History};
+use crate::chat::files;
 use crate::chat::history::visibility::first_seq_from;
 use crate::engine::prelude::*;
 use crate::engine::version::STAYS;
@@ -148,6 +151,7 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
     /// Redacts an event that is not a message, and returns the redaction.
     pub(super) fn redact(&mut self, point: Point, mut event: TimelineRow, content: &Value) -> Result<Point, Fatal> {
         let (room, redaction) = (self.room, self.add_redaction(point, content)?);
+        self.release_files(point, &event)?;
         if let StoredContent::Related(seq, relation) = event.content {
             self.context.delete(related_key(room, seq, relation, point));
             let key = at::Annotations {
@@ -163,9 +167,7 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
             }
         }
         let kept = redacted_content(&event).to_string();
-        if let Some(key) = event.state_key.as_deref()
-            && state_event(&self.context.read(), room, &event.kind, key)?.is_some_and(|(current, _)| current == point)
-        {
+        if let Some(key) = self.current_key(point, &event)? {
             self.count_state(&event.kind, key, Some(event.inline_content()), &kept);
             self.store(Touched::Timeline { room });
         }
@@ -177,6 +179,18 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
         event.redacted_by.get_or_insert(redaction);
         self.context.put(at::Timeline { room, point }, &event);
         Ok(redaction)
+    }
+
+    /// Returns the event's state key, if the event is part of the current state.
+    pub(super) fn current_key<'e>(&self, point: Point, event: &'e TimelineRow) -> Result<Option<&'e str>, Fatal> {
+        let is_current = room_state::is_current(&self.context.read(), self.room, point, event)?;
+        Ok(event.state_key.as_deref().filter(|_| is_current))
+    }
+
+    /// Call it when an event loses its content.
+    pub(super) fn release_files(&mut self, point: Point, event: &TimelineRow) -> Result<(), Fatal> {
+        let (room, seq) = (self.room, event.message().unwrap_or_default());
+        files::events::release(self.context, at::EventFiles { room, seq, point })
     }
 
     /// Sets a state event. Returns the current event if it has this content already.

@@ -1,10 +1,22 @@
-//! Uploads of Matrix clients. The server cannot see which files encrypted messages and custom events name. So an upload
-//! stays, readable by every user who knows its random id, until its sender puts it into a plain message.
+//! Uploads of Matrix clients. The server cannot see which files encrypted events name. So an upload stays, readable by
+//! every user who knows its random id, until its sender names it in a plain event or makes it an avatar.
 
+use std::collections::BTreeSet;
+
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::rows::OriginalRow;
+use super::timeline::related_key;
+use super::users;
+use crate::access::event_ids::Point;
+use crate::access::event_kinds::MEMBER;
+use crate::access::room_state::{StoredContent, server_name};
 use crate::chat::files;
 use crate::engine::file_id::FileId;
 use crate::engine::prelude::*;
-use crate::engine::version::MATRIX;
+use crate::engine::version::{MATRIX, OWNERS};
+
+const SCHEME: &str = "mxc://";
 
 /// Keeps a file that the caller has just uploaded, although nothing refers to it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -36,4 +48,64 @@ impl Rules for KeepUpload {
         files::keep(context, self.file)?;
         Ok(Applied::new(Changed))
     }
+}
+
+/// Counts the references of a stored event to the uploads that it names.
+pub(super) fn attach<V: View>(context: &mut Context<'_, V>, room: RoomId, point: Point) -> Result<(), Fatal> {
+    let read = context.read();
+    let content = read.unrestricted();
+    let (seq, sender, named) = if let Some(seq) = point.seq() {
+        let Some(OriginalRow::Event(event)) = content.row(at::Original { room, seq })? else {
+            return Ok(());
+        };
+        (
+            seq,
+            content.require(at::Message { room, seq })?.sender,
+            named_in(&read, &event.content)?,
+        )
+    } else {
+        let Some(event) = content.row(at::Timeline { room, point })? else {
+            return Ok(());
+        };
+        let mut named = named_in(&read, event.inline_content())?;
+        if let StoredContent::Related(seq, relation) = event.content
+            && let Some(row) = content.row(related_key(room, seq, relation, point))?
+        {
+            named = named_in(&read, &row.content)?;
+        }
+        // The profile refers to its avatar, however many rooms show it.
+        if let Some(user) = event.subject().filter(|_| event.kind == MEMBER) {
+            named = &named - &named_in(&read, &users::profile(&read, user)?.to_string())?;
+        }
+        (event.message().unwrap_or_default(), event.sender, named)
+    };
+    files::events::attach(context, at::EventFiles { room, seq, point }, sender, named)
+}
+
+/// Counts the references of an item of account data whose content has changed.
+pub(super) fn follow_item<V: View>(
+    context: &mut Context<'_, V>,
+    key: at::AccountData<'_>,
+    before: &str,
+    after: &str,
+) -> Result<(), Fatal> {
+    if context.version < OWNERS {
+        return Ok(());
+    }
+    let (before, after) = (named_in(&context.read(), before)?, named_in(&context.read(), after)?);
+    let item = (key.user, xxh3_64(&key.encode(context.space)));
+    before
+        .symmetric_difference(&after)
+        .try_for_each(|file| files::events::set_in_item(context, item, *file, after.contains(file)))
+}
+
+/// Returns whether a content, or an encoded row, may name an upload.
+pub(super) fn may_be_named_in(bytes: &[u8]) -> bool {
+    bytes.windows(SCHEME.len()).any(|window| window == SCHEME.as_bytes())
+}
+
+fn named_in<V: View>(read: &Reader<'_, V>, content: &str) -> Result<BTreeSet<FileId>, Fatal> {
+    let prefix = format!("{SCHEME}{}/", server_name(read)?);
+    let id = |rest: &str| rest.get(..2 * size_of::<FileId>())?.parse().ok();
+    Ok(content.split(&prefix).skip(1).filter_map(id).collect())
 }

@@ -106,3 +106,15 @@ pub(super) fn profile<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> R
     }
     Ok(profile)
 }
+
+/// Returns whether the user's id was made from this name. `None` if the user has no id.
+pub(crate) fn is_made_from<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    user: UserId,
+    name: &str,
+) -> Result<Option<bool>, Fatal> {
+    let forms = [name.to_owned(), escape(name), format!("{}.{user}", escape(name))];
+    Ok(read
+        .row(at::MatrixUser { user })?
+        .map(|row| forms.contains(&row.localpart)))
+}

@@ -102,6 +102,7 @@ impl Rules for BanUser {
                 until_ms,
                 expires_ms: left_ms.map(|left| context.now_ms().saturating_add(left)),
                 rev: context.rev,
+                by_id: context.since(Some(context.caller.id)),
             };
             context.put(at::Ban { room, user }, &row);
             former_accounts::mark_banned(context, user);

@@ -1,8 +1,12 @@
-//! Bulk redaction of all messages that one user has sent to a room. It also removes that user's reactions.
+//! Bulk redaction of all messages that one user has sent to a room. It also removes that user's reactions, and the
+//! Matrix events that `/v1` does not show.
 //!
 //! There may be many messages, so the request is stored as a task, and the leader redacts them one by one
 //! ([`crate::RedactMessage`]). A new leader continues where the previous one stopped.
 
+use std::ops::Range;
+
+use crate::access::event_ids::Point;
 use crate::access::roles::RoomAccess;
 pub use crate::chat::messages::sender::Sender;
 use crate::chat::reactions::{RemoveReaction, keys_of};
@@ -14,6 +18,8 @@ use crate::policy::enforce;
 /// The maximum number of bulk redactions stored per room. A new one replaces the oldest finished one, or is refused if
 /// all are still running.
 pub const PURGES_MAX: usize = 20;
+/// The number of Matrix events that one step reads. Each may have 64 KiB.
+const EVENTS_PER_STEP_MAX: usize = 128;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PurgeRow {
@@ -24,6 +30,8 @@ pub struct PurgeRow {
     next: Seq,
     end: Seq,
     redacted: u64,
+    /// The Matrix events that have yet to be read. They follow after the messages.
+    events: Since<6, Option<Range<Point>>>,
 }
 
 /// Marks an unfinished bulk redaction, so that the leader can find it.
@@ -96,7 +104,19 @@ impl Rules for RedactAllOf {
         let tail = context.read().tail(room)?;
         let next = self.after.map_or(Seq(0), |seq| Seq(seq.0.saturating_add(1)));
         let end = Seq(tail.last_seq.0 + 1);
+        let point_of = |seq: Seq| {
+            let message = context.message_unrestricted(room, seq)?;
+            let beyond = if seq < end {
+                Point::START
+            } else {
+                Point::before(context.rev)
+            };
+            Ok::<_, Fatal>(message.map_or(beyond, |row| Point::of_message(row.head.created_rev, seq, 0)))
+        };
+        let events = point_of(self.after.unwrap_or_default())?..point_of(self.before.unwrap_or(end))?;
+        let has_events = context.read().row(at::MatrixRoom { room })?.is_some();
         let row = PurgeRow {
+            events: context.since(has_events.then_some(events)),
             sender,
             by: context.caller.name.clone(),
             at_ms: context.wall_ms,
@@ -116,7 +136,26 @@ impl Rules for RedactAllOf {
 
 impl PurgeRow {
     fn is_done(&self) -> bool {
-        self.next >= self.end
+        self.next >= self.end && self.events.0.is_none()
+    }
+
+    /// Redacts the sender's events among the next ones.
+    fn redact_events<V: View>(&mut self, context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
+        let Some(Range { start, end }) = self.events.0.take() else {
+            return Ok(());
+        };
+        let [from, to] = [start, end].map(|point| at::Timeline { room, point });
+        let events = context
+            .read()
+            .unrestricted()
+            .rows(from..to, false, EVENTS_PER_STEP_MAX)?;
+        self.events.0 = events
+            .get(EVENTS_PER_STEP_MAX - 1)
+            .map(|(last, _)| last.point.next()..end);
+        for (key, event) in events.iter().filter(|(_, event)| event.sender == self.sender) {
+            context.announce(Change::BulkRedaction(*key, event))?;
+        }
+        Ok(())
     }
 }
 
@@ -200,7 +239,7 @@ pub struct AdvanceRedactions {
 
 impl Rules for AdvanceRedactions {
     const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Refused).frees_space();
-    const IN_MATRIX: InMatrix = InMatrix::Nothing;
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::NONE
@@ -227,8 +266,11 @@ impl Rules for AdvanceRedactions {
             if next > row.next {
                 row.next = next;
                 row.redacted = row.redacted.saturating_add(redacted);
-                context.put_invisible(at::Purge { room, began }, &row);
             }
+            if row.next >= row.end {
+                row.redact_events(context, room)?;
+            }
+            context.put_invisible(at::Purge { room, began }, &row);
             is_done = row.is_done();
         }
         if is_done {

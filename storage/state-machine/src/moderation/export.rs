@@ -1,8 +1,13 @@
 //! The queries for the export of all that is stored about one user. For that user and for admins.
 
+use serde_json::json;
+
+use crate::access::bans::BanRow;
 use crate::access::content::{borrow_unrestricted, decode_unrestricted};
 use crate::chat::files::{File, FileRow};
 use crate::chat::reactions;
+use crate::chat::rooms::authors::RoomAuthorsRow;
+use crate::engine::owner_index::{OwnedRows, Owner};
 use crate::engine::prelude::*;
 use crate::engine::rows::MessageRevisionRow;
 use crate::engine::version::ERASURE;
@@ -11,8 +16,8 @@ use crate::lists::keys::Key;
 use crate::moderation::reports::{Report, ReportRow};
 use crate::names;
 
-/// The number of rows that are read at once.
-const ROWS_AT_ONCE: usize = 16;
+/// What a read counts for that finds no row.
+const EMPTY_READ_BYTES: usize = 256;
 /// A page ends once the rows that it has read have this size.
 const PAGE_BYTES_MAX: usize = 512 << 10;
 
@@ -88,10 +93,15 @@ pub enum Made {
     Reactions,
     Reports,
     Files,
+    /// The titles and attributes of rooms.
+    #[doc(hidden)]
+    RoomTexts,
+    #[doc(hidden)]
+    Bans,
 }
 
-/// Lists what the caller has made, in all rooms, also in those that the caller can no longer read. Nothing has an index
-/// by user, so a page may be empty although more follow.
+/// Lists what the caller has made, in all rooms, also in those that the caller can no longer read. A page may be
+/// empty although more follow.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ListMade {
@@ -129,6 +139,9 @@ pub enum MadeItem {
     },
     Report(Box<Report>),
     File(File),
+    /// A JSON object as text.
+    #[doc(hidden)]
+    Json(String),
 }
 
 impl TypedQuery for ListMade {
@@ -143,43 +156,53 @@ impl TypedQuery for ListMade {
     }
 
     fn answer(&mut self, state: &QueryContext<'_>) -> Result<MadePage, Stop> {
-        let group = match self.kind {
-            Made::Messages => KeyGroup::all::<at::Message>(),
-            Made::EarlierTexts => KeyGroup::all::<at::MessageRevision>(),
-            Made::Reactions => KeyGroup::all::<at::Reacted>(),
-            Made::Reports => KeyGroup::all::<at::Report>(),
-            Made::Files => KeyGroup::all::<at::File>(),
+        let own = |tag| (tag, tag);
+        let tags = match self.kind {
+            Made::Messages => own(at::Message::TAG),
+            Made::EarlierTexts => (at::Message::TAG, at::MessageRevision::TAG),
+            Made::Reactions => own(at::Reacted::TAG),
+            Made::Reports => own(at::Report::TAG),
+            Made::Files => own(at::File::TAG),
+            Made::RoomTexts => own(at::RoomAuthors::TAG),
+            Made::Bans => own(at::Ban::TAG),
         };
-        let range = group.range(state.read.space);
-        let (mut from, mut items) = (self.from.clone().max(range.start), Vec::new());
-        let mut bytes = 0;
-        while bytes < PAGE_BYTES_MAX {
-            let rows = state.read.view.scan(&from, &range.end, false, ROWS_AT_ONCE)?;
-            for (key, value) in &rows {
-                bytes += key.len() + value.len();
-                items.extend(item(state, key, value)?);
-            }
-            match rows.last().filter(|_| rows.len() == ROWS_AT_ONCE) {
-                Some((last, _)) => from = successor(last),
-                None => return Ok(MadePage { items, next: None }),
-            }
-        }
-        Ok(MadePage {
-            items,
-            next: Some(from),
-        })
+        let owners = [Owner::user(state.who.id)];
+        let rows = OwnedRows::of_parents(&state.read, &owners, tags, &self.from)?;
+        Ok(page(rows, |key, value| item(state, key, value))?)
     }
+}
+
+/// Returns the items of the next rows.
+pub(crate) fn page<V: View + ?Sized>(
+    mut rows: OwnedRows<'_, V>,
+    item: impl Fn(Key<'_>, &[u8]) -> Result<Option<MadeItem>, Fatal>,
+) -> Result<MadePage, Fatal> {
+    let (mut items, mut bytes) = (Vec::new(), 0);
+    while bytes < PAGE_BYTES_MAX {
+        let Some(pairs) = rows.read_some()? else {
+            return Ok(MadePage { items, next: None });
+        };
+        bytes += EMPTY_READ_BYTES;
+        for (key, value) in &pairs {
+            let made = Key::decode(key).map_or(Ok(None), |(_, key)| item(key, value))?;
+            bytes += key.len()
+                + match &made {
+                    Some(MadeItem::Json(text)) => text.len(),
+                    _ => value.len(),
+                };
+            items.extend(made);
+        }
+    }
+    let next = Some(rows.from);
+    Ok(MadePage { items, next })
 }
 
 /// Returns the item of a row, if the caller made it.
 fn item(
     QueryContext { read, who, .. }: &QueryContext<'_>,
-    key: &[u8],
+    key: Key<'_>,
     value: &[u8],
 ) -> Result<Option<MadeItem>, Fatal> {
-    let Some((_, key)) = Key::decode(key) else {
-        return Ok(None);
-    };
     Ok(Some(match key {
         Key::Message(at::Message { room, seq })
             if borrow_unrestricted(value)?.sender == who.id && read.has_room(room)? =>
@@ -215,6 +238,21 @@ fn item(
                 ..row.entity(&read.unrestricted(), rev)?
             }))
         }
+        Key::RoomAuthors(key) if read.has_room(key.room)? => {
+            let room = read.room(key.room)?;
+            let Some(mut written) = RoomAuthorsRow::from_bytes(value)?.written_by(&room, who.id) else {
+                return Ok(None);
+            };
+            written["room"] = room.name.into();
+            MadeItem::Json(written.to_string())
+        }
+        Key::Ban(key) if read.has_room(key.room)? => match BanRow::from_bytes(value)? {
+            row if row.by_id.0 == Some(who.id) => {
+                let ban = json!({ "room": read.room(key.room)?.name, "user_id": key.user.0, "reason": row.reason });
+                MadeItem::Json(ban.to_string())
+            }
+            _ => return Ok(None),
+        },
         Key::File(_) => match FileRow::from_bytes(value)? {
             row if row.sender == who.id => MadeItem::File(row.file),
             _ => return Ok(None),

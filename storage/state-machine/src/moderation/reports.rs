@@ -9,7 +9,7 @@ use crate::access::stays::History;
 use crate::accounts::erased;
 use crate::engine::prelude::*;
 use crate::engine::version::{MODERATION, MODERATION_TOOLS, STAYS};
-use crate::entity::{Message, RoomKind};
+use crate::entity::Message;
 use crate::policy::quota;
 use crate::{fields, names};
 
@@ -23,7 +23,7 @@ pub struct ReportRow {
     reason: String,
     at_ms: u64,
     /// The message as it was when it was reported, so that its sender cannot destroy the evidence.
-    copy: Since<5, Option<MessageRow>>,
+    pub(crate) copy: Since<5, Option<MessageRow>>,
     is_dismissed: Since<5, bool>,
     /// The reporter, whose name may have passed to another user.
     pub(crate) by_id: Since<5, Option<UserId>>,

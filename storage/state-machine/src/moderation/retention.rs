@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use crate::access::content::decode_unrestricted;
+use crate::access::event_ids::Point;
 use crate::chat::history::search;
 use crate::chat::rooms::retained;
 use crate::chat::rooms::retention::HOUR_MS;
@@ -15,7 +16,7 @@ use crate::chat::uncounted::Uncounted;
 use crate::chat::{files, mentions, threads};
 use crate::engine::prelude::*;
 use crate::engine::rows::FeedRow;
-use crate::engine::version::MODERATION;
+use crate::engine::version::{MODERATION, OWNERS};
 use crate::entity::Retention;
 use crate::lists::keys;
 
@@ -85,6 +86,22 @@ fn first_kept<V: View + ?Sized>(
     batch_start(read, room, tail, first)
 }
 
+/// Returns the revision before which Matrix events are too old, if the room has such an event.
+fn overdue_events<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    retention: Retention,
+    now_ms: u64,
+) -> Result<Option<Revision>, Fatal> {
+    let (Some(age_ms), Some(row)) = (retention.age_ms, read.row(at::MatrixRoom { room })?) else {
+        return Ok(None);
+    };
+    let end = Point::after(older_than(read, now_ms.saturating_sub(age_ms))?);
+    let [from, to] = [row.trimmed_to, end].map(|point| at::Timeline { room, point });
+    let is_due = read.version()? >= OWNERS && !read.unrestricted().rows(from..to, false, 1)?.is_empty();
+    Ok(is_due.then_some(end.rev))
+}
+
 /// Returns the first seq of the batch of messages that contains `seq`. A batch is only removed as a whole, because a
 /// reader's position inside a batch is an offset from its first message.
 fn batch_start<V: View + ?Sized>(
@@ -121,7 +138,8 @@ pub fn rooms_to_trim<V: View + ?Sized>(
         last = Some(room);
         if let Some((row, tail)) = retained::find(&read, room)?
             && let Some(retention) = row.retention.0
-            && first_kept(&read, room, &tail, retention, now_ms)? > tail.first_seq
+            && (first_kept(&read, room, &tail, retention, now_ms)? > tail.first_seq
+                || overdue_events(&read, room, retention, now_ms)?.is_some())
         {
             found.push(room);
         }
@@ -165,7 +183,11 @@ impl TrimRoom {
         let end = first_kept(&read, room, &tail, retention, context.now_ms())?;
         let first = tail.first_seq;
         if end <= first {
-            return Ok(nothing);
+            let before = overdue_events(&read, room, retention, context.now_ms())?;
+            if let Some(before) = before {
+                context.announce(Change::Trimmed(room, before))?;
+            }
+            return Ok(Applied::new(Swept { more: before.is_some() }));
         }
         // `to` is always after `first`, because no batch of messages is longer than `TRIMMED_MAX`.
         let to = batch_start(&read, room, &tail, end.min(Seq(first.0 + TRIMMED_MAX)))?;
@@ -237,6 +259,7 @@ fn remove_messages<V: View>(
         last = Some(row);
     }
     threads::trim(context, room, first..to, &replies)?;
+    files::events::release_of_messages(context, room, first..to)?;
     for range in keys::of_messages(context.space, room, first, to) {
         if !context.state.scan(&range.start, &range.end, false, 1)?.is_empty() {
             context.delete_keys(range);

@@ -1,11 +1,24 @@
-//! Access to files. A file is readable by its sender, by anyone who may read a message that refers to it, and by all
-//! users if it is an avatar or a Matrix upload that its sender has put into no message.
+//! Access to files. A file is readable by its sender, and by anyone who may read a message, an event or a profile that
+//! names it. A Matrix upload that its sender has named nowhere is readable by all users.
 
 use super::references::{FILE_ROOMS_MAX, FileRoomRow};
 use super::{File, FileRow, LinkKey};
+use crate::access::bans;
+use crate::access::event_kinds::AVATAR;
+use crate::access::room_state::state_event;
+use crate::access::rooms::may_join_restricted;
+use crate::access::stays::History;
+use crate::chat::history::visibility;
 use crate::engine::file_id::FileId;
+use crate::engine::owner_index::{self, OwnedRows, Owner};
 use crate::engine::prelude::*;
+use crate::engine::rights::UserSearch;
+use crate::engine::version::OWNERS;
 use crate::entity::UserRole;
+use crate::policy::enforce;
+
+/// An avatar of more users than this tells nothing about one of them, so everybody may read it.
+const AVATAR_USERS_MAX: u64 = 10;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetFile {
@@ -117,7 +130,7 @@ pub(super) fn may_read_as_user<V: View + ?Sized>(
     who: &AuthenticatedCaller,
     row: &FileRow,
 ) -> Result<bool, Fatal> {
-    if row.sender == who.id || row.avatars > 0 || row.is_kept.0 {
+    if row.sender == who.id || row.is_kept.0 || row.avatars > 0 && is_visible_avatar(read, who, row)? {
         return Ok(true);
     }
     let plain = AuthenticatedCaller {
@@ -131,12 +144,66 @@ pub(super) fn may_read_as_user<V: View + ?Sized>(
             continue;
         };
         let found = read.require(at::RoomName { name: &room.name })?;
-        if split_fatal(read.check_room_access(&plain, &room.name, &found))?.is_err() || plain.used_admin_access.take() {
-            continue;
-        }
-        if FileRoomRow::from_bytes(&value)?.is_readable(read, &plain, &found, row.file.id)? {
+        let is_inside =
+            split_fatal(read.check_room_access(&plain, &room.name, &found))?.is_ok() && !plain.used_admin_access.take();
+        let (key, here) = (at::FileRoom::decode(&key)?, FileRoomRow::from_bytes(&value)?);
+        let history = match is_inside {
+            true => Some(History::of(read, &plain, &found)?),
+            false if read.version()? < OWNERS || who.is_root() => None,
+            false if here.events.0 > 0 && is_in_preview(read, &plain, (&room.name, &found), key.file)? => {
+                return Ok(true);
+            }
+            false => visibility::of_outsider(read, &plain, &room.name, &found)?,
+        };
+        if history.map_or(Ok(false), |history| here.is_readable(read, &history, key))? {
             return Ok(true);
         }
     }
     Ok(false)
+}
+
+/// Returns whether the file is the avatar of a user whom the policy shows to the caller.
+fn is_visible_avatar<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    row: &FileRow,
+) -> Result<bool, Fatal> {
+    if who.rights.find_users != UserSearch::SharedRooms
+        || row.avatars > AVATAR_USERS_MAX
+        || !owner_index::is_complete(read)?
+    {
+        return Ok(true);
+    }
+    let avatar = row.file.id.to_string();
+    let owners = [Owner::name(&avatar)];
+    let mut users = OwnedRows::new(read, &owners, at::User::TAG, &[])?;
+    while let Some(rows) = users.read_some()? {
+        for (key, value) in rows {
+            if UserRow::from_bytes(&value)?.avatar.0.as_ref() == Some(&avatar)
+                && enforce::may_find(read, who, at::User::decode(&key)?.user)?
+            {
+                return Ok(true);
+            }
+        }
+    }
+    Ok(false)
+}
+
+/// Returns whether the file is the avatar of a room that the caller is invited to, may join, or finds in the directory.
+fn is_in_preview<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    (name, found): (&str, &RoomNameRow),
+    file: FileId,
+) -> Result<bool, Fatal> {
+    let (room, user) = (found.room, who.id);
+    let Some((point, _)) = state_event(read, room, AVATAR, "")? else {
+        return Ok(false);
+    };
+    let is_shown = read.row(at::Invitation { room, user })?.is_some()
+        || who.rights.public_rooms && (found.is_open() || read.row(at::Published { room })?.is_some())
+        || !who.is_guest && may_join_restricted(read, who, found)?;
+    Ok(is_shown
+        && read.row(at::FileEvent { room, file, point })?.is_some()
+        && split_fatal(bans::check(read, who, name, found))?.is_ok())
 }

@@ -1,22 +1,22 @@
-//! Counts the references to a file from messages (per room) and from avatars. A file without references is queued for
-//! removal.
+//! Counts the references to a file from messages and events (per room) and from avatars. A file without references is
+//! queued for removal.
 
 use super::access::{may_read, may_read_as_user};
-use super::{FileRow, UNREFERENCED_TTL_MS, pack, unpack};
+use super::{FileRow, UNREFERENCED_TTL_MS, events, pack, unpack};
 use crate::access::stays::History;
 use crate::engine::file_id::FileId;
 use crate::engine::prelude::*;
-use crate::engine::version::{AVATAR_ACCESS, DISK_ERASURE, FILES};
+use crate::engine::version::{AVATAR_ACCESS, DISK_ERASURE, FILES, OWNERS};
 
 /// The maximum number of rooms that may refer to one file. It bounds the cost of an access check. Further rooms are
 /// refused.
 pub(super) const FILE_ROOMS_MAX: u64 = 200;
 /// The maximum number of other users' files that one send may bring into a room, because each needs an access check.
-const FORWARDED_MAX: u64 = 20;
+pub(super) const FORWARDED_MAX: u64 = 20;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub(crate) struct FileRoomRow {
-    messages: u64,
+    pub(super) messages: u64,
     /// No later message of the room refers to the file. `None` if none has since cluster version 5.
     pub(super) last_seq: Since<5, Option<Seq>>,
     /// True if only other users than the uploader have sent the file to the room.
@@ -25,26 +25,27 @@ pub(crate) struct FileRoomRow {
     is_indexed: Since<6, bool>,
     /// What [`Self::last_unindexed`] returned at that time.
     last_unindexed: Since<6, Option<Seq>>,
+    /// The number of Matrix events that name the file. Each has a `FileEvent` row.
+    pub(super) events: Since<6, u64>,
 }
 
 impl FileRoomRow {
     /// Returns the last message that got the file before cluster version 6. It is 0 if that message is unknown.
     fn last_unindexed(&self) -> Option<Seq> {
         match self.is_indexed.0 {
+            _ if self.messages == 0 => None,
             true => self.last_unindexed.0,
             false => Some(self.last_seq.0.unwrap_or_default()),
         }
     }
 
-    /// Returns whether the caller, who may enter the room, may read one of its messages with the file.
+    /// Returns whether a user with this history may read one of the room's messages or events with the file.
     pub(super) fn is_readable<V: View + ?Sized>(
         &self,
         read: &Reader<'_, V>,
-        who: &AuthenticatedCaller,
-        found: &RoomNameRow,
-        file: FileId,
+        history: &History,
+        at::FileRoom { file, room }: at::FileRoom,
     ) -> Result<bool, Fatal> {
-        let (room, history) = (found.room, History::of(read, who, found)?);
         if history.is_whole() || self.last_unindexed().is_some_and(|seq| history.has_message(seq)) {
             return Ok(true);
         }
@@ -54,7 +55,7 @@ impl FileRoomRow {
                 return Ok(true);
             }
         }
-        Ok(false)
+        Ok(self.events.0 > 0 && events::is_readable(read, history, room, file)?)
     }
 }
 
@@ -76,7 +77,11 @@ pub(crate) struct ReleasedRow {}
 
 impl FileRow {
     fn is_unreferenced(&self) -> bool {
-        self.rooms == 0 && self.avatars == 0 && self.retained_avatars.0 == 0 && !self.is_kept.0
+        self.rooms == 0
+            && self.avatars == 0
+            && self.retained_avatars.0 == 0
+            && self.items.0.is_empty()
+            && !self.is_kept.0
     }
 }
 
@@ -115,7 +120,7 @@ pub(super) fn put<V: View>(context: &mut Context<'_, V>, mut row: FileRow) {
 }
 
 /// Like [`put`], for a file that has just lost a reference.
-fn put_released<V: View>(context: &mut Context<'_, V>, row: FileRow) {
+pub(super) fn put_released<V: View>(context: &mut Context<'_, V>, row: FileRow) {
     if row.is_unreferenced() && context.version >= DISK_ERASURE {
         context.put(at::Released { file: row.file.id }, &ReleasedRow {});
     }
@@ -198,6 +203,7 @@ fn count_message<V: View>(
         last_seq: context.since(Some(last_seq)),
         is_forwarded: context.since(is_forwarded),
         is_indexed: context.since(true),
+        events: here.unwrap_or_default().events,
         last_unindexed: context.since(here.and_then(|here| here.last_unindexed())),
     };
     let file = row.file.id;
@@ -244,7 +250,8 @@ fn is_hidden<V: View>(context: &Context<'_, V>, room: RoomId, file: FileId, here
     let found = read.require(at::RoomName {
         name: &read.room(room)?.name,
     })?;
-    Ok(!here.is_readable(&read, &context.caller, &found, file)?)
+    let history = History::of(&read, &context.caller, &found)?;
+    Ok(!here.is_readable(&read, &history, at::FileRoom { file, room })?)
 }
 
 /// Removes the file references of a message that is being redacted or removed.
@@ -264,7 +271,7 @@ pub(crate) fn remove_references<V: View>(
         let key = at::FileRoom { file, room };
         let row = context.read().require(key)?;
         match row.messages - 1 {
-            0 => release_from_room(context, room, file)?,
+            0 if row.events.0 == 0 => release_from_room(context, room, file)?,
             messages => context.put(key, &FileRoomRow { messages, ..row }),
         }
     }
@@ -318,6 +325,7 @@ pub(crate) fn change_avatar<V: View>(
             return Err(Refusal::UnknownFile { file }.into());
         }
         row.avatars += 1;
+        row.is_kept.0 &= context.version < OWNERS || row.sender != context.caller.id;
         put(context, row);
     }
     if let Some(Ok(file)) = from.map(str::parse)

@@ -195,5 +195,14 @@ fn search_room<V: View>(
         edits::store_amended(context, room, seq, row)?;
         references::remove_references(context, (room, seq), &pack(&[removed]))?;
     }
+    // A Matrix event has no copy of the file's metadata, so it needs no change.
+    if context
+        .read()
+        .row(at::FileRoom { file, room })?
+        .is_some_and(|row| row.messages == 0)
+    {
+        references::release_from_room(context, room, file)?;
+        context.touch(Touched::Files);
+    }
     Ok(last)
 }

@@ -1,7 +1,9 @@
 //! Relates the points of history visibility to messages.
 
+use crate::access::bans;
 use crate::access::event_ids::Point;
-use crate::access::stays::Bound;
+use crate::access::history::Stay;
+use crate::access::stays::{Bound, History};
 use crate::chat::history::search;
 use crate::engine::prelude::*;
 
@@ -46,5 +48,30 @@ pub(crate) fn may_hide<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, seq
         None => false,
         Some(None) => true,
         Some(Some(point)) => seq < first_seq_from(read, room, &read.tail(room)?, point)?,
+    })
+}
+
+/// Returns what somebody who is no member reads of a room through Matrix: their earlier stays, and what all users read.
+pub(crate) fn of_outsider<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    name: &str,
+    found: &RoomNameRow,
+) -> Result<Option<History>, Fatal> {
+    let (room, user) = (found.room, who.id);
+    let bound = |point| bound_at(read, room, &read.tail(room)?, point);
+    let own = match read.row(at::MatrixMember { user, room })?.and_then(|own| own.stay) {
+        Some(stay @ Stay { left: Some(left), .. }) if found.is_matrix.0 => {
+            let stays = History::stored(read, user, room)?.unwrap_or_else(|| History::since(stay));
+            Some(stays.until(bound(left.next())?))
+        }
+        _ => None,
+    };
+    let is_welcome = who.rights.public_rooms && split_fatal(bans::check(read, who, name, found))?.is_ok();
+    let row = read.row(at::MatrixRoom { room })?.filter(|_| is_welcome);
+    Ok(match row.and_then(|row| row.world_readable_from) {
+        Some(_) if !found.is_matrix.0 => Some(History::UNRESTRICTED),
+        Some(from) => Some(own.unwrap_or(History::NONE).with(bound(from)?..Bound::END)),
+        None => own,
     })
 }

@@ -28,7 +28,7 @@ pub(crate) fn open<'a, V: View, T, E: From<Fatal>>(
     context.retained_room = Some(room);
     let result = work(context);
     context.retained_room = None;
-    row.tail = context.read().tail(room)?;
+    (row.room, row.tail) = (context.read().room(room)?, context.read().tail(room)?);
     context.delete_invisible(at::Room { room });
     context.delete_invisible(at::RoomTail { room });
     context.put_invisible(at::RetainedRoom { room }, &row);

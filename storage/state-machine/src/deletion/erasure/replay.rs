@@ -6,6 +6,8 @@ use super::EraseUser;
 use crate::access::content::borrow_unrestricted;
 use crate::accounts::erased::{ERASED_NAME, ErasureRow, Proof, is_erased};
 use crate::engine::prelude::*;
+use crate::engine::version::OWNERS;
+use crate::names;
 
 /// Returns the users who are erased or are being erased, each with the time at which that was done.
 pub fn erased_users(view: &dyn View) -> Result<BTreeMap<UserId, Option<u64>>, Fatal> {
@@ -46,6 +48,18 @@ pub fn commands_to_erase(view: &dyn View, users: &BTreeSet<UserId>) -> Result<Ve
             }
             Ok(())
         })?;
+    }
+    if read.version()? >= OWNERS {
+        for user in nameless {
+            let name = read
+                .row(at::MatrixUser { user })?
+                .map(|row| row.localpart)
+                .filter(|name| names::valid_name(name).is_ok());
+            commands.push(EraseUser::new(
+                name.unwrap_or_else(|| ERASED_NAME.to_owned()),
+                Some(user),
+            ));
+        }
     }
     Ok(commands)
 }

@@ -5,19 +5,19 @@
 //! state, so a new leader continues where the previous one stopped.
 
 use crate::chat::rooms::retained;
+use crate::engine::owner_index::{self, OwnedRows, Owner};
 use crate::engine::prelude::*;
-use crate::engine::version::ERASURE;
+use crate::engine::version::{ERASURE, OWNERS};
 use crate::feeds::audit;
 use crate::lists::keys::{self, Key};
 use crate::lists::traces::{self, Targets};
 
 /// The maximum number of users that one scan erases. Further ones wait for the next scan.
 const USERS_PER_SCAN_MAX: usize = 100;
-/// The number of rows that the leader reads for one step, and the number that it reads at once.
+/// The number of rows that the leader reads for one step.
 const ROWS_PER_STEP_MAX: usize = 1024;
-const ROWS_AT_ONCE: usize = 16;
-/// The maximum number of rows that one step changes. Larger steps are faster, but the sends behind them wait longer.
-const CHANGES_PER_STEP_MAX: usize = 4;
+/// The maximum [`cost`] of one step's changes. Larger steps are faster, but the sends behind them wait longer.
+const STEP_COST_MAX: usize = 128;
 /// How long a scan waits for audit records to reach the audit files. It then leaves those that have not.
 const AUDIT_WAIT_MS: u64 = 60_000;
 
@@ -89,6 +89,10 @@ fn begin<V: View>(context: &mut Context<'_, V>) -> Result<(), Fatal> {
         let key = at::PendingErasure::decode(&key)?;
         context.delete_invisible(key);
         users.push(key.user);
+        if context.version >= OWNERS {
+            let records = KeyGroup::of::<at::Dedup>(key.user).range(context.space).start;
+            owner_index::add(context.state, context.space, &records, &[Owner::user(key.user)]);
+        }
     }
     if !users.is_empty() {
         let next = Cursor {
@@ -149,37 +153,61 @@ pub fn next_step<V: View + ?Sized>(view: &V, space: SpaceId, now_ms: u64) -> Res
     let Some(scan) = read.row(at::ErasureScan {})? else {
         return Ok(is_due(view, space)?.then_some(ContinueErasure(None)));
     };
-    let (targets, groups) = (Targets::read(&read, &scan.users)?, traces::groups(read.version()?));
+    let version = read.version()?;
+    // The migration finds the authors of older titles.
+    if version >= OWNERS && !owner_index::is_complete(&read)? {
+        return Ok(None);
+    }
+    let (targets, groups) = (Targets::read(&read, &scan.users)?, traces::groups(version));
     let exported = audit::cursors(view, space)?
         .iter()
         .map(|(_, position)| position.revision)
         .min();
-    let (mut to, mut keys, mut rows_read) = (scan.next.clone(), Vec::new(), 0);
-    'scan: while let Some(group) = groups.get(to.group as usize).filter(|_| rows_read < ROWS_PER_STEP_MAX) {
-        let range = group.range(space);
-        let rows = view.scan((&to.key).max(&range.start), &range.end, false, ROWS_AT_ONCE)?;
-        rows_read += rows.len();
-        for (bytes, value) in &rows {
-            let (_, key) = Key::decode(bytes).ok_or_else(|| Fatal::Corrupt(format!("malformed key: {bytes:02x?}")))?;
-            if traces::is_trace(&targets, key, value)? {
+    let (mut to, mut keys, mut rows_read, mut step_cost) = (scan.next.clone(), Vec::new(), 0, 0);
+    let owners = targets.owners();
+    'scan: while let Some(group) = groups.get(to.group as usize) {
+        let mut owned = OwnedRows::new(&read, &owners, group.tag, &to.key)?;
+        while let Some(rows) = owned.read_some()? {
+            rows_read += rows.len().max(1);
+            for (bytes, value) in &rows {
+                let (_, key) =
+                    Key::decode(bytes).ok_or_else(|| Fatal::Corrupt(format!("malformed key: {bytes:02x?}")))?;
+                if !traces::is_trace(&targets, key, value)? {
+                    continue;
+                }
                 let is_unexported =
                     matches!(key, Key::Audit(at::Audit { rev }) if exported.is_some_and(|last| last < rev));
                 let may_wait = to.group != scan.next.group || now_ms < scan.group_began_ms + AUDIT_WAIT_MS;
                 // A room takes a step of its own, because apply may read its messages.
-                let is_full = keys.len() == CHANGES_PER_STEP_MAX
+                let is_full = step_cost >= STEP_COST_MAX
                     || (matches!(key, Key::Room(_) | Key::RetainedRoom(_)) && !keys.is_empty());
                 if is_full || (is_unexported && may_wait) {
                     to.key.clone_from(bytes);
                     break 'scan;
                 }
-                keys.extend((!is_unexported).then(|| bytes.clone()));
+                if !is_unexported {
+                    keys.push(bytes.clone());
+                    step_cost += cost(key, value, version);
+                }
+            }
+            if rows_read >= ROWS_PER_STEP_MAX {
+                to.key = owned.from;
+                break 'scan;
             }
         }
-        match rows.last().filter(|_| rows.len() == ROWS_AT_ONCE) {
-            Some((last, _)) => to.key = successor(last),
-            None => (to.group, to.key) = (to.group + 1, Vec::new()),
-        }
+        (to.group, to.key) = (to.group + 1, Vec::new());
     }
     let from = scan.next;
     Ok((to != from).then_some(ContinueErasure(Some(Step { from, to, keys }))))
+}
+
+/// Returns about how many short messages could be erased in the time that this row takes. The builds that may run at an
+/// earlier cluster version are slower.
+fn cost(key: Key<'_>, value: &[u8], version: u32) -> usize {
+    match key {
+        _ if version < OWNERS => STEP_COST_MAX / 4,
+        Key::Reacted(_) => value.len().div_ceil(4),
+        Key::Room(_) | Key::RetainedRoom(_) | Key::Queue(_) => STEP_COST_MAX / 4,
+        _ => value.len().div_ceil(1024),
+    }
 }

@@ -6,10 +6,11 @@ use std::ops::Range;
 use super::rules::InMatrix;
 use crate::engine::codec::{self, Since};
 use crate::engine::command::Conditions;
+use crate::engine::owner_index;
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::rows::{FeedRow, PlainRow, Row, SystemRow, TimersRow};
-use crate::engine::version::FEEDS;
+use crate::engine::version::{FEEDS, OWNERS};
 use crate::engine::view::{Overlay, View};
 use crate::ids::{Revision, RoomId, Seq, SpaceId};
 use crate::lists::commands::Command;
@@ -238,7 +239,11 @@ impl<'a, V: View> Context<'a, V> {
             "a row written at cluster version {} uses a field of a later version: {key:?}",
             self.version
         );
-        self.state.put(key.encode(self.space), value);
+        let encoded = key.encode(self.space);
+        if self.version >= OWNERS {
+            owner_index::add(self.state, self.space, &encoded, &key.owners(row));
+        }
+        self.state.put(encoded, value);
     }
 
     pub(crate) fn delete<'k>(&mut self, key: impl RowKey<'k>) {

@@ -7,9 +7,12 @@
 use super::Context;
 use super::rules::ReplayContext;
 use crate::engine::command::Idempotency;
+use crate::engine::owner_index;
 use crate::engine::read::AuthenticatedCaller;
+use crate::engine::read::Reader;
 use crate::engine::rejection::{Code, Fatal, Rejection, split_fatal};
 use crate::engine::rows::{DedupExpiryRow, DedupRow, Row, SystemRow};
+use crate::engine::version::OWNERS;
 use crate::engine::view::{Overlay, View};
 use crate::ids::{SpaceId, UserId};
 use crate::limits::{DEDUP_RECORDS_MAX, DEDUP_SWEPT_MAX, DEDUP_TTL_MS};
@@ -103,8 +106,17 @@ pub(crate) fn finalize_result<V: View>(
     if let Some(record) = record.transpose()?
         && record.decided == *open
     {
-        state.put(row_key, DedupRow { decided, ..record }.to_bytes());
+        put(state, space, at::Dedup { caller, key }, &DedupRow { decided, ..record })?;
     }
+    Ok(())
+}
+
+fn put<V: View>(state: &mut Overlay<V>, space: SpaceId, key: at::Dedup<'_>, row: &DedupRow) -> Result<(), Fatal> {
+    let (encoded, owners) = (key.encode(space), key.owners(row));
+    if !owners.is_empty() && (Reader { view: &*state, space }).version()? >= OWNERS {
+        owner_index::add(state, space, &encoded, &owners);
+    }
+    state.put(encoded, row.to_bytes());
     Ok(())
 }
 
@@ -168,7 +180,7 @@ pub(crate) fn store<V: View>(
         fingerprint,
         replaces_ms,
     } = ticket;
-    let record = at::Dedup { caller, key: &key }.encode(space);
+
     if let Some(expires_ms) = replaces_ms {
         // Delete the old record's entry in the expiry queue only if it still exists. This command may already have
         // swept it and lowered the count of records.
@@ -184,15 +196,12 @@ pub(crate) fn store<V: View>(
         }
     }
     let expires_ms = system.elapsed_ms.saturating_add(DEDUP_TTL_MS);
-    state.put(
-        record,
-        DedupRow {
-            fingerprint,
-            expires_ms,
-            decided,
-        }
-        .to_bytes(),
-    );
+    let row = DedupRow {
+        fingerprint,
+        expires_ms,
+        decided,
+    };
+    put(state, space, at::Dedup { caller, key: &key }, &row)?;
     state.put(
         at::DedupExpiry {
             expires_ms,

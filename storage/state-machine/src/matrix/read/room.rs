@@ -14,14 +14,13 @@ use serde_json::json;
 
 use super::invitations::RoleSince;
 use super::{Event, Snapshot};
-use crate::access::bans;
 use crate::access::content::ContentReader;
 use crate::access::event_ids::{EventId, Point};
 use crate::access::event_kinds::{AVATAR, CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, MEMBER, NAME, TOPIC};
-use crate::access::history::{MatrixRoomRow, Membership, Stay};
+use crate::access::history::{MatrixRoomRow, Membership};
 use crate::access::room_state::state_event;
-use crate::access::stays::{Bound, History};
-use crate::chat::history::visibility::bound_at;
+use crate::access::stays::History;
+use crate::chat::history::visibility::of_outsider;
 use crate::engine::prelude::*;
 use crate::entity::Role;
 use crate::lists::refusals::matrix::MatrixRefusal;
@@ -150,30 +149,16 @@ impl Snapshot<'_> {
         let stay = read
             .row(at::MatrixMember { user: who.id, room: id })?
             .and_then(|own| own.stay);
-        let stays = |last| Ok::<_, Fatal>(History::stored(read, who.id, id)?.unwrap_or_else(|| History::since(last)));
         let history = match stay {
-            Some(stay) if stay.left.is_none() => stays(stay)?,
-            _ => {
-                let Ok(NativeRoom { name, found }) = split_fatal(NativeRoom::find(read, id))? else {
-                    return Ok(None);
-                };
-                let is_welcome = who.rights.public_rooms && split_fatal(bans::check(read, who, &name, &found))?.is_ok();
-                let bound = |point| bound_at(read, id, &read.tail(id)?, point);
-                let own = match stay {
-                    Some(stay @ Stay { left: Some(left), .. }) if found.is_matrix.0 => {
-                        Some(stays(stay)?.until(bound(left.next())?))
-                    }
-                    _ => None,
-                };
-                match (row.world_readable_from.filter(|_| is_welcome), own) {
-                    (Some(_), _) if !found.is_matrix.0 => History::UNRESTRICTED,
-                    (Some(from), own) => own.unwrap_or(History::NONE).with(bound(from)?..Bound::END),
-                    (None, Some(own)) => own,
-                    (None, None) => return Ok(None),
-                }
+            Some(stay) if stay.left.is_none() => {
+                Some(History::stored(read, who.id, id)?.unwrap_or_else(|| History::since(stay)))
             }
+            _ => match split_fatal(NativeRoom::find(read, id))? {
+                Ok(NativeRoom { name, found }) => of_outsider(read, who, &name, &found)?,
+                Err(_) => None,
+            },
         };
-        RoomView::new(self, id, history, row).map(Some)
+        history.map(|history| RoomView::new(self, id, history, row)).transpose()
     }
 
     /// Returns the rooms that the caller is in or is invited to, the most recently changed first. Each has a revision

@@ -62,10 +62,11 @@ impl RoomView<'_> {
             .into_iter()
             .map(|(_, row)| row.name)
             .collect();
-        names
+        // An erasure can remove a state.
+        let current = names
             .iter()
-            .map(|name| Ok(read.require(at::RoomState { room, name })?.event))
-            .collect()
+            .filter_map(|name| read.row(at::RoomState { room, name }).transpose());
+        current.map(|row| Ok(row?.event)).collect()
     }
 
     /// Returns whether a state event may have been sent at this point or later.

@@ -275,7 +275,7 @@ fn send_message<V: View>(
     Ok(Point::of_message(sent.rev, sent.seq, 0))
 }
 
-/// Returns the upload that a message names. A sticker's picture is used again and again, so it is not attached.
+/// Returns the upload that a message names. `/v1` shows no picture for a sticker.
 fn readable_file<V: View>(context: &Context<'_, V>, content: &Value) -> Result<Option<FileId>, Fatal> {
     let (read, url) = (
         context.read(),

@@ -1,0 +1,168 @@
+//! Removes what a user wrote from an event, and keeps what the room needs to work.
+
+use serde_json::{Value, json};
+
+use super::{STATE_OVERHEAD_BYTES, Timeline, redacted_content};
+use crate::access::event_ids::Point;
+use crate::access::event_kinds::*;
+use crate::access::room_state::{self, Relation, StoredContent, TimelineRow, state_name};
+use crate::chat::reactions;
+use crate::engine::prelude::*;
+use crate::matrix::mirror::matrix_name;
+
+/// The type of an event whose own type or state key has been erased.
+const ERASED: &str = "quorate.erased";
+
+/// Returns the fields that must stay, if the event is a redaction or sets a rule, a member or a link of the room.
+fn needed_fields(event: &TimelineRow) -> Option<&'static [&'static str]> {
+    Some(match (event.kind.as_str(), event.state_key.as_deref()) {
+        (REDACTION, None) => &[],
+        (MEMBER, Some(_)) => &["membership", "displayname", "avatar_url", "is_direct"],
+        (CREATE, Some("")) => &["creator", "room_version", "type", "predecessor", "m.federate"],
+        (POWER_LEVELS, Some("")) => &[
+            "ban",
+            "events",
+            "events_default",
+            "invite",
+            "kick",
+            "notifications",
+            "redact",
+            "state_default",
+            "users",
+            "users_default",
+        ],
+        (JOIN_RULES, Some("")) => &["join_rule", "allow"],
+        (HISTORY_VISIBILITY, Some("")) => &["history_visibility"],
+        (GUEST_ACCESS, Some("")) => &["guest_access"],
+        (ENCRYPTION, Some("")) => &["algorithm", "rotation_period_ms", "rotation_period_msgs"],
+        (CANONICAL_ALIAS, Some("")) => &["alias", "alt_aliases"],
+        (PINNED_EVENTS, Some("")) => &["pinned"],
+        (TOMBSTONE, Some("")) => &["replacement_room"],
+        (SPACE_CHILD | "m.space.parent", Some(key)) if key.starts_with('!') => {
+            &["via", "order", "suggested", "canonical"]
+        }
+        _ => return None,
+    })
+}
+
+fn needed_content(event: &TimelineRow) -> Option<Value> {
+    let (fields, content) = (needed_fields(event)?, room_state::parse(event.inline_content()));
+    Some(
+        fields
+            .iter()
+            .filter_map(|field| Some((*field, content.get(field)?.clone())))
+            .collect(),
+    )
+}
+
+/// Returns whether the event's type and state key are from the specification, so that they hold no text of the sender.
+fn has_standard_name(event: &TimelineRow) -> bool {
+    let kind = event.kind.as_str();
+    needed_fields(event).is_some()
+        || match event.state_key.as_deref() {
+            Some(key) => key.is_empty() && [NAME, TOPIC, AVATAR].contains(&kind),
+            None => kind == REACTION || MESSAGES.contains(&kind),
+        }
+}
+
+impl<V: View> Timeline<'_, '_, V> {
+    /// Removes all that the sender chose freely, also a custom type and state key. Returns the event as it is then.
+    pub(crate) fn erase_words(&mut self, point: Point, event: TimelineRow) -> Result<TimelineRow, Fatal> {
+        let room = self.room;
+        let is_name = event.kind == NAME && self.current_key(point, &event)? == Some("");
+        self.remove_words(point, event)?;
+        if is_name && self.row.is_native {
+            let name = json!({ "name": matrix_name(&self.context.read().room(room)?, true) });
+            self.put_state(NAME, "", &name)?;
+        }
+        let mut event = self
+            .context
+            .read()
+            .unrestricted()
+            .require(at::Timeline { room, point })?;
+        if has_standard_name(&event) {
+            return Ok(event);
+        }
+        if let Some(key) = self.current_key(point, &event)? {
+            let name = &state_name(&event.kind, key);
+            self.context.delete_invisible(at::RoomState { room, name });
+            let bytes = STATE_OVERHEAD_BYTES + event.kind.len() + key.len() + event.inline_content().len();
+            self.row.state_bytes = self.row.state_bytes.saturating_sub(bytes as u64);
+            self.store(Touched::Timeline { room });
+        }
+        // It stays a state event, because a later one may refer to it.
+        if let Some(key) = &mut event.state_key {
+            key.clear();
+            self.context.delete_invisible(at::StateLog { room, point });
+        }
+        ERASED.clone_into(&mut event.kind);
+        Ok(event)
+    }
+
+    /// Redacts an event unless it has a native form, which the native rules of a bulk redaction decide about.
+    pub(crate) fn redact_in_bulk(&mut self, point: Point, event: TimelineRow) -> Result<(), Fatal> {
+        let (read, room, user) = (self.context.read(), self.room, event.sender);
+        let is_left = match event.content {
+            StoredContent::Related(_, Relation::Edit) => true,
+            StoredContent::Related(seq, Relation::Annotation) if event.kind == REACTION => {
+                !reactions::keys_of(&read, at::Reacted { room, seq, user })?.is_empty()
+            }
+            _ => event.kind == NAME && self.current_key(point, &event)? == Some(""),
+        };
+        if is_left {
+            Ok(())
+        } else {
+            self.remove_words(point, event)
+        }
+    }
+
+    /// Removes the text of the state event that this one has replaced. Returns the size that it had.
+    pub(crate) fn empty_replaced(&mut self, event: &TimelineRow) -> Result<usize, Fatal> {
+        let (room, Some(point)) = (self.room, event.previous) else {
+            return Ok(0);
+        };
+        let mut replaced = self
+            .context
+            .read()
+            .unrestricted()
+            .require(at::Timeline { room, point })?;
+        let (bytes, needed) = (replaced.inline_content().len(), needed_content(&replaced));
+        let content = needed
+            .filter(|_| replaced.kind != MEMBER)
+            .unwrap_or_else(|| redacted_content(&replaced));
+        self.replace_content(point, &mut replaced, &content)?;
+        Ok(bytes)
+    }
+
+    fn remove_words(&mut self, point: Point, mut event: TimelineRow) -> Result<(), Fatal> {
+        match needed_content(&event) {
+            // A redaction would make clients drop fields that the server keeps.
+            Some(content) => self.replace_content(point, &mut event, &content),
+            None if event.redacted_by.is_some() => Ok(()),
+            None => self.redact(point, event, &json!({})).map(drop),
+        }
+    }
+
+    /// Changes an event without telling clients.
+    pub(crate) fn replace_content(
+        &mut self,
+        point: Point,
+        event: &mut TimelineRow,
+        content: &Value,
+    ) -> Result<(), Fatal> {
+        let (room, text) = (self.room, content.to_string());
+        if room_state::parse(event.inline_content()) == *content {
+            return Ok(());
+        }
+        if let Some(key) = self.current_key(point, event)? {
+            self.count_state(&event.kind, key, Some(event.inline_content()), &text);
+        }
+        if content.get("avatar_url").is_none() {
+            self.release_files(point, event)?;
+        }
+        event.content = StoredContent::Inline(text);
+        self.context.put_invisible(at::Timeline { room, point }, event);
+        self.store(Touched::Timeline { room });
+        Ok(())
+    }
+}
