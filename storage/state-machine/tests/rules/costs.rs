@@ -24,15 +24,15 @@ use crate::scripts;
 use crate::world::World;
 
 /// A view that counts its reads.
-struct Counting {
+pub(crate) struct Counting {
     view: MemoryView,
     gets: Cell<usize>,
-    pairs: Cell<usize>,
+    pub(crate) pairs: Cell<usize>,
     scans: Cell<usize>,
 }
 
 impl Counting {
-    fn new(world: &World) -> Self {
+    pub(crate) fn new(world: &World) -> Self {
         Self {
             view: world.memory.snapshot(),
             gets: Cell::new(0),

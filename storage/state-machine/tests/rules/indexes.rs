@@ -99,6 +99,10 @@ pub(crate) fn check(world: &World) {
                 has(message(room, seq)) && has(Key::FileRoom(at::FileRoom { file, room }))
             }
             Key::Stays(it) => has(room(it.room)),
+            Key::FileEvent(it) => any!(Key::EventFiles(event) if (event.room, event.point) == (it.room, it.point)),
+            Key::EventFiles(at::EventFiles { room, seq, point }) => {
+                has(message(room, seq)) || has(Key::Timeline(at::Timeline { room, point }))
+            }
             Key::Unnamed(it) => has(Key::File(at::File { file: it.file })),
             Key::Dead(it) => has(Key::Window(at::Window { queue: it.queue })),
             Key::Content(_) => any!(Key::File(_)),

@@ -2,6 +2,7 @@
 
 mod large;
 mod low_disk;
+mod owners;
 pub(crate) mod random;
 pub(crate) mod undo;
 

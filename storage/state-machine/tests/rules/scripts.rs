@@ -118,7 +118,7 @@ scripts! {
     sessions
     shared_locks
     strangers
-    stays
+    stays matrix_gate matrix_uploads migration owners
     streaming
     suspensions
     threads

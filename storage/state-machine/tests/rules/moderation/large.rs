@@ -13,18 +13,18 @@ use crate::new_epoch::begin_new_epoch;
 use crate::scripts::envelope;
 use crate::world::{World, create_user};
 
-fn apply_all(world: &mut World, commands: impl IntoIterator<Item = Envelope>) {
+pub(super) fn apply_all(world: &mut World, commands: impl IntoIterator<Item = Envelope>) {
     for outcome in world.entry(EntryMeta::default(), &Vec::from_iter(commands)) {
         outcome.response.unwrap();
     }
 }
 
-fn apply_lines(world: &mut World, lines: &[&str]) {
+pub(super) fn apply_lines(world: &mut World, lines: &[&str]) {
     apply_all(world, lines.iter().map(|line| envelope(line)));
 }
 
 /// Applies the line `times` times, and replaces each `#` with the number of the repetition.
-fn repeat(world: &mut World, times: usize, line: &str) {
+pub(super) fn repeat(world: &mut World, times: usize, line: &str) {
     apply_all(world, (0..times).map(|n| envelope(&line.replace('#', &n.to_string()))));
 }
 
@@ -38,7 +38,7 @@ fn world_with(lines: &[&str]) -> World {
     world
 }
 
-fn erasures(world: &World) -> Vec<Erasure> {
+pub(super) fn erasures(world: &World) -> Vec<Erasure> {
     let listed = world.query(Caller::Root, ListErasures::new(None, 500));
     listed.answer.unwrap().items
 }

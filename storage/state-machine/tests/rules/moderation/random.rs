@@ -6,7 +6,7 @@ use proptest::strategy::Union;
 use proptest::string::string_regex;
 use quorate_state_machine::accounts::erasure::ListErasures;
 use quorate_state_machine::engine::command::Idempotency;
-use quorate_state_machine::{Caller, Envelope, UserId};
+use quorate_state_machine::{Caller, Command, Envelope, UserId};
 
 use super::{at, erasure_step, finish, rows_with};
 use crate::indexes;
@@ -114,9 +114,18 @@ fn keyed(envelope: Envelope, key: Option<String>) -> Envelope {
 
 #[test]
 fn the_indexes_hold_and_an_erasure_leaves_no_name_after_any_history() {
-    seeded(150, moderation_history(true), |entries| {
+    seeded(150, (moderation_history(true), 1..12usize), |(entries, raised_at)| {
         let (mut world, last) = (World::default(), entries[entries.len() - 1].0);
-        for (meta, commands) in &entries {
+        for (n, (meta, commands)) in entries.iter().enumerate() {
+            // A step of an erasure was read at version 5, so it may not fit a later state.
+            let has_steps = |(_, commands): &Entry| {
+                commands
+                    .iter()
+                    .any(|it| matches!(it.command, Command::ContinueErasure(_)))
+            };
+            if n == raised_at && !entries[n..].iter().any(has_steps) {
+                world.apply(*meta, &envelope("raise-version 6"));
+            }
             world.entry(*meta, commands);
             indexes::check(&world);
         }
