@@ -4,7 +4,6 @@
 //! stores it now and then with a [`Checkpoint`]. An edit ends the message ([`crate::chat::edits::UpdateMessage`]), or
 //! else its timer does.
 
-
 use crate::chat::messages::{NewMessage, SendMessages};
 use crate::chat::refusal::ChatRefusal;
 use crate::chat::{checks, posting};

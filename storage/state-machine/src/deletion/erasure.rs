@@ -15,7 +15,7 @@ pub use self::replay::{commands_to_erase, erased_users};
 pub use self::scan::{ContinueErasure, ErasureScanRow, is_due, next_step};
 pub use crate::accounts::erased::{ERASED_NAME, ErasedCounts, ErasureRow};
 use crate::accounts::erased::{Proof, is_erased};
-use crate::accounts::{identities, users};
+use crate::accounts::{confirmation, erased_names, identities, users};
 use crate::bus::eviction;
 use crate::chat::files;
 use crate::deletion::steps;
@@ -79,6 +79,7 @@ impl Rules for EraseUser {
             }
             .into());
         }
+        confirmation::check_removal(context, user)?;
         context.check_conditions(account.as_ref().map(|row| row.rev))?;
         let before = context.read().row(at::Erasure { user })?;
         if let Some(running) = before.as_ref().filter(|row| row.done_at_ms.is_none()) {
@@ -107,6 +108,9 @@ impl Rules for EraseUser {
                 false => Proof::Missing,
             },
         };
+        if row.proof == Proof::Found {
+            erased_names::remember(context, user, &row.names)?;
+        }
         context.put(at::Erasure { user }, &row);
         context.touch(Touched::User { user });
         match account {
@@ -149,6 +153,7 @@ fn finish<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Sto
         remove_account(context, user, &account)?;
     }
     if row.proof == Proof::Found {
+        erased_names::remember(context, user, &row.names)?;
         context.announce(Change::UserErased(user))?;
     }
     (row.names, row.subjects, row.done_at_ms) = (Vec::new(), Vec::new(), Some(context.wall_ms));

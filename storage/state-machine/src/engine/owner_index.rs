@@ -198,6 +198,10 @@ impl<'a, V: View + ?Sized> OwnedRows<'a, V> {
 /// @alice PruneOwners 0
 /// PruneOwners 0
 /// ---
+/// 1 @0 version=6
+/// 2 @1 user alice id=1 rev=1 created_at=0
+/// 3 @1 refused Forbidden: only root may remove expired data
+/// 4 @1 swept
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PruneOwners(Vec<(u64, u8, Block)>);

@@ -270,6 +270,7 @@ impl Runner {
                     | Command::JoinCall(_)
                     | Command::AckDeliveries(_)
                     | Command::ExtendDeliveries(_)
+                    | Command::UpdateUser(_)
                     | Command::NoteSync(_)
                     | Command::UploadKeys(_)
                     | Command::ClaimKeys(_)
