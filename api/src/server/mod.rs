@@ -10,6 +10,7 @@ pub mod tls;
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::Poll;
 use std::time::Duration;
@@ -228,7 +229,7 @@ impl Server {
             tokio::select! {
                 biased;
                 () = served => {}
-                () = slot.close.cancelled() => {}
+                () = slot.wait_for_end() => {}
             }
             drop(slot);
         });
@@ -324,8 +325,10 @@ impl Server {
             let (server, socket) = (Arc::clone(self), socket.clone());
             let (activity, upgrade) = (Arc::clone(&activity), upgrade.clone());
             let (has_displaced, in_use) = (slot.has_displaced, Arc::downgrade(&slot.in_use));
+            let has_had_request = Arc::clone(&slot.has_had_request);
             service_fn(move |request: http::Request<hyper::body::Incoming>| {
                 let (active, in_use) = (activity.request(), in_use.upgrade());
+                has_had_request.store(true, Ordering::Relaxed);
                 if request.uri().path() == "/v1/stream" {
                     socket_setup.get_or_init(|| set_user_timeout);
                 }
@@ -373,7 +376,7 @@ impl Server {
                         None
                     }
                 },
-                () = self.app.closing.cancelled(), if !is_closing => {
+                _ = slot.retire.run_until_cancelled(self.app.closing.cancelled()), if !is_closing => {
                     is_closing = true;
                     connection.as_mut().graceful_shutdown();
                 }

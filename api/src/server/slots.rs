@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
+use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
@@ -14,6 +15,8 @@ const RESERVED_MAX: usize = 256;
 const LEAD_MIN: usize = 8;
 /// The connections that are checked for being idle when one arrives. The next arrival goes on with the following ones.
 const CHECKED_MAX: usize = 64;
+/// How long an idle connection that gives way may take to finish its last response.
+const RETIRE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A client's network. It is `None` for trusted proxies, which carry many clients and never give way.
 pub(super) type Source = Option<IpAddr>;
@@ -32,7 +35,11 @@ struct Open {
     last_id: u64,
     by_source: HashMap<Source, BTreeMap<u64, CancellationToken>>,
     by_count: BTreeSet<(usize, IpAddr)>,
-    by_id: BTreeMap<u64, (Source, Weak<()>)>,
+    /// Each slot's `source`, `in_use` and `retire`.
+    by_id: BTreeMap<u64, (Source, Weak<()>, CancellationToken)>,
+    /// The `close` of idle connections that have given way and are still open. If there are more than reserved
+    /// connections, the oldest is closed at once.
+    retiring: BTreeMap<u64, CancellationToken>,
     last_checked: u64,
 }
 
@@ -43,6 +50,9 @@ pub(super) struct Slot {
     id: u64,
     /// Cancelled when the connection must close.
     pub(super) close: CancellationToken,
+    /// Cancelled when the connection must take no more requests. It is a child of `close`.
+    pub(super) retire: CancellationToken,
+    pub(super) has_had_request: Arc<AtomicBool>,
     /// Whether a connection of the address with the most was closed for this one.
     pub(super) has_displaced: bool,
     /// The number of idle connections that were closed for this one.
@@ -75,7 +85,7 @@ impl Slots {
         Some(slot)
     }
 
-    /// Closes idle connections of other addresses until the newcomer does not need the reserve.
+    /// Retires idle connections of other addresses until the newcomer does not need the reserve.
     fn close_idle(&self, open: &mut Open, newcomer: Source) {
         // The newest connections may not have had the time to send a request.
         let newest = open.last_id.saturating_sub(self.max as u64 / 8);
@@ -84,18 +94,24 @@ impl Slots {
                 return;
             }
             let next = open.by_id.range(open.last_checked + 1..).next();
-            let Some((&id, (source, in_use))) = next.filter(|(id, _)| **id <= newest) else {
+            let Some((&id, (source, in_use, retire))) = next.filter(|(id, _)| **id <= newest) else {
                 open.last_checked = 0;
                 continue;
             };
-            let (source, is_idle) = (*source, in_use.strong_count() == 1);
+            let (source, is_idle, retire) = (*source, in_use.strong_count() == 1, retire.clone());
             open.last_checked = id;
             if is_idle
                 && source.is_some()
                 && source != newcomer
                 && let Some(close) = open.change(source, |all| all.remove(&id))
             {
-                close.cancel();
+                if open.retiring.len() >= self.max - self.unreserved()
+                    && let Some((_, oldest)) = open.retiring.pop_first()
+                {
+                    oldest.cancel();
+                }
+                open.retiring.insert(id, close);
+                retire.cancel();
             }
         }
     }
@@ -133,14 +149,16 @@ impl Slots {
         open.last_id += 1;
         let (id, close) = (open.last_id, close.child_token());
         open.change(source, |all| all.insert(id, close.clone()));
-        let in_use = Arc::new(());
-        open.by_id.insert(id, (source, Arc::downgrade(&in_use)));
+        let (in_use, retire) = (Arc::new(()), close.child_token());
+        open.by_id.insert(id, (source, Arc::downgrade(&in_use), retire.clone()));
         self.publish(open);
         Some(Slot {
             slots: Arc::clone(self),
             source,
             id,
             close,
+            retire,
+            has_had_request: Arc::default(),
             has_displaced,
             idle_closed: 0,
             in_use,
@@ -175,17 +193,31 @@ impl Open {
     }
 }
 
+impl Slot {
+    /// Waits until the connection must be dropped. Poll it in the task that accepts the connection's requests.
+    pub(super) async fn wait_for_end(&self) {
+        self.retire.cancelled().await;
+        if self.has_had_request.load(Ordering::Relaxed) {
+            // Boxed, so that other connections need no memory for the timer.
+            let _ = Box::pin(tokio::time::timeout(RETIRE_TIMEOUT, self.close.cancelled())).await;
+        }
+    }
+}
+
 impl Drop for Slot {
     fn drop(&mut self) {
         let mut open = self.slots.open();
         open.change(self.source, |all| all.remove(&self.id));
         open.by_id.remove(&self.id);
+        open.retiring.remove(&self.id);
         self.slots.publish(&open);
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use futures::FutureExt;
+
     use super::*;
 
     #[test]
@@ -211,9 +243,22 @@ mod tests {
         let busy = take(0);
         let _request = Arc::clone(&busy.in_use);
         let idle: Vec<_> = (1..200).map(take).collect();
-        assert!(!busy.close.is_cancelled() && !slots.is_reserve_in_use());
-        assert_eq!(idle.iter().filter(|slot| !slot.close.is_cancelled()).count(), 27);
+        assert!(!busy.retire.is_cancelled() && !slots.is_reserve_in_use());
+        assert_eq!(idle.iter().filter(|slot| !slot.retire.is_cancelled()).count(), 27);
+        assert_eq!(idle.iter().filter(|slot| !slot.close.is_cancelled()).count(), 27 + 4);
         drop(idle);
         assert_eq!(slots.open().by_id.len(), 1);
+    }
+
+    #[tokio::test]
+    async fn a_retired_connection_gets_time_only_if_it_had_a_request() {
+        let slot = Slots::new(32).take(None, &CancellationToken::new()).unwrap();
+        let has_ended = || slot.wait_for_end().now_or_never().is_some();
+        slot.retire.cancel();
+        assert!(has_ended());
+        slot.has_had_request.store(true, Ordering::Relaxed);
+        assert!(!has_ended());
+        slot.close.cancel();
+        assert!(has_ended());
     }
 }
