@@ -235,8 +235,7 @@ impl Proposer {
         };
         let user = (self.find_user)(&new.command.command);
         let mut flow = self.flow.lock();
-        let (head, last_commit) = (flow.queue.oldest(), flow.last_commit);
-        let is_slow = QueueProgress { head, last_commit }.is_overloaded(since);
+        let is_slow = flow.is_overloaded(since);
         let refused = flow.queue.push(user, new, is_slow);
         drop(flow);
         for command in refused {
@@ -246,8 +245,12 @@ impl Proposer {
     }
 
     /// Queues a command that may wait to share a log entry with others. It waits for at most half of the time until its
-    /// deadline, to leave time for replication. Returns `None` if too many wait.
+    /// deadline, to leave time for replication. Returns `None` if too many wait, or if the queue is overloaded.
     fn delay(&self, mut command: QueuedCommand, deadline: Instant) -> Option<()> {
+        // Delayed commands go first once they are due, so they could starve the queue.
+        if self.flow.lock().is_overloaded(command.since) {
+            return None;
+        }
         let bytes = u32::try_from(command.command.len()).ok()?;
         command.permit = Some(self.bytes.clone().try_acquire_many_owned(bytes).ok()?);
         command.due += DELAY_MAX.min(deadline.saturating_duration_since(command.since) / 2);
@@ -302,6 +305,13 @@ struct Flow {
     /// The waiting commands that may not be delayed.
     queue: Queue<QueuedCommand>,
     last_commit: Option<Instant>,
+}
+
+impl Flow {
+    fn is_overloaded(&self, now: Instant) -> bool {
+        let (head, last_commit) = (self.queue.oldest(), self.last_commit);
+        QueueProgress { head, last_commit }.is_overloaded(now)
+    }
 }
 
 /// The lock is held for one operation on the queue, never across an await.

@@ -2,7 +2,7 @@
 //!
 //! A short queue is served in the order of arrival, so its users need not be looked up. In a long queue, half of the
 //! bytes go to the oldest commands, and half to the users who have the least waiting. The commands of one user keep
-//! their order.
+//! their order. Root's commands pass no earlier ones, because `AbandonLock` must follow the request that it abandons.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -101,6 +101,9 @@ impl<T> Queue<T> {
             };
             refused.push(self.remove(other, VecDeque::pop_back).command);
         }
+        if self.late.is_empty() {
+            self.lead_of_oldest = 0;
+        }
         self.arrivals += 1;
         let line = self.lines.entry(user).or_default();
         self.by_bytes.remove(&(line.bytes, user));
@@ -117,9 +120,11 @@ impl<T> Queue<T> {
             self.bytes -= waiting.bytes;
             return Some(waiting.command);
         }
+        let oldest = self.late.values().next()?.0;
+        let least = self.by_bytes.iter().find(|(_, user)| *user != Some(UserId::ROOT));
         let (user, sign) = match self.lead_of_oldest < 0 {
-            true => (self.late.values().next()?.0, 1),
-            false => (self.by_bytes.first()?.1, -1),
+            true => (oldest, 1),
+            false => (least.map_or(oldest, |(_, user)| *user), -1),
         };
         let waiting = self.remove(user, VecDeque::pop_front);
         self.lead_of_oldest += sign * waiting.bytes.cast_signed();
@@ -182,5 +187,18 @@ mod tests {
             push(&mut queue, user, user, bytes, false);
         }
         assert!(std::iter::from_fn(|| queue.pop()).eq([0, 2, 1, 3]));
+    }
+
+    #[test]
+    fn root_passes_nobody_and_an_emptied_queue_starts_even() {
+        let (mut queue, root) = (Queue::default(), UserId::ROOT.0);
+        let mut order = |commands: &[(u64, usize)]| {
+            for &(user, bytes) in commands {
+                push(&mut queue, user, user, bytes, false);
+            }
+            std::iter::from_fn(|| queue.pop()).collect::<Vec<_>>()
+        };
+        assert_eq!(order(&[(1, MIB), (2, MIB), (root, 100)]), [1, 2, root]);
+        assert_eq!(order(&[(1, MIB), (2, MIB), (3, 100)]), [1, 3, 2]);
     }
 }
