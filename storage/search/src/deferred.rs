@@ -5,7 +5,7 @@
 //! other documents, so no separate queue is needed.
 
 use std::collections::HashMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use quorate_state_machine::chat::search::{MessageId, Text};
 use quorate_state_machine::{RoomId, Seq, UserId};
@@ -25,6 +25,9 @@ const SHARE_BYTES_MAX: usize = 8 << 20;
 pub(crate) const IDLE_SHARE_BYTES: usize = 64 << 20;
 /// The share grows while steps are faster than this, because few large steps cost less than many small ones.
 const STEP_TIME: Duration = Duration::from_millis(300);
+/// Searches wait for deferred messages only this long in each period. That covers short bursts.
+const BURST_TIME: Duration = Duration::from_secs(1);
+const BURST_PERIOD: Duration = Duration::from_secs(30);
 /// The only word of a placeholder. No text has this word. Its position is the size of the message.
 const MARKER: &str = "\0";
 
@@ -32,6 +35,26 @@ const MARKER: &str = "\0";
 pub(crate) fn next_share(share: usize, took: Duration) -> usize {
     let next = if took < STEP_TIME { share * 2 } else { share / 2 };
     next.clamp(SHARE_BYTES_MIN, SHARE_BYTES_MAX)
+}
+
+/// The time that steps with deferred messages have taken in the current period.
+#[derive(Default)]
+pub(crate) struct Bursts {
+    period_end: Option<Instant>,
+    spent: Duration,
+}
+
+impl Bursts {
+    pub(crate) fn count_step(&mut self, began: Instant, took: Duration) {
+        if self.period_end.is_none_or(|end| end <= began) {
+            (self.period_end, self.spent) = (Some(began + BURST_PERIOD), Duration::ZERO);
+        }
+        self.spent += took;
+    }
+
+    pub(crate) fn has_time_left(&self) -> bool {
+        self.spent < BURST_TIME
+    }
 }
 
 /// The bytes that each sender has in one step.
@@ -99,4 +122,18 @@ pub(crate) fn select(searcher: &Searcher, share: usize, count_max: u64) -> tanti
         }
     }
     Ok((selected, has_more))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn repeated_bursts_share_the_time_of_one_period() {
+        let (mut bursts, start) = (Bursts::default(), Instant::now());
+        for (after_s, has_time_left) in [(0, true), (5, false), (29, false), (30, true)] {
+            bursts.count_step(start + Duration::from_secs(after_s), BURST_TIME / 2);
+            assert_eq!(bursts.has_time_left(), has_time_left, "after {after_s} s");
+        }
+    }
 }

@@ -268,7 +268,7 @@ pub(crate) struct Published {
     pub(crate) at: (Epoch, Revision),
     /// Whether the index is unable to catch up soon. Searches then do not wait for it.
     pub(crate) is_lagging: bool,
-    /// Whether the index has just begun to defer messages. Searches then wait for those too.
+    /// Whether searches wait for deferred messages too. `deferred::Bursts` bounds that time.
     pub(crate) is_in_burst: bool,
     pub(crate) status: Status,
     /// The revision up to which deleted words are known to be in no file.

@@ -11,7 +11,7 @@ use quorate_state_machine::engine::query::{StateProgress, progress};
 use quorate_state_machine::engine::version::JOURNAL;
 use quorate_state_machine::{Epoch, Revision};
 
-use crate::deferred::{SHARE_BYTES_MIN, next_share};
+use crate::deferred::{Bursts, SHARE_BYTES_MIN, next_share};
 use crate::directory::IndexDirectory;
 use crate::handle::{IndexError, Shared, Status, catch_panic};
 use crate::index::Index;
@@ -34,8 +34,6 @@ const THROTTLE_CHANGES_MIN: u64 = 1000;
 /// An index that is this many times further behind than its options allow is no longer throttled, because it must not
 /// fall behind the journal.
 const OVERDUE_FACTOR: u32 = 3;
-/// Searches wait for deferred messages only this long after the first was deferred. That covers a short burst.
-const BURST_TIME: Duration = Duration::from_secs(1);
 /// The bounds of the backoff after a failure. It doubles each time.
 const BACKOFF_MIN: Duration = Duration::from_millis(250);
 const BACKOFF_MAX: Duration = Duration::from_secs(60);
@@ -100,7 +98,7 @@ fn run_indexer(
     // The revision that the running erasure covers.
     let mut erasing = None;
     let mut is_busy = false;
-    let (mut share, mut deferring_since) = (SHARE_BYTES_MIN, None);
+    let (mut share, mut bursts) = (SHARE_BYTES_MIN, Bursts::default());
     loop {
         if let Some(fault) = index.fault.get() {
             return Err(IndexError::Unusable(fault.clone()));
@@ -131,16 +129,19 @@ fn run_indexer(
         let is_throttled = shared.throttle.applies();
         let (began, mut commits) = (Instant::now(), false);
         if steps {
-            let was_built = mark.is_built();
+            let (was_built, had_deferred) = (mark.is_built(), mark.has_deferred);
             step(shared, &mut writer, &mut mark, &now, share)?;
             commits = writer.has_changes || (writer.messages() > 0 && stored_at.elapsed() >= PROGRESS_SAVE_INTERVAL);
             if commits {
                 writer.commit(&serde_json::to_string(&mark).expect("a mark always serializes"))?;
                 stored_at = Instant::now();
             }
-            (share, deferring_since) = match mark.has_deferred {
-                true => (next_share(share, began.elapsed()), deferring_since.or(Some(began))),
-                false => (SHARE_BYTES_MIN, None),
+            if had_deferred || mark.has_deferred {
+                bursts.count_step(began, began.elapsed());
+            }
+            share = match mark.has_deferred {
+                true => next_share(share, began.elapsed()),
+                false => SHARE_BYTES_MIN,
             };
             if mark.is_built() && !was_built {
                 tracing::info!(messages = writer.messages(), "the search index is built");
@@ -154,7 +155,7 @@ fn run_indexer(
             shown.index = Some(index.clone());
             shown.at = (Epoch(mark.epoch), Revision(mark.revision));
             shown.is_lagging = !mark.is_built() || (is_due && !steps);
-            shown.is_in_burst = deferring_since.is_some_and(|since| since.elapsed() < BURST_TIME);
+            shown.is_in_burst = mark.has_deferred && bursts.has_time_left();
             shown.status = Status {
                 is_built: mark.is_built(),
                 messages: writer.messages(),
