@@ -51,6 +51,10 @@ pub(crate) async fn events(call: &Call<'_>) -> Reply {
         end: String,
         chunk: Vec<Any>,
     }
+    // This response has no `limited`, so a repetition with fewer events would lose the others unnoticed.
+    if call.events_max < EVENTS_MAX {
+        return Err(Size::sync_error());
+    }
     let mut from: Option<SyncToken> = call.parsed("from")?;
     let poll = LongPoll::begin(call, &mut from, &mut None).await?;
     let from = from.unwrap_or(SyncToken::new(poll.position));
