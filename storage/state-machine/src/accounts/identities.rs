@@ -159,7 +159,9 @@ impl Rules for LinkIdentity {
         confirmation::check_identity(&context.read(), &context.caller, user, &row)?;
         context.check_conditions(Some(row.rev))?;
         match owner(context, &self.identity)? {
-            Some(owner) if owner.id == user => {}
+            // Only root takes a grant over by linking the identity again.
+            Some(owner) if owner.id == user && context.caller.id == UserId::ROOT => {}
+            Some(owner) if owner.id == user => return Ok(Applied::new(Changed)),
             Some(_) => return Err(Refusal::IdentityTaken.into()),
             None => link(context, user, &self.identity)?,
         }

@@ -541,8 +541,9 @@ pub(super) fn update<V: View>(
         return Err(Refusal::VersionTooLow { needed, version }.into());
     }
     let (id, before) = authorize(context, &name)?;
-    // Naming the present role takes its grant over, but not for one's own account.
-    let granted_role = role.filter(|_| context.caller.id != id);
+    // Only root takes a grant over by naming the present role.
+    let granted_role =
+        role.filter(|role| context.caller.id == UserId::ROOT || (context.caller.id != id && *role != before.role.0));
     let role = role.filter(|role| *role != before.role.0);
     if role.is_some() && !context.caller.is_admin() {
         return Err(PrivilegedAction::GiveRoles.into());
