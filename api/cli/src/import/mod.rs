@@ -144,6 +144,9 @@ pub enum Import {
         /// Create the room and the senders again if they were deleted since an earlier import. Erased users stay erased
         #[arg(long)]
         recreate: bool,
+        /// Import the lines of this sender, who only shares the name of an erased user. Can be repeated
+        #[arg(long, value_name = "NAME")]
+        namesake: Vec<String>,
     },
     /// Import messages from JSON lines, as written by `quorate export` or converted from another chat system
     #[command(after_help = JSONL_HELP)]
@@ -162,12 +165,15 @@ pub enum Import {
         /// Create the room and the senders again if they were deleted since an earlier import. Erased users stay erased
         #[arg(long)]
         recreate: bool,
+        /// Import the lines of this sender, who only shares the name of an erased user. Can be repeated
+        #[arg(long, value_name = "NAME")]
+        namesake: Vec<String>,
     },
 }
 
 impl Import {
     pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
-        let (mut sources, room, batch_lines, threads, recreate) = match self {
+        let (mut sources, room, batch_lines, threads, recreate, namesakes) = match self {
             Import::Slack(archive) => return archive.import(System::Slack, &client, output).await,
             Import::Mattermost(archive) => return archive.import(System::Mattermost, &client, output).await,
             Import::Discord(archive) => return archive.import(System::Discord, &client, output).await,
@@ -183,6 +189,7 @@ impl Import {
                 threads,
                 batch_lines,
                 recreate,
+                namesake,
             } => {
                 if threads.is_some() && files.len() > 1 {
                     return Err(Failure::Usage(
@@ -195,6 +202,7 @@ impl Import {
                     batch_lines,
                     threads,
                     recreate,
+                    namesake,
                 )
             }
             Import::Jsonl {
@@ -203,11 +211,20 @@ impl Import {
                 encoding,
                 batch_lines,
                 recreate,
-            } => (jsonl_sources(&file, encoding)?, room, batch_lines, None, recreate),
+                namesake,
+            } => (
+                jsonl_sources(&file, encoding)?,
+                room,
+                batch_lines,
+                None,
+                recreate,
+                namesake,
+            ),
         };
         let options = Options {
             threads,
             recreate,
+            namesakes,
             ..Options::default()
         };
         let summary = run::import(&client, &room, &mut sources, usize::from(batch_lines), options).await?;
@@ -215,11 +232,13 @@ impl Import {
     }
 }
 
-/// Imports a file of JSON lines into a room, even if an earlier copy of the room was deleted.
+/// Imports a file of JSON lines into a room, even if an earlier copy of the room was deleted. The caller has made sure
+/// that none of the `senders` is an erased user.
 pub async fn jsonl(
     client: &Client,
     file: &PathBuf,
     room: &str,
+    senders: Vec<String>,
     members: MemberChanges,
     output: &Output,
 ) -> Result<(), Failure> {
@@ -228,6 +247,7 @@ pub async fn jsonl(
     let options = Options {
         threads: None,
         recreate: true,
+        namesakes: senders,
         members,
     };
     let summary = run::import(client, room, &mut sources, BATCH_LINES, options).await?;

@@ -1,7 +1,7 @@
 //! Runs an import of any format: reads the files line by line, creates missing users, and sends the lines in batches.
 //! Batches are sent sequentially, so that the messages have the order of the lines.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime};
 
@@ -23,6 +23,8 @@ pub(super) const BATCH_BYTES_MAX: usize = 3 << 20;
 /// A file that was modified within this time may still have an incomplete last line. Programs write logs in blocks that
 /// can end mid-line, and flush the rest within two minutes. An older file was simply saved without a final line ending.
 const PARTIAL_LINE_AGE_MAX: Duration = Duration::from_mins(5);
+/// The maximum number of left-out senders in the summary's text. Its JSON has all.
+const NAMES_SHOWN_MAX: usize = 20;
 
 /// For a line's number, the users who join (`true`) or leave the room before that line is sent.
 pub type MemberChanges = HashMap<u64, Vec<(String, bool)>>;
@@ -32,6 +34,8 @@ pub(crate) struct Options {
     pub(crate) threads: Option<PathBuf>,
     /// Whether a room and senders that were deleted since an earlier import are created again.
     pub(crate) recreate: bool,
+    /// The senders whose lines arrive even if a user of their name was erased.
+    pub(crate) namesakes: Vec<String>,
     pub(crate) members: MemberChanges,
 }
 
@@ -48,6 +52,8 @@ pub(crate) struct Summary {
     sent: u64,
     /// The number of new lines whose sender was erased or deleted.
     left_out: u64,
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    left_out_senders: BTreeSet<String>,
     /// The number of blank lines, which become no messages.
     blank: u64,
     /// The names of the logs whose last line has no line ending yet. That line is left for the next run.
@@ -91,6 +97,19 @@ impl Summary {
                 false => "replaced that are not UTF-8 (to keep them, import into a new room with --encoding)",
             };
             text.push_str(&format!(", {} bytes {what}", self.replaced_bytes));
+        }
+        if !self.left_out_senders.is_empty() {
+            let names = Vec::from_iter(self.left_out_senders.iter().take(NAMES_SHOWN_MAX).map(String::as_str));
+            let more = if names.len() < self.left_out_senders.len() {
+                " and others"
+            } else {
+                ""
+            };
+            text.push_str(&format!(
+                "\nleft out: {}{more}. To get their lines, import into a new room, with --namesake NAME for each who \
+                 only shares the name of an erased user",
+                names.join(", ")
+            ));
         }
         for name in &self.half_written {
             text.push_str(&format!(
@@ -167,8 +186,8 @@ pub(crate) async fn import(
         room_id: found.id,
         batch_lines,
         first_seq: found.first_seq,
+        senders: Senders::new(&options.namesakes),
         options,
-        senders: Senders::default(),
         summary,
         threads,
         seqs: HashMap::new(),
@@ -364,6 +383,7 @@ impl Importer<'_> {
                 count += 1;
             } else {
                 self.summary.left_out += 1;
+                self.summary.left_out_senders.extend(message.sender.clone());
                 if !source.format.predicts_seqs() {
                     continue;
                 }

@@ -183,6 +183,8 @@ async fn files_of_lines_bring_back_nothing_that_was_deleted() {
     let both = line("ada", 2020, "secret") + &line("ada", 2200, "mine");
     assert_eq!(import("jsonl", &both, &["hall"]).await, 0);
     assert_eq!(texts("hall").await, ["", "mine"]);
+    assert_eq!(import("jsonl", &both, &["yard", "--namesake", "ada"]).await, 0);
+    assert_eq!(texts("yard").await, ["secret", "mine"]);
 }
 
 fn import(cluster: &Cluster, log: &Log) -> tokio::process::Command {

@@ -34,6 +34,9 @@ pub(crate) struct Restore {
     /// The name for the restored room. No existing room may have this name [default: its original name]
     #[arg(long, value_name = "NAME", requires = "room")]
     to: Option<String>,
+    /// Restore the messages of this deleted author, who only shares the name of an erased user. Can be repeated
+    #[arg(long, value_name = "NAME", requires = "room", conflicts_with = "data_dir")]
+    namesake: Vec<String>,
     /// The directory in which the backup is temporarily unpacked for --room. It needs as much free space as the
     /// backup's size [default: the system's temporary directory]
     #[arg(long, value_name = "DIR", requires = "room")]
@@ -64,7 +67,16 @@ impl Restore {
         let source = source.map_err(|failure| self.stored.explain_not_found(failure))?;
         if let Some(room) = &self.room {
             let work_dir = self.work_dir.unwrap_or_else(std::env::temp_dir);
-            return room::restore(&client, &source, &work_dir, room, self.to.as_deref(), output).await;
+            return room::restore(
+                &client,
+                &source,
+                &work_dir,
+                room,
+                self.to.as_deref(),
+                &self.namesake,
+                output,
+            )
+            .await;
         }
         let dir = self.data_dir.expect("clap requires --data-dir without --room");
         let seed = begin_seed(&dir, &format!("the backup {}", source.name()))?;

@@ -38,6 +38,8 @@ const RESTORING_ATTRIBUTE: &str = "restoring_from";
 const USERS_AT_ONCE: usize = 100;
 /// The maximum number of names listed in one warning.
 const NAMES_SHOWN_MAX: usize = 20;
+/// The cluster version from which a group can hide its history.
+const HIDDEN_HISTORY_VERSION: u32 = 6;
 
 /// Restores the room `name` under the name `to`. Refuses to restore into an existing room, so that two rooms are never
 /// merged by mistake.
@@ -47,6 +49,7 @@ pub(super) async fn restore(
     work_dir: &Path,
     name: &str,
     to: Option<&str>,
+    namesakes: &[String],
     output: &Output,
 ) -> Result<(), Failure> {
     let room = to.unwrap_or(name);
@@ -69,12 +72,18 @@ pub(super) async fn restore(
             let why = "only admins and root may restore a room, because its messages keep their senders and times";
             return Err(Failure::Detected(403, "forbidden", why.to_owned()));
         }
+        if old.stays.is_some() && client.cluster().await?.version < HIDDEN_HISTORY_VERSION {
+            return Err(Failure::conflict(format!(
+                "{name} hides its history, and its copy needs cluster version {HIDDEN_HISTORY_VERSION} for that. \
+                 Nothing was restored. Finish the upgrade first"
+            )));
+        }
         // The file name is part of the import's idempotency keys, so it must identify the backup and the room.
         let file = format!("{backup}-{}.jsonl", name.replace('/', "%2F"));
         let lines = work.path().join(file);
         let (mut authors, mut attachments) = (Authors::default(), Attachments::default());
         write_lines(&state, name, &lines, &mut authors, &mut attachments).await?;
-        authors.look_up(client, &state, begun).await?;
+        authors.look_up(client, &state, begun, namesakes).await?;
         if authors.has_erased() {
             // List the files again, without those of erased users.
             attachments = Attachments::default();
@@ -88,7 +97,7 @@ pub(super) async fn restore(
         let changes = target.member_changes(&old).await?;
         // Printing the summary is the import's last step, so all messages are imported if only that fails. Finish
         // restoring the room in that case too.
-        let printed = match import::jsonl(client, &lines, target.name, changes, output).await {
+        let printed = match import::jsonl(client, &lines, target.name, authors.names(), changes, output).await {
             printed @ (Ok(()) | Err(Failure::StdoutClosed | Failure::OutputFailed(_))) => printed,
             Err(failure) => return Err(failure),
         };
@@ -112,6 +121,11 @@ pub(super) async fn restore(
             list(
                 "these authors have a new name, because the old one belongs to another user",
                 renamed.collect(),
+            ),
+            list(
+                "the messages of these deleted authors are empty, because a later user of the same name was erased \
+                 (if that was another person, restore again with --to NEW-NAME and --namesake NAME)",
+                authors.presumed_erased.clone(),
             ),
             list("these files were lost before the backup was taken", lost),
             owner,

@@ -221,6 +221,9 @@ async fn what_was_deleted_comes_back_only_on_purpose() {
 
     // The only owner has left the channel.
     site.write("groups.json", json!([{"id": "G1", "name": "crew", "members": ["U1"]}]));
+    assert_mentions(&site.import(&[]).await.1, &["the export may be older"]);
+    let later = json!([message(13, "U1", "later", json!({}))]);
+    site.write("crew/1970-01-02.json", later);
     site.import(&[]).await;
     assert_mentions(&site.transcript().await, &["crew (group) ines*\n"]);
 }

@@ -27,6 +27,8 @@ pub(super) struct Authors {
     renamed: BTreeMap<Author, String>,
     /// The senders whom the running cluster has erased since the backup.
     erased: BTreeSet<Author>,
+    /// The names of those in `erased` for whom only the name matches an erasure.
+    pub(super) presumed_erased: Vec<String>,
 }
 
 impl Authors {
@@ -71,12 +73,13 @@ impl Authors {
     /// import creates a user with the old name, or with a longer name if the old one is taken.
     ///
     /// `begun` is the start time of an interrupted attempt at this restore. Users created since then count as created
-    /// by that attempt.
+    /// by that attempt. `namesakes` count as erased only if their own id was.
     pub(super) async fn look_up(
         &mut self,
         client: &Client,
         state: &Path,
         begun: Option<Timestamp>,
+        namesakes: &[String],
     ) -> Result<(), Failure> {
         let met: Vec<Author> = self.seen.iter().cloned().collect();
         for some in met.chunks(USERS_AT_ONCE) {
@@ -93,15 +96,13 @@ impl Authors {
                     continue;
                 }
                 if account.is_none() {
-                    // An earlier restore may have made a later user of this author.
-                    let namesake = client.erasure_of_name(name).await?.map(|erasure| erasure.id);
-                    if namesake > Some(*id) || is_erased(client, *id).await? {
+                    if is_erased(client, *id).await? {
                         self.erased.insert(author.clone());
                         continue;
                     }
-                    // The import creates no user with the name of an erased one.
-                    if namesake.is_some() {
-                        self.renamed.insert(author.clone(), with_id_suffix(name, *id));
+                    if !namesakes.contains(name) && may_be_erased(client, name, *id).await? {
+                        self.erased.insert(author.clone());
+                        self.presumed_erased.push(name.clone());
                         continue;
                     }
                 }
@@ -118,10 +119,31 @@ impl Authors {
         Ok(())
     }
 
+    /// Returns the names under which the senders who are not erased are imported.
+    pub(super) fn names(&self) -> Vec<String> {
+        let kept = self.seen.difference(&self.erased);
+        kept.map(|author| self.renamed.get(author).unwrap_or(&author.1).clone())
+            .collect()
+    }
+
     /// Returns the old and the new name of each renamed sender.
     pub(super) fn renamed(&self) -> impl Iterator<Item = (&str, &str)> {
         self.renamed.iter().map(|((_, old), new)| (old.as_str(), new.as_str()))
     }
+}
+
+/// Returns whether a later user was erased whom an earlier restore may have made of this deleted author.
+async fn may_be_erased(client: &Client, name: &str, id: u64) -> Result<bool, Failure> {
+    for name in [name.to_owned(), with_id_suffix(name, id)] {
+        if client
+            .erasure_of_name(&name)
+            .await?
+            .is_some_and(|erasure| erasure.id > id)
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 async fn is_erased(client: &Client, id: u64) -> Result<bool, Failure> {

@@ -135,6 +135,17 @@ impl<'a> Ledger<'a> {
         self.put(&format!("newest:{room}:ms"), json!(time_ms)).await
     }
 
+    /// Returns the time of the channel's last message in the newest export whose members were compared with the room's.
+    /// That message may have been left out.
+    pub(super) async fn compared_ms(&self, room: u64) -> Result<Option<i64>, Error> {
+        let records = self.list(&format!("compared:{room}:")).await?;
+        Ok(records.first().and_then(|record| record.value.as_i64()))
+    }
+
+    pub(super) async fn set_compared_ms(&self, room: u64, time_ms: i64) -> Result<(), Error> {
+        self.put(&format!("compared:{room}:ms"), json!(time_ms)).await
+    }
+
     async fn list(&self, prefix: &str) -> Result<Vec<Record>, Error> {
         pagination::all(None, async |limit, cursor| {
             let page = self

@@ -128,8 +128,18 @@ impl<'a> Rooms<'a> {
         if room.kind != RoomKind::Direct {
             self.add_members(channel, &room).await?;
         }
-        if room.kind == RoomKind::Group && self.job.export.lists_members {
-            self.remove_former_members(channel, &room).await?;
+        if let Some(id) = room
+            .id
+            .filter(|_| room.kind == RoomKind::Group && self.job.export.lists_members)
+        {
+            // An older export lacks those who have joined since. Only a later message proves that an export is newer.
+            let last_ms = channel.messages.last().map_or(0, |last| last.order_ms);
+            let compared_ms = self.ledger.compared_ms(id).await?;
+            let is_newer = compared_ms.is_some_and(|compared_ms| last_ms > compared_ms);
+            self.remove_former_members(channel, &room, is_newer).await?;
+            if (is_newer || compared_ms.is_none()) && !self.job.options.dry_run {
+                self.ledger.set_compared_ms(id, last_ms).await?;
+            }
         }
         if let Some(id) = room.id.filter(|_| !is_finished && !self.job.options.dry_run) {
             self.leave(channel, &room, &members).await?;
@@ -248,7 +258,7 @@ impl<'a> Rooms<'a> {
 
     /// Removes the members whom an earlier import has added, and whom the channel no longer has, before they can read
     /// its new messages. Each is removed only once, so that an owner can add them again.
-    async fn remove_former_members(&self, channel: &Channel, room: &Target) -> Result<(), Error> {
+    async fn remove_former_members(&self, channel: &Channel, room: &Target, is_newer: bool) -> Result<(), Error> {
         let Job { client, report, .. } = self.job;
         let mut former = &self.ledger.set(MEMBERS, room.id).await? - &self.ledger.set(FORMER_MEMBERS, room.id).await?;
         for account in channel.members.iter().filter_map(|person| self.users.get(*person)) {
@@ -257,8 +267,6 @@ impl<'a> Rooms<'a> {
         let Some(id) = room.id.filter(|_| !former.is_empty()) else {
             return Ok(());
         };
-        // An older export lacks those who have joined since.
-        let is_older = channel.messages.last().map(|last| last.order_ms) < self.ledger.newest_ms(id).await?;
         let members = pagination::all(None, async |limit, cursor| {
             let page = client.members(&room.name, limit, cursor.as_deref()).await?;
             Ok((page.members, page.next_cursor))
@@ -267,7 +275,7 @@ impl<'a> Rooms<'a> {
         for ids in Vec::from_iter(former).chunks(USER_LOOKUP_MAX) {
             let users = client.find_users(&[], ids).await?;
             for user in users.iter().filter(|user| members.contains(&user.user)) {
-                let removed = if is_older || channel.is_unlisted || channel.members.is_empty() {
+                let removed = if !is_newer || channel.is_unlisted || channel.members.is_empty() {
                     Err("the export may be older than an earlier one, or lacks the list of members".to_owned())
                 } else if self.job.options.dry_run {
                     Ok(())
