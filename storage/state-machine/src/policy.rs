@@ -44,6 +44,9 @@ pub struct Policy {
     /// Whether a node that stays without a leader refuses the reads of users.
     #[doc(hidden)]
     pub require_leader: Since<6, bool>,
+    /// Whether a redaction also removes `kind` and `client_id`, and no refusal is stored under an idempotency key.
+    #[doc(hidden)]
+    pub strict_deletion: Since<6, bool>,
 }
 
 /// A ready-made policy.
@@ -73,6 +76,7 @@ impl Policy {
             rev: Revision(0),
             strict_grants: Since(false),
             require_leader: Since(false),
+            strict_deletion: Since(false),
         }
     }
 
@@ -170,6 +174,7 @@ impl Rules for UpdatePolicy {
             rev: before.rev,
             strict_grants: before.strict_grants,
             require_leader: before.require_leader,
+            strict_deletion: before.strict_deletion,
         };
         // Choosing the default for the first time is a change too: it ends the nodes' warning.
         if policy != before || before.rev == Revision(0) {

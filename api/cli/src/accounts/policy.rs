@@ -62,6 +62,9 @@ pub enum Policy {
         /// Whether a node that has had no leader for 8 s refuses the reads of users, and ends its streams
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         require_leader: Option<bool>,
+        /// Whether a redaction also removes `kind` and `client_id`, and refusals are not stored for repeated requests
+        #[arg(long, value_name = "true|false", hide_possible_values = true)]
+        strict_deletion: Option<bool>,
         /// Issuer (`iss`) whose tokens create guests; may be repeated, and replaces the earlier list
         #[arg(long, value_name = "ISSUER", conflicts_with = "no_guest_issuers")]
         guest_issuer: Vec<String>,
@@ -85,6 +88,7 @@ impl Policy {
                 admin_second_factor,
                 strict_grants,
                 require_leader,
+                strict_deletion,
                 guest_issuer,
                 no_guest_issuers,
             } => {
@@ -100,6 +104,7 @@ impl Policy {
                     ("admin_second_factor", admin_second_factor.map(Value::from)),
                     ("strict_grants", strict_grants.map(Value::from)),
                     ("require_leader", require_leader.map(Value::from)),
+                    ("strict_deletion", strict_deletion.map(Value::from)),
                     ("guest_issuers", has_issuers.then(|| guest_issuer.into())),
                 ])?;
                 client.update_policy(&patch).await?
@@ -138,6 +143,7 @@ fn rows(policy: &wire::Policy) -> Vec<Vec<String>> {
         row(["admin_second_factor", &policy.admin_second_factor.to_string(), ""]),
         row(["strict_grants", &policy.strict_grants.to_string(), ""]),
         row(["require_leader", &policy.require_leader.to_string(), ""]),
+        row(["strict_deletion", &policy.strict_deletion.to_string(), ""]),
     ];
     rows.extend(
         policy

@@ -75,6 +75,9 @@ struct PolicyPatch {
     #[schemars(with = "bool")]
     require_leader: Option<bool>,
     #[serde(deserialize_with = "non_null")]
+    #[schemars(with = "bool")]
+    strict_deletion: Option<bool>,
+    #[serde(deserialize_with = "non_null")]
     #[schemars(with = "Vec<schema::Issuer>", length(max = policy::GUEST_ISSUERS_MAX))]
     guest_issuers: Option<Set<{ policy::GUEST_ISSUERS_MAX }>>,
 }
@@ -157,14 +160,15 @@ async fn patch(call: Call) -> Result<Response, Problem> {
     command.issuer_passwords = given.issuer_passwords;
     command.admin_second_factor = given.admin_second_factor;
     command.guest_issuers = given.guest_issuers.map(|issuers| issuers.0);
-    let committed = match (given.strict_grants, given.require_leader) {
+    let committed = match (given.strict_grants, given.require_leader, given.strict_deletion) {
         // Clusters below version 6 accept only this command.
-        (None, None) => call.write_checked(intent, command).await?,
-        (strict_grants, require_leader) => {
+        (None, None, None) => call.write_checked(intent, command).await?,
+        (strict_grants, require_leader, strict_deletion) => {
             let command = UpdateStrictPolicy {
                 update: command,
                 strict_grants,
                 require_leader,
+                strict_deletion,
             };
             call.write_checked(intent, command).await?
         }
@@ -189,6 +193,7 @@ fn render(policy: &Policy) -> Object {
         .field("admin_second_factor", &policy.admin_second_factor)
         .optional("strict_grants", policy.strict_grants.0.then_some(true))
         .optional("require_leader", policy.require_leader.0.then_some(true))
+        .optional("strict_deletion", policy.strict_deletion.0.then_some(true))
         .field("guest_issuers", &policy.guest_issuers)
         .field("rev", &policy.rev.0)
 }

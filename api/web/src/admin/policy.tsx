@@ -29,6 +29,7 @@ const SIGN_IN_SWITCHES = [
   "admin_second_factor",
   "strict_grants",
   "require_leader",
+  "strict_deletion",
 ] as const;
 /** The limits, each with the unit in which the form shows it. */
 const LIMITS = [

@@ -5,7 +5,10 @@
 
 use std::ops::Range;
 
-use crate::access::room_state::{Relation, StoredContent, TimelineRow};
+use serde_json::json;
+
+use crate::access::event_kinds::REACTION;
+use crate::access::room_state::{Relation, StoredContent, TimelineRow, parse};
 use crate::access::stays::History;
 use crate::engine::codec;
 use crate::engine::prelude::*;
@@ -43,6 +46,16 @@ impl ContentKey for at::Related {
         history.has_message(self.seq)
             && (history.has_point(self.point) || changes_message && history.reaches(self.point))
     }
+
+    fn trim(&self, mut row: RowOf<Self>, history: &History) -> RowOf<Self> {
+        // Only its key makes a reaction a part of the message.
+        if self.relation == Relation::Annotation as u32 && !history.has_point(self.point) {
+            let relation = &parse(&row.content)["m.relates_to"];
+            let kept = json!({ "rel_type": "m.annotation", "event_id": relation["event_id"], "key": relation["key"] });
+            row.content = json!({ "m.relates_to": kept }).to_string();
+        }
+        row
+    }
 }
 
 impl ContentKey for at::Feed {
@@ -54,7 +67,8 @@ impl ContentKey for at::Feed {
 impl ContentKey for at::Timeline {
     fn is_in(&self, row: &TimelineRow, history: &History) -> bool {
         let (message, is_change) = match row.content {
-            StoredContent::Related(seq, relation) => (Some(seq), relation != Relation::Other),
+            StoredContent::Related(seq, Relation::Annotation) => (Some(seq), row.kind == REACTION),
+            StoredContent::Related(seq, relation) => (Some(seq), relation == Relation::Edit),
             StoredContent::Inline(_) => (row.redacts.and_then(|target| target.seq()), row.redacts.is_some()),
         };
         (history.has_point(self.point) || is_change && history.reaches(self.point))

@@ -217,6 +217,16 @@ pub(crate) fn check_send<V: View + ?Sized>(
     MatrixRefusal::LevelTooLow.unless(!room.is_matrix.0 || Power::of(read, who, room)?.may_send(kind))
 }
 
+/// Refuses a caller whose level in a Matrix room is below `events_default`.
+pub(crate) fn check_default_level<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    room: &RoomNameRow,
+) -> Result<(), Stop> {
+    let power = room.is_matrix.0.then(|| Power::of(read, who, room)).transpose()?;
+    MatrixRefusal::LevelTooLow.unless(power.is_none_or(|power| power.reaches(&power.levels["events_default"], 0)))
+}
+
 /// What a command of `/v1` removes from a room for all its members.
 #[derive(PartialEq)]
 pub(crate) enum Removal {

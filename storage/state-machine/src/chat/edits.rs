@@ -6,10 +6,12 @@
 //! (`MessageHead`).
 
 use crate::access::content::decode_unrestricted;
+use crate::access::event_kinds::MESSAGES;
 use crate::access::roles::RoomAccess;
 use crate::access::stays::History;
 use crate::accounts::users;
 use crate::chat::mentions::{self, Mentions, MessageLocation};
+use crate::chat::messages::{KIND_DEFAULT, KIND_SYSTEM, client_ids};
 use crate::chat::refusal::ChatRefusal;
 use crate::chat::{calls, files, posting, receipts, streaming, threads};
 use crate::engine::command::Patch;
@@ -17,12 +19,14 @@ use crate::engine::file_id::FileId;
 use crate::engine::prelude::*;
 use crate::engine::rows::MessageRevisionRow;
 use crate::engine::streaming::Streaming;
-use crate::engine::version::{LOCKS_SESSIONS_EDITS, MODERATION_TOOLS, RECEIPTS, STREAMING, UNCOUNTED_REDACTIONS};
+use crate::engine::version::{
+    LOCKS_SESSIONS_EDITS, MODERATION_TOOLS, OWNERS, RECEIPTS, STREAMING, UNCOUNTED_REDACTIONS,
+};
 use crate::entity::{Message, MessageRevision};
 use crate::limits::{MESSAGE_ATTRIBUTES_BYTES_MAX, MESSAGE_REVISIONS_MAX};
 use crate::lists::keys;
 use crate::lists::refusals::EntityKind;
-use crate::policy::quota;
+use crate::policy::{self, quota};
 use crate::{fields, names};
 
 /// Replaces a message's text. The earlier text stays readable in the message's revisions.
@@ -367,7 +371,7 @@ fn keep_revision<V: View>(
 fn redact<V: View>(context: &mut Context<'_, V>, room_name: &str, seq: Seq) -> Result<Applied<Deleted>, Stop> {
     let read = context.read();
     let found = read.require_room(&context.caller, room_name)?;
-    let row = read.require_message(&context.caller, &found, room_name, seq)?;
+    let mut row = read.require_message(&context.caller, &found, room_name, seq)?;
     if row.redacted_at_ms.is_some() {
         let room = room_name.to_owned();
         let refusal = Refusal::RedactedAlready { room, seq };
@@ -376,8 +380,31 @@ fn redact<V: View>(context: &mut Context<'_, V>, room_name: &str, seq: Seq) -> R
     let own = row.sender == context.caller.id;
     RoomAccess::of(&read, &context.caller, room_name, &found)?.check_redact(own)?;
     context.check_conditions(Some(row.rev))?;
+    if context.version >= OWNERS && policy::current(&read)?.strict_deletion.0 {
+        erase_labels(context, (found.room, seq), &mut row)?;
+    }
     store_redacted(context, (found.room, seq), row, keys::parts_of_message())?;
     Ok(Applied::new(Deleted))
+}
+
+/// Removes the `client_id` and a custom `kind`, which the sender has chosen.
+fn erase_labels<V: View>(
+    context: &mut Context<'_, V>,
+    (room, seq): (RoomId, Seq),
+    row: &mut MessageRow,
+) -> Result<(), Fatal> {
+    if ![KIND_SYSTEM, "call"]
+        .iter()
+        .chain(&MESSAGES)
+        .any(|kind| *kind == row.kind)
+    {
+        KIND_DEFAULT.clone_into(&mut row.kind);
+    }
+    client_ids::erase(context, (room, seq), row);
+    let mut tail = context.read().tail(room)?;
+    tail.has_hashed_ids.0 |= row.client_id.is_some();
+    context.put(at::RoomTail { room }, &tail);
+    Ok(())
 }
 
 /// Removes all content from a message, stores it and reports the redaction. `parts` has the tags under which the

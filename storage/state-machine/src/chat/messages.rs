@@ -4,6 +4,7 @@
 //! Conditions apply to the room: `If-Match` sends only if nothing in the room has changed since that revision, and
 //! `If-None-Match: *` never sends, because the room exists.
 
+pub(crate) mod client_ids;
 pub(crate) mod sender;
 
 use std::collections::BTreeSet;
@@ -305,12 +306,12 @@ fn has_new_message<V: View>(
         let Some(client_id) = &message.client_id else {
             return Ok(true);
         };
-        let earlier = context.read_uncached(at::ClientId {
+        let key = at::ClientId {
             room,
             sender,
             client_id,
-        })?;
-        if earlier.is_none_or(|earlier| earlier.seq < tail.first_seq) {
+        };
+        if client_ids::find(context, tail, key)?.is_none() {
             return Ok(true);
         }
     }
@@ -345,9 +346,7 @@ fn send_one<V: View>(
             sender: sender.id,
             client_id,
         };
-        if let Some(ClientIdRow { seq }) = context.read_uncached(key)?
-            && seq >= tail.first_seq
-        {
+        if let Some(seq) = client_ids::find(context, tail, key)? {
             return find_duplicate(context, room, seq, client_id, &message.text, &message.files.0);
         }
     }

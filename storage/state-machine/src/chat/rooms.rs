@@ -13,11 +13,12 @@ use crate::access::rooms;
 use crate::access::stays::History;
 use crate::accounts::blocks;
 use crate::accounts::users::{patch, patch_attributes};
+use crate::chat::posting;
 use crate::chat::refusal::ChatRefusal;
 use crate::chat::{invitations, members};
 use crate::engine::command::Patch;
 use crate::engine::prelude::*;
-use crate::engine::version::{MODERATION, OPAQUE_REFUSALS, VERSION_FIRST};
+use crate::engine::version::{MODERATION, OPAQUE_REFUSALS, VERSION_FIRST, WRITE_GATE};
 use crate::entity::{Join, Role, Room, RoomKind, Senders};
 use crate::limits::NEW_ROOM_MEMBERS_MAX;
 use crate::lists::audit::Field;
@@ -379,6 +380,7 @@ pub(crate) fn insert<V: View>(
         last_uncounted: Since(0),
         has_threads: Since(false),
         has_trimmed_replies: Since(false),
+        has_hashed_ids: Since(false),
     };
     context.put(
         at::RoomName { name: &row.name },
@@ -494,6 +496,15 @@ pub(super) fn update<V: View>(
     row.posting.0.slow_ms = slow_ms.unwrap_or(row.posting.0.slow_ms);
     if found.kind == RoomKind::Direct && row.posting != before.posting {
         return Err(ModerationRefusal::PostingInDirectRoom.into());
+    }
+    // The levels of a Matrix room may let plain members set its title. A Matrix event has passed the gate already.
+    if row.title != before.title && context.version >= WRITE_GATE && !context.writes_own_events() {
+        posting::check_event(&context.read(), &context.caller, &found)?;
+        posting::charge_slow_mode(context, &found, 1)?;
+    }
+    // The setting changes the default level for events, which nobody may do who is below it.
+    if row.posting.0.send != before.posting.0.send && context.version >= WRITE_GATE {
+        levels::check_default_level(&context.read(), &context.caller, &found)?;
     }
     if let Some(hide) = hide_history {
         if found.kind != RoomKind::Group || found.is_matrix.0 {

@@ -12,19 +12,20 @@ mod scan;
 
 #[doc(hidden)]
 pub use self::replay::{commands_to_erase, erased_users};
+pub(crate) use self::scan::restart_scan;
 pub use self::scan::{ContinueErasure, ErasureScanRow, is_due, next_step};
 pub use crate::accounts::erased::{ERASED_NAME, ErasedCounts, ErasureRow};
 use crate::accounts::erased::{Proof, is_erased};
 use crate::accounts::{confirmation, erased_names, identities, users};
 use crate::bus::eviction;
 use crate::chat::files;
+pub use crate::chat::messages::client_ids::erased_client_id;
 use crate::deletion::steps;
 use crate::deletion::users::{lock_out, remove_account};
 use crate::engine::prelude::*;
 use crate::engine::version::{ERASURE, OWNERS};
 use crate::lists::refusals::moderation::ModerationRefusal;
 use crate::lists::traces;
-pub use crate::lists::traces::erased_client_id;
 use crate::{names, undo};
 
 /// Marks an erasure that waits for the next scan.

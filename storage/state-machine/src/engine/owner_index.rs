@@ -63,7 +63,7 @@ fn block_bytes(tag: u8) -> Option<usize> {
 
 /// Lists the row with this encoded key under its owners. Root's rows are left out, because nobody searches for them.
 pub(crate) fn add<V: View>(state: &mut Overlay<V>, space: SpaceId, key: &[u8], owners: &[Owner]) {
-    let owners = if owners.len() > OWNERS_MAX {
+    let owners = if owners.len() > OWNERS_MAX && BTreeSet::from_iter(owners).len() > OWNERS_MAX {
         &[Owner::ANYBODY]
     } else {
         owners

@@ -263,6 +263,8 @@ pub(crate) struct RoomTailRow {
     pub(crate) has_threads: Since<5, bool>,
     /// True while retention has removed replies, but has not yet sent new unread counts to the members.
     pub(crate) has_trimmed_replies: Since<5, bool>,
+    /// True if a redaction has replaced a client id with its hash. A send then looks for that hash too.
+    pub(crate) has_hashed_ids: Since<6, bool>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]

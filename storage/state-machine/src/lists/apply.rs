@@ -13,6 +13,7 @@ use crate::lists::commands::Command;
 use crate::lists::responses::{Outcome, Response};
 use crate::moderation::retention;
 use crate::planted::{Bug, is_planted};
+use crate::policy;
 
 /// Applies one command. A refused command writes nothing except the record of its idempotency key.
 ///
@@ -130,7 +131,15 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
         audit.write(state, space, (system.revision, meta.wall_ms), &ran.response)?;
     }
 
-    let ticket = ticket.filter(|_| !result.as_ref().is_err_and(|refusal| refusal.is_temporary(version)));
+    let ticket = match (ticket, &result) {
+        (Some(_), Err(refusal))
+            if refusal.is_temporary(version)
+                || policy::current(&Reader { view: &*state, space })?.strict_deletion.0 =>
+        {
+            None
+        }
+        (ticket, _) => ticket,
+    };
     let keyed = ticket.is_some();
     if changed || keyed {
         dedup::sweep(state, space, &mut system)?;

@@ -38,6 +38,7 @@ impl Rules for ContinueCleanup {
         suspensions::lift_expired(context)?;
         eviction::continue_next(context)?;
         files::continue_removal(context)?;
+        files::events::continue_release(context)?;
         look_alikes::continue_backfill(context)?;
         push::continue_backfill(context)?;
         matrix::continue_backfill(context)?;
@@ -65,6 +66,7 @@ pub fn is_due<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal>
         KeyGroup::all::<at::EndedService>(),
         KeyGroup::all::<at::GrantSweep>(),
         KeyGroup::all::<at::RemovedFile>(),
+        KeyGroup::all::<at::EventRelease>(),
         KeyGroup::all::<at::LookAlikeBackfill>(),
         KeyGroup::all::<at::AddressBackfill>(),
         KeyGroup::all::<at::MatrixBackfill>(),

@@ -48,7 +48,7 @@ use crate::chat::checks::CheckRow;
 use crate::chat::contents::{ContentByRevisionRow, ContentRow, Digest};
 use crate::chat::direct::DirectRow;
 use crate::chat::files::deleted::DeletedFileRow;
-use crate::chat::files::events::{EventFilesRow, FileEventRow};
+use crate::chat::files::events::{EventFilesRow, EventReleaseRow, FileEventRow};
 use crate::chat::files::{
     DroppedRoomRow, FileMessageRow, FileRoomRow, FileRow, ReleasedRow, RemovedFileRow, RoomFileRow, UnreferencedRow,
     UsageRow,
@@ -532,7 +532,10 @@ keys! {
     FileMessage { room: RoomId, file: FileId, seq: Seq } = 0x2d, FileMessageRow = 11, Room;
     /// The files that a Matrix event names. `seq` is the message that the event belongs to, or 0.
     #[doc(hidden)]
-    EventFiles { room: RoomId, seq: Seq, point: Point } = 0x7e, EventFilesRow = 15, Message;
+    EventFiles { room: RoomId, seq: Seq, point: Point } = 0x7e, EventFilesRow = 15, Room;
+    /// Removed messages, from this one on, whose `EventFiles` have yet to be released.
+    #[doc(hidden)]
+    EventRelease { room: RoomId, seq: Seq } = 0x0d, EventReleaseRow = 15, Room;
     /// The reverse index of `EventFiles`.
     #[doc(hidden)]
     FileEvent { room: RoomId, file: FileId, point: Point } = 0x7f, FileEventRow = 15, Room;
@@ -816,6 +819,11 @@ pub(crate) fn room_of(key: &[u8]) -> Option<RoomId> {
 
 /// Returns the tags of the rows that are deleted when a message is redacted.
 pub(crate) fn parts_of_message() -> impl Iterator<Item = u8> {
+    // These rows count references, so they are released one by one.
+    deleted_with_message().chain([at::EventFiles::TAG])
+}
+
+fn deleted_with_message() -> impl Iterator<Item = u8> {
     let theirs = DELETED_WITH
         .iter()
         .filter(|(_, deleted_with)| *deleted_with == DeletedWith::Message);
@@ -824,7 +832,7 @@ pub(crate) fn parts_of_message() -> impl Iterator<Item = u8> {
 
 /// Returns the key ranges of the messages `from..to` and of the rows that belong to them, without their threads.
 pub(crate) fn of_messages(space: SpaceId, room: RoomId, from: Seq, to: Seq) -> impl Iterator<Item = Range<Vec<u8>>> {
-    let tags = parts_of_message().chain([<at::Message as RowKey>::TAG]);
+    let tags = deleted_with_message().chain([<at::Message as RowKey>::TAG]);
     tags.map(move |tag| seq_range(space, tag, room, from..to))
 }
 

@@ -66,11 +66,9 @@ pub(crate) fn step<V: View>(context: &mut Context<'_, V>) -> Result<(), Fatal> {
                 if has_matrix {
                     matrix::migration::migrate(context, key, &value)?;
                 }
-                bytes += value.len().max(if context.has_changed() {
-                    CHANGE_BYTES_MIN
-                } else {
-                    ROW_BYTES_MIN
-                });
+                // A block makes the migration read its user's list of ignored users.
+                let is_slow = context.has_changed() || tag == at::Blocked::TAG;
+                bytes += value.len().max(if is_slow { CHANGE_BYTES_MIN } else { ROW_BYTES_MIN });
                 from = successor(&encoded);
             }
         }

@@ -5,8 +5,6 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use blake2::{Blake2b256, Digest};
-
 use crate::access::bans::BanRow;
 use crate::access::content::{borrow_unrestricted, decode_unrestricted};
 use crate::accounts::erased::{ERASED_NAME, ErasedCounts, ErasureRow, Proof, is_erased};
@@ -17,7 +15,7 @@ use crate::bus::locks::rows::LockRow;
 use crate::chat::files::{self, FileRow};
 use crate::chat::invitations::{self, InvitationRow};
 use crate::chat::mentions::{self, MessageLocation};
-use crate::chat::messages::KIND_DEFAULT;
+use crate::chat::messages::{KIND_DEFAULT, client_ids};
 use crate::chat::pins::PinRow;
 use crate::chat::removed_reactions::{erase_key, may_be_personal};
 use crate::chat::rooms::authors::{self, RoomAuthorsRow};
@@ -27,7 +25,7 @@ use crate::engine::apply::dedup;
 use crate::engine::owner_index::Owner;
 use crate::engine::prelude::*;
 use crate::engine::private_events::{PrivateEvent, PrivateEventRow};
-use crate::engine::rows::{ClientIdRow, DedupRow, FeedRow};
+use crate::engine::rows::{DedupRow, FeedRow};
 use crate::engine::version::{OWNERS, UNDO};
 use crate::entity::RoomKind;
 use crate::lists::keys::{self, Key};
@@ -490,22 +488,7 @@ fn erase_in_message<V: View>(
         }
         return Ok(());
     }
-    if let Some(client_id) = &mut row.client_id {
-        context.delete(at::ClientId {
-            room,
-            sender,
-            client_id,
-        });
-        *client_id = erased_client_id(sender, client_id);
-        context.put(
-            at::ClientId {
-                room,
-                sender,
-                client_id,
-            },
-            &ClientIdRow { seq },
-        );
-    }
+    client_ids::erase(context, (room, seq), &mut row);
     ERASED_NAME.clone_into(&mut row.sender_name);
     KIND_DEFAULT.clone_into(&mut row.kind);
     targets.count(sender, |counts| &mut counts.messages);
@@ -556,9 +539,4 @@ fn rewrite<'k, K: RowKey<'k>, V: View>(
     change(&mut row);
     context.put_invisible(key, &row);
     Ok(())
-}
-
-/// Returns the hash that replaces the `client_id` of an erased user's message.
-pub fn erased_client_id(sender: UserId, client_id: &str) -> String {
-    hex::encode(&Blake2b256::digest(format!("{sender} {client_id}"))[..16])
 }

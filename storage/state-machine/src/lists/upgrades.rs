@@ -2,6 +2,7 @@
 
 use crate::accounts::former_accounts;
 use crate::chat::push;
+use crate::deletion::erasure;
 use crate::engine::apply::VersionRaised;
 use crate::engine::codec;
 use crate::engine::command::{Caller, Envelope};
@@ -66,6 +67,7 @@ impl Rules for RaiseVersion {
         }
         if version < OWNERS && to >= OWNERS {
             migration::begin(context);
+            erasure::restart_scan(context)?;
         }
         context.put_invisible(at::Version {}, &VersionRow { version: to });
         Ok(Applied::new(VersionRaised { version: to }))

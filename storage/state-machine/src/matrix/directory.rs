@@ -11,8 +11,9 @@ use crate::access::event_ids;
 use crate::access::event_kinds::CANONICAL_ALIAS;
 use crate::access::levels::Power;
 use crate::access::room_state::{self, state_content};
+use crate::chat::posting;
 use crate::engine::prelude::*;
-use crate::engine::version::MATRIX;
+use crate::engine::version::{MATRIX, WRITE_GATE};
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::lists::refusals::restrictions::Restriction;
 use crate::names;
@@ -57,6 +58,10 @@ impl Rules for PutAlias {
                 let found = NativeRoom::joined(&read, who, room)?.found;
                 let may_add = found.is_matrix.0 || Power::of(&read, who, &found)?.may_set_state(CANONICAL_ALIAS);
                 MatrixRefusal::LevelTooLow.unless(may_add)?;
+                if context.version >= WRITE_GATE {
+                    posting::check_event(&read, who, &found)?;
+                    posting::charge_slow_mode(context, &found, 1)?;
+                }
                 add_alias(context, room, &self.alias)?;
             }
             None => delete_alias(context, &self.alias)?,

@@ -73,7 +73,8 @@ fn migrate_event<V: View>(
     if is_title {
         authors::record_title(context, room, event.sender)?;
     }
-    if event.kind == MEMBER && context.retained_room.is_none() {
+    if event.kind == MEMBER && context.retained_room.is_none() && event.sender == context.read().room(room)?.created_by
+    {
         send::mark_direct_chat(context, room, &room_state::parse(event.inline_content()))?;
     }
     if uploads::may_be_named_in(event.inline_content().as_bytes()) {

@@ -10,6 +10,7 @@ pub struct UpdateStrictPolicy {
     pub update: UpdatePolicy,
     pub strict_grants: Option<bool>,
     pub require_leader: Option<bool>,
+    pub strict_deletion: Option<bool>,
 }
 
 impl Rules for UpdateStrictPolicy {
@@ -29,6 +30,7 @@ impl Rules for UpdateStrictPolicy {
         let mut policy = before.clone();
         policy.strict_grants = self.strict_grants.map_or(before.strict_grants, Since);
         policy.require_leader = self.require_leader.map_or(before.require_leader, Since);
+        policy.strict_deletion = self.strict_deletion.map_or(before.strict_deletion, Since);
         if policy != before {
             policy.rev = context.rev;
             context.put(at::Policy {}, &*policy);

@@ -30,6 +30,9 @@ pub struct Policy {
     /// Whether a node that has had no leader for 8 s refuses the reads of users, and ends its streams.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub require_leader: bool,
+    /// Whether a redaction also removes `kind` and `client_id`, and no refusal is stored under an idempotency key.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub strict_deletion: bool,
     /// The issuers whose tokens create guests.
     #[schemars(with = "Vec<schema::Issuer>")]
     pub guest_issuers: Vec<String>,

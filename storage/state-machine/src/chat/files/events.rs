@@ -15,6 +15,8 @@ use crate::engine::prelude::*;
 
 /// An access check reads the newest events with the file, this many of the room and of each stay.
 const EVENTS_CHECKED_MAX: usize = 16;
+/// A command that removes messages releases about this many references of their events. The cleanup does the others.
+const RELEASED_AT_ONCE: usize = 64;
 /// The maximum number of items of account data that are counted for one file. The file then stays for good.
 const ITEMS_MAX: usize = 16;
 
@@ -23,6 +25,10 @@ pub(crate) struct EventFilesRow(Vec<FileId>);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct FileEventRow {}
+
+/// The seq after the last of the messages.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct EventReleaseRow(Seq);
 
 /// Counts the files that an event names, as far as its sender may read them. The event is valid either way.
 ///
@@ -38,6 +44,7 @@ pub(crate) fn attach<V: View>(
     if files.is_empty() || context.read().row(event)?.is_some() {
         return Ok(());
     }
+    let history = History::of_member(&context.read(), sender, room)?;
     let (mut attached, mut checks) = (Vec::new(), 0..FORWARDED_MAX);
     for file in files {
         let read = context.read();
@@ -48,6 +55,9 @@ pub(crate) fn attach<V: View>(
         let is_attachment = point.seq().is_some() && read.row(at::FileMessage { room, file, seq })?.is_some();
         let is_allowed = is_own
             || row.is_kept.0
+            || known.map_or(Ok(false), |here| {
+                here.is_readable(&read, &history, at::FileRoom { file, room })
+            })?
             || is_new && checks.next().is_some() && may_read_as_user(&read, &context.caller, &row)?;
         if is_attachment || !is_allowed {
             continue;
@@ -61,11 +71,10 @@ pub(crate) fn attach<V: View>(
             context.put(at::RoomFile { room, file }, &RoomFileRow {});
             context.put(at::FileEvent { room, file, point }, &FileEventRow {});
             attached.push(file);
+        } else if is_own || row.is_kept.0 {
+            (row.is_kept.0, row.is_uncounted.0) = (true, true);
         }
-        // A sticker that its uploader has sent to more rooms than can be counted opens for all users again.
-        if is_own && is_new {
-            row.is_kept.0 = row.rooms == FILE_ROOMS_MAX && (row.is_kept.0 || attached.last() != Some(&file));
-        }
+        references::end_keeping(context, &mut row)?;
         references::put(context, row);
         context.touch(Touched::Files);
     }
@@ -77,7 +86,7 @@ pub(crate) fn attach<V: View>(
 
 /// Brings an upload from before cluster version 6 under the rules for references, if its uploader has sent it.
 pub(crate) fn close_if_sent<V: View>(context: &mut Context<'_, V>, mut row: FileRow) -> Result<(), Fatal> {
-    if !row.is_kept.0 || row.rooms >= FILE_ROOMS_MAX {
+    if !row.is_kept.0 || row.is_uncounted.0 {
         return Ok(());
     }
     let (read, file) = (context.read(), row.file.id);
@@ -125,8 +134,28 @@ pub(crate) fn release_of_messages<V: View>(
         seq,
         point: Point::START,
     });
-    let events = context.read().rows(from..to, false, usize::MAX)?;
-    events.into_iter().try_for_each(|(event, _)| release(context, event))
+    let mut released = 0;
+    for (event, EventFilesRow(files)) in context.read().rows(from..to, false, RELEASED_AT_ONCE + 1)? {
+        if released >= RELEASED_AT_ONCE {
+            let key = at::EventRelease { room, seq: event.seq };
+            let end = context.read().row(key)?.map_or(seqs.end, |known| known.0.max(seqs.end));
+            context.put_invisible(key, &EventReleaseRow(end));
+            break;
+        }
+        release(context, event)?;
+        released += files.len();
+    }
+    Ok(())
+}
+
+/// Does one step of the work that [`release_of_messages`] has left.
+pub(crate) fn continue_release<V: View>(context: &mut Context<'_, V>) -> Result<(), Fatal> {
+    let Some((key, value)) = context.read().first(&KeyGroup::all::<at::EventRelease>())? else {
+        return Ok(());
+    };
+    let key = at::EventRelease::decode(&key)?;
+    context.delete_invisible(key);
+    release_of_messages(context, key.room, key.seq..EventReleaseRow::from_bytes(&value)?.0)
 }
 
 /// Records whether an item of the user's account data names the file, as a pack of stickers does.

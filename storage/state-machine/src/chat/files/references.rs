@@ -5,8 +5,9 @@ use super::access::{may_read, may_read_as_user};
 use super::{FileRow, UNREFERENCED_TTL_MS, events, pack, unpack};
 use crate::access::stays::History;
 use crate::engine::file_id::FileId;
+use crate::engine::owner_index;
 use crate::engine::prelude::*;
-use crate::engine::version::{AVATAR_ACCESS, DISK_ERASURE, FILES, OWNERS};
+use crate::engine::version::{AVATAR_ACCESS, DISK_ERASURE, FILES};
 
 /// The maximum number of rooms that may refer to one file. It bounds the cost of an access check. Further rooms are
 /// refused.
@@ -101,6 +102,14 @@ pub(crate) fn keep<V: View>(context: &mut Context<'_, V>, file: FileId) -> Resul
             },
         );
         context.touch(Touched::Files);
+    }
+    Ok(())
+}
+
+/// Stops keeping an upload that the caller has uploaded and now names. The migration must first count its older references.
+pub(super) fn end_keeping<V: View>(context: &Context<'_, V>, row: &mut FileRow) -> Result<(), Fatal> {
+    if row.is_kept.0 && !row.is_uncounted.0 && row.sender == context.caller.id {
+        row.is_kept.0 = !owner_index::is_complete(&context.read())?;
     }
     Ok(())
 }
@@ -236,7 +245,7 @@ fn count_room<V: View>(
         row.rooms += 1;
         context.put(at::RoomFile { room, file }, &RoomFileRow {});
     }
-    let ends_keeping = row.is_kept.0 && row.sender == context.caller.id;
+    let ends_keeping = row.is_kept.0 && !row.is_uncounted.0 && row.sender == context.caller.id;
     if here.is_none() || ends_keeping {
         row.is_kept.0 &= !ends_keeping;
         put(context, row);
@@ -325,7 +334,7 @@ pub(crate) fn change_avatar<V: View>(
             return Err(Refusal::UnknownFile { file }.into());
         }
         row.avatars += 1;
-        row.is_kept.0 &= context.version < OWNERS || row.sender != context.caller.id;
+        end_keeping(context, &mut row)?;
         put(context, row);
     }
     if let Some(Ok(file)) = from.map(str::parse)

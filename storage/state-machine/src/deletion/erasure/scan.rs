@@ -113,6 +113,17 @@ fn begin<V: View>(context: &mut Context<'_, V>) -> Result<(), Fatal> {
     Ok(())
 }
 
+/// Makes the users of a running scan wait for a new one, which follows the rules of a new cluster version.
+pub(crate) fn restart_scan<V: View>(context: &mut Context<'_, V>) -> Result<(), Fatal> {
+    if let Some(scan) = context.read().row(at::ErasureScan {})? {
+        context.delete_invisible(at::ErasureScan {});
+        for user in scan.users {
+            context.put_invisible(at::PendingErasure { user }, &super::PendingErasureRow {});
+        }
+    }
+    Ok(())
+}
+
 fn apply_step<V: View>(context: &mut Context<'_, V>, mut scan: ErasureScanRow, step: Step) -> Result<(), Stop> {
     let mut targets = Targets::read(&context.read(), &scan.users)?;
     for bytes in &step.keys {

@@ -78,6 +78,7 @@ fn tail() -> RoomTailRow {
         last_uncounted: Since(0),
         has_threads: Since(false),
         has_trimmed_replies: Since(false),
+        has_hashed_ids: Since(false),
     }
 }
 

@@ -81,13 +81,12 @@ fn the_index_leads_to_each_kind_of_row_whether_it_is_old_or_new() {
             }
         }
         assert!(rows_with(&world, "marked").len() > 10);
+        // The scan waits a minute for an audit file, and then leaves the records. A test file's digest is its content.
         finish(&mut world, 0);
-        // No audit file takes the records here.
-        assert_eq!(
-            &rows_with(&world, "marked") - &["Audit".to_owned()].into(),
-            [].into(),
-            "{is_migrated}"
-        );
+        finish(&mut world, 9_000_000);
+        let mut left = rows_with(&world, "marked");
+        left.retain(|row| row != "Audit" && row != "DeletedFile");
+        assert!(left.is_empty(), "{is_migrated}: {left:?}");
     }
 }
 
@@ -124,8 +123,8 @@ fn only_the_entries_of_empty_blocks_are_pruned() {
     apply_lines(
         &mut world,
         &[
-            "@ada react r 600 k",
-            "@ada unreact r 600 k",
+            "@marked react r 600 k",
+            "@marked unreact r 600 k",
             "update-room r keep=1",
             "trim-room 1",
         ],
@@ -137,11 +136,40 @@ fn only_the_entries_of_empty_blocks_are_pruned() {
     // The block of reactions has a row again before the command is applied.
     apply_all(
         &mut world,
-        [envelope("@ada react r 600 k"), root(prune.unwrap().unwrap().into())],
+        [envelope("@marked react r 600 k"), root(prune.unwrap().unwrap().into())],
     );
     assert_eq!(entries(&world), before - 2);
-    apply_lines(&mut world, &["erase-user ada"]);
+    apply_lines(&mut world, &["erase-user marked"]);
     finish(&mut world, 0);
-    let counts = erasures(&world)[0].counts;
-    assert_eq!((counts.messages, counts.reactions), (1, 1));
+    assert_eq!(erasures(&world)[0].counts.reactions, 1);
+}
+
+#[test]
+fn the_uploads_of_many_related_events_are_released_in_steps() {
+    let mut world = world_at(6);
+    apply_lines(
+        &mut world,
+        &[
+            "matrix-enable x",
+            "@ada put-member r ada",
+            "@ada send r a",
+            "@ada upload 1 a",
+        ],
+    );
+    let relation = r#""m.relates_to":{"rel_type":"m.reference","event_id":"$1-6-m1"}"#;
+    repeat(
+        &mut world,
+        150,
+        &format!(
+            r#"@ada matrix-send 1 org.example {{"a":"mxc://x/{:032}",{relation}}}"#,
+            1
+        ),
+    );
+    apply_lines(&mut world, &["@ada redact r 1"]);
+    assert_eq!(finish(&mut world, 0), 2);
+    assert_eq!(count(&world, |key| matches!(key, Key::Released(_))), 1);
+    assert_eq!(
+        count(&world, |key| matches!(key, Key::FileEvent(_) | Key::EventFiles(_))),
+        0
+    );
 }

@@ -38,6 +38,7 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
             update: update_policy(part),
             strict_grants: Some(word(part) == "true"),
             require_leader: None,
+            strict_deletion: part.take("deletion").map(|it| it == "true"),
         }),
         "delete-user" => Command::DeleteUser(DeleteUser { user: word(part) }),
         "continue-cleanup" => ContinueCleanup::default().into(),
