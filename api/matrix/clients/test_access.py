@@ -122,6 +122,7 @@ def new_scene(users, creator):
     s = SimpleNamespace(**users)
     s.room = s.owner.through(creator).create_room()
     for name in ("member", "left", "banned", "moderator", "target"):
+        s.owner.add(s.room, users[name])
         ok(s.owner.v1.set_role(s.room, users[name], "moderator" if name == "moderator" else "member"))
     ok(s.owner.v1.invite(s.room, s.invited))
     s.early = s.owner.say(s.room, "early")

@@ -266,12 +266,14 @@ def test_of_more_than_200_subscriptions_the_most_recent_rooms_count(ada):
     assert connection.sync()["rooms"] == {}
 
 
-def test_an_invitation_arrives_when_its_sender_is_no_longer_ignored(ada, bob):
+def test_ignoring_a_user_ends_their_invitation_and_they_can_invite_again_later(ada, bob):
     room, path = ada.matrix.create_room(), f"{CLIENT}/user/{bob.id}/account_data/m.ignored_user_list"
     ok(ada.matrix.invite(room, bob))
     connection = Connection(bob, lists={"all": window(1)})
     for ignored, rooms in [({ada.id: {}}, set()), ({}, {room.id})]:
         ok(bob.request("PUT", path, {"ignored_users": ignored}))
+        assert connection.sync()["rooms"] == {}
+        assert ada.matrix.invite(room, bob).is_success == bool(rooms)
         assert connection.sync()["rooms"].keys() == rooms
 
 

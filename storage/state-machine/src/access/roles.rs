@@ -65,8 +65,7 @@ impl<'a> RoomAccess<'a> {
     ) -> Result<Self, Stop> {
         bans::check(read, who, name, room)?;
         let role = read.role(who, room.room)?;
-        let is_peer =
-            read.is_direct(room)? && role.is_some() && !who.is_admin() && read.version()? >= DIRECT_ROOM_RIGHTS;
+        let is_peer = room.is_direct() && role.is_some() && !who.is_admin() && read.version()? >= DIRECT_ROOM_RIGHTS;
         Ok(Self {
             name,
             is_public: room.kind == RoomKind::Public && who.rights.public_rooms,

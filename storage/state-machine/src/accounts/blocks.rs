@@ -14,6 +14,8 @@ pub const BLOCKED_MAX: usize = 1000;
 pub struct BlockedRow {
     at_ms: u64,
     rev: Revision,
+    /// True if the policy hid the blocked user. The block must then not show that this user exists.
+    is_unlisted: Since<6, bool>,
 }
 
 /// Marks a user who has ever been blocked. Block checks are skipped for users without this row.
@@ -43,7 +45,13 @@ impl Rules for BlockUser {
         let (read, user) = (context.read(), context.caller.id);
         // A block can be lifted even if the policy hides the blocked user by now.
         let ResolvedUser { id: other, name, .. } = match read.active_user(&self.user)? {
-            Some(named) if is_blocked(&read, named.id, user)? => named,
+            Some(named)
+                if blocks_of(&read, named.id, user)?
+                    .iter()
+                    .any(|(_, row)| !row.is_unlisted.0) =>
+            {
+                named
+            }
             _ => read.require_user(&context.caller, &self.user)?,
         };
         let now = blocks_of(&read, other, user)?;
@@ -62,7 +70,7 @@ impl Rules for BlockUser {
 /// A block that begins or ends.
 pub(crate) struct BlockChange {
     pub(crate) other: UserId,
-    /// It is empty for a deleted user.
+    /// It is empty for a deleted user, and for one whom the policy hides.
     pub(crate) name: String,
     pub(crate) blocked: bool,
 }
@@ -74,7 +82,7 @@ pub(crate) fn change<V: View>(
     wanted: Vec<BlockChange>,
 ) -> Result<bool, Fatal> {
     let (mut made, mut known_count, mut has_all) = (Vec::new(), None, true);
-    for change @ BlockChange { other, blocked, .. } in wanted {
+    for mut change @ BlockChange { other, blocked, .. } in wanted {
         let now = blocks_of(&context.read(), other, user)?;
         if now.is_empty() != blocked {
             continue;
@@ -86,12 +94,22 @@ pub(crate) fn change<V: View>(
                 has_all = false;
                 continue;
             }
-            let (at_ms, rev) = (context.wall_ms, context.rev);
-            context.put(at::Blocked { user, other }, &BlockedRow { at_ms, rev });
+            let (at_ms, rev, is_unlisted) = (context.wall_ms, context.rev, Since(change.name.is_empty()));
+            context.put(
+                at::Blocked { user, other },
+                &BlockedRow {
+                    at_ms,
+                    rev,
+                    is_unlisted,
+                },
+            );
             context.put(at::Shunned { user: other }, &EverBlockedRow {});
         }
-        for (key, _) in now {
+        for (key, row) in now {
             context.delete(key);
+            if row.is_unlisted.0 {
+                change.name.clear();
+            }
         }
         made.push(change);
     }
@@ -210,7 +228,7 @@ pub(crate) fn blocker_in<V: View + ?Sized>(
     who: &AuthenticatedCaller,
     room: &RoomNameRow,
 ) -> Result<Option<String>, Fatal> {
-    if !read.is_direct(room)? || who.is_admin() || ever_blocked_ids(read, who.id)?.is_empty() {
+    if !room.is_direct() || who.is_admin() || ever_blocked_ids(read, who.id)?.is_empty() {
         return Ok(None);
     }
     for (key, value) in read.pairs(&KeyGroup::of::<at::Member>(room.room), 2)? {
@@ -239,9 +257,11 @@ impl TypedQuery for ListBlocked {
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
         let rows = read.pairs(&KeyGroup::of::<at::Blocked>(who.id), BLOCKED_MAX)?;
         let blocked = rows.iter().map(|(key, value)| {
-            let name = former_accounts::listed_name(read, at::Blocked::decode(key)?.other)?;
-            let BlockedRow { at_ms, .. } = BlockedRow::from_bytes(value)?;
-            Ok(name.map(|name| (name, at_ms)))
+            let (other, row) = (at::Blocked::decode(key)?.other, BlockedRow::from_bytes(value)?);
+            let is_listed = !row.is_unlisted.0 || enforce::may_find(read, who, other)?;
+            Ok(former_accounts::listed_name(read, other)?
+                .filter(|_| is_listed)
+                .map(|name| (name, row.at_ms)))
         });
         Ok(blocked.filter_map(Result::transpose).collect::<Result<_, Fatal>>()?)
     }

@@ -16,7 +16,7 @@ pub struct ErasureRow {
     pub(crate) done_at_ms: Option<u64>,
     pub(crate) counts: ErasedCounts,
     pub(crate) proof: Proof,
-    /// Whether a message or the Matrix id shows another name for the id.
+    /// Whether a message or the Matrix id shows another name for the id, or another account has the name.
     pub(crate) has_other_name: Since<6, bool>,
 }
 

@@ -330,6 +330,16 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
         },
         None => {
             tail.members += 1;
+            if found.is_direct_chat.0 && tail.members > 2 {
+                let is_direct_chat = Since(false);
+                context.put(
+                    at::RoomName { name: room_name },
+                    &RoomNameRow {
+                        is_direct_chat,
+                        ..found
+                    },
+                );
+            }
             context.put(
                 at::UserRoom {
                     user: id,

@@ -557,7 +557,7 @@ fn store_changed<V: View>(
 
 /// Refuses to delete the messages of a direct room if the policy forbids it.
 pub(crate) fn check_may_delete<V: View>(context: &Context<'_, V>, room: &RoomNameRow) -> Result<(), Stop> {
-    Restriction::DeleteDirectRoom.unless(!context.read().is_direct(room)? || context.caller.rights.delete_direct_rooms)
+    Restriction::DeleteDirectRoom.unless(!room.is_direct() || context.caller.rights.delete_direct_rooms)
 }
 
 /// Returns the named room, if the caller passes `check` and the request's conditions hold.

@@ -16,7 +16,7 @@ pub(crate) use self::scan::restart_scan;
 pub use self::scan::{ContinueErasure, ErasureScanRow, is_due, next_step};
 pub use crate::accounts::erased::{ERASED_NAME, ErasedCounts, ErasureRow};
 use crate::accounts::erased::{Proof, is_erased};
-use crate::accounts::{confirmation, erased_names, identities, users};
+use crate::accounts::{confirmation, erased_names, identities, retained, users};
 use crate::bus::eviction;
 use crate::chat::files;
 pub use crate::chat::messages::client_ids::erased_client_id;
@@ -73,7 +73,12 @@ impl Rules for EraseUser {
         let names = known.map(|row| users::all_names(context, user, row)).transpose()?;
         let names = names.filter(|names| names.contains(&self.user));
         let is_gone = known.is_none() && user != UserId::ROOT && user < context.system.next_user;
-        if names.is_none() && !is_gone {
+        let before = context.read().row(at::Erasure { user })?;
+        let is_done = |row: &&ErasureRow| row.done_at_ms.is_some() && row.proof == Proof::Found;
+        let earlier = before.as_ref().filter(is_done).filter(|_| context.version >= OWNERS);
+        // Nothing is left of an erased id that could show that the name of another account was its name too.
+        let is_taken = named.is_some() || !retained::holders(&context.read(), &self.user)?.is_empty();
+        if names.is_none() && (!is_gone || earlier.is_some() && is_taken) {
             return Err(ModerationRefusal::NoUserWithId {
                 user: self.user,
                 id: user,
@@ -82,7 +87,7 @@ impl Rules for EraseUser {
         }
         confirmation::check_removal(context, user)?;
         context.check_conditions(account.as_ref().map(|row| row.rev))?;
-        let before = context.read().row(at::Erasure { user })?;
+
         if let Some(running) = before.as_ref().filter(|row| row.done_at_ms.is_none()) {
             return match running.names.contains(&self.user) {
                 true => Ok(Applied::new(Changed)),
@@ -96,13 +101,13 @@ impl Rules for EraseUser {
             false => None,
         };
         let row = ErasureRow {
-            has_other_name: Since(fits_matrix_id == Some(false)),
+            has_other_name: context.since(fits_matrix_id == Some(false) || is_gone && is_taken),
             names: names.unwrap_or_else(|| vec![self.user]),
             subjects: identities.into_iter().map(|identity| identity.subject).collect(),
             by: context.caller.id,
-            at_ms: context.wall_ms,
+            at_ms: earlier.map_or(context.wall_ms, |row| row.at_ms),
             done_at_ms: None,
-            counts: ErasedCounts::default(),
+            counts: earlier.map(|row| row.counts).unwrap_or_default(),
             proof: match !is_gone || fits_matrix_id == Some(true) || before.is_some_and(|row| row.proof == Proof::Found)
             {
                 true => Proof::Found,

@@ -10,7 +10,7 @@ use crate::engine::rows::{
 };
 use crate::engine::version::VERSION_FIRST;
 use crate::engine::view::{Pair, View};
-use crate::entity::{RoomKind, UserRole};
+use crate::entity::UserRole;
 use crate::ids::{Revision, RoomId, SpaceId, TokenHash, UserId};
 use crate::lists::keys::{KeyGroup, RowKey, at};
 use crate::lists::refusals::Refusal;
@@ -237,11 +237,6 @@ impl<V: View + ?Sized> Reader<'_, V> {
 
     pub(crate) fn tail(&self, room: RoomId) -> Result<RoomTailRow, Fatal> {
         self.require(at::RoomTail { room })
-    }
-
-    /// Returns whether the rules of direct rooms hold. A Matrix direct chat loses them while it has a third member.
-    pub(crate) fn is_direct(&self, room: &RoomNameRow) -> Result<bool, Fatal> {
-        Ok(room.kind == RoomKind::Direct || room.is_direct_chat.0 && self.tail(room.room)?.members <= 2)
     }
 
     /// Returns the user's rooms, except the hidden ones.

@@ -214,11 +214,16 @@ pub(crate) struct RoomNameRow {
     pub(crate) undeleted_rev: Since<6, Revision>,
     /// A copy of the field in `RoomRow`.
     pub(crate) hides_history: Since<6, bool>,
-    /// True if a Matrix client began the room as a direct chat: see [`crate::engine::read::Reader::is_direct`].
+    /// True if a Matrix client began the room as a direct chat, and no third member has joined it.
     pub(crate) is_direct_chat: Since<6, bool>,
 }
 
 impl RoomNameRow {
+    /// Returns whether the two members are equals, who can block each other.
+    pub(crate) fn is_direct(&self) -> bool {
+        self.kind == RoomKind::Direct || self.is_direct_chat.0
+    }
+
     /// Returns whether anybody may join.
     pub(crate) fn is_open(&self) -> bool {
         is_open(self.kind, self.join.0)

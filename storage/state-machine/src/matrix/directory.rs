@@ -211,6 +211,9 @@ impl Rules for PublishRoom {
         let NativeRoom { found, .. } = NativeRoom::joined(&read, &context.caller, room)?;
         MatrixRefusal::LevelTooLow.unless(Power::of(&read, &context.caller, &found)?.may_set_state(CANONICAL_ALIAS))?;
         if read.row(at::Published { room })?.is_some() != self.is_published {
+            if context.version >= WRITE_GATE {
+                posting::check_event(&read, &context.caller, &found)?;
+            }
             MatrixRefusal::FixedInNativeRoom.unless(found.is_matrix.0)?;
             publish(context, room, self.is_published)?;
         }

@@ -40,14 +40,11 @@ pub(super) fn follow_list<V: View>(
         };
         let (name, blocked) = (former_accounts::listed_name(&read, other)?, !after[USERS][id].is_null());
         lookups += usize::from(blocked);
-        // The list of blocks must not show a user whom the policy hides.
-        let may_look = name.is_some() && enforce::check_lookups(who, lookups).is_ok();
-        if !blocked || may_look && enforce::may_find(&read, who, other)? {
-            changes.push(BlockChange {
-                other,
-                name: name.unwrap_or_default(),
-                blocked,
-            });
+        if !blocked || name.is_some() {
+            let is_shown =
+                !blocked || enforce::check_lookups(who, lookups).is_ok() && enforce::may_find(&read, who, other)?;
+            let name = name.filter(|_| is_shown).unwrap_or_default();
+            changes.push(BlockChange { other, name, blocked });
         }
     }
     // Ended blocks make room for new ones.

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::rows::OriginalRow;
@@ -10,7 +11,7 @@ use super::timeline::related_key;
 use super::users;
 use crate::access::event_ids::Point;
 use crate::access::event_kinds::MEMBER;
-use crate::access::room_state::{StoredContent, server_name};
+use crate::access::room_state::{StoredContent, parse, server_name};
 use crate::chat::files;
 use crate::engine::file_id::FileId;
 use crate::engine::prelude::*;
@@ -107,5 +108,18 @@ pub(super) fn may_be_named_in(bytes: &[u8]) -> bool {
 fn named_in<V: View>(read: &Reader<'_, V>, content: &str) -> Result<BTreeSet<FileId>, Fatal> {
     let prefix = format!("{SCHEME}{}/", server_name(read)?);
     let id = |rest: &str| rest.get(..2 * size_of::<FileId>())?.parse().ok();
-    Ok(content.split(&prefix).skip(1).filter_map(id).collect())
+    if !content.contains(&prefix) {
+        return Ok(BTreeSet::new());
+    }
+    let mut content = parse(content);
+    remove_encrypted_files(&mut content);
+    Ok(content.to_string().split(&prefix).skip(1).filter_map(id).collect())
+}
+
+/// An encrypted file that is forwarded to a plain room is still needed where it came from. Its key protects it.
+fn remove_encrypted_files(value: &mut Value) {
+    if let Some(fields) = value.as_object_mut() {
+        fields.retain(|_, field| !(field["key"].is_object() && field["iv"].is_string()));
+        fields.values_mut().for_each(remove_encrypted_files);
+    }
 }

@@ -92,7 +92,7 @@ impl Rules for ReportMessage {
             let rev = context.rev;
             context.put(key, &ReportedRow {});
             context.put(at::Report { rev }, &row);
-            if context.version >= MODERATION_TOOLS && !context.read().is_direct(&found)? {
+            if context.version >= MODERATION_TOOLS && !found.is_direct() {
                 context.put(at::RoomReport { room, rev }, &RoomReportRow {});
             }
             context.touch(Touched::Report { rev });

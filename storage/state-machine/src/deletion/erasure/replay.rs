@@ -56,7 +56,7 @@ pub fn commands_to_erase(view: &dyn View, users: &BTreeSet<UserId>) -> Result<Ve
                 .map(|row| row.localpart)
                 .filter(|name| names::valid_name(name).is_ok());
             commands.push(EraseUser::new(
-                name.unwrap_or_else(|| ERASED_NAME.to_owned()),
+                name.unwrap_or_else(|| format!("{ERASED_NAME}-{user}")),
                 Some(user),
             ));
         }

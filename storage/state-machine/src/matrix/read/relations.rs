@@ -5,6 +5,7 @@ use std::ops::Range;
 use super::{Event, EventPage, RoomView};
 use crate::access::event_ids::Point;
 use crate::access::room_state::Relation;
+use crate::accounts::blocks;
 use crate::chat::history::visibility;
 use crate::chat::threads::{LastReplyRow, readable_replies};
 use crate::engine::prelude::*;
@@ -109,7 +110,7 @@ impl RoomView<'_> {
     }
 
     /// Returns the number of replies in a message's thread, the last of them, and whether the caller follows the thread.
-    /// Redacted replies at the thread's end are left out. Earlier ones still count.
+    /// Redacted replies at the thread's end are left out, and so are those of blocked users. Earlier ones still count.
     pub fn thread_of(&self, message: &Event) -> Result<Option<(u64, Event, bool)>, Fatal> {
         let (read, room, user) = (&self.snapshot.read, self.id, self.snapshot.who.id);
         let point = message.id.point;
@@ -131,7 +132,9 @@ impl RoomView<'_> {
             let Some(&point) = self.replies(thread, &range, true, 1)?.first() else {
                 break;
             };
-            if let Some(last) = self.event(point)?.filter(|reply| reply.redacted_by.is_none()) {
+            if let Some(last) = self.event(point)?.filter(|reply| reply.redacted_by.is_none())
+                && !blocks::is_blocked(read, last.sender_number, user)?
+            {
                 return Ok(Some((count, last, is_followed)));
             }
             (count, range.end) = (count.saturating_sub(1), point);

@@ -6,12 +6,14 @@ use serde_json::{Value, json};
 
 use super::{SendEvent, message};
 use crate::access::event_ids::EventId;
-use crate::access::event_kinds::{MEMBER, REACTION};
+use crate::access::event_kinds::{MEMBER, MESSAGE, REACTION};
+use crate::access::levels;
 use crate::accounts::blocks;
 use crate::chat::{posting, reactions};
 use crate::engine::prelude::*;
 use crate::engine::version::WRITE_GATE;
-use crate::matrix::{NativeRoom, users};
+use crate::entity::Role;
+use crate::matrix::{NativeRoom, messages, users};
 
 /// Refuses the event, or removes from its content what the caller may not say. Returns whether the event begins the
 /// caller's wait of slow mode.
@@ -28,11 +30,14 @@ pub(super) fn admit<V: View>(context: &Context<'_, V>, event: &SendEvent, conten
     };
     let check = || {
         posting::check_event(&read, who, &room.found)?;
-        if let Some(id) = event.state_key.as_deref().filter(|_| event.kind == MEMBER)
-            && let Some((target, user)) = users::find_named(&read, id)?
-            && blocks::is_blocked(&read, who.id, target)?
+        // No level is asked for leaving, so a member whom the levels mute could speak through reasons.
+        if wordless.is_some() && read.role(who, event.room)?.is_none_or(|role| role == Role::Member) {
+            levels::check_send(&read, who, &room.found, MESSAGE)?;
+        }
+        if let Some(user) = target_of(&read, event)?
+            && let Some(account) = read.row(at::User { user })?
         {
-            return Err(Refusal::Blocked { user }.into());
+            blocks::check(&read, who, &ResolvedUser::of(user, account))?;
         }
         if room.found.posting.0.slow_ms == 0 || message::edits_own_message(context, &room, event, content)? {
             return Ok(false);
@@ -46,6 +51,19 @@ pub(super) fn admit<V: View>(context: &Context<'_, V>, event: &SendEvent, conten
         }
         (result, _) => result,
     }
+}
+
+/// Returns the user whose membership the event changes, or whose event it redacts.
+fn target_of<V: View>(read: &Reader<'_, V>, event: &SendEvent) -> Result<Option<UserId>, Fatal> {
+    let (content, room) = (read.unrestricted(), event.room);
+    Ok(match (&event.state_key, event.redacts) {
+        (Some(id), _) if event.kind == MEMBER => users::find(read, id)?,
+        (None, Some(point)) => match messages::at_point(&content, room, point)? {
+            Some((_, message)) => Some(message.sender),
+            None => content.row(at::Timeline { room, point })?.map(|target| target.sender),
+        },
+        _ => None,
+    })
 }
 
 /// Returns the content without free text, if the event has an effect without it.

@@ -131,7 +131,7 @@ pub(crate) fn mark_direct_chat<V: View>(
         && content["is_direct"] == true
         && let Ok(NativeRoom { name, mut found }) = split_fatal(NativeRoom::find(&context.read(), room))?
     {
-        found.is_direct_chat.0 = found.is_matrix.0;
+        found.is_direct_chat.0 = found.is_matrix.0 && context.read().tail(room)?.members <= 2;
         context.put_invisible(at::RoomName { name: &name }, &found);
     }
     Ok(())
