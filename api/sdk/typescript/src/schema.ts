@@ -3533,7 +3533,7 @@ export interface components {
             messages: number;
             reactions: number;
             rooms: number;
-            /** @description True if nothing was erased, because the account was already deleted and no message has both its id and the name. */
+            /** @description True if nothing was erased, because the account was already deleted and is known only by other names. */
             unmatched?: boolean;
             /** @description The user's name. Absent once the erasure is done. */
             user?: components["schemas"]["Name"];
@@ -4620,8 +4620,14 @@ export interface components {
             password_chars_min: number;
             /** @description The preset that has these values. It is absent if a value was changed. */
             preset?: components["schemas"]["Preset"];
+            /** @description Whether a node that has had no leader for 8 s refuses the reads of users, and ends its streams. */
+            require_leader?: boolean;
             /** @description 0 if no policy was ever chosen. */
             rev: components["schemas"]["Rev"];
+            /** @description Whether a redaction also removes `kind` and `client_id`, and no refusal is stored under an idempotency key. */
+            strict_deletion?: boolean;
+            /** @description Whether users of an app cannot add a way to sign in, and what an admin has set for others ends with that role. */
+            strict_grants?: boolean;
             users: components["schemas"]["Rights"];
         };
         /** @description A merge patch (RFC 7396) for the policy. Omitted fields are unchanged. */
@@ -4632,8 +4638,11 @@ export interface components {
             guests?: components["schemas"]["RightsPatch"];
             issuer_passwords?: boolean;
             password_chars_min?: number;
-            /** @description Replaces all but `guest_issuers` and `admin_second_factor`. The other fields of the patch are applied after it. */
+            /** @description Replaces the rights and the rules for passwords. The other fields of the patch are applied after it. */
             preset?: components["schemas"]["Preset"];
+            require_leader?: boolean;
+            strict_deletion?: boolean;
+            strict_grants?: boolean;
             users?: components["schemas"]["RightsPatch"];
         };
         /**
@@ -4700,9 +4709,11 @@ export interface components {
             at_least_once?: boolean;
             created_at: components["schemas"]["Time"];
             device: components["schemas"]["Name"];
-            /** @description Whether this web hook is removed when another user registers its URL. */
+            /** @description Whether this web hook is paused when another user registers its URL. */
             exclusive?: boolean;
             kind: components["schemas"]["DeviceKind"];
+            /** @description Whether another user has taken the address. The device is not notified until it is registered again. */
+            paused?: boolean;
             rev: components["schemas"]["Rev"];
             /** @description The device is removed when this session ends. */
             session?: components["schemas"]["Rev"];
@@ -4721,7 +4732,7 @@ export interface components {
              */
             at_least_once?: boolean;
             /**
-             * @description Whether `url` belongs to one user at a time, as a phone's does. The device is then removed when another user
+             * @description Whether `url` belongs to one user at a time, as a phone's does. The device is then paused when another user
              *     registers the same URL. That always holds for `web_push`.
              */
             exclusive?: boolean;
@@ -5955,8 +5966,12 @@ export interface components {
         "query-token": number;
         /** @description If `true`, list only the threads that count in the caller's `thread_unread` or `thread_mentions`. */
         "query-unread": "true" | "false";
-        /** @description The user who owns the sessions. Defaults to the caller. Only admins and root may name another user. */
+        /** @description List only the last erasure of a user who had this name. It takes the place of `id`. */
         "query-user": string;
+        /** @description The user who owns the sessions. Defaults to the caller. Only admins and root may name another user. */
+        "query-user-of-endSession": string;
+        /** @description The user who owns the sessions. Defaults to the caller. Only admins and root may name another user. */
+        "query-user-of-listSessions": string;
         /** @description The user whose reaction is removed, instead of the caller's. */
         "query-user-of-unreact": string;
         /** @description Like `user`, but by id, which also works for a deleted user. */
@@ -7180,6 +7195,8 @@ export interface operations {
                 cursor?: components["parameters"]["query-cursor"];
                 /** @description List only the erasure of the user with this id. */
                 id?: components["parameters"]["query-id-of-listErasures"];
+                /** @description List only the last erasure of a user who had this name. It takes the place of `id`. */
+                user?: components["parameters"]["query-user"];
             };
             header?: never;
             path?: never;
@@ -10470,7 +10487,7 @@ export interface operations {
                 /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
                 /** @description The user who owns the sessions. Defaults to the caller. Only admins and root may name another user. */
-                user?: components["parameters"]["query-user"];
+                user?: components["parameters"]["query-user-of-listSessions"];
             };
             header?: never;
             path?: never;
@@ -10594,7 +10611,7 @@ export interface operations {
                 /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
                 /** @description The user who owns the sessions. Defaults to the caller. Only admins and root may name another user. */
-                user?: components["parameters"]["query-user"];
+                user?: components["parameters"]["query-user-of-endSession"];
             };
             header?: never;
             path: {

@@ -1204,6 +1204,7 @@ class PushDevice(TypedDict):
     device: str
     exclusive: NotRequired[bool]
     kind: DeviceKind
+    paused: NotRequired[bool]
     rev: int
     session: NotRequired[int]
     url: str
@@ -2410,7 +2411,10 @@ class Policy(TypedDict):
     issuer_passwords: bool
     password_chars_min: int
     preset: NotRequired[Preset]
+    require_leader: NotRequired[bool]
     rev: int
+    strict_deletion: NotRequired[bool]
+    strict_grants: NotRequired[bool]
     users: Rights
 
 
@@ -2440,6 +2444,9 @@ class PolicyPatch(TypedDict):
     issuer_passwords: NotRequired[bool]
     password_chars_min: NotRequired[int]
     preset: NotRequired[Preset]
+    require_leader: NotRequired[bool]
+    strict_deletion: NotRequired[bool]
+    strict_grants: NotRequired[bool]
     users: NotRequired[RightsPatch]
 
 
