@@ -103,6 +103,18 @@ async fn an_export_has_all_of_the_users_things_and_nothing_of_others() {
         node.send_empty("DELETE", path, &[]).await.expect(204);
     }
 
+    let room = json!({"room": "attic", "kind": "group", "title": "own-title"});
+    ask(&node, "ann", "POST", "/v1/rooms", room).await.expect(201);
+    let banned = ask(
+        &node,
+        "ann",
+        "PUT",
+        "/v1/rooms/attic/bans/bob",
+        json!({"reason": "own-reason"}),
+    )
+    .await;
+    assert!(banned.status.is_success(), "{banned:?}");
+
     let reply = node.send_empty("GET", EXPORT, &[ANN]).await.expect(200);
     assert_eq!(reply.header("content-type"), "application/zip");
     let (files, content) = (unzip(&reply.body), format!("files/{file}.txt"));
@@ -113,6 +125,8 @@ async fn an_export_has_all_of_the_users_things_and_nothing_of_others() {
         ("earlier-texts.jsonl", &["earlier"]),
         ("reactions.jsonl", &["reaction"]),
         ("reports.jsonl", &["report"]),
+        ("room-texts.jsonl", &["title"]),
+        ("bans.jsonl", &["reason"]),
         ("files.jsonl", &["name"]),
         (&content, &["content"]),
     ]);

@@ -31,7 +31,14 @@ async fn a_link_ends_with_its_session_and_with_a_suspension() {
     node.get(&without_session.join(".")).await.problem(403, "forbidden");
 
     node.get(&other).await.expect(200);
-    let suspended = ask(&node, "root", "PUT", "/v1/users/ann/suspension", json!({})).await;
+    let suspended = ask(
+        &node,
+        "root",
+        "PUT",
+        "/v1/users/ann/suspension",
+        json!({"reason": "spam"}),
+    )
+    .await;
     assert!(suspended.status.is_success(), "{suspended:?}");
     node.get(&other).await.problem(403, "forbidden");
 }

@@ -240,11 +240,10 @@ fn item(
         }
         Key::RoomAuthors(key) if read.has_room(key.room)? => {
             let room = read.room(key.room)?;
-            let Some(mut written) = RoomAuthorsRow::from_bytes(value)?.written_by(&room, who.id) else {
+            let Some(written) = RoomAuthorsRow::from_bytes(value)?.written_by(&room, who.id) else {
                 return Ok(None);
             };
-            written["room"] = room.name.into();
-            MadeItem::Json(written.to_string())
+            MadeItem::Json(format!(r#"{{"room":{},{}"#, json!(room.name), &written[1..]))
         }
         Key::Ban(key) if read.has_room(key.room)? => match BanRow::from_bytes(value)? {
             row if row.by_id.0 == Some(who.id) => {

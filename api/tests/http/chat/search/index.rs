@@ -248,8 +248,8 @@ async fn the_long_texts_of_one_sender_do_not_hold_up_other_senders() {
     change(
         &node,
         "POST",
-        "rooms/hall/messages",
-        json!({"text": "tea", "sender": "bob"}),
+        "rooms/hall/messages/batch",
+        json!({"messages": [{"text": "tea", "sender": "bob"}]}),
     )
     .await;
     node.send_messages("hall", &["late"]).await;

@@ -1,12 +1,12 @@
-//! Who wrote a room's title and each of its attributes, so that an erasure and an export find them.
+//! Who wrote a room's title and each of its attributes, so that an erasure and an export find them. The attributes
+//! stay text, because a tree of them can take a hundred times their size.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Map, Value, json};
+use serde_json::json;
+use serde_json::value::RawValue;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use crate::access::room_state::parse;
-use crate::attributes;
 use crate::engine::prelude::*;
 use crate::engine::version::OWNERS;
 
@@ -22,8 +22,8 @@ impl RoomAuthorsRow {
         self.0.values().copied().collect()
     }
 
-    /// Returns the parts of the room's `title` and `attributes` that the user wrote.
-    pub(crate) fn written_by(&self, room: &RoomRow, user: UserId) -> Option<Value> {
+    /// Returns the parts of the room's `title` and `attributes` that the user wrote, as a JSON object.
+    pub(crate) fn written_by(&self, room: &RoomRow, user: UserId) -> Option<String> {
         select(&texts(room), 0, &mut |path, _| self.0.get(&path) == Some(&user))
     }
 }
@@ -63,34 +63,36 @@ pub(crate) fn record_title<V: View>(context: &mut Context<'_, V>, room: RoomId, 
 /// Removes the title and the attributes that the user wrote.
 pub(crate) fn erase<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
     let (before, mut tail) = (context.read().room(room)?, context.read().tail(room)?);
-    let Some(written) = context
-        .read()
-        .require(at::RoomAuthors { room })?
-        .written_by(&before, user)
-    else {
+    let (RoomAuthorsRow(authors), mut after) = (context.read().require(at::RoomAuthors { room })?, before.clone());
+    let is_own = |path| authors.get(&path) == Some(&user);
+    after.title.take_if(|_| is_own(path_of(0, TITLE)));
+    after.attributes = after
+        .attributes
+        .and_then(|text| select(&text, path_of(0, ATTRIBUTES), &mut |path, _| !is_own(path)));
+    if after == before {
         return Ok(());
-    };
-    let mut after = before.clone();
-    after.title.take_if(|_| written.get(TITLE).is_some());
-    if let Some(written) = written.get(ATTRIBUTES) {
-        let patch = Some(removal(&texts(&before)[ATTRIBUTES], written)).filter(Value::is_object);
-        // All attributes go if the patch cannot be read, which a reserved key of `serde_json` may cause.
-        after.attributes =
-            patch.and_then(|patch| attributes::merge(before.attributes.as_deref(), &patch.to_string()).ok());
     }
     context.next_revision();
     super::store_changed(context, room, &mut tail, &before, &after)
 }
 
-fn texts(room: &RoomRow) -> Value {
-    json!({ TITLE: room.title, ATTRIBUTES: room.attributes.as_deref().map(parse) })
+fn texts(room: &RoomRow) -> String {
+    let title = room.title.as_ref().map(|title| field(TITLE, &json!(title).to_string()));
+    let attributes = room.attributes.as_ref().map(|text| field(ATTRIBUTES, text));
+    format!("{{{}}}", Vec::from_iter(title.into_iter().chain(attributes)).join(","))
 }
 
-fn values(room: &RoomRow) -> BTreeMap<u64, Value> {
+fn field(key: &str, value: &str) -> String {
+    format!("{}:{value}", json!(key))
+}
+
+fn values(room: &RoomRow) -> BTreeMap<u64, String> {
     let mut values = BTreeMap::new();
     select(&texts(room), 0, &mut |path, value| {
-        values.insert(path, value.clone()).is_some()
+        values.insert(path, value.to_owned()).is_some()
     });
+    // A room without a title and attributes has only the empty object.
+    values.remove(&0);
     values
 }
 
@@ -98,23 +100,14 @@ fn path_of(parent: u64, key: &str) -> u64 {
     xxh3_64_with_seed(key.as_bytes(), parent)
 }
 
-/// Returns nested objects with only the innermost values that `is_wanted` accepts.
-fn select(value: &Value, path: u64, is_wanted: &mut dyn FnMut(u64, &Value) -> bool) -> Option<Value> {
-    let Some(fields) = value.as_object().filter(|fields| !fields.is_empty()) else {
-        return (!value.is_null() && is_wanted(path, value)).then(|| value.clone());
-    };
-    let field = |(key, value): (&String, &Value)| Some((key.clone(), select(value, path_of(path, key), is_wanted)?));
-    let fields: Map<_, _> = fields.iter().filter_map(field).collect();
-    (!fields.is_empty()).then(|| fields.into())
-}
-
-/// Returns the merge patch that removes a selected part from the whole.
-fn removal(whole: &Value, part: &Value) -> Value {
-    match part.as_object().filter(|_| whole != part) {
-        Some(fields) => fields
-            .iter()
-            .map(|(key, part)| (key.clone(), removal(&whole[key], part)))
-            .collect(),
-        None => Value::Null,
+/// Returns nested objects with only the innermost values that `is_wanted` accepts. Canonical JSON stays canonical.
+fn select(json: &str, path: u64, is_wanted: &mut dyn FnMut(u64, &str) -> bool) -> Option<String> {
+    let fields: BTreeMap<String, &RawValue> = serde_json::from_str(json).unwrap_or_default();
+    if fields.is_empty() {
+        return is_wanted(path, json).then(|| json.to_owned());
     }
+    let kept =
+        |(key, value): (String, &RawValue)| Some(field(&key, &select(value.get(), path_of(path, &key), is_wanted)?));
+    let kept: Vec<_> = fields.into_iter().filter_map(kept).collect();
+    (!kept.is_empty()).then(|| format!("{{{}}}", kept.join(",")))
 }
