@@ -113,18 +113,19 @@ impl<S: StateStore> NodeCore<S> {
 
     /// Does the next step of the scan for erased users. Returns whether more work is ready.
     async fn erase_next(&self) -> bool {
-        let (began, now_ms) = (Instant::now(), self.applied.borrow().estimated_ms());
+        let now_ms = self.applied.borrow().estimated_ms();
         let Some(Some(step)) = self.scan_or_stop(|view| erasure::next_step(view, SpaceId::MAIN, now_ms)) else {
             return false;
         };
-        self.take_step(step.into(), began).await
+        self.take_step(step.into()).await
     }
 
-    /// Proposes one step of long work, and returns whether more is ready. It then pauses for as long as the step took, up
-    /// to a second, so that other writes have the log to themselves half of the time.
-    async fn take_step(&self, step: Command, began: Instant) -> bool {
+    /// Proposes one step of long work, and returns whether more is ready. It then pauses for half as long as the log was
+    /// busy with it, up to a second, so that other writes have the log to themselves a third of the time.
+    async fn take_step(&self, step: Command) -> bool {
+        let began = Instant::now();
         let answer = self.propose_own(step).await;
-        tokio::time::sleep(began.elapsed().min(POLL_INTERVAL)).await;
+        tokio::time::sleep((began.elapsed() / 2).min(POLL_INTERVAL)).await;
         matches!(answer, Some(Ok(Response::Swept(Swept { more: true }))))
     }
 
@@ -134,7 +135,7 @@ impl<S: StateStore> NodeCore<S> {
         let is_due = self.read_or_stop(|view| {
             Ok(cleanup::is_due(view, SpaceId::MAIN)? || suspensions::is_expiry_due(view, SpaceId::MAIN, now_ms)?)
         });
-        is_due == Some(true) && self.take_step(ContinueCleanup::default().into(), Instant::now()).await
+        is_due == Some(true) && self.take_step(ContinueCleanup::default().into()).await
     }
 
     /// Continues to erase the keys of removed reactions for a request to erase the disks. Returns whether that is done.
@@ -185,7 +186,7 @@ impl<S: StateStore> NodeCore<S> {
     async fn prune_owners(&self, from: &mut Vec<u8>) {
         let until = Instant::now() + SCAN_TURN;
         while let Some(Some(step)) = self.scan_or_stop(|view| PruneOwners::next(view, SpaceId::MAIN, from))
-            && self.take_step(step.into(), Instant::now()).await
+            && self.take_step(step.into()).await
             && Instant::now() < until
         {}
     }
