@@ -218,7 +218,8 @@ test("on a phone, a user adds an authenticator app, ends a session and changes t
   await typeCode(page, totpCode(secret));
   // A second Enter neither sends the code again nor dismisses the recovery codes.
   await page.keyboard.press("Enter");
-  assert.equal((await takeCodes(page)).length, 10);
+  const codes = await takeCodes(page);
+  assert.equal(codes.length, 10);
   await page.getByText("剩余 10 个").waitFor();
   await checkAppearance(page, "security-phone");
   await click(page, "结束: <b>tablet</b>");
@@ -231,6 +232,8 @@ test("on a phone, a user adds an authenticator app, ends a session and changes t
   await page.getByText("密码错误。").waitFor();
   await page.getByLabel("旧密码").fill(password);
   await page.keyboard.press("Enter");
-  await page.getByText("剩余 10 个").waitFor();
+  await page.getByText("确认是你本人").waitFor();
+  await typeCode(page, codes[0]);
+  await page.getByText("剩余 9 个").waitFor();
   await other.signIn({ user: "dee", password: "battery staple", code: totpCode(secret, 1) });
 });
