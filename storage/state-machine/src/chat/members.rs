@@ -329,17 +329,7 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
             ..now
         },
         None => {
-            tail.members += 1;
-            if found.is_direct_chat.0 && tail.members > 2 {
-                let is_direct_chat = Since(false);
-                context.put(
-                    at::RoomName { name: room_name },
-                    &RoomNameRow {
-                        is_direct_chat,
-                        ..found
-                    },
-                );
-            }
+            count_new(context, room_name, found, &mut tail);
             context.put(
                 at::UserRoom {
                     user: id,
@@ -373,6 +363,20 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
         created: now.is_none(),
         invited: Since(false),
     }))
+}
+
+/// Counts a member who joins or comes back. A third one ends a Matrix direct chat.
+pub(crate) fn count_new<V: View>(
+    context: &mut Context<'_, V>,
+    name: &str,
+    mut found: RoomNameRow,
+    tail: &mut RoomTailRow,
+) {
+    tail.members += 1;
+    if found.is_direct_chat.0 && tail.members > 2 {
+        found.is_direct_chat.0 = false;
+        context.put(at::RoomName { name }, &found);
+    }
 }
 
 fn only_invited(user: String) -> Joined {

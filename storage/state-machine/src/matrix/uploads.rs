@@ -118,8 +118,10 @@ fn named_in<V: View>(read: &Reader<'_, V>, content: &str) -> Result<BTreeSet<Fil
 
 /// An encrypted file that is forwarded to a plain room is still needed where it came from. Its key protects it.
 fn remove_encrypted_files(value: &mut Value) {
-    if let Some(fields) = value.as_object_mut() {
-        fields.retain(|_, field| !(field["key"].is_object() && field["iv"].is_string()));
-        fields.values_mut().for_each(remove_encrypted_files);
+    match value {
+        _ if value["key"].is_object() && value["iv"].is_string() => *value = Value::Null,
+        Value::Object(fields) => fields.values_mut().for_each(remove_encrypted_files),
+        Value::Array(items) => items.iter_mut().for_each(remove_encrypted_files),
+        _ => {}
     }
 }

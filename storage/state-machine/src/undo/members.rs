@@ -239,7 +239,7 @@ fn restore<V: View>(
     let is_hidden = Since(member.is_hidden.0 && found.has_hidden.0);
     member.first_joined_rev = Since(Some(member.member_since()));
     (member.joined_rev, member.is_hidden) = (Since(context.rev), is_hidden);
-    tail.members += 1;
+    members::count_new(context, name, found, &mut tail);
     tail.owners += u64::from(member.role == Role::Owner);
     tail.feed_rev = Since(context.rev);
     context.put(at::RoomTail { room }, &tail);
