@@ -19,7 +19,8 @@ use axum::Router;
 use axum::body::Body;
 use axum::response::IntoResponse;
 use futures::future::BoxFuture;
-use futures::{FutureExt, TryFutureExt};
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt, TryFutureExt};
 use http::{StatusCode, Version, header};
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
@@ -229,7 +230,7 @@ impl Server {
             tokio::select! {
                 biased;
                 () = served => {}
-                () = slot.wait_for_end() => {}
+                () = when_woken(slot.wait_for_end()) => {}
             }
             drop(slot);
         });
@@ -376,7 +377,7 @@ impl Server {
                         None
                     }
                 },
-                _ = slot.retire.run_until_cancelled(self.app.closing.cancelled()), if !is_closing => {
+                () = when_woken(slot.retire.run_until_cancelled(self.app.closing.cancelled())), if !is_closing => {
                     is_closing = true;
                     connection.as_mut().graceful_shutdown();
                 }
@@ -387,6 +388,12 @@ impl Server {
             }
         }
     }
+}
+
+/// Waits for a future, but does not poll it when something else wakes the task. Polling a `CancellationToken` takes two
+/// locks, and each request wakes its connection's task several times.
+async fn when_woken(future: impl Future) {
+    FuturesUnordered::from_iter([future]).next().await;
 }
 
 /// A slot in which a request that upgrades to a WebSocket leaves the future that serves the connection afterwards.

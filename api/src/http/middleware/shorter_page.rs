@@ -12,6 +12,7 @@ use crate::http::request::{Call, Handler, HandlerFuture};
 use crate::http::{credentials, percent};
 
 /// Calls the handler. A page of the default length always fits, because no item has more than 1 MiB.
+#[inline]
 pub(super) fn handle(handler: Handler, call: Call) -> HandlerFuture {
     let is_long = || call.params().ok().and_then(|params| params.limit().ok()) > Some(LIMIT_DEFAULT);
     match matches!(call.operation.rule, RouteKind::Read) && is_long() {

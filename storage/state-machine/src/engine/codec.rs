@@ -130,10 +130,14 @@ fn config() -> impl bincode::config::Config {
 
 /// Encodes `kind`, `version`, and then the value.
 pub fn encode<T: Encode>(kind: Kind, version: u8, value: &T) -> Vec<u8> {
-    // Reuse a buffer, because a new one would be reallocated several times as it grows.
+    with_scratch(|scratch| append(scratch, kind, version, value))
+}
+
+/// Returns what `write` writes. It reuses a buffer, because a new one would be reallocated several times as it grows.
+fn with_scratch(write: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
     SCRATCH.with_borrow_mut(|scratch| {
         scratch.clear();
-        append(scratch, kind, version, value);
+        write(scratch);
         if scratch.capacity() > SCRATCH_BYTES_MAX {
             return std::mem::take(scratch);
         }
@@ -143,21 +147,20 @@ pub fn encode<T: Encode>(kind: Kind, version: u8, value: &T) -> Vec<u8> {
 
 /// Encodes `kind`, the oldest format version (form) that can hold the value, and then the value.
 pub fn encode_formed<T: Encode>(kind: Kind, value: &T) -> Vec<u8> {
-    let bytes = encode(kind, FORM_FIRST, value);
-    match FORM.get() {
-        (_, FORM_FIRST) => bytes,
-        (_, needed) => encode(kind, needed, value),
-    }
+    encode_formed_for(u32::MAX, kind, value)
 }
 
 /// Like `encode_formed`, but leaves out the fields that are newer than cluster version `version`.
 pub fn encode_formed_for<T: Encode>(version: u32, kind: Kind, value: &T) -> Vec<u8> {
-    let bytes = encode(kind, FORM_FIRST, value);
-    let (_, needed) = FORM.get();
-    match u8::try_from(version).unwrap_or(u8::MAX).min(needed) {
-        ..FORMS_FROM => bytes,
-        known => encode(kind, known, value),
-    }
+    with_scratch(|scratch| {
+        append(scratch, kind, FORM_FIRST, value);
+        let (_, needed) = FORM.get();
+        let form = u8::try_from(version).unwrap_or(u8::MAX).min(needed);
+        if form >= FORMS_FROM {
+            scratch.clear();
+            append(scratch, kind, form, value);
+        }
+    })
 }
 
 /// Returns the format version (form) of an encoded value.

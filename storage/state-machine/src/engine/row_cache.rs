@@ -57,7 +57,7 @@ impl RowCache {
                 }
                 Change::Put { key, value } => {
                     if let Some(row) = self.rows.get_mut(key) {
-                        *row = Some(value.clone());
+                        row.get_or_insert_default().clone_from(value);
                     }
                 }
                 Change::Delete { key } => {

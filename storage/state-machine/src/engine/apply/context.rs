@@ -240,8 +240,10 @@ impl<'a, V: View> Context<'a, V> {
             self.version
         );
         let encoded = key.encode(self.space);
-        if self.version >= OWNERS {
-            owner_index::add(self.state, self.space, &encoded, &key.owners(row));
+        // For most types of rows, the compiler sees that the list is empty.
+        let owners = key.owners(row);
+        if !owners.is_empty() && self.version >= OWNERS {
+            owner_index::add(self.state, self.space, &encoded, &owners);
         }
         self.state.put(encoded, value);
     }
