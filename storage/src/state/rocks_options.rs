@@ -57,6 +57,9 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     db.create_if_missing(true);
     db.set_block_based_table_factory(&tables);
     db.set_write_buffer_size(options.write_buffer_bytes);
+    // The memtables have a filter too, with about 10 bits for a row of 64 bytes.
+    db.set_memtable_prefix_bloom_ratio(0.02);
+    db.set_memtable_whole_key_filtering(true);
     // Copying each table into the page cache costs more CPU time than building it. Most of a table is never read during
     // its lifetime, and the rest enters the page cache when it is read.
     db.set_use_direct_io_for_flush_and_compaction(small_file::supports_direct_io(state_dir));
