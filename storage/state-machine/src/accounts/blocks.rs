@@ -16,6 +16,8 @@ pub struct BlockedRow {
     rev: Revision,
     /// True if the policy hid the blocked user. The block must then not show that this user exists.
     is_unlisted: Since<6, bool>,
+    /// True if it came from Matrix's list of ignored users.
+    is_ignoring: Since<6, bool>,
 }
 
 /// Marks a user who has ever been blocked. Block checks are skipped for users without this row.
@@ -60,7 +62,7 @@ impl Rules for BlockUser {
             return Err(Refusal::CannotBlock { user: name }.into());
         }
         let blocked = self.blocked;
-        if !change(context, user, vec![BlockChange { other, name, blocked }])? {
+        if !change(context, user, vec![BlockChange { other, name, blocked }], false)? {
             return Err(too_many());
         }
         Ok(Applied::new(Changed))
@@ -80,6 +82,7 @@ pub(crate) fn change<V: View>(
     context: &mut Context<'_, V>,
     user: UserId,
     wanted: Vec<BlockChange>,
+    is_ignoring: bool,
 ) -> Result<bool, Fatal> {
     let (mut made, mut known_count, mut has_all) = (Vec::new(), None, true);
     for mut change @ BlockChange { other, blocked, .. } in wanted {
@@ -101,6 +104,7 @@ pub(crate) fn change<V: View>(
                     at_ms,
                     rev,
                     is_unlisted,
+                    is_ignoring: Since(is_ignoring),
                 },
             );
             context.put(at::Shunned { user: other }, &EverBlockedRow {});
@@ -175,6 +179,15 @@ pub(crate) fn check_all<V: View + ?Sized>(
 /// Returns whether the user `by` has blocked `sender`.
 pub(crate) fn is_blocked<V: View + ?Sized>(read: &Reader<'_, V>, sender: UserId, by: UserId) -> Result<bool, Fatal> {
     Ok(!blocks_of(read, sender, by)?.is_empty())
+}
+
+/// Returns whether the user `by` has blocked the caller by ignoring them in Matrix. Admins are exempt.
+pub(crate) fn is_ignored<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    by: UserId,
+) -> Result<bool, Fatal> {
+    Ok(!who.is_admin() && blocks_of(read, who.id, by)?.iter().any(|(_, row)| row.is_ignoring.0))
 }
 
 /// Returns the ids under which a block of the user may be stored. For most users there is none.

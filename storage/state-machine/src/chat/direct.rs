@@ -22,6 +22,9 @@ pub struct DirectRow {
 
 /// Returns the direct room of the caller and another user, and creates it if there is none. If the caller has
 /// hidden it, it is shown again.
+///
+/// A caller whom the other user ignores in Matrix gets a new room without that user. Released programs expect a refusal
+/// only for a block of `/v1`.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct OpenDirect {
     pub user: String,
@@ -48,10 +51,11 @@ impl Rules for OpenDirect {
         let (user, other) = (context.caller.id, named.id);
         let (one, two) = (user.min(other), user.max(other));
         let key = at::Direct { one, two };
+        let is_ignored = blocks::is_ignored(&read, &context.caller, other)?;
+        let both = [(user, context.caller.name.as_str()), (other, &named.name)];
+        let member_count = if is_ignored { 1 } else { 2 };
         let noted = match read.row(key)? {
-            Some(DirectRow { room }) => {
-                room_with_both(&read, room, [&context.caller.name, &named.name], [user, other])?
-            }
+            Some(DirectRow { room }) => room_with(&read, room, &both[..member_count])?,
             None => None,
         };
         let is_noted = noted.is_some();
@@ -60,7 +64,7 @@ impl Rules for OpenDirect {
             None if user != other => oldest(&read, (user, &context.caller.name), &named)?,
             noted => noted,
         };
-        if found.is_none() {
+        if found.is_none() && !is_ignored {
             blocks::check(&read, &context.caller, &named)?;
         }
         context.check_conditions(found.as_ref().map(|room| room.rev))?;
@@ -84,7 +88,7 @@ impl Rules for OpenDirect {
         }
         quota::charge(context, Quota::DirectRooms, 1)?;
         let role = |is_guest| if is_guest { Role::Member } else { Role::Owner };
-        let members = vec![
+        let members = [
             (context.caller.name.clone(), user, role(context.caller.is_guest)),
             (named.name, other, role(named.is_guest)),
         ];
@@ -94,23 +98,22 @@ impl Rules for OpenDirect {
             title: None,
             attributes: None,
         };
-        let room = rooms::insert(context, beginning, &members)?;
+        let room = rooms::insert(context, beginning, &members[..member_count])?;
         context.put(key, &DirectRow { room: room.id });
         Ok(Applied::new(DirectRoom { room, created: true }))
     }
 }
 
-/// Returns the room if both users are members of it.
-fn room_with_both<V: View + ?Sized>(
+/// Returns the room if these users are members of it.
+fn room_with<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
-    names: [&str; 2],
-    users: [UserId; 2],
+    users: &[(UserId, &str)],
 ) -> Result<Option<Room>, Fatal> {
     let Some(row) = read.row(at::Room { room })? else {
         return Ok(None);
     };
-    for (name, user) in names.into_iter().zip(users) {
+    for &(user, name) in users {
         if read.member(room, user, name)?.is_none() {
             return Ok(None);
         }
@@ -138,7 +141,7 @@ fn oldest<V: View + ?Sized>(
         }
     }
     match found {
-        Some(room) => room_with_both(read, room, [name, &other.name], [user, other.id]),
+        Some(room) => room_with(read, room, &[(user, name), (other.id, &other.name)]),
         None => Ok(None),
     }
 }

@@ -49,7 +49,7 @@ pub(super) fn follow_list<V: View>(
     }
     // Ended blocks make room for new ones.
     changes.sort_by_key(|change| change.blocked);
-    blocks::change(context, who.id, changes)
+    blocks::change(context, who.id, changes, true)
 }
 
 /// Shows changed blocks in the user's list.
