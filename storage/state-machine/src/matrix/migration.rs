@@ -20,9 +20,11 @@ pub(crate) fn migrate<V: View>(context: &mut Context<'_, V>, key: Key<'_>, value
         Key::Room(key) if RoomRow::from_bytes(value)?.posting.0.send == Senders::Moderators => {
             Timeline::open(context, key.room)?.map_or(Ok(()), |mut timeline| timeline.mirror_read_only(true))
         }
-        Key::Timeline(key) => retained::open(context, key.room, |context| {
-            migrate_event(context, key, &decode_unrestricted(value)?)
-        }),
+        Key::Timeline(key) => {
+            let event = decode_unrestricted(value)?;
+            retained::open(context, key.room, |context| migrate_event(context, key, &event))?;
+            migrate_direct_chat(context, key.room, &event)
+        }
         Key::Related(key) if uploads::may_be_named_in(value) => uploads::attach(context, key.room, key.point),
         Key::Original(at::Original { room, seq }) if uploads::may_be_named_in(value) => {
             messages::point_of(&context.read(), room, seq)?
@@ -73,12 +75,30 @@ fn migrate_event<V: View>(
     if is_title {
         authors::record_title(context, room, event.sender)?;
     }
-    if event.kind == MEMBER && context.retained_room.is_none() && event.sender == context.read().room(room)?.created_by
-    {
-        send::mark_direct_chat(context, room, &room_state::parse(event.inline_content()))?;
-    }
+
     if uploads::may_be_named_in(event.inline_content().as_bytes()) {
         uploads::attach(context, room, point)?;
     }
+    Ok(())
+}
+
+/// Marks a direct chat if the event is its invitation, and nobody else has ever had a membership there.
+fn migrate_direct_chat<V: View>(context: &mut Context<'_, V>, room: RoomId, event: &TimelineRow) -> Result<(), Fatal> {
+    if event.kind != MEMBER || !send::invites_to_direct_chat(&room_state::parse(event.inline_content())) {
+        return Ok(());
+    }
+    // The state keys of members are stored as numbers.
+    let [from, to] = ["", "a"].map(|key| {
+        let name = &room_state::state_name(MEMBER, key);
+        at::RoomState { room, name }.encode(context.space)
+    });
+    if context.state.scan(&from, &to, false, 3)?.len() > 2 {
+        return Ok(());
+    }
+    let Some(mut row) = context.read().row(at::RetainedRoom { room })? else {
+        return send::mark_direct_chat(context, room);
+    };
+    row.named.is_direct_chat.0 = row.named.is_matrix.0;
+    context.put_invisible(at::RetainedRoom { room }, &row);
     Ok(())
 }

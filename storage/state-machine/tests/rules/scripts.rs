@@ -118,7 +118,7 @@ scripts! {
     sessions
     shared_locks
     strangers
-    stays matrix_gate matrix_uploads migration owners
+    stays matrix_gate matrix_uploads migration migration_direct owners
     streaming
     suspensions
     threads

@@ -112,8 +112,8 @@ pub(super) fn put<V: View>(
         (Join, _, _) | (_, _, false) => return Err(MatrixRefusal::WrongMembership.into()),
         _ => return Err(MatrixRefusal::NotInRoom.into()),
     }
-    if context.version >= WRITE_GATE && context.read().tail(room)?.members == 1 {
-        mark_direct_chat(context, room, &content)?;
+    if context.version >= WRITE_GATE && invites_to_direct_chat(&content) && context.read().tail(room)?.members == 1 {
+        mark_direct_chat(context, room)?;
     }
     let mut timeline = Timeline::require(context, room)?;
     let point = timeline.put_member(id, wanted, content)?;
@@ -121,17 +121,14 @@ pub(super) fn put<V: View>(
     Ok(point)
 }
 
-/// Gives a Matrix room the rules of a direct room, if this content of a member event invites to a direct chat.
-pub(crate) fn mark_direct_chat<V: View>(
-    context: &mut Context<'_, V>,
-    room: RoomId,
-    content: &Value,
-) -> Result<(), Fatal> {
-    if content["membership"] == "invite"
-        && content["is_direct"] == true
-        && let Ok(NativeRoom { name, mut found }) = split_fatal(NativeRoom::find(&context.read(), room))?
-    {
-        found.is_direct_chat.0 = found.is_matrix.0 && context.read().tail(room)?.members <= 2;
+pub(crate) fn invites_to_direct_chat(content: &Value) -> bool {
+    content["membership"] == "invite" && content["is_direct"] == true
+}
+
+/// Gives a Matrix room the rules of a direct room.
+pub(crate) fn mark_direct_chat<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
+    if let Ok(NativeRoom { name, mut found }) = split_fatal(NativeRoom::find(&context.read(), room))? {
+        found.is_direct_chat.0 = found.is_matrix.0;
         context.put_invisible(at::RoomName { name: &name }, &found);
     }
     Ok(())
