@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::Service;
-use crate::admission::budget::{BODY_COPIES, LARGE_BYTES, Share};
+use crate::admission::budget::{BODY_COPIES, LARGE_BYTES, Paused, Share};
 use crate::admission::client_address;
 use crate::admission::concurrency::{Class, Permit, Waiting};
 use crate::admission::rate_key::RateKey;
@@ -66,7 +66,8 @@ pub async fn read(
     let mut share = Share::default();
     let mut pace = Pace::begin(limits);
     let mut permit: Option<Permit> = None;
-    let late_at = Instant::now() + UNCOUNTED_TIME_MAX;
+    let began = Instant::now();
+    let late_at = began + UNCOUNTED_TIME_MAX;
     let mut late_share: Option<Waiting> = None;
     loop {
         let frame = match body.frame().now_or_never() {
@@ -89,7 +90,10 @@ pub async fn read(
                     *body = Body::empty();
                     return Err(error);
                 }
-                match tokio::time::timeout_at(look_at, body.frame()).await {
+                let paused = Paused::new(share, (first, all), began);
+                let waited = tokio::time::timeout_at(look_at, body.frame()).await;
+                (share, (first, all)) = paused.resume()?;
+                match waited {
                     Ok(frame) => frame,
                     Err(_) => {
                         pace.check(first.len() + all.len())?;

@@ -1,12 +1,15 @@
 //! Limits the bytes that a node holds in memory for its callers, in total and per caller. Small requests count only
 //! against the total, so that their caller need not be looked up. Large requests together may use three quarters of the
 //! total, and those of one caller may use a quarter. A further eighth is a reserve for the large requests of callers
-//! who hold little, so that a few callers cannot lock out the others.
+//! who hold little, so that a few callers cannot lock out the others. If a request still does not fit, slow transfers
+//! of callers who hold more are broken off.
 //!
 //! Two exceptions let every valid request succeed. A body may exceed one of these limits if nothing else counts against
 //! that limit. A response larger than a quarter of the total is counted as only a quarter.
 //!
 //! Event streams are never refused. They wait until there is space, and then count the bytes that they have read.
+
+mod paused;
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -14,6 +17,8 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use prometheus::IntCounter;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 
+pub(crate) use self::paused::Paused;
+use self::paused::PausedTransfers;
 use crate::admission::rate_key::RateKey;
 use crate::config::Limits;
 use crate::error::{Error, Kind};
@@ -33,6 +38,9 @@ const OVERSIZED_ANSWERS_MAX: usize = 2;
 const CALLER_STREAMS_DIVISOR: usize = 32;
 /// A caller may hold an eighth of what the others have left of the reserve.
 const RESERVE_DIVISOR: usize = 8;
+/// Once large bodies hold half of their budget, a user gets only one body or 1/32. Some bodies cannot be broken off,
+/// such as the frames of WebSockets and those that wait for a lock.
+const SCARCE_BODIES_DIVISOR: usize = 32;
 
 /// A limit on the bytes that a node holds for either request bodies or responses.
 #[derive(Clone)]
@@ -64,6 +72,7 @@ struct Used {
     oversized: Vec<Option<RateKey>>,
     /// The bytes held per caller. It has at most one entry per active large request.
     by_caller: HashMap<RateKey, usize>,
+    paused: PausedTransfers,
 }
 
 /// A reservation of bytes in a [`Budget`], released on drop. The default value is an empty reservation for a small
@@ -121,17 +130,28 @@ impl Budget {
 
     /// Grows the reservation `share` to a total of `bytes`. Fails with 429 if the budget has no space.
     pub fn grow(&self, share: &mut Share, bytes: usize) -> Result<(), Error> {
+        while !self.grow_or_make_space(share, bytes)? {}
+        Ok(())
+    }
+
+    /// Returns `false` if it has broken off a slow transfer instead of growing `share`.
+    fn grow_or_make_space(&self, share: &mut Share, bytes: usize) -> Result<bool, Error> {
         let (bytes_max, quarter) = (self.0.bytes_max, self.0.bytes_max / 4);
         let is_oversized = self.0.oversized_max > 0 && share.is_large && bytes > quarter && bytes <= bytes_max;
         let becomes_oversized = is_oversized && !share.is_oversized;
         let more = if is_oversized { quarter } else { bytes }.saturating_sub(share.bytes);
         if more == 0 && !becomes_oversized {
-            return Ok(());
+            return Ok(true);
         }
         let mut used = self.used();
         let own = share.caller.as_ref().and_then(|caller| used.by_caller.get(caller));
         let exceeds = |held: usize, bound: usize| held > share.bytes && held.saturating_add(more) > bound;
-        if own.is_some_and(|own| exceeds(*own, quarter)) {
+        let is_body_of_user = self.0.oversized_max == 0 && matches!(share.caller, Some(RateKey::User(_)));
+        let own_max = match is_body_of_user && used.large > 2 * quarter {
+            true => bytes_max / SCARCE_BODIES_DIVISOR,
+            false => quarter,
+        };
+        if own.is_some_and(|own| exceeds(*own, own_max)) {
             return Err(self.refuse(" for this caller"));
         }
         let own = own.copied().unwrap_or(0);
@@ -140,7 +160,9 @@ impl Budget {
         if more > bytes_max.saturating_sub(used.all)
             || share.is_large && exceeds(used.large, 3 * quarter) && !fits_reserve
         {
-            return Err(self.refuse(""));
+            let slow = used.take_slow_transfer(own.max(share.bytes).saturating_add(more));
+            drop(used);
+            return slow.map(|_| false).ok_or_else(|| self.refuse(""));
         }
         if becomes_oversized {
             if used.oversized.len() >= self.0.oversized_max || used.oversized.contains(&share.caller) {
@@ -150,7 +172,7 @@ impl Budget {
             share.is_oversized = true;
         }
         self.add(&mut used, share, more);
-        Ok(())
+        Ok(true)
     }
 
     /// If `share` belongs to a caller without a token, also counts its bytes in this budget, under the caller's address.
@@ -392,6 +414,19 @@ mod tests {
         assert!(waiting.as_mut().now_or_never().is_none());
         drop(own);
         assert!(waiting.now_or_never().is_some());
+    }
+
+    #[test]
+    fn eight_callers_leave_space_for_the_largest_body() {
+        let budget = Budget::of_bodies(&Limits::default(), &Metrics::new(Registry::new()));
+        let take = |id, bytes| {
+            let mut share = Share::large(user(id));
+            budget.grow(&mut share, bytes).ok().map(|()| share)
+        };
+        let _held: Vec<_> = (0..8)
+            .flat_map(|id| std::iter::from_fn(move || take(id, 1 << 20)))
+            .collect();
+        assert!(take(8, 12 << 20).is_some());
     }
 
     #[test]

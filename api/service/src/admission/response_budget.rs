@@ -4,13 +4,14 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use crate::Service;
-use crate::admission::budget::{Budget, Share};
+use crate::admission::budget::{Budget, Paused, Share};
 use crate::error::Error;
 use axum::body::Body;
 use axum::response::Response;
 use bytes::Bytes;
 use hyper::body::{Body as HttpBody, Frame, SizeHint};
 use quorate_state_machine::Caller;
+use tokio::time::Instant;
 
 /// The maximum size of a response that is held in memory, in every protocol. A larger one is refused with 413.
 #[doc(hidden)]
@@ -64,28 +65,31 @@ fn count_in(budget: &Budget, mut share: Share, response: Response) -> Result<Res
 pub fn attach_share(share: Share, bytes: u64, mut response: Response) -> Response {
     response.extensions_mut().insert(Counted);
     response.map(|body| {
+        let (began, piece, is_split) = (Instant::now(), Bytes::new(), bytes > PIECE_BYTES as u64);
         Body::new(CountedBody {
-            body,
-            piece: Bytes::new(),
+            unsent: Some(Paused::new(share, Unsent { body, piece, is_split }, began)),
+            began,
             left: bytes,
-            _share: share,
         })
     })
 }
 
 struct CountedBody {
+    /// `None` after the response was broken off.
+    unsent: Option<Paused<Unsent>>,
+    began: Instant,
+    left: u64,
+}
+
+struct Unsent {
     body: Body,
     /// Data that was read from the body but not passed on yet.
     piece: Bytes,
-    left: u64,
-    _share: Share,
+    is_split: bool,
 }
 
-impl HttpBody for CountedBody {
-    type Data = Bytes;
-    type Error = axum::Error;
-
-    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
+impl Unsent {
+    fn poll_piece(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
         while self.piece.is_empty() {
             let Some(frame) = ready!(Pin::new(&mut self.body).poll_frame(cx)?) else {
                 return Poll::Ready(None);
@@ -95,9 +99,29 @@ impl HttpBody for CountedBody {
                 Err(trailers) => return Poll::Ready(Some(Ok(trailers))),
             }
         }
-        let bytes = self.piece.len().min(PIECE_BYTES);
-        self.left -= bytes as u64;
-        Poll::Ready(Some(Ok(Frame::data(self.piece.split_to(bytes)))))
+        let mut piece = self.piece.split_to(self.piece.len().min(PIECE_BYTES));
+        // A slice in the connection's buffer would keep the whole response in memory after its share has ended.
+        if self.is_split {
+            piece = Bytes::copy_from_slice(&piece);
+        }
+        Poll::Ready(Some(Ok(Frame::data(piece))))
+    }
+}
+
+impl HttpBody for CountedBody {
+    type Data = Bytes;
+    type Error = axum::Error;
+
+    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
+        let Some(Ok((share, mut unsent))) = self.unsent.take().map(Paused::resume) else {
+            return Poll::Ready(Some(Err(axum::Error::new("the response was read too slowly"))));
+        };
+        let polled = unsent.poll_piece(cx);
+        self.unsent = Some(Paused::new(share, unsent, self.began));
+        if let Poll::Ready(Some(Ok(frame))) = &polled {
+            self.left -= frame.data_ref().map_or(0, |data| data.len() as u64);
+        }
+        polled
     }
 
     fn is_end_stream(&self) -> bool {
@@ -113,8 +137,10 @@ impl HttpBody for CountedBody {
 mod tests {
     use http_body_util::BodyExt;
     use prometheus::Registry;
+    use quorate_state_machine::UserId;
 
     use super::*;
+    use crate::admission::rate_key::RateKey;
     use crate::config::Limits;
     use crate::metrics::Metrics;
 
@@ -142,6 +168,22 @@ mod tests {
         assert_eq!((pieces, got == text), (3, true));
         drop(first);
         assert!(answer().is_ok());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_response_gives_way_to_a_caller_who_holds_less() {
+        let budget = budget(400 << 10);
+        let answer = |user, kib: usize| {
+            let share = Share::large(Some(RateKey::User(UserId(user))));
+            count_in(&budget, share, Response::new(Body::from(vec![0; kib << 10])))
+        };
+        let slow = [(1, 99), (2, 100), (3, 99)].map(|(user, kib)| answer(user, kib).unwrap());
+        assert!(answer(4, 50).is_err());
+        tokio::time::advance(std::time::Duration::from_secs(1)).await;
+        assert!(answer(4, 100).is_err() && answer(4, 50).is_ok());
+        for (response, is_whole) in slow.into_iter().zip([true, false, true]) {
+            assert_eq!(response.into_body().collect().await.is_ok(), is_whole);
+        }
     }
 
     #[tokio::test]

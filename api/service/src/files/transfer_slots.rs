@@ -7,8 +7,10 @@ use quorate_state_machine::UserId;
 
 use crate::error::{Error, Kind};
 
-/// The minimum number of users needed to fill all slots.
-const USERS_MIN: usize = 4;
+/// A user may have a quarter of the slots.
+const USER_DIVISOR: usize = 4;
+/// Once half of the slots are taken, a user may have 1/32, so that a few users cannot take all.
+const SCARCE_DIVISOR: usize = 32;
 
 /// The active transfers per user, with at most one entry per slot. The mutex is held only briefly, never across an
 /// await.
@@ -17,7 +19,7 @@ type UserLock = Arc<tokio::sync::Mutex<()>>;
 
 pub(crate) struct TransferSlots {
     counts: Counts,
-    each_max: usize,
+    capacity: usize,
     what: &'static str,
 }
 
@@ -34,19 +36,18 @@ impl TransferSlots {
     pub(super) fn of(capacity: usize, what: &'static str) -> Self {
         Self {
             counts: Counts::default(),
-            each_max: (capacity / USERS_MIN).max(1),
+            capacity,
             what,
         }
     }
 
     pub(crate) fn take(&self, user: UserId) -> Result<TransferSlot, Error> {
         let mut counts = self.counts.lock().expect("nothing panics while it holds the lock");
+        let is_scarce = counts.values().map(|(count, _)| count).sum::<usize>() >= self.capacity / 2;
+        let each_max = (self.capacity / if is_scarce { SCARCE_DIVISOR } else { USER_DIVISOR }).max(1);
         let (count, line) = counts.entry(user).or_default();
-        if *count >= self.each_max && user != UserId::ROOT {
-            let detail = format!(
-                "a user may have at most {} {} at once on a node",
-                self.each_max, self.what
-            );
+        if *count >= each_max && user != UserId::ROOT {
+            let detail = format!("a user may have at most {each_max} {} at once on a node", self.what);
             return Err(Error::new(Kind::Overloaded, detail));
         }
         *count += 1;
@@ -64,5 +65,18 @@ impl Drop for TransferSlot {
         if let Some((count @ 2.., line)) = counts.remove(&self.user) {
             counts.insert(self.user, (count - 1, line));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn seventeen_users_leave_slots_to_others() {
+        let slots = &TransferSlots::of(128, "uploads");
+        let take_all = |user| std::iter::from_fn(move || slots.take(UserId(user)).ok());
+        let held: Vec<_> = (1..=17).flat_map(take_all).collect();
+        assert_eq!(held.len(), 124);
     }
 }

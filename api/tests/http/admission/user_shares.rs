@@ -113,6 +113,35 @@ async fn small_bodies_that_stall_count_for_their_caller() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_slow_body_gives_way_to_a_caller_who_holds_less() {
+    let mut config = ApiConfig::default();
+    config.limits.bodies_bytes_max = 1 << 20;
+    let node = Node::with_fixtures_and(config).await;
+    let mut slow = Vec::new();
+    for user in ["slow1", "slow2", "slow3"] {
+        node.post("/v1/users", json!({ "user": user })).await.expect(201);
+        let begun = stream::iter([Ok::<_, std::io::Error>(Bytes::from(vec![b' '; 100_000]))]);
+        let headers = [("x-quorate-user", user), ("content-type", "application/json")];
+        let stalled = request(
+            "POST",
+            MESSAGES,
+            &headers,
+            Body::from_stream(begun.chain(stream::pending())),
+        );
+        slow.push(tokio::spawn(node.router.clone().oneshot(stalled)));
+    }
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    let long = json!({"text": "x".repeat(60_000)}).to_string();
+    node.send("POST", MESSAGES, &[("x-quorate-user", "ann")], long)
+        .await
+        .expect(201);
+    let answers = futures::future::join_all(slow).await;
+    let mut statuses = Vec::from_iter(answers.into_iter().map(|it| it.unwrap().unwrap().status().as_u16()));
+    statuses.sort_unstable();
+    assert_eq!(statuses, [408, 408, 429]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn large_bodies_without_a_token_leave_memory_to_other_addresses() {
     let (node, _) =
         node(|limits| (limits.bodies_bytes_max, limits.body_window) = (64 << 20, Duration::from_secs(20))).await;
