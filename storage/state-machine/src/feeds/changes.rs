@@ -152,6 +152,28 @@ impl Filter {
         self.matches_room(item.touched) && self.matches_kind(item.kind)
     }
 
+    /// Returns the only rooms whose changes can be delivered, if they are known.
+    fn rooms<V: View + ?Sized>(&self, read: &Reader<'_, V>) -> Result<Option<Vec<RoomId>>, Fatal> {
+        match (self.room, self.bot.0) {
+            (None, Some(bot)) => bots::rooms(read, bot),
+            (room, _) => Ok(room.map(|room| vec![room])),
+        }
+    }
+
+    /// Returns whether it is certain that none of the filter's rooms has changed after the revision.
+    fn is_quiet<V: View + ?Sized>(&self, read: &Reader<'_, V>, after: Revision) -> Result<bool, Fatal> {
+        let Some(rooms) = self.rooms(read)? else {
+            return Ok(false);
+        };
+        for room in rooms {
+            let tail = read.row(at::RoomTail { room })?;
+            if tail.is_none_or(|tail| tail.rev.max(tail.feed_rev.0) > after) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
     fn matches_room(&self, touched: Touched) -> bool {
         self.room.is_none() || self.room == room_of(touched)
     }
@@ -254,10 +276,7 @@ pub(crate) fn scan<V: View + ?Sized>(
         more: true,
         first_at_ms: None,
     };
-    if let Some(room) = filter.room
-        && let Some(tail) = read.row(at::RoomTail { room })?
-        && tail.rev.max(tail.feed_rev.0) <= last_complete(after).revision
-    {
+    if filter.is_quiet(read, last_complete(after).revision)? {
         return skip_to_end(read, after);
     }
     let room_index = RoomIndex::of(read, filter.room)?;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use quorate_state_machine::bus::consumers::Queue;
+use quorate_state_machine::bus::consumers::{Peek, Peeked, Queue};
 use quorate_state_machine::feeds::changes::{ChangeKind, ChangeSelector, GetFollowerTopics, ListChanges, Start};
 use quorate_state_machine::{Caller, EntryMeta, Outcome, Topic};
 
@@ -130,4 +130,37 @@ fn with_the_index_unwanted_changes_never_wake_a_group_without_a_room() {
         matches!(topics[..], [Topic::Changes(None, ChangeKind::Record), Topic::Named(_)]),
         "{topics:?}"
     );
+}
+
+#[test]
+fn other_rooms_neither_wake_a_bot_nor_make_it_read() {
+    let mut world = World::default();
+    for line in [
+        "raise-version 6",
+        "create-user bot",
+        "make-bot bot",
+        "create-room busy public",
+        "create-room own group members=bot",
+        "@bot bus-group bot kinds=message",
+    ] {
+        run(&mut world, line);
+    }
+    let peek = |world: &World| {
+        let peek = Peek {
+            queue: Queue::group("bot"),
+            taker: 1,
+            runner: None,
+            now_ms: 0,
+        };
+        world.query(Caller::Root, peek).answer.unwrap()
+    };
+    let topics = watched(&world, "bot");
+    // These are more revisions than a peek reads.
+    let woken = (0..200).filter(|_| wakes(&run(&mut world, "send busy x"), &topics));
+    assert!(woken.count() <= 1);
+    assert_ne!(peek(&world), Peeked::Take);
+    for line in ["send own x", "create-room new group members=bot"] {
+        assert!(wakes(&run(&mut world, line), &topics), "{line}");
+        assert_eq!(peek(&world), Peeked::Take);
+    }
 }

@@ -17,6 +17,27 @@ pub(crate) const KINDS: [ChangeKind; 7] = [
     ChangeKind::Room,
 ];
 
+/// The cluster version from which a bot's group skips the journal while the bot's rooms are quiet.
+const QUIET_BOTS: u32 = 6;
+/// The maximum number of rooms that a bot's group watches one by one. With more, it reads the changes of all rooms.
+const WATCHED_ROOMS_MAX: usize = 200;
+
+/// Returns all rooms in which [`is_member`] can hold, if they are few and known.
+pub(crate) fn rooms<V: View + ?Sized>(read: &Reader<'_, V>, bot: UserId) -> Result<Option<Vec<RoomId>>, Fatal> {
+    // While a deleted room or bot comes back, the bot's list of rooms is incomplete.
+    if read.version()? < QUIET_BOTS
+        || !read.pairs(&KeyGroup::all::<at::RoomTask>(), 1)?.is_empty()
+        || !read.pairs(&KeyGroup::of::<at::RetainedUserRoom>(bot), 1)?.is_empty()
+    {
+        return Ok(None);
+    }
+    let mut rooms = Vec::new();
+    for (_, value) in read.pairs(&KeyGroup::of::<at::UserRoom>(bot), WATCHED_ROOMS_MAX + 1)? {
+        rooms.push(UserRoomRow::from_bytes(&value)?.room);
+    }
+    Ok((rooms.len() <= WATCHED_ROOMS_MAX).then_some(rooms))
+}
+
 pub(crate) fn is_bot<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<bool, Fatal> {
     Ok(!who.is_guest && read.row(at::User { user: who.id })?.is_some_and(|row| row.is_bot.0))
 }

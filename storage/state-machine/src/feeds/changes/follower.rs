@@ -62,13 +62,19 @@ fn watched(state: &QueryContext<'_>, filter: &Filter, id: u64) -> Result<Vec<Top
     // for that room.
     let is_watched =
         |kind: &&ChangeKind| filter.matches_kind(**kind) || (room.is_some() && **kind == ChangeKind::RoomDeleted);
-    let kinds = ChangeKind::ALL.iter().filter(is_watched);
-    let changes = kinds.map(|kind| Topic::Changes(room, *kind));
+    let rooms = filter.rooms(&state.read)?;
+    let mut topics = Vec::from_iter(filter.bot.0.map(joins_of));
+    for &kind in ChangeKind::ALL.iter().filter(is_watched) {
+        match &rooms {
+            Some(rooms) => topics.extend(rooms.iter().map(|room| Topic::Changes(Some(*room), kind))),
+            None => topics.push(Topic::Changes(None, kind)),
+        }
+    }
     // The index by kind of change lets a reader skip any number of unwanted changes at a fixed cost. So the reader need
     // not be woken periodically to advance its position.
     let indexed = index::covered(&state.read, filter, state.system.revision)?;
-    if room.is_none() && indexed.is_some_and(|kinds| !kinds.is_empty()) {
-        return Ok(changes.collect());
+    if rooms.is_none() && indexed.is_some_and(|kinds| !kinds.is_empty()) {
+        return Ok(topics);
     }
     // Choose how often to wake the follower. A follower of one room needs few wake-ups, because it can skip ahead
     // cheaply while the room is quiet. Other followers are woken after as many revisions as one `TakeDeliveries`
@@ -79,7 +85,13 @@ fn watched(state: &QueryContext<'_>, filter: &Filter, id: u64) -> Result<Vec<Top
         TAKE_SCAN_MAX as u64
     };
     let remainders = (id.wrapping_mul(SPREAD) % every..WAKE_INTERVAL_REVISIONS).step_by(every as usize);
-    Ok(changes.chain(remainders.map(Topic::Remainder)).collect())
+    topics.extend(remainders.map(Topic::Remainder));
+    Ok(topics)
+}
+
+/// Returns the topic that tells a bot's group of a further room to watch.
+fn joins_of(user: UserId) -> Topic {
+    Topic::Named(user.0)
 }
 
 /// Returns the topics of a command's changes. The topics of records, services and elections come from
@@ -93,7 +105,11 @@ pub(crate) fn topics(outcome: &Outcome) -> impl Iterator<Item = Topic> {
         .touched
         .iter()
         .map(|&(rev, part)| (rev, room_of(part), kind_from_journal(part)));
-    events.chain(others).flat_map(|(rev, room, kind)| {
+    let joins = outcome.touched.iter().filter_map(|(_, part)| match part {
+        Touched::Joined { user, .. } => Some(joins_of(*user)),
+        _ => None,
+    });
+    let changes = events.chain(others).flat_map(|(rev, room, kind)| {
         let anywhere = kind.map(|kind| Topic::Changes(None, kind));
         let in_room = room.and(kind).map(|kind| Topic::Changes(room, kind));
         [
@@ -103,5 +119,6 @@ pub(crate) fn topics(outcome: &Outcome) -> impl Iterator<Item = Topic> {
         ]
         .into_iter()
         .flatten()
-    })
+    });
+    changes.chain(joins)
 }
