@@ -106,7 +106,7 @@ pub use ids::{
 };
 pub use lists::events as event;
 #[doc(hidden)]
-pub use lists::low_disk;
+pub use lists::{later_deletions, low_disk};
 pub use moderation::bans::{BanUser, ListBans, NewBan};
 pub use moderation::bulk_redactions::{AdvanceRedactions, ListRedactions, RedactAllOf};
 pub use moderation::reports::{CloseReport, ListReports, ReportMessage};

@@ -8,6 +8,7 @@
 //! | `events`, `touched`, `audit` | what streams, the journal and the audit can report |
 //! | `timers`, `cleanup`, `upgrades`, `new_epoch` | the work for a due timer, after a large command, for a new cluster version, and after a restore |
 //! | `retained`, `owners`, `traces` | what a deletion keeps, whose each row is, and what an erasure removes |
+//! | `later_deletions` | what a restore deletes again |
 //! | `migration` | what cluster version 6 adds to older rows |
 //! | `low_disk` | the commands that nearly full disks admit |
 
@@ -19,6 +20,7 @@ pub(crate) mod commands;
 pub(crate) mod conditions;
 pub mod events;
 pub mod keys;
+pub mod later_deletions;
 pub mod low_disk;
 pub(crate) mod migration;
 pub mod new_epoch;

@@ -81,15 +81,21 @@ impl ErasedUsers {
         if ids.is_empty() && !erased.into_values().any(is_in_files) {
             return Ok(ids);
         }
-        while let Some(step) = next_step(state).map_err(Failure::local)? {
-            let outcome = run(state, step, now_ms).map_err(Failure::local)?;
-            let refused = |why| Failure::conflict(format!("failed to erase users again: {why}"));
-            outcome.response.map_err(refused)?;
-        }
+        finish_steps(state, now_ms)?;
         state.sync().map_err(Failure::local)?;
         state.erase_deleted(&|| false).map_err(Failure::local)?;
         Ok(ids)
     }
+}
+
+/// Finishes the deletions and erasures that are under way.
+pub(super) fn finish_steps(state: &RocksState, now_ms: u64) -> Result<(), Failure> {
+    while let Some(step) = next_step(state).map_err(Failure::local)? {
+        let outcome = run(state, step, now_ms).map_err(Failure::local)?;
+        let refused = |why| Failure::conflict(format!("failed to finish a deletion or an erasure: {why}"));
+        outcome.response.map_err(refused)?;
+    }
+    Ok(())
 }
 
 /// Returns the command that a leader would propose next.
@@ -101,7 +107,7 @@ fn next_step(state: &RocksState) -> Result<Option<Command>, Fatal> {
     })
 }
 
-fn run(state: &RocksState, command: Command, wall_ms: u64) -> Result<Outcome, Fatal> {
+pub(super) fn run(state: &RocksState, command: Command, wall_ms: u64) -> Result<Outcome, Fatal> {
     let (outcome, changes) = state.read_once(|view| {
         let elapsed_ms = elapsed_ms(view, SpaceId::MAIN)?;
         let (mut overlay, envelope) = (Overlay::new(view), internal_command(command, INTERNAL_REQUEST_ID));

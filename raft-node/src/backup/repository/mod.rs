@@ -16,6 +16,7 @@
 
 pub(crate) mod base;
 pub(crate) mod contents;
+pub mod deletions;
 pub mod erasures;
 pub mod replay;
 pub mod restore;
@@ -71,13 +72,16 @@ pub struct Head {
     /// Every write that was acknowledged before `complete_ms` is in an entry up to `index`. The users who were
     /// erased until then are listed.
     pub(crate) index: u64,
-    pub(crate) complete_ms: u64,
+    pub complete_ms: u64,
     /// The files that were uploaded up to this revision are stored.
     pub(crate) uploads_revision: u64,
     /// Set while the files are behind the log: those that were uploaded before this time are stored.
     pub lagging_uploads_ms: Option<u64>,
     /// The number of erased users that are listed.
     pub(crate) erased: usize,
+    /// Whether the policy has `strict_deletion`, so that a restore knows it without building the newest state.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub strict_deletion: bool,
 }
 
 #[derive(Clone)]
@@ -176,7 +180,7 @@ impl Repository {
     }
 
     /// Returns the most advanced head. A damaged one is ignored, because no restore needs it.
-    pub(crate) async fn head(&self) -> Result<Option<Head>, Failure> {
+    pub async fn head(&self) -> Result<Option<Head>, Failure> {
         let mut heads = Vec::<Head>::new();
         let mut names = self.files(HEADS).await?;
         names.sort_by_key(|name| name.strip_suffix(".json").and_then(numbers::<1>));

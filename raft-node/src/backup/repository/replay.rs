@@ -2,7 +2,8 @@
 
 use quorate_cli::terminal::exit::Failure;
 use quorate_state_machine::engine::query;
-use quorate_state_machine::{Overlay, PackedEntry, SpaceId, VERSION_MAX, View};
+use quorate_state_machine::later_deletions::is_purged;
+use quorate_state_machine::{Event, EventBody, Overlay, PackedEntry, SpaceId, VERSION_MAX, View};
 use quorate_storage::state::{Applied, RocksState, StateStore};
 
 use super::segment::Entry;
@@ -17,7 +18,7 @@ pub struct Reached {
     /// The time of the last entry, or that of the base if no entry was applied.
     pub written_ms: u64,
     /// Whether the next entry is beyond the goal.
-    pub(super) is_at_goal: bool,
+    pub is_at_goal: bool,
 }
 
 /// The first command that is left out: the position of its entry in the list, and its offset there.
@@ -34,18 +35,14 @@ pub(super) fn apply(state: &RocksState, entries: &[Entry], until: Until, reached
     let is_beyond = |entry: &Entry| match until {
         Until::Time(ms) => entry.wall_ms() > Some(ms),
         Until::Entry(index) => entry.id.index > index,
-        Until::Latest | Until::Readable | Until::Revision(_) => false,
+        Until::Latest | Until::Readable | Until::Purge(_) | Until::Revision(_) => false,
     };
     let mut cut = entries.iter().position(is_beyond).map(|position| (position, 0));
-    let revision_max = match until {
-        Until::Revision(revision) => revision,
-        _ => u64::MAX,
-    };
-    // The revision of a command is known only once it is applied. The second attempt leaves it out.
+    // The effect of a command is known only once it is applied. The second attempt leaves it out.
     let changes = loop {
         let attempt = state.read_once(|view| {
             let mut overlay = Overlay::new(view);
-            let beyond = apply_before(&mut overlay, entries, cut, revision_max)?;
+            let beyond = apply_before(&mut overlay, entries, cut, until)?;
             Ok::<_, Failure>(beyond.map_or_else(|| Ok(overlay.into_changes()), Err))
         });
         match attempt? {
@@ -65,12 +62,12 @@ pub(super) fn apply(state: &RocksState, entries: &[Entry], until: Until, reached
     Ok(())
 }
 
-/// Applies the commands before `cut`. Stops at one that goes beyond `revision_max`, and returns it.
+/// Applies the commands before `cut`. Stops at one that goes beyond `until`, and returns it.
 fn apply_before(
     overlay: &mut Overlay<&dyn View>,
     entries: &[Entry],
     cut: Option<Cut>,
-    revision_max: u64,
+    until: Until,
 ) -> Result<Option<Cut>, Failure> {
     let check_version = |version| {
         Supported::up_to(VERSION_MAX)
@@ -97,7 +94,16 @@ fn apply_before(
                     Failure::damaged(format!("failed to apply the command {kind} of entry {index}: {reason}"))
                 }
             })?;
-        if let Some(offset) = outcomes.iter().position(|outcome| outcome.revision.0 > revision_max) {
+        let beyond = match until {
+            Until::Revision(revision) => outcomes.iter().position(|outcome| outcome.revision.0 > revision),
+            Until::Purge(room) if is_purged(&*overlay, room).map_err(Failure::local)? => {
+                let deletes = |event: &Event| event.room == room && matches!(event.body, EventBody::RoomDeleted);
+                let deletion = outcomes.iter().position(|outcome| outcome.events.iter().any(deletes));
+                Some(deletion.unwrap_or(0))
+            }
+            _ => None,
+        };
+        if let Some(offset) = beyond {
             return Ok(Some((position, offset)));
         }
     }

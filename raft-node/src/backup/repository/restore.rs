@@ -63,7 +63,7 @@ impl Repository {
             let is_enough = match until {
                 Until::Time(ms) => ms <= complete_ms,
                 Until::Revision(revision) => revision <= reached.revision,
-                Until::Readable => true,
+                Until::Readable | Until::Purge(_) => true,
                 Until::Latest | Until::Entry(_) => false,
             };
             reached = match applied.await {

@@ -3,6 +3,7 @@
 use std::ops::RangeInclusive;
 
 use quorate_cli::terminal::exit::Failure;
+use quorate_state_machine::RoomId;
 
 pub use super::base::Base;
 use super::segment::Segment;
@@ -14,6 +15,8 @@ pub enum Until {
     Latest,
     /// Like `Latest`, but damage in the log ends the restore early instead of failing it.
     Readable,
+    /// Like `Readable`, but the restore ends before the contents of this room are deleted.
+    Purge(RoomId),
     /// A time in milliseconds since 1970.
     Time(u64),
     Revision(u64),
@@ -119,7 +122,7 @@ impl Timeline {
     /// Returns the chains that lead to `until`, the shortest first. Only its replay shows if one has a revision.
     pub fn chains_to(&self, until: Until) -> impl Iterator<Item = Chain> {
         let begins_before = move |base: &&Base| match until {
-            Until::Latest | Until::Readable => true,
+            Until::Latest | Until::Readable | Until::Purge(_) => true,
             Until::Time(ms) => base.taken_ms <= ms,
             Until::Revision(revision) => base.revision <= revision,
             Until::Entry(index) => base.index <= index,
@@ -127,7 +130,7 @@ impl Timeline {
         let bases = self.bases.iter().rev().filter(begins_before);
         let newest_index = bases.clone().next().map_or(0, |base| base.index);
         let reaches = move |chain: &Chain| match until {
-            Until::Latest | Until::Readable | Until::Revision(_) => chain.last_index >= newest_index,
+            Until::Latest | Until::Readable | Until::Purge(_) | Until::Revision(_) => chain.last_index >= newest_index,
             Until::Time(ms) => chain.complete_ms >= ms,
             Until::Entry(index) => chain.last_index >= index,
         };
@@ -161,6 +164,7 @@ mod tests {
                 uploads_revision: 0,
                 lagging_uploads_ms: None,
                 erased: 0,
+                strict_deletion: false,
             }),
         }
     }

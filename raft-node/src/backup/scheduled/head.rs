@@ -8,6 +8,7 @@ use std::time::Duration;
 use quorate_cli::terminal::exit::Failure;
 use quorate_state_machine::UserId;
 use quorate_state_machine::accounts::erasure::erased_users;
+use quorate_state_machine::later_deletions::is_strict;
 use quorate_storage::state::StateStore;
 use tokio::time::{Instant, sleep};
 
@@ -45,10 +46,12 @@ impl Worker<'_> {
                     lagging_uploads_ms: Some(self.uploads_ms.load(Ordering::Relaxed))
                         .filter(|ms| *ms > 0 && ms + USUAL_LAG_MS < copied.complete_ms),
                     erased: listed.as_ref().map_or(0, BTreeSet::len),
+                    strict_deletion: self.core.state.read(is_strict).map_err(Failure::local)?,
                 };
                 // Only the head records idle time. The first is written at once, because somebody may wait for it.
                 let is_idle = self.recorded_ms.load(Ordering::Relaxed) < head.complete_ms;
-                let is_urgent = has_added || is_idle && idle_index != Some(head.index);
+                let has_new_policy = written.is_some_and(|(last, _)| last.strict_deletion != head.strict_deletion);
+                let is_urgent = has_added || has_new_policy || is_idle && idle_index != Some(head.index);
                 // A node that is cut off from the cluster has no news, and must not overwrite its successor's head.
                 if written.is_none_or(|(last, at)| last != head && (is_urgent || at.elapsed() >= HEAD_EVERY)) {
                     self.core.check_repository(&self.repository, self.schedule).await?;

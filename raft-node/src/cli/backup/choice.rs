@@ -73,11 +73,17 @@ impl<'a> Source<'a> {
         key: Option<&Key>,
         choice: &Choice,
     ) -> Result<Self, Failure> {
+        let source = |kind| Self {
+            destination,
+            kind,
+            key: key.cloned(),
+            with_deleted: false,
+        };
         let single = async || {
             let folder = Folder::open(destination, key, choice.backup.as_deref()).await?;
             check_version(&folder.name, folder.manifest.cluster_version)?;
             let kind = Kind::Single(Box::new(folder));
-            Ok(Self { destination, kind })
+            Ok(source(kind))
         };
         if choice.backup.is_some() || destination.absence().is_some() {
             return single().await;
@@ -106,7 +112,7 @@ impl<'a> Source<'a> {
         let until = choice.until.unwrap_or(Until::Latest);
         let (timeline, repository) = pick(found, until, choice.cluster.as_deref())?;
         let kind = Kind::Scheduled(Box::new(repository.with_key(key)?), timeline, until);
-        Ok(Self { destination, kind })
+        Ok(source(kind))
     }
 }
 

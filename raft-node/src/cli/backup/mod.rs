@@ -8,6 +8,7 @@ mod clocks;
 mod contents;
 mod copy;
 mod create;
+mod deletions;
 mod every;
 mod folder;
 mod list;
@@ -67,11 +68,12 @@ A restored backup starts a new cluster, which may have any number of nodes:
 All sessions and locks end, so users must sign in again. Clients must discard their saved positions
 and reload their rooms. Users whom the place lists as erased are erased again. The schedule of
 backups is paused until you run `quorate backup schedule` again.
+If the policy has strict_deletion, the later deletions that scheduled backups have are repeated too.
 
 With --room, one room is restored into a running cluster. Try `quorate room undelete` first, which
 loses nothing. --room restores the title, the join rule, the members who still exist, the bans, and
 the messages with their authors and times. It does not restore reactions, receipts, pins, earlier
-texts, checks or the retention setting. It refuses a room that is encrypted or hides its history.
+texts, checks or the retention setting. It refuses a room that is encrypted.
 If the restore is interrupted, run the same command again to resume it.";
 
 #[derive(Debug, Subcommand)]

@@ -14,7 +14,7 @@ use serde::Serialize;
 use super::choice::Choice;
 use super::contents::{ExtractTo, FileCounts};
 use super::source::{Built, Erased, Source};
-use super::{DestinationArgs, cluster_start_us, room};
+use super::{DestinationArgs, cluster_start_us, deletions, room};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Restore {
@@ -28,6 +28,9 @@ pub(crate) struct Restore {
     /// Leave out uploaded files that are missing or damaged, in scheduled or deduplicated backups
     #[arg(long, conflicts_with = "room")]
     skip_damaged_files: bool,
+    /// Bring back what was deleted since, even if the policy has strict_deletion. Erased users stay erased
+    #[arg(long)]
+    with_deleted: bool,
     /// Restore only this room, into the running cluster
     #[arg(long, value_name = "ROOM")]
     room: Option<String>,
@@ -64,7 +67,8 @@ impl Restore {
         }
         let (destination, key) = self.stored.open(output)?;
         let source = Source::choose(&destination, key.as_ref(), &self.choice).await;
-        let source = source.map_err(|failure| self.stored.explain_not_found(failure))?;
+        let mut source = source.map_err(|failure| self.stored.explain_not_found(failure))?;
+        source.with_deleted = self.with_deleted;
         if let Some(room) = &self.room {
             let work_dir = self.work_dir.unwrap_or_else(std::env::temp_dir);
             return room::restore(
@@ -141,9 +145,10 @@ pub(in crate::cli) async fn finish_seed(
     skips_damaged: bool,
     output: &Output,
 ) -> Result<(FileCounts, Erased), Failure> {
-    let erased = source
+    let mut erased = source
         .begin_cluster(&built, cluster_start_us(built.at_ms, output))
         .await?;
+    erased.deletions = deletions::repeat((source, &built), None, &seed.incoming_dir().join("later"), output).await?;
     let dir = &FileDir::open(&seed.files_dir()).map_err(Failure::local)?;
     let into = ExtractTo::Node { dir, skips_damaged };
     let counted = source.read_files(built.base(), built.contents()?, into).await?;

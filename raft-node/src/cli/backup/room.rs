@@ -18,8 +18,10 @@ use quorate_cli::terminal::output::{Output, escape_text};
 use quorate_client::Client;
 use quorate_client::wire::{self, Attributes, NewRoom};
 use quorate_state_machine::entity::Posting;
+use quorate_state_machine::later_deletions::room_named;
 use quorate_state_machine::{Join, Role, Room, RoomKind, Seq};
 use quorate_storage::state::{StateStore, inspect_checkpoint};
+use raft_node::backup::repository::Repository;
 use raft_node::backup::repository::timeline::Base;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -27,8 +29,8 @@ use tempfile::TempDir;
 use self::attachments::Attachments;
 use self::authors::Authors;
 use self::old_room::{OldRoom, OldUser, write_pages};
-use super::now_us;
 use super::source::{Kind, Source};
+use super::{deletions, now_us};
 use crate::cli::interrupt::or_interrupted;
 
 /// The attribute that marks a room until its restore is complete. A repeated restore uses it to recognise the room that
@@ -59,7 +61,7 @@ pub(super) async fn restore(
     let restored = or_interrupted(Box::pin(async {
         let work = private_dir(work_dir)?;
         let state = work.path().join("state");
-        let (backup, base) = unpack(source, &state, output).await?;
+        let (backup, base) = unpack(source, name, &state, output).await?;
         let target = Target::new(client, room, Some(format!("{backup}/{name}")));
         let begun = target.check().await?;
         let old = inspect_checkpoint(&state, |view, _| OldRoom::read(view, name)).map_err(Failure::local)?;
@@ -145,15 +147,32 @@ pub(super) async fn restore(
 }
 
 /// Unpacks the state into the checkpoint `dir`. Returns a name that identifies it, and its base if it has one.
-async fn unpack(source: &Source<'_>, dir: &Path, output: &Output) -> Result<(String, Option<Base>), Failure> {
-    if let Kind::Single(folder) = &source.kind {
+async fn unpack(
+    source: &Source<'_>,
+    room: &str,
+    dir: &Path,
+    output: &Output,
+) -> Result<(String, Option<Base>), Failure> {
+    if let Kind::Single(folder) = &source.kind
+        && Repository::all(source.destination).await?.is_empty()
+    {
         return folder.unpack(dir).await.map(|()| (folder.name.clone(), None));
     }
     let (work_dir, state_dir) = (dir.with_extension("base"), dir.with_extension("built"));
     let built = source.build(&work_dir, &state_dir, output).await?;
     source.begin_cluster(&built, now_us()).await?;
+    let room = built.state.read_once(|view| room_named(view, room));
+    if let only @ Some(_) = room.map_err(Failure::local)?
+        && let Some(repeated) = deletions::repeat((source, &built), only, &dir.with_extension("later"), output).await?
+    {
+        output.warn("deleted_again", &repeated.describe());
+    }
     built.state.checkpoint(dir).map_err(Failure::local)?;
-    Ok((format!("revision-{}", built.revision), built.base()))
+    let name = match &source.kind {
+        Kind::Single(folder) => folder.name.clone(),
+        Kind::Scheduled(..) => format!("revision-{}", built.revision),
+    };
+    Ok((name, built.base()))
 }
 
 fn abbreviated_list(names: &[String]) -> String {

@@ -10,6 +10,7 @@ use quorate_cli::terminal::output::Output;
 use quorate_cli::terminal::progress::Progress;
 use quorate_state_machine::chat::contents::Content;
 use quorate_storage::state::{RocksState, StateStore};
+use raft_node::backup::cipher::Key;
 use raft_node::backup::destination::Destination;
 use raft_node::backup::repository::erasures::ErasedUsers;
 use raft_node::backup::repository::restore::{Event, open_checkpoint};
@@ -19,11 +20,15 @@ use raft_node::lifecycle::bootstrap_from_state::begin_new_epoch;
 use serde::Serialize;
 
 use super::contents::{self, ExtractTo, FileCounts};
+use super::deletions::Repeated;
 use super::folder::Folder;
 
 pub(in crate::cli) struct Source<'a> {
     pub(super) destination: &'a Arc<Destination>,
     pub(super) kind: Kind<'a>,
+    pub(super) key: Option<Key>,
+    /// Whether later deletions are undone, whatever the policy says.
+    pub(super) with_deleted: bool,
 }
 
 pub(super) enum Kind<'a> {
@@ -40,7 +45,7 @@ pub(in crate::cli) struct Built {
     base: Option<Base>,
 }
 
-/// What a restore has done about erased users.
+/// What a restore has done about erased users and later deletions.
 #[derive(Debug, Default, Serialize)]
 pub(in crate::cli) struct Erased {
     /// The ids of the users whom the restore has erased.
@@ -51,6 +56,8 @@ pub(in crate::cli) struct Erased {
     /// The time up to which the place lists erasures. Absent if it has no list.
     #[serde(skip_serializing_if = "Option::is_none")]
     erasures_listed_until: Option<String>,
+    #[serde(flatten)]
+    pub(super) deletions: Option<Repeated>,
 }
 
 impl Erased {
@@ -67,7 +74,11 @@ impl Erased {
         let missing = self.erasures_missing.map_or(String::new(), |missing| {
             format!(" That list has lost {missing} of its users: erase them again yourself.")
         });
-        format!("Users erased again: {count}{ids}. The place lists erasures until {until}.{missing}")
+        let deletions = self
+            .deletions
+            .as_ref()
+            .map_or(String::new(), |it| format!("\n{}", it.describe()));
+        format!("Users erased again: {count}{ids}. The place lists erasures until {until}.{missing}{deletions}")
     }
 }
 
@@ -76,6 +87,13 @@ impl<'a> Source<'a> {
         match &self.kind {
             Kind::Single(folder) => &folder.name,
             Kind::Scheduled(repository, ..) => &repository.folder,
+        }
+    }
+
+    pub(super) fn cluster_id(&self) -> &str {
+        match &self.kind {
+            Kind::Single(folder) => &folder.manifest.cluster_id,
+            Kind::Scheduled(repository, ..) => &repository.identity.cluster_id,
         }
     }
 
@@ -138,7 +156,7 @@ impl<'a> Source<'a> {
                     let at_ms = match until {
                         Until::Time(ms) => ms,
                         Until::Latest => chain.complete_ms.max(reached.written_ms),
-                        Until::Readable | Until::Revision(_) | Until::Entry(_) => reached.written_ms,
+                        Until::Readable | Until::Purge(_) | Until::Revision(_) | Until::Entry(_) => reached.written_ms,
                     };
                     let (revision, base) = (reached.revision, Some(chain.base));
                     return Ok(Built {
@@ -154,11 +172,7 @@ impl<'a> Source<'a> {
 
     /// Makes the state the first one of a new cluster, and erases the users whom the place lists as erased.
     pub(in crate::cli) async fn begin_cluster(&self, built: &Built, begins_us: u64) -> Result<Erased, Failure> {
-        let cluster_id = match &self.kind {
-            Kind::Single(folder) => &folder.manifest.cluster_id,
-            Kind::Scheduled(repository, ..) => &repository.identity.cluster_id,
-        };
-        let listed = ErasedUsers::read(self.destination, cluster_id).await?;
+        let listed = ErasedUsers::read(self.destination, self.cluster_id()).await?;
         let (state, base_ms) = (
             built.state.clone(),
             built.base.map_or(built.at_ms, |base| base.taken_ms),
@@ -172,6 +186,7 @@ impl<'a> Source<'a> {
                 erased_again: Some(listed.erase_from(&state, base_ms, begins_us / 1000)?),
                 erasures_missing: Some(listed.missing).filter(|missing| *missing > 0),
                 erasures_listed_until: Some(format_ms(listed.listed_ms)),
+                deletions: None,
             })
         })
         .await

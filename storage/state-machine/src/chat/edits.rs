@@ -388,7 +388,7 @@ fn redact<V: View>(context: &mut Context<'_, V>, room_name: &str, seq: Seq) -> R
 }
 
 /// Removes the `client_id` and a custom `kind`, which the sender has chosen.
-fn erase_labels<V: View>(
+pub(crate) fn erase_labels<V: View>(
     context: &mut Context<'_, V>,
     (room, seq): (RoomId, Seq),
     row: &mut MessageRow,

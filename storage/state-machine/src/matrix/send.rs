@@ -3,7 +3,7 @@
 mod gate;
 mod member;
 mod message;
-mod redaction;
+pub(crate) mod redaction;
 mod state;
 
 use serde_json::Value;

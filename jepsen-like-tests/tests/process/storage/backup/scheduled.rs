@@ -1,6 +1,7 @@
 //! The cluster backs itself up, and any moment of it is restored.
 
 mod damage;
+mod deletions;
 mod rooms;
 
 use jiff::Timestamp;

@@ -6,7 +6,7 @@ use super::state;
 use crate::access::event_ids::Point;
 use crate::access::event_kinds::{CREATE, ENCRYPTION, HISTORY_VISIBILITY, JOIN_RULES, NAME, POWER_LEVELS};
 use crate::access::roles::RoomAccess;
-use crate::access::room_state::{Relation, StoredContent, Transaction, state_event};
+use crate::access::room_state::{Relation, StoredContent, TimelineRow, Transaction, parse, state_event};
 use crate::access::stays::History;
 use crate::chat::edits::{self, RedactMessage};
 use crate::chat::reactions;
@@ -83,6 +83,51 @@ pub(super) fn send<V: View>(
     }
     let mut timeline = Timeline::require(context, id)?.with_transaction(transaction);
     Ok(timeline.redact(target, event, content)?)
+}
+
+/// Removes from a restored event what it has lost in a `later` state. Native reactions must have been compared before.
+pub(crate) fn repeat<V: View>(
+    context: &mut Context<'_, V>,
+    key: at::Timeline,
+    later: Option<TimelineRow>,
+) -> Result<(), Fatal> {
+    let (at::Timeline { room, point }, read) = (key, context.read());
+    let mut event = read.unrestricted().require(key)?;
+    // A redaction that retention has removed still explains why its target is empty.
+    let is_redacted = later
+        .as_ref()
+        .map_or(event.redacts.is_none(), |later| later.redacted_by.is_some());
+    if !is_redacted || event.redacted_by.is_some() {
+        // Bulk redactions and retention remove single fields, such as a reason.
+        let kept = parse(later.as_ref().map_or("{}", TimelineRow::inline_content));
+        let mut content = parse(event.inline_content());
+        if let Value::Object(fields) = &mut content {
+            fields.retain(|name, _| kept.get(name).is_some());
+        }
+        return Timeline::require(context, room)?.replace_content(point, &mut event, &content);
+    }
+    match event.content {
+        StoredContent::Related(seq, Relation::Edit) => undo_edit(context, room, seq, point)?,
+        StoredContent::Related(seq, Relation::Annotation) => {
+            let user = event.sender;
+            let own = read.row(at::Annotations { room, seq, user })?.unwrap_or_default();
+            let kept = reactions::keys_of(&read, at::Reacted { room, seq, user })?;
+            let is_kept = |key: &str| kept.iter().any(|other| reactions::is_same(other, key));
+            // The user has added the same reaction again.
+            if own.0.iter().any(|(key, other)| *other == point && is_kept(key)) {
+                return Ok(());
+            }
+        }
+        _ if state_event(&read, room, NAME, "")?.is_some_and(|(current, _)| current == point) => {
+            let mut row = read.room(room)?;
+            row.title = None;
+            context.put_invisible(at::Room { room }, &row);
+        }
+        _ => {}
+    }
+    Timeline::require(context, room)?
+        .redact(point, event, &json!({}))
+        .map(drop)
 }
 
 /// Removes the text of an edit from the message's earlier texts. If it is the newest edit, restores the text before it.

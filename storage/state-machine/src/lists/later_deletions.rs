@@ -1,0 +1,234 @@
+//! Deletes from a restored state what a later state of the same cluster no longer has.
+//!
+//! It compares rows, so it finds a deletion whatever command made it, and none that was refused or undone.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
+
+use crate::access::content::decode_unrestricted;
+use crate::chat::files::DeleteFile;
+use crate::chat::rooms::retained;
+use crate::chat::{edits, reactions};
+use crate::deletion::rooms::DeleteRoom;
+use crate::deletion::users::DeleteUser;
+use crate::engine::apply::context::{RequestInfo, StartState};
+use crate::engine::command::{Caller, Conditions};
+use crate::engine::prelude::*;
+use crate::engine::version::OWNERS;
+use crate::engine::view::{Change, Overlay};
+use crate::feeds::journal;
+use crate::lists::commands::Command;
+use crate::lists::keys::{self, Key};
+use crate::lists::responses::{Outcome, Response};
+use crate::matrix::send::redaction;
+use crate::moderation::reports::CloseReport;
+use crate::{policy, undo};
+
+/// The number of rows that one batch compares. It is small, because deleting a room can write thousands of rows.
+const BATCH_ROWS: usize = 32;
+const SPACE: SpaceId = SpaceId::MAIN;
+
+fn reader<V: View + ?Sized>(view: &V) -> Reader<'_, V> {
+    Reader { view, space: SPACE }
+}
+
+/// Returns whether the policy has `strict_deletion`.
+pub fn is_strict(view: &dyn View) -> Result<bool, Fatal> {
+    Ok(policy::current(&reader(view))?.strict_deletion.0)
+}
+
+pub fn room_named(view: &dyn View, name: &str) -> Result<Option<RoomId>, Fatal> {
+    Ok(reader(view).room_named(name)?.map(|found| found.room))
+}
+
+/// Returns whether the room has existed, and its contents are gone.
+pub fn is_purged(view: &dyn View, room: RoomId) -> Result<bool, Fatal> {
+    let read = reader(view);
+    Ok(retained::find(&read, room)?.is_none() && room < read.system()?.next_room)
+}
+
+/// Produces the changes for a restored state whose new epoch has begun, batch by batch.
+#[derive(Debug)]
+pub struct LaterDeletions {
+    /// How many things of each kind were deleted so far.
+    pub counts: BTreeMap<&'static str, u64>,
+    restored: Revision,
+    only: Option<RoomId>,
+    wall_ms: u64,
+    /// The keys that have yet to be compared, with the name under which they count.
+    left: VecDeque<(&'static str, Range<Vec<u8>>)>,
+}
+
+impl LaterDeletions {
+    /// `restored` is the last revision of the backup. With `only`, that room stays, and only its contents are compared.
+    pub fn new(restored: Revision, only: Option<RoomId>, wall_ms: u64) -> Self {
+        let groups = match only {
+            Some(room) => vec![
+                ("messages", KeyGroup::of::<at::Message>(room)),
+                ("matrix_events", KeyGroup::of::<at::Timeline>(room)),
+                ("files", KeyGroup::all::<at::File>()),
+            ],
+            None => vec![
+                ("messages", KeyGroup::all::<at::Message>()),
+                ("reactions", KeyGroup::all::<at::Reacted>()),
+                ("matrix_events", KeyGroup::all::<at::Timeline>()),
+                ("reports", KeyGroup::all::<at::Report>()),
+                ("rooms", KeyGroup::all::<at::Room>()),
+                ("rooms_without_undo", KeyGroup::all::<at::RetainedRoom>()),
+                ("users", KeyGroup::all::<at::User>()),
+                ("users_without_undo", KeyGroup::all::<at::RetainedUser>()),
+                ("files", KeyGroup::all::<at::File>()),
+            ],
+        };
+        let left = groups.into_iter().map(|(name, group)| (name, group.range(SPACE)));
+        Self {
+            counts: BTreeMap::new(),
+            restored,
+            only,
+            wall_ms,
+            left: left.collect(),
+        }
+    }
+
+    /// Returns the next batch of changes to write, or `None` at the end. An error says why a deletion has failed.
+    pub fn next(&mut self, view: &dyn View, later: &dyn View) -> Result<Option<Vec<Change>>, String> {
+        self.batch(view, later).map_err(|stop| match stop {
+            Stop::Refused(refusal) => Rejection::from(refusal).detail,
+            Stop::Fatal(fatal) => fatal.to_string(),
+        })
+    }
+
+    fn batch(&mut self, view: &dyn View, later: &dyn View) -> Result<Option<Vec<Change>>, Stop> {
+        let Some((name, range)) = self.left.pop_front() else {
+            return Ok(None);
+        };
+        let rows = view.scan(&range.start, &range.end, false, BATCH_ROWS)?;
+        if let Some((last, _)) = rows.last() {
+            self.left.push_front((name, successor(last)..range.end));
+        }
+        let mut state = Overlay::new(view);
+        for (bytes, value) in &rows {
+            if later.get(bytes)?.as_ref() == Some(value) {
+                continue;
+            }
+            let (_, key) = Key::decode(bytes).ok_or_else(|| Fatal::Corrupt(format!("malformed key: {bytes:02x?}")))?;
+            let mut context = self.context(&mut state, key)?;
+            match key {
+                Key::Message(at::Message { room, .. })
+                | Key::Reacted(at::Reacted { room, .. })
+                | Key::Timeline(at::Timeline { room, .. }) => {
+                    // A purged room is deleted as a whole.
+                    if !is_purged(later, room)? {
+                        retained::open(&mut context, room, |context| {
+                            self.repeat_in_room(context, later, key, value)
+                        })?;
+                    }
+                }
+                _ => self.repeat(&mut context, later, key)?,
+            }
+            let effects = context.finish();
+            if effects.changed {
+                *self.counts.entry(name).or_default() += 1;
+                state.put(at::System {}.encode(SPACE), effects.system.to_bytes());
+                let outcome = Outcome {
+                    response: Ok(Response::Changed(Changed)),
+                    replayed: false,
+                    epoch: effects.system.epoch,
+                    revision: effects.system.revision,
+                    events: effects.emitted.events,
+                    touched: effects.emitted.touched,
+                    topics: effects.emitted.topics,
+                };
+                journal::record(&mut state, SPACE, &[outcome])?;
+            }
+        }
+        Ok(Some(state.into_changes()))
+    }
+
+    /// Returns the context in which root deletes the row under `key`.
+    fn context<'a, V: View>(&self, state: &'a mut Overlay<V>, key: Key<'_>) -> Result<Context<'a, V>, Stop> {
+        let read = reader(&*state);
+        let system = read.system()?;
+        let request = RequestInfo {
+            who: read.authenticate(&Caller::Root, system.elapsed_ms)?,
+            conditions: Conditions::default(),
+            key: None,
+            request_id: String::new(),
+            in_matrix: match key {
+                Key::Timeline(_) => InMatrix::OwnEvents,
+                _ => InMatrix::Changes,
+            },
+        };
+        let now = StartState {
+            rev: Revision(system.revision.0 + 1),
+            version: read.version()?,
+            wall_ms: self.wall_ms,
+            system,
+        };
+        Ok(Context::new(state, SPACE, request, now))
+    }
+
+    fn repeat_in_room<V: View>(
+        &self,
+        context: &mut Context<'_, V>,
+        later: &dyn View,
+        key: Key<'_>,
+        value: &[u8],
+    ) -> Result<(), Stop> {
+        let later = reader(later);
+        match key {
+            Key::Message(key @ at::Message { room, seq }) => {
+                let mut row = decode_unrestricted::<MessageRow>(value)?;
+                // A message that retention has removed may have been redacted before.
+                if row.text.is_some() && later.unrestricted().row(key)?.is_none_or(|row| row.text.is_none()) {
+                    if context.version >= OWNERS {
+                        edits::erase_labels(context, (room, seq), &mut row)?;
+                    }
+                    edits::store_redacted(context, (room, seq), row, keys::parts_of_message())?;
+                }
+            }
+            Key::Reacted(own) => {
+                let kept = reactions::keys_of(&later, own)?;
+                for key in reactions::keys_of(&context.read(), own)? {
+                    if !kept.iter().any(|other| reactions::is_same(other, &key)) {
+                        reactions::set(context, own, key, false)?;
+                        context.next_revision();
+                    }
+                }
+            }
+            // Newer events are those of the restore itself.
+            Key::Timeline(key) if key.point.rev <= self.restored => {
+                redaction::repeat(context, key, later.unrestricted().row(key)?)?;
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn repeat<V: View>(&self, context: &mut Context<'_, V>, later: &dyn View, key: Key<'_>) -> Result<(), Stop> {
+        let (read, later) = (context.read(), reader(later));
+        let command: Command = match key {
+            Key::Report(key) if later.unrestricted().row(key)?.is_none() => CloseReport { report: key.rev }.into(),
+            Key::Room(key) if later.row(key)?.is_none() => {
+                let room = read.require(key)?.name;
+                DeleteRoom { room }.into()
+            }
+            Key::User(key) if later.row(key)?.is_none() && !read.require(key)?.is_deleting.0 => {
+                let user = read.require(key)?.name;
+                DeleteUser { user }.into()
+            }
+            Key::File(key @ at::File { file }) if later.row(key)?.is_none() => match self.only {
+                Some(room) if read.row(at::FileRoom { file, room })?.is_none() => return Ok(()),
+                _ => DeleteFile::new(file).into(),
+            },
+            Key::RetainedRoom(key) if is_purged(later.view, key.room)? => {
+                return Ok(undo::rooms::purge(context, key.room)?);
+            }
+            Key::RetainedUser(key) if later.row(key)?.is_none() && later.name_of(key.user)?.is_none() => {
+                return Ok(undo::users::purge(context, key.user)?);
+            }
+            _ => return Ok(()),
+        };
+        context.run(command, false).map(drop)
+    }
+}
