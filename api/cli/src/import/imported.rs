@@ -6,7 +6,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use quorate_client::wire::Message;
 use quorate_state_machine::UserId;
-use quorate_state_machine::accounts::erasure::{ERASED_NAME, erased_client_id};
+use quorate_state_machine::accounts::erasure::erased_client_id;
 
 use super::nick::user_name;
 
@@ -28,7 +28,7 @@ pub(crate) struct ImportedLines {
     /// The last line that was imported. Lines are imported in order, so an earlier line that the room lacks was removed
     /// from it, and must not come back.
     through: u64,
-    /// The hashes that have replaced the client ids of erased users' messages, by user.
+    /// The hashes that have replaced the client ids of redacted messages, by sender.
     erased: HashMap<u64, HashSet<String>>,
 }
 
@@ -88,9 +88,9 @@ impl ImportedLines {
         self.through = self.through.max(line);
     }
 
-    /// Records the message if its sender was erased, because its `client_id` then no longer names a line.
+    /// Records the message if it is redacted, because its `client_id` may then be a hash that names no line.
     pub(crate) fn add_if_erased(&mut self, message: &Message) {
-        if let (ERASED_NAME, Some(sender), Some(hash)) = (&*message.sender, message.sender_id, &message.client_id) {
+        if let (None, Some(sender), Some(hash)) = (&message.text, message.sender_id, &message.client_id) {
             self.erased.entry(sender).or_default().insert(hash.clone());
         }
     }

@@ -7,7 +7,7 @@ mod row;
 
 pub(crate) use self::row::{CallRow, KIND_CALL, expire};
 use crate::accounts::blocks;
-use crate::chat::messages::{NewMessage, SendMessages};
+use crate::chat::messages::{NewMessage, SendMessages, client_ids};
 use crate::chat::posting;
 use crate::chat::refusal::ChatRefusal;
 use crate::engine::prelude::*;
@@ -92,12 +92,13 @@ impl Rules for StartCall {
         };
         // The message's client id tells a repeated request from a new one, so that a late repetition does not ring again.
         let client_id = &format!("call-{}", self.peer);
-        let earlier = context.read_uncached(at::ClientId {
+        let key = at::ClientId {
             room,
             sender,
             client_id,
-        })?;
-        if let Some(seq) = earlier.map(|it| it.seq).or(running.map(|it| it.seq)) {
+        };
+        let earlier = client_ids::find_in(&read, key)?;
+        if let Some(seq) = earlier.or(running.map(|it| it.seq)) {
             return JoinCall::new(self.room, seq, self.peer, earlier.is_some()).apply(context);
         }
         let (tail, previous) = (read.tail(room)?, read.row(at::Call { room })?);

@@ -81,14 +81,17 @@ impl TypedQuery for PlanChecks {
         let mut repeated = Vec::new();
         for (index, client_id) in self.client_ids.iter().enumerate() {
             if let Some(client_id) = client_id
-                && let Some(earlier) = read.row(at::ClientId {
-                    room,
-                    sender,
-                    client_id,
-                })?
-                && let Some(row) = read.unrestricted().row(at::Message { room, seq: earlier.seq })?
+                && let Some(seq) = messages::client_ids::find_in(
+                    read,
+                    at::ClientId {
+                        room,
+                        sender,
+                        client_id,
+                    },
+                )?
+                && let Some(row) = read.unrestricted().row(at::Message { room, seq })?
             {
-                repeated.push((index, messages::original_text(read, room, earlier.seq, &row)?));
+                repeated.push((index, messages::original_text(read, room, seq, &row)?));
             }
         }
         let new = (self.client_ids.len() - repeated.len()) as u64;

@@ -360,7 +360,11 @@ async fn lines_that_retention_or_an_erasure_has_removed_do_not_come_back() {
         for index in [3, 6, 7] {
             let message = &mut state.messages[index];
             let hash = erased_client_id(UserId(9), message.client_id.as_ref().expect("a client id"));
-            (message.sender, message.sender_id) = (ERASED_NAME.to_owned(), Some(9));
+            (message.text, message.sender_id) = (None, Some(9));
+            // The last one is redacted under `strict_deletion`, and keeps its sender.
+            if index < 7 {
+                message.sender = ERASED_NAME.to_owned();
+            }
             message.client_id = Some(hash);
         }
         state.messages[0].client_id = None;

@@ -131,6 +131,12 @@ async fn an_export_is_imported_once_and_a_dry_run_predicts_it() {
          pins 0/1/0, files 0/1/1"
     );
     assert_eq!(site.transcript().await, TRANSCRIPT);
+
+    // A redacted message is also found by the hash of its client id, so its file is not uploaded again.
+    let strict = Call::new(Method::PATCH, "/v1/policy").json(&json!({"strict_deletion": true}));
+    site.call(strict, 200).await;
+    site.call(Call::delete("/v1/rooms/crew/messages/1"), 204).await;
+    assert_mentions(&site.import(&[]).await.0, &["messages 0/10/1", "files 0/0/1"]);
 }
 
 #[tokio::test]

@@ -2,20 +2,36 @@
 
 use blake2::{Blake2b256, Digest};
 
+use crate::access::content::decode_unrestricted;
 use crate::engine::prelude::*;
 use crate::engine::rows::ClientIdRow;
 
 /// Returns the retained message that was sent with this id.
-pub(super) fn find<V: View>(
+pub(crate) fn find<V: View>(
     context: &Context<'_, V>,
     tail: &RoomTailRow,
     key: at::ClientId<'_>,
-) -> Result<Option<Seq>, Stop> {
-    let mut row = context.read_uncached(key)?;
-    if row.is_none() && tail.has_hashed_ids.0 {
+) -> Result<Option<Seq>, Fatal> {
+    // No other command in the entry will need the row, so it is not cached.
+    find_with(tail, key, |key| context.state.get_once(&key.encode(context.space)))
+}
+
+/// Like [`find`], for a query.
+pub(crate) fn find_in<V: View + ?Sized>(read: &Reader<'_, V>, key: at::ClientId<'_>) -> Result<Option<Seq>, Fatal> {
+    find_with(&read.tail(key.room)?, key, |key| read.view.get(&key.encode(read.space)))
+}
+
+fn find_with(
+    tail: &RoomTailRow,
+    key: at::ClientId<'_>,
+    get: impl Fn(at::ClientId<'_>) -> Result<Option<Vec<u8>>, Fatal>,
+) -> Result<Option<Seq>, Fatal> {
+    let mut value = get(key)?;
+    if value.is_none() && tail.has_hashed_ids.0 {
         let client_id = &erased_client_id(key.sender, key.client_id);
-        row = context.read_uncached(at::ClientId { client_id, ..key })?;
+        value = get(at::ClientId { client_id, ..key })?;
     }
+    let row = value.as_deref().map(decode_unrestricted::<ClientIdRow>).transpose()?;
     Ok(row.map(|row| row.seq).filter(|seq| *seq >= tail.first_seq))
 }
 

@@ -6,6 +6,8 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use jiff::Timestamp;
 use quorate_client::wire::ReactedMessage;
 use quorate_client::{Client, Error, Level, PageFrom};
+use quorate_state_machine::UserId;
+use quorate_state_machine::accounts::erasure::erased_client_id;
 use quorate_state_machine::limits::LIMIT_MAX;
 
 /// The attribute of a message that holds the time of its last edit before it was imported.
@@ -31,6 +33,8 @@ pub(super) struct Stored {
 pub(super) struct History {
     /// The messages, by the [`key`] of their id in the export.
     pub(super) messages: HashMap<u64, Stored>,
+    /// The other redacted messages, by the [`key`] of their `client_id`, which `strict_deletion` replaces with a hash.
+    redacted: HashMap<u64, Stored>,
     pub(super) pins: HashSet<u64>,
     /// If the room's retention has removed messages, the time of the oldest remaining one or of the newest one that was
     /// imported, whichever is later. The oldest alone would not do, because a room need not be in the order of the times.
@@ -54,7 +58,7 @@ impl History {
             for ReactedMessage { message, reactions } in page.messages.iter().rev() {
                 let sent_ms = time_ms(&message.sent_at);
                 oldest_ms = Some(sent_ms);
-                let Some(id) = message.client_id.as_deref().and_then(|id| id.strip_prefix(prefix)) else {
+                let Some(client_id) = &message.client_id else {
                     continue;
                 };
                 let edited_at = message.attributes.as_ref().and_then(|all| all.get(EDITED_AT)?.as_str());
@@ -68,7 +72,11 @@ impl History {
                     is_redacted: message.text.is_none(),
                     is_seen: false,
                 };
-                history.messages.insert(key(id), stored);
+                if let Some(id) = client_id.strip_prefix(prefix) {
+                    history.messages.insert(key(id), stored);
+                } else if stored.is_redacted {
+                    history.redacted.insert(key(client_id), stored);
+                }
             }
             if !page.more_before {
                 break;
@@ -80,6 +88,13 @@ impl History {
         let pins = client.pins(room).await?.pins;
         history.pins = pins.into_iter().map(|pin| pin.message.seq).collect();
         Ok(history)
+    }
+
+    /// Returns the redacted message that had this `client_id` before a hash replaced it.
+    pub(super) fn find_redacted(&self, sender: u64, client_id: &str) -> Option<Stored> {
+        self.redacted
+            .get(&key(&erased_client_id(UserId(sender), client_id)))
+            .copied()
     }
 }
 

@@ -119,7 +119,10 @@ impl<'a> RoomWriter<'a> {
     async fn add(&mut self, message: Message) -> Result<(), Failure> {
         let report = self.job.report;
         let subject = format!("message {} in {}", message.id, self.channel.name);
-        let stored = self.history.messages.get(&key(&message.id)).copied();
+        let stored = self.history.messages.get(&key(&message.id)).copied().or_else(|| {
+            let sender = self.users.get(message.sender)?;
+            self.history.find_redacted(sender.id, &self.client_id(&message))
+        });
         if let Some(reason) = self.reason_to_leave_out(&message, stored) {
             report.leave_out(What::Messages, 1, subject, reason);
             return Ok(());
