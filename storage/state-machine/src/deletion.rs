@@ -1,6 +1,7 @@
 //! Deleting rooms and users, and erasing users. These reach the rows of all lower floors. [`crate::undo`] can take a
 //! deletion back.
 
+pub(crate) mod copies;
 pub mod erasure;
 pub(crate) mod rooms;
 pub(crate) mod steps;

@@ -4,11 +4,19 @@
 //! under way, and proposes [`PrepareDiskErasure`]. Each node erases its own disk once the request is prepared.
 
 use crate::chat::files;
-use crate::deletion::erasure;
+use crate::deletion::{copies, erasure};
 use crate::engine::prelude::*;
 use crate::engine::version::DISK_ERASURE;
+use crate::feeds::audit;
 use crate::lists::cleanup;
+use crate::policy::enforce::has_strict_deletion;
 use crate::undo;
+
+/// The cluster version from which an erasure deletes the audit records that are exported.
+const AUDIT_ERASURE: u32 = 6;
+/// How long a request waits for earlier audit records to be exported. It then leaves those that are not. A node reports
+/// its progress every 10 s.
+const AUDIT_WAIT_MS: u64 = 15_000;
 
 /// The latest request. All fields are zero until there is one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
@@ -28,6 +36,8 @@ pub struct DiskErasure {
     wall_ms: u64,
     /// A request that is being prepared, and the revision up to which it has passed the queue of deleted files.
     passed: Since<6, (Revision, Revision)>,
+    /// A request, and how far it has erased [`copies`].
+    copies: Since<6, (Revision, copies::Cursor)>,
 }
 
 impl DiskErasure {
@@ -92,8 +102,9 @@ impl Rules for EraseDisks {
     }
 }
 
-/// Removes a bounded number of the files that have lost their last reference. If none is left, it marks the request as
-/// prepared. It does nothing while other deletions are unfinished. Root only: the leader proposes it.
+/// Removes a bounded number of the copies of deleted data, and of the files that have lost their last reference. If
+/// none is left, it marks the request as prepared. It does nothing while other deletions are unfinished. Root only: the
+/// leader proposes it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
 pub struct PrepareDiskErasure {
@@ -103,6 +114,17 @@ pub struct PrepareDiskErasure {
 impl PrepareDiskErasure {
     pub fn new(request: Revision) -> Self {
         Self { request }
+    }
+
+    /// Returns whether more copies are left.
+    fn erase_copies<V: View>(self, context: &mut Context<'_, V>, row: &mut DiskErasure) -> Result<bool, Stop> {
+        let (request, cursor) = &mut row.copies.0;
+        if *request != self.request {
+            (*request, *cursor) = (self.request, copies::Cursor::default());
+        }
+        // Readers need the names of recent deletions, so an automatic erasure leaves those to the next one.
+        let kept_from = if row.is_scheduled { row.previous } else { self.request };
+        copies::erase_some(context, cursor, kept_from)
     }
 }
 
@@ -125,9 +147,20 @@ impl Rules for PrepareDiskErasure {
         if !is_open || is_deleting(context.state, context.space)? {
             return Ok(Applied::new(Swept { more: false }));
         }
+        let exported_to = audit::first_unexported(&context.read())?.map_or(self.request, |rev| rev.min(self.request));
+        let erases_audit = context.version >= AUDIT_ERASURE;
+        if erases_audit && exported_to < self.request && row.age_ms(context.now_ms(), context.wall_ms) < AUDIT_WAIT_MS {
+            return Ok(Applied::new(Swept { more: false }));
+        }
         let (before, (request, passed)) = (row, row.passed.0);
         let passed = if request == self.request { passed } else { Revision(0) };
-        let next = files::deleted::erase(context, self.request, passed)?;
+        let next = match has_strict_deletion(&context.read())? && self.erase_copies(context, &mut row)? {
+            true => Some(passed),
+            false => files::deleted::erase(context, self.request, passed)?,
+        };
+        if erases_audit && next.is_none() {
+            audit::trim(context, exported_to)?;
+        }
         match next {
             // Older cluster versions have no queue, and store no progress.
             Some(Revision(0)) => {}

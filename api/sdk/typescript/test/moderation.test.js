@@ -118,6 +118,17 @@ test("a guest's quota of a day fails with its wait, and `me` follows the account
   await until(bob, () => bob.me.role === "service" && !bob.me.guest);
 });
 
+test("a removed reaction disappears although its event has no key", LIMIT, async (t) => {
+  const { owned, joined } = await newPair(t);
+  await cluster.root.admin.updatePolicy({ strict_deletion: true });
+  t.after(() => cluster.root.admin.updatePolicy({ strict_deletion: false }));
+  const { seq } = await joined.send("hello");
+  await joined.react(seq, "word");
+  await until(owned, () => owned.messages[0]?.reactions.length === 1);
+  await joined.unreact(seq, "word");
+  await until(owned, () => owned.messages[0]?.reactions.length === 0);
+});
+
 test("a moderator dismisses a report and removes another user's reaction", LIMIT, async (t) => {
   const { bob, owned, joined } = await newPair(t);
   const { seq } = await joined.send("rude");

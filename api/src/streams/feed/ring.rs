@@ -4,7 +4,8 @@
 use std::collections::VecDeque;
 
 use bytes::{Bytes, BytesMut};
-use quorate_state_machine::{Position, Revision, RoomChange, RoomChangeBody, RoomChanges, Seq};
+use quorate_state_machine::accounts::erasure::ERASED_NAME;
+use quorate_state_machine::{EventBody, Position, Revision, RoomChange, RoomChangeBody, RoomChanges, Seq};
 
 use super::{CHUNK_BYTES, FIRST_ITEMS, ITEMS_MAX, QUERY_BYTES};
 use crate::streams::sse;
@@ -84,7 +85,7 @@ pub(super) struct EncodedChanges {
     /// The item limit for the next query, estimated from the encoded size of these changes.
     pub(super) items_next: Option<u32>,
     /// Whether a message was edited or redacted, or the room has changed, as it does when retention removes messages.
-    /// Each may make previously encoded frames stale.
+    /// Each may make previously encoded frames stale. So may a reaction whose key is erased.
     rewrites: bool,
 }
 
@@ -121,10 +122,15 @@ fn encode_up_to(room: &str, changes: Vec<RoomChange>, bytes_max: usize) -> Encod
     for change in changes {
         let position = change.position;
         oldest_changed = oldest_changed.into_iter().chain(change.body.changed_seq()).min();
-        written.rewrites |= matches!(
-            change.body,
-            RoomChangeBody::Edited(_) | RoomChangeBody::Redacted(_) | RoomChangeBody::Room(_)
-        );
+        written.rewrites |= match &change.body {
+            RoomChangeBody::Event(event) => {
+                matches!(&event.body, EventBody::Reaction { key, .. } if key == ERASED_NAME)
+            }
+            body => matches!(
+                body,
+                RoomChangeBody::Edited(_) | RoomChangeBody::Redacted(_) | RoomChangeBody::Room(_)
+            ),
+        };
         let is_last = sse::change(&mut frames, room, change);
         ends.push((position, frames.len()));
         written.events += 1;

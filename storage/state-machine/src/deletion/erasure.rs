@@ -76,9 +76,8 @@ impl Rules for EraseUser {
         let before = context.read().row(at::Erasure { user })?;
         let is_done = |row: &&ErasureRow| row.done_at_ms.is_some() && row.proof == Proof::Found;
         let earlier = before.as_ref().filter(is_done).filter(|_| context.version >= OWNERS);
-        // Nothing is left of an erased id that could show that the name of another account was its name too.
         let is_taken = named.is_some() || !retained::holders(&context.read(), &self.user)?.is_empty();
-        if names.is_none() && (!is_gone || earlier.is_some() && is_taken) {
+        if names.is_none() && !is_gone {
             return Err(ModerationRefusal::NoUserWithId {
                 user: self.user,
                 id: user,
@@ -89,7 +88,7 @@ impl Rules for EraseUser {
         context.check_conditions(account.as_ref().map(|row| row.rev))?;
 
         if let Some(running) = before.as_ref().filter(|row| row.done_at_ms.is_none()) {
-            return match running.names.contains(&self.user) {
+            return match running.names.contains(&self.user) || running.names.is_empty() && is_taken {
                 true => Ok(Applied::new(Changed)),
                 false => Err(ModerationRefusal::ErasureRunning.into()),
             };
@@ -100,9 +99,11 @@ impl Rules for EraseUser {
             true => traces::is_made_from(&context.read(), user, &self.user)?,
             false => None,
         };
+        // Nothing is left of an erased id that could show that the name of another account was its name too.
+        let is_by_id_alone = earlier.is_some() && is_taken;
         let row = ErasureRow {
             has_other_name: context.since(fits_matrix_id == Some(false) || is_gone && is_taken),
-            names: names.unwrap_or_else(|| vec![self.user]),
+            names: names.unwrap_or_else(|| Vec::from_iter((!is_by_id_alone).then_some(self.user))),
             subjects: identities.into_iter().map(|identity| identity.subject).collect(),
             by: context.caller.id,
             at_ms: earlier.map_or(context.wall_ms, |row| row.at_ms),

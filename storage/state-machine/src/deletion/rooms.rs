@@ -62,7 +62,7 @@ pub(crate) fn remove<V: View>(context: &mut Context<'_, V>, room: RoomId, name: 
 }
 
 /// Like [`remove`], for a room that can come back.
-fn remove_retained<V: View>(context: &mut Context<'_, V>, room: RoomId, name: &str) -> Result<(), Fatal> {
+pub(crate) fn remove_retained<V: View>(context: &mut Context<'_, V>, room: RoomId, name: &str) -> Result<(), Fatal> {
     let has_more_members = undo::members::retain_of_room(context, room, MEMBERSHIPS_ENDED_MAX)?;
     close(context, room, name, has_more_members)
 }

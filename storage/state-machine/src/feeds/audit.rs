@@ -6,7 +6,8 @@
 //!   [`NoteAudit`] by the node that received the request.
 //! - Each node that exports the records reports its progress with [`KeepAudit`]. While no node does, apply stores no
 //!   records.
-//! - [`crate::TrimJournal`] deletes old records together with the journal.
+//! - [`crate::TrimJournal`] deletes old records together with the journal. An erasure of the disks deletes those that
+//!   are exported.
 //! - Records never contain passwords, tokens or message texts. Each command selects its fields in `Rules::audit`.
 
 mod origin;
@@ -235,6 +236,16 @@ pub fn after<V: View + ?Sized>(view: &V, space: SpaceId, position: Position, lim
         .encode(space);
     }
     Ok(trail)
+}
+
+/// Returns the revision of the first record that a node has yet to export.
+pub(crate) fn first_unexported<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<Option<Revision>, Fatal> {
+    let cursors = cursors(read.view, read.space)?;
+    let Some(exported) = cursors.iter().map(|(_, position)| position.revision).min() else {
+        return Ok(None);
+    };
+    let [from, to] = [exported.0 + 1, u64::MAX].map(|rev| at::Audit { rev: Revision(rev) });
+    Ok(read.rows(from..to, false, 1)?.pop().map(|(key, _)| key.rev))
 }
 
 /// Deletes the records of all revisions before `kept_from`.

@@ -509,15 +509,17 @@ pub(crate) enum NamedObject {
     Service { service: String, instance: String },
     Election { election: String },
     DeletedRoom { room: String },
+    Erased(Option<ChangeKind>),
 }
 
 impl NamedObject {
-    fn kind(&self) -> Option<ChangeKind> {
+    pub(crate) fn kind(&self) -> Option<ChangeKind> {
         match self {
             NamedObject::Record { .. } => Some(ChangeKind::Record),
             NamedObject::Service { .. } => Some(ChangeKind::Service),
             NamedObject::Election { .. } => Some(ChangeKind::Election),
             NamedObject::DeletedRoom { .. } => None,
+            NamedObject::Erased(kind) => *kind,
         }
     }
 }
@@ -525,7 +527,7 @@ impl NamedObject {
 /// The name of a changed object. The row is kept as long as its revision is in the journal.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct NamedRow {
-    named: NamedObject,
+    pub(crate) named: NamedObject,
 }
 
 /// Records in the journal that the current revision changes a named object.

@@ -7,6 +7,7 @@
 use crate::access::content::ContentReader;
 use crate::access::event_ids::Point;
 use crate::chat::history::{messages, search};
+use crate::chat::removed_reactions::erase_key;
 use crate::engine::prelude::*;
 use crate::engine::rows::{FeedRow, SystemRow};
 use crate::entity::{Message, Room};
@@ -14,6 +15,7 @@ use crate::ids::Position;
 use crate::lists::events::Event;
 use crate::names;
 use crate::planted::{Bug, is_planted};
+use crate::policy::enforce::has_strict_deletion;
 
 /// Reads the next items of a room's stream: up to `limit` items after `after`, in order. Each message is one item.
 /// Access is checked again on every call.
@@ -368,7 +370,12 @@ fn render<V: View + ?Sized>(
             Some(RoomChangeBody::Room(Box::new(now)))
         }
         EventBody::Pin { seq, .. } | EventBody::Reaction { seq, .. } if seq < read.tail(room)?.first_seq => None,
-        body => Some(RoomChangeBody::Event(Event { space, room, rev, body })),
+        mut body => {
+            if matches!(body, EventBody::Reaction { .. }) && has_strict_deletion(read)? {
+                erase_key(read, room, &mut body)?;
+            }
+            Some(RoomChangeBody::Event(Event { space, room, rev, body }))
+        }
     })
 }
 

@@ -437,8 +437,9 @@ keys! {
 
     /// A message.
     Message { room: RoomId, seq: Seq } = 0x30, MessageRow = 24, Room, content => message / 15;
-    /// The message that a sender first sent under a `client_id`.
-    ClientId<'a> { room: RoomId, sender: UserId, client_id: &'a str } = 0x31, ClientIdRow = 25, Room;
+    /// The message that a sender first sent under a `client_id`. Only `client_ids::find` reads it, because the id may
+    /// have been replaced with its hash.
+    ClientId<'a> { room: RoomId, sender: UserId, client_id: &'a str } = 0x31, ClientIdRow = 25, Room, content;
     /// A room event other than a send. `index` numbers the events of a revision, from 0.
     Feed { room: RoomId, rev: Revision, index: u32 } = 0x32, FeedRow = 26, Room, content => room_event / 15;
     /// An earlier text of a message, keyed by the revision that set the text.
@@ -639,7 +640,7 @@ keys! {
     /// The event that a device sent under a transaction id, keyed by the day on the replicated clock.
     SentTransaction { day: u64, hash: TokenHash } = 0xde, SentTransactionRow = 195, Nothing;
     /// Maps a Matrix alias to its room.
-    Alias<'a> { alias: &'a str } = 0xdf, AliasRow = 196, Nothing;
+    Alias<'a> { alias: &'a str } = 0xdf, AliasRow = 196, Nothing => alias / 1;
     /// The reverse index of `Alias`.
     RoomAlias<'a> { room: RoomId, alias: &'a str } = 0xe0, RoomAliasRow = 197, Room;
     /// Marks a room that is in the Matrix directory.

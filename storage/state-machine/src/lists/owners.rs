@@ -134,6 +134,10 @@ pub(super) fn account_data(_: &at::AccountData<'_>, row: &RowOf<at::AccountData<
     matrix_ids(&row.content)
 }
 
+pub(super) fn alias(_: &at::Alias<'_>, row: &RowOf<at::Alias<'static>>) -> Vec<Owner> {
+    vec![Owner::user(row.creator)]
+}
+
 pub(super) fn to_device(_: &at::ToDevice, row: &RowOf<at::ToDevice>) -> Vec<Owner> {
     vec![Owner::user(row.sender)]
 }

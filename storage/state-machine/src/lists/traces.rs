@@ -19,6 +19,7 @@ use crate::chat::messages::{KIND_DEFAULT, client_ids};
 use crate::chat::pins::PinRow;
 use crate::chat::removed_reactions::{erase_key, may_be_personal};
 use crate::chat::rooms::authors::{self, RoomAuthorsRow};
+use crate::chat::rooms::retained;
 use crate::chat::{edits, reactions};
 use crate::deletion::rooms;
 use crate::engine::apply::dedup;
@@ -34,6 +35,7 @@ use crate::matrix::erasure::ErasedIds;
 pub(crate) use crate::matrix::users::is_made_from;
 use crate::moderation::bulk_redactions::PurgeRow;
 use crate::moderation::reports::{self, ReportRow};
+use crate::policy::enforce::has_strict_deletion;
 use crate::{accounts, undo};
 
 /// A room with more messages than this is never deleted, because each of them would have to be read in one step.
@@ -215,6 +217,7 @@ pub(crate) fn groups(version: u32) -> Vec<KeyGroup> {
     ];
     // A title goes before the event that shows it, because a native room shows its title again in a new event.
     groups.extend((version >= OWNERS).then(KeyGroup::all::<at::RoomAuthors>));
+    groups.extend((version >= OWNERS).then(KeyGroup::all::<at::Alias>));
     groups.extend([
         KeyGroup::all::<at::Timeline>(),
         KeyGroup::all::<at::Original>(),
@@ -374,7 +377,7 @@ pub(crate) fn remove<V: View>(
 }
 
 /// Deletes a room that the user created, if nobody else has written in it and it is direct or has no members. Otherwise
-/// removes the creator's name.
+/// removes the creator's name, and under `strict_deletion` the room's name and its texts without an author.
 fn erase_in_room<V: View>(
     context: &mut Context<'_, V>,
     targets: &mut Targets,
@@ -388,6 +391,10 @@ fn erase_in_room<V: View>(
     }
     forget_creator(&mut row);
     context.put_invisible(at::Room { room }, &row);
+    if has_strict_deletion(&context.read())? {
+        undo::rooms::erase_name(context, room)?;
+        authors::erase(context, room, row.created_by)?;
+    }
     Ok(())
 }
 
@@ -408,6 +415,9 @@ fn erase_in_retained_room<V: View>(
     }
     forget_erased(context, &mut row)?;
     context.put_invisible(at::RetainedRoom { room }, &row);
+    if targets.has(user) && has_strict_deletion(&context.read())? {
+        retained::open(context, room, |context| authors::erase(context, room, user))?;
+    }
     Ok(())
 }
 

@@ -11,12 +11,14 @@ use crate::access::event_ids;
 use crate::access::event_kinds::CANONICAL_ALIAS;
 use crate::access::levels::Power;
 use crate::access::room_state::{self, state_content};
+use crate::accounts::erased::is_erased;
 use crate::chat::posting;
 use crate::engine::prelude::*;
 use crate::engine::version::{MATRIX, WRITE_GATE};
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::lists::refusals::restrictions::Restriction;
 use crate::names;
+use crate::policy::enforce::has_strict_deletion;
 use crate::policy::quota;
 
 /// The maximum number of a room's aliases, which are deleted with it in one step. Further ones are refused.
@@ -114,6 +116,23 @@ fn delete_alias<V: View>(context: &mut Context<'_, V>, alias: &str) -> Result<()
     context.delete(at::RoomAlias { room, alias });
     context.touch(Touched::Timeline { room });
     Ok(remove_from_canonical(context, room, &[id.into()])?)
+}
+
+/// Under `strict_deletion`, deletes the room's aliases that erased users have made.
+pub(super) fn erase_aliases<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
+    if !has_strict_deletion(&context.read())? {
+        return Ok(());
+    }
+    let (server_name, mut ids) = (room_state::server_name(&context.read())?, Vec::new());
+    for alias in &aliases_of(&context.read(), room)? {
+        if is_erased(&context.read(), context.read().require(at::Alias { alias })?.creator)? {
+            context.delete(at::Alias { alias });
+            context.delete(at::RoomAlias { room, alias });
+            context.touch(Touched::Timeline { room });
+            ids.push(format!("#{alias}:{server_name}").into());
+        }
+    }
+    remove_from_canonical(context, room, &ids)
 }
 
 /// Makes a room stop advertising the aliases that lead to another room, or to none.

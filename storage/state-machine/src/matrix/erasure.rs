@@ -4,10 +4,11 @@
 use serde_json::json;
 
 use super::devices::to_device::{self, ToDeviceRow};
-use super::rows::{AccountDataRow, OriginalRow, RelatedRow};
+use super::directory;
+use super::rows::{AccountDataRow, AliasRow, OriginalRow, RelatedRow};
 use super::timeline::{Timeline, redacted_content};
 use crate::access::content::decode_unrestricted;
-use crate::access::event_kinds::{AVATAR, NAME, REDACTION, TOPIC};
+use crate::access::event_kinds::{AVATAR, CANONICAL_ALIAS, NAME, REDACTION, TOPIC};
 use crate::access::room_state::{self, StoredContent, TimelineRow};
 use crate::engine::owner_index::Owner;
 use crate::engine::prelude::*;
@@ -15,6 +16,7 @@ use crate::engine::version::OWNERS;
 use crate::entity::RoomKind;
 use crate::lists::keys::Key;
 use crate::lists::owners;
+use crate::policy::enforce::has_strict_deletion;
 
 /// The erased users who have a Matrix id, each with that id and the one that replaces it.
 pub(crate) struct ErasedIds(Vec<(UserId, String, String)>);
@@ -60,6 +62,7 @@ impl ErasedIds {
                 has_id || self.has(event.sender) || self.is_subject_of(&event)
             }
             Key::Original(_) | Key::Related(_) | Key::AccountData(_) => has_id,
+            Key::Alias(_) => self.has(AliasRow::from_bytes(value)?.creator),
             Key::ToDevice(_) => self.has(ToDeviceRow::from_bytes(value)?.sender),
             Key::UserSignature(key) => self.has(key.other),
             _ => false,
@@ -101,6 +104,7 @@ impl ErasedIds {
                 self.replace_in(&mut row.content);
                 context.put_invisible(key, &row);
             }
+            Key::Alias(_) => directory::erase_aliases(context, AliasRow::from_bytes(value)?.room)?,
             Key::ToDevice(key) => to_device::delete(context, key, &Row::from_bytes(value)?)?,
             Key::UserSignature(key) => context.delete_invisible(key),
             _ => {}
@@ -114,13 +118,16 @@ impl ErasedIds {
         key: at::Timeline,
         mut event: TimelineRow,
     ) -> Result<(), Fatal> {
+        let is_former_alias = event.kind == CANONICAL_ALIAS
+            && has_strict_deletion(&context.read())?
+            && !room_state::is_current(&context.read(), key.room, key.point, &event)?;
         let mut timeline = Timeline::require(context, key.room)?;
         let state_key = event.state_key.as_deref().unwrap_or_default();
         if self.has(event.sender) || self.0.iter().any(|(_, id, _)| state_key.contains(id)) {
             event = timeline.erase_words(key.point, event)?;
             event.transaction = None;
         }
-        if self.is_subject_of(&event) {
+        if self.is_subject_of(&event) || is_former_alias {
             let content = redacted_content(&event);
             timeline.replace_content(key.point, &mut event, &content)?;
         }

@@ -81,7 +81,7 @@ pub(crate) struct SentTransactionRow {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct AliasRow {
     pub(super) room: RoomId,
-    pub(super) creator: UserId,
+    pub(crate) creator: UserId,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]

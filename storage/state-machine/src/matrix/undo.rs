@@ -70,6 +70,7 @@ pub(crate) fn restore_room<V: View>(
             false => context.delete(at::RoomAlias { room, alias }),
         }
     }
+    directory::erase_aliases(context, room)?;
     directory::remove_lost_aliases(context, room)?;
     if listing.is_published {
         context.put(at::Published { room }, &PublishedRow {});

@@ -7,9 +7,12 @@ use crate::access::content::{ContentReader, decode_unrestricted};
 use crate::access::roles::RoomAccess;
 use crate::access::stays::History;
 use crate::accounts::erased;
+use crate::chat::messages::KIND_DEFAULT;
+use crate::chat::rooms::retained;
 use crate::engine::prelude::*;
 use crate::engine::version::{MODERATION, MODERATION_TOOLS, STAYS};
 use crate::entity::Message;
+use crate::policy::enforce::has_strict_deletion;
 use crate::policy::quota;
 use crate::{fields, names};
 
@@ -22,7 +25,8 @@ pub struct ReportRow {
     pub(crate) by: String,
     reason: String,
     at_ms: u64,
-    /// The message as it was when it was reported, so that its sender cannot destroy the evidence.
+    /// The message as it was when it was reported, so that its sender cannot destroy the evidence. Under
+    /// `strict_deletion` it loses its content with the message.
     pub(crate) copy: Since<5, Option<MessageRow>>,
     is_dismissed: Since<5, bool>,
     /// The reporter, whose name may have passed to another user.
@@ -262,8 +266,28 @@ impl ReportRow {
         })
     }
 
+    /// Removes what has been deleted for good since the report was made.
+    pub(crate) fn erase_deleted<V: View + ?Sized>(&mut self, read: &Reader<'_, V>) -> Result<(), Fatal> {
+        let (room, seq) = (self.room, self.seq);
+        self.redact_copy_like(read.unrestricted().row(at::Message { room, seq })?.as_ref());
+        self.room_name =
+            retained::find(read, room)?.map_or_else(|| erased::ERASED_NAME.to_owned(), |(row, _)| row.name);
+        Ok(())
+    }
+
+    /// Redacts the copy if the message is redacted or gone. The sender stays, because it decides who sees the report.
+    fn redact_copy_like(&mut self, message: Option<&MessageRow>) {
+        let redacted_at_ms = message.map_or(Some(self.at_ms), |row| row.redacted_at_ms);
+        if let (Some(copy), Some(at_ms)) = (&mut self.copy.0, redacted_at_ms) {
+            (copy.text, copy.attributes, copy.client_id, copy.mentions.0) = (None, None, None, None);
+            copy.files.0.clear();
+            copy.redacted_at_ms.get_or_insert(at_ms);
+            KIND_DEFAULT.clone_into(&mut copy.kind);
+        }
+    }
+
     pub(crate) fn entity<V: View + ?Sized>(
-        self,
+        mut self,
         content: &ContentReader<'_, V>,
         report: Revision,
     ) -> Result<Report, Fatal> {
@@ -271,6 +295,9 @@ impl ReportRow {
         // The room may have come back under another name.
         let name = content.read.row(at::Room { room })?.map(|row| row.name);
         let message = content.row(at::Message { room, seq })?.filter(|_| name.is_some());
+        if has_strict_deletion(&content.read)? {
+            self.redact_copy_like(message.as_ref());
+        }
         let name = name.unwrap_or(self.room_name);
         Ok(Report {
             report,

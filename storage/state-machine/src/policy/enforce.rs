@@ -100,3 +100,8 @@ impl<V: View + ?Sized> Reader<'_, V> {
         })
     }
 }
+
+/// Returns whether the policy has `strict_deletion`. It never has below cluster version 6.
+pub(crate) fn has_strict_deletion<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<bool, Fatal> {
+    Ok(read.row(at::Policy {})?.is_some_and(|policy| policy.strict_deletion.0))
+}

@@ -398,6 +398,9 @@ export class Room extends RoomRequests {
       case "delta":
       case "reaction":
         this.#timeline.apply(event);
+        if (this.#timeline.isOutdatedBy(event)) {
+          void this.reload(this.#summary);
+        }
         break;
       case "room": {
         const summary = withRoom(this.#summary, event.data);

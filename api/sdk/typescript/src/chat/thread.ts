@@ -219,6 +219,9 @@ export class Thread extends Store {
         this.#mentions = Math.max(this.#mentions - Number(this.#mentionsUser(reply)), 0);
       }
       this.#timeline.apply(event);
+      if (this.#timeline.isOutdatedBy(event)) {
+        void Promise.allSettled([this.reload()]);
+      }
       if (this.#root?.seq === event.data.seq && event.event !== "reaction") {
         this.#version += 1;
         this.#root =

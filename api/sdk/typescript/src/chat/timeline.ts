@@ -174,6 +174,14 @@ export class Timeline {
     }
   }
 
+  /** Returns whether a loaded message has lost a reaction whose key the event does not tell. */
+  isOutdatedBy(event: MessageEvent): boolean {
+    if (event.event !== "reaction" || event.data.key !== "(erased)" || event.data.count > 0) {
+      return false;
+    }
+    return Boolean(this.find(event.data.seq)?.reactions.length);
+  }
+
   #add(message: StoredMessage): void {
     if (message.thread !== undefined) {
       this.#replace(message.thread, (root) => applyReply(root, message));

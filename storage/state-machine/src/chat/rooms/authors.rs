@@ -9,11 +9,13 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::engine::prelude::*;
 use crate::engine::version::OWNERS;
+use crate::policy::enforce::has_strict_deletion;
 
 const TITLE: &str = "title";
 const ATTRIBUTES: &str = "attributes";
 
-/// The author of each value, by the hash of its path. What root has written has none.
+/// The author of each value, by the hash of its path. Values from before cluster version 6 have none. Neither has what
+/// root has written in its own rooms.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct RoomAuthorsRow(BTreeMap<u64, UserId>);
 
@@ -40,7 +42,7 @@ pub(super) fn record<V: View>(
     }
     let (key, before) = (at::RoomAuthors { room }, before.map(values).unwrap_or_default());
     let known = context.read().row(key)?.unwrap_or_default();
-    let caller = Some(context.caller.id).filter(|user| *user != UserId::ROOT);
+    let caller = Some(context.caller.id).filter(|user| *user != UserId::ROOT || after.created_by != UserId::ROOT);
     let author = |(path, value)| match before.get(&path) == Some(&value) {
         true => Some((path, *known.0.get(&path)?)),
         false => Some((path, caller?)),
@@ -60,11 +62,16 @@ pub(crate) fn record_title<V: View>(context: &mut Context<'_, V>, room: RoomId, 
     Ok(())
 }
 
-/// Removes the title and the attributes that the user wrote.
+/// Removes the title and the attributes that the user wrote. Under `strict_deletion`, those without an author count as
+/// the creator's.
 pub(crate) fn erase<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
     let (before, mut tail) = (context.read().room(room)?, context.read().tail(room)?);
-    let (RoomAuthorsRow(authors), mut after) = (context.read().require(at::RoomAuthors { room })?, before.clone());
-    let is_own = |path| authors.get(&path) == Some(&user);
+    let (RoomAuthorsRow(authors), mut after) = (
+        context.read().row(at::RoomAuthors { room })?.unwrap_or_default(),
+        before.clone(),
+    );
+    let creator = has_strict_deletion(&context.read())?.then_some(&before.created_by);
+    let is_own = |path| authors.get(&path).or(creator) == Some(&user);
     after.title.take_if(|_| is_own(path_of(0, TITLE)));
     after.attributes = after
         .attributes

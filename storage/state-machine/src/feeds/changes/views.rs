@@ -236,7 +236,7 @@ fn outside_rooms<V: View + ?Sized>(
             }
             Some(NamedObject::Service { service, instance }) => Some(Content::Service { service, instance }),
             Some(NamedObject::Election { election }) => Some(Content::Election(election)),
-            Some(NamedObject::DeletedRoom { .. }) | None => None,
+            Some(NamedObject::DeletedRoom { .. } | NamedObject::Erased(_)) | None => None,
         },
         _ => Some(Content::Nothing),
     })

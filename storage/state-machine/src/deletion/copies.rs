@@ -1,0 +1,100 @@
+//! Reports and the rows of feeds hold copies of names and messages. Under `strict_deletion`, each
+//! [erasure of the disks](crate::disk_erasure) first removes the copies of what is deleted.
+
+use crate::access::content::decode_unrestricted;
+use crate::accounts::erased::ERASED_NAME;
+use crate::bus::records;
+use crate::engine::prelude::*;
+use crate::engine::private_events::{PrivateEvent, PrivateEventRow};
+use crate::feeds::changes::{NamedObject, NamedRow};
+use crate::lists::keys::{Key, joined};
+use crate::moderation::reports::ReportRow;
+
+/// The last key that was read, filled up with zeros. The keys are shorter, so it lies between that key and the next.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+pub(crate) struct Cursor([u8; 32]);
+
+/// The number of names that one step reads, and that of reports, which are much larger.
+const NAMES_PER_STEP_MAX: usize = 512;
+const REPORTS_PER_STEP_MAX: usize = 32;
+
+const _: () = assert!(at::Own::TAG < at::Report::TAG && at::Report::TAG < at::Named::TAG);
+
+/// Does one step, and returns whether more are left. Changes from the revision `kept_from` on keep their names.
+pub(crate) fn erase_some<V: View>(
+    context: &mut Context<'_, V>,
+    cursor: &mut Cursor,
+    kept_from: Revision,
+) -> Result<bool, Stop> {
+    let [first, kept] = [Revision(0), kept_from].map(|rev| at::Named { rev, index: 0 }.encode(context.space));
+    for (range, limit) in [
+        (KeyGroup::all::<at::Own>().range(context.space), NAMES_PER_STEP_MAX),
+        (KeyGroup::all::<at::Report>().range(context.space), REPORTS_PER_STEP_MAX),
+        (first..kept, NAMES_PER_STEP_MAX),
+    ] {
+        let from = range.start.max(cursor.0.to_vec());
+        if from >= range.end {
+            continue;
+        }
+        let rows = context.state.scan(&from, &range.end, false, limit)?;
+        for (key, value) in &rows {
+            erase_in(context, key, value, kept_from)?;
+            *cursor = Cursor::default();
+            cursor.0[..key.len()].copy_from_slice(key);
+        }
+        if rows.len() == limit {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+fn erase_in<V: View>(context: &mut Context<'_, V>, key: &[u8], value: &[u8], kept_from: Revision) -> Result<(), Stop> {
+    match Key::decode(key).map(|(_, key)| key) {
+        Some(Key::Own(key @ at::Own { user, rev, .. })) if rev < kept_from => {
+            let mut row: PrivateEventRow = decode_unrestricted(value)?;
+            let (exists, name) = match &mut row.what {
+                PrivateEvent::Left { room } | PrivateEvent::Invitation { room, .. } => {
+                    (context.read_uncached(at::RoomName { name: room })?.is_some(), room)
+                }
+                PrivateEvent::Data { key } => (context.read_uncached(at::Data { user, key })?.is_some(), key),
+                PrivateEvent::Blocked { .. } | PrivateEvent::SessionEnded { .. } => return Ok(()),
+            };
+            if !exists && name != ERASED_NAME {
+                ERASED_NAME.clone_into(name);
+                context.put_invisible(key, &row);
+            }
+        }
+        Some(Key::Report(key)) => {
+            let mut row: ReportRow = decode_unrestricted(value)?;
+            row.erase_deleted(&context.read())?;
+            if row.to_bytes() != value {
+                context.put_invisible(key, &row);
+            }
+        }
+        Some(Key::Named(key)) => {
+            let NamedRow { named } = decode_unrestricted(value)?;
+            if names_deleted(context, &named)? {
+                let named = NamedObject::Erased(named.kind());
+                context.put_invisible(key, &NamedRow { named });
+            }
+        }
+        _ => {}
+    }
+    Ok(())
+}
+
+fn names_deleted<V: View>(context: &Context<'_, V>, named: &NamedObject) -> Result<bool, Stop> {
+    Ok(match named {
+        NamedObject::Record { collection, key } => {
+            records::find(&context.read(), collection, key, context.now_ms())?.is_none()
+        }
+        NamedObject::Service { service, instance } => {
+            let name = &joined(service, instance);
+            context.read_uncached(at::Instance { name })?.is_none()
+        }
+        NamedObject::Election { election } => context.read_uncached(at::Election { name: election })?.is_none(),
+        NamedObject::DeletedRoom { .. } => true,
+        NamedObject::Erased(_) => false,
+    })
+}
