@@ -59,6 +59,11 @@ pub struct DevicesRow {
     pub(crate) devices: Vec<Device>,
 }
 
+/// The first user whose existing devices are not in the index of exclusive addresses yet.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct AddressBackfillRow(pub(crate) UserId);
+
 pub(crate) fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<Device>, Fatal> {
     Ok(read.row(at::Devices { user })?.map_or(Vec::new(), |row| row.devices))
 }

@@ -1,6 +1,7 @@
 //! Sets the fields of the policy that end access sooner than released programs may expect. No preset changes them.
 
 use super::{Policy, UpdatePolicy};
+use crate::accounts::devices::AddressBackfillRow;
 use crate::accounts::grants::{ENDING_GRANTS, dismissal};
 use crate::engine::prelude::*;
 
@@ -36,6 +37,10 @@ impl Rules for UpdateStrictPolicy {
             context.put(at::Policy {}, &*policy);
             context.touch(Touched::Policy);
             dismissal::begin_sweep(context)?;
+        }
+        if policy.strict_grants.0 && !before.strict_grants.0 {
+            // The leader makes the existing devices exclusive.
+            context.put_invisible(at::AddressBackfill {}, &AddressBackfillRow(UserId(0)));
         }
         Ok(Applied::new(policy))
     }

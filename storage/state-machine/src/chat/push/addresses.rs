@@ -2,15 +2,18 @@
 //! notifications of its earlier user. That user's device is paused, and registering it again takes the address back.
 //!
 //! Only exclusive devices are in the index, and only they can lose their address. So a user cannot take away a web hook
-//! that many users share, and a registration changes the devices of at most one other user.
+//! that many users share, and a registration changes the devices of at most one other user. The policy's
+//! `strict_grants` makes all devices exclusive.
 
 use blake2::{Blake2b256, Digest};
 
 use super::{devices, has_devices};
+pub use crate::accounts::devices::AddressBackfillRow;
 use crate::accounts::devices::{Device, of_user};
 use crate::accounts::grants::ENDING_GRANTS;
 use crate::engine::prelude::*;
 use crate::engine::version::DEVICE_OPTIONS;
+use crate::policy;
 
 /// The number of users whose existing devices one step adds to the index.
 const USERS_PER_STEP_MAX: usize = 200;
@@ -22,11 +25,6 @@ pub struct AddressRow {
     user: UserId,
     rev: Revision,
 }
-
-/// The first user whose devices from before cluster version 5 are not in the index yet.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-#[non_exhaustive]
-pub struct AddressBackfillRow(UserId);
 
 /// Takes the address of a device that `user` has just registered from the other user who has it exclusively.
 pub(super) fn take<V: View>(context: &mut Context<'_, V>, user: UserId, device: &Device) -> Result<(), Fatal> {
@@ -90,6 +88,14 @@ pub(crate) fn continue_backfill<V: View>(context: &mut Context<'_, V>) -> Result
 
 fn index_existing<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     let mut devices = of_user(&context.read(), user)?;
+    let is_shared = |device: &Device| device.target.keys.is_none() && !device.exclusive.0;
+    if devices.iter().any(is_shared) && policy::current(&context.read())?.strict_grants.0 {
+        for device in &mut devices {
+            device.exclusive.0 |= is_shared(device);
+        }
+        devices::save(context, user, devices.clone())?;
+        context.touch(Touched::Data { user });
+    }
     // The newest registration of an address speaks for all of the user's devices with that address.
     devices.sort_by_key(|device| std::cmp::Reverse(device.rev));
     for device in devices.iter().filter(|device| device.is_exclusive()) {

@@ -7,7 +7,7 @@ use crate::accounts::devices::of_user;
 pub use crate::accounts::devices::{Device, DevicesRow, Target, WebPushKeys};
 use crate::engine::prelude::*;
 use crate::engine::version::{DEVICE_OPTIONS, NOTIFICATIONS};
-use crate::names;
+use crate::{names, policy};
 
 /// The maximum number of devices per user. A further one is refused.
 pub const DEVICES_MAX: usize = 20;
@@ -97,8 +97,9 @@ impl Rules for RegisterDevice {
             let devices_max = DEVICES_MAX as u64;
             return Err(Refusal::TooManyDevices { devices_max }.into());
         }
+        let is_exclusive = self.exclusive || policy::current(&context.read())?.strict_grants.0;
         let mut new = Device {
-            exclusive: Since(self.exclusive && self.target.keys.is_none()),
+            exclusive: Since(is_exclusive && self.target.keys.is_none()),
             at_least_once: Since(self.at_least_once),
             paused: Since(false),
             device: self.device,
@@ -208,7 +209,11 @@ impl Endpoints {
         // Of several devices with one endpoint, one that wants notifications at least once decides.
         devices.sort_by_key(|device| !device.at_least_once.0);
         let mut found = Self::default();
+        let is_strict = !devices.is_empty() && policy::current(read)?.strict_grants.0;
         for device in devices {
+            if is_strict && has_outlived_session(read, user, &device)? {
+                continue;
+            }
             if device.created_rev < rev && !device.paused.0 && !found.targets.contains(&device.target) {
                 if device.at_least_once.0 {
                     found.at_least_once.push((device.device, device.target.clone()));
@@ -218,6 +223,15 @@ impl Endpoints {
         }
         Ok(found)
     }
+}
+
+/// Returns whether the device exists only because of an issuer's `push_ttl`.
+fn has_outlived_session<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, device: &Device) -> Result<bool, Fatal> {
+    let Some(began) = device.session else { return Ok(false) };
+    Ok(match read.row(at::UserSession { user, began })? {
+        Some(row) => read.require(at::Session { token: row.token })?.terms.0.is_kept_for_push,
+        None => true,
+    })
 }
 
 /// Removes the user's devices that match `should_remove`. Returns whether there were any.

@@ -11,7 +11,7 @@ use crate::matrix::devices::to_device::ALL_SENDERS;
 use crate::matrix::devices::{self, DeviceRow};
 use crate::matrix::pushers::Pusher;
 use crate::matrix::{app_services, users};
-use crate::policy::enforce;
+use crate::policy::{self, enforce};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
@@ -177,11 +177,12 @@ impl Snapshot<'_> {
         for pusher in read.row(at::Pushers { user })?.unwrap_or_default().0 {
             let device = pusher.device.as_str();
             let token = read.require(at::MatrixDevice { user, device })?.token;
-            if !only_signed_in
-                || read
-                    .row(at::Session { token })?
-                    .is_some_and(|it| it.ends_ms() > self.who.now_ms && !pusher.is_paused.0)
-            {
+            let ends_ms = match read.row(at::Session { token })? {
+                Some(session) if policy::current(read)?.strict_grants.0 => session.expires_ms,
+                Some(session) => session.ends_ms(),
+                None => 0,
+            };
+            if !only_signed_in || (ends_ms > self.who.now_ms && !pusher.is_paused.0) {
                 pushers.push(pusher);
             }
         }
