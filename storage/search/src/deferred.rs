@@ -18,8 +18,9 @@ use crate::index::{COLUMNS, WORDS};
 
 /// Before this cluster version, a node may go back to a build that would never replace placeholders.
 pub(crate) const VERSION: u32 = 6;
-/// The bounds of a sender's share of one step, while a search waits or messages are deferred.
-pub(crate) const SHARE_BYTES_MIN: usize = 1 << 20;
+/// A sender's first share of one step, while a search waits or messages are deferred. Its bounds follow.
+pub(crate) const FIRST_SHARE_BYTES: usize = 1 << 20;
+const SHARE_BYTES_MIN: usize = 128 << 10;
 const SHARE_BYTES_MAX: usize = 8 << 20;
 /// A sender's share at other times. A full step of ordinary messages fits.
 pub(crate) const IDLE_SHARE_BYTES: usize = 64 << 20;
@@ -31,9 +32,14 @@ const BURST_PERIOD: Duration = Duration::from_secs(30);
 /// The only word of a placeholder. No text has this word. Its position is the size of the message.
 const MARKER: &str = "\0";
 
-/// Returns the share for the step after one that took this long.
-pub(crate) fn next_share(share: usize, took: Duration) -> usize {
-    let next = if took < STEP_TIME { share * 2 } else { share / 2 };
+/// Returns the share for the step after one that took this long. On a busy node, even the first share can take longer
+/// than a search waits. Only searches make it smaller than that, because small steps catch up slowly.
+pub(crate) fn next_share(share: usize, took: Duration, has_search_waited: bool) -> usize {
+    let next = match (took < STEP_TIME, has_search_waited) {
+        (true, _) => share * 2,
+        (false, true) => (share as f64 * STEP_TIME.div_duration_f64(took)) as usize,
+        (false, false) => FIRST_SHARE_BYTES.clamp(share / 2, share * 2),
+    };
     next.clamp(SHARE_BYTES_MIN, SHARE_BYTES_MAX)
 }
 
@@ -127,6 +133,14 @@ pub(crate) fn select(searcher: &Searcher, share: usize, count_max: u64) -> tanti
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn slow_steps_get_small_only_while_searches_wait() {
+        let next = |share, has_search_waited| next_share(share, STEP_TIME * 10, has_search_waited);
+        assert_eq!(next(FIRST_SHARE_BYTES, true), SHARE_BYTES_MIN);
+        assert_eq!(next(FIRST_SHARE_BYTES, false), FIRST_SHARE_BYTES);
+        assert_eq!(next(SHARE_BYTES_MIN, false), 2 * SHARE_BYTES_MIN);
+    }
 
     #[test]
     fn repeated_bursts_share_the_time_of_one_period() {

@@ -11,7 +11,7 @@ use quorate_state_machine::engine::query::{StateProgress, progress};
 use quorate_state_machine::engine::version::JOURNAL;
 use quorate_state_machine::{Epoch, Revision};
 
-use crate::deferred::{Bursts, SHARE_BYTES_MIN, next_share};
+use crate::deferred::{Bursts, FIRST_SHARE_BYTES, next_share};
 use crate::directory::IndexDirectory;
 use crate::handle::{IndexError, Shared, Status, catch_panic};
 use crate::index::Index;
@@ -98,7 +98,7 @@ fn run_indexer(
     // The revision that the running erasure covers.
     let mut erasing = None;
     let mut is_busy = false;
-    let (mut share, mut bursts) = (SHARE_BYTES_MIN, Bursts::default());
+    let (mut share, mut bursts) = (FIRST_SHARE_BYTES, Bursts::default());
     loop {
         if let Some(fault) = index.fault.get() {
             return Err(IndexError::Unusable(fault.clone()));
@@ -129,7 +129,7 @@ fn run_indexer(
         let is_throttled = shared.throttle.applies();
         let (began, mut commits) = (Instant::now(), false);
         if steps {
-            let (was_built, had_deferred) = (mark.is_built(), mark.has_deferred);
+            let (was_built, had_deferred, indexed) = (mark.is_built(), mark.has_deferred, mark.revision);
             step(shared, &mut writer, &mut mark, &now, share)?;
             commits = writer.has_changes || (writer.messages() > 0 && stored_at.elapsed() >= PROGRESS_SAVE_INTERVAL);
             if commits {
@@ -140,8 +140,8 @@ fn run_indexer(
                 bursts.count_step(began, began.elapsed());
             }
             share = match mark.has_deferred {
-                true => next_share(share, began.elapsed()),
-                false => SHARE_BYTES_MIN,
+                true => next_share(share, began.elapsed(), shared.throttle.wanted() > indexed),
+                false => FIRST_SHARE_BYTES,
             };
             if mark.is_built() && !was_built {
                 tracing::info!(messages = writer.messages(), "the search index is built");
