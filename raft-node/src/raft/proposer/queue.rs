@@ -18,6 +18,9 @@ const BYTES_MAX: usize = 60 << 20;
 const SHORT_COMMANDS_MAX: usize = 1024;
 const SHORT_BYTES_MAX: usize = 256 << 10;
 const SHORT_AGE_MAX: Duration = Duration::from_millis(100);
+/// While fewer users wait, a slow queue takes one command of each further user. Bytes alone would refuse one long
+/// message behind another user's hundreds of short ones.
+const FEW_USERS: usize = 8;
 
 /// `None` stands for all callers who are not known.
 pub(crate) type User = Option<UserId>;
@@ -87,10 +90,11 @@ impl<T> Queue<T> {
     /// Adds the user's command, and returns the commands that are refused.
     ///
     /// A full or slow queue takes the command only if another user has at least twice as many bytes waiting. In a full
-    /// queue, that user's newest commands give way.
+    /// queue, that user's newest commands give way. [`FEW_USERS`] has an exception.
     pub(super) fn push(&mut self, user: User, new: Waiting<T>, is_slow: bool) -> Vec<T> {
         let own = self.lines.get(&user).map_or(0, |line| line.bytes) + new.bytes;
-        if is_slow && self.by_bytes.last().is_some_and(|(most, _)| *most < 2 * own) {
+        let is_one_of_few = self.lines.len() < FEW_USERS && !self.lines.contains_key(&user);
+        if is_slow && !is_one_of_few && self.by_bytes.last().is_some_and(|(most, _)| *most < 2 * own) {
             return vec![new.command];
         }
         let mut refused = Vec::new();
@@ -178,6 +182,14 @@ mod tests {
         let own = std::iter::from_fn(|| queue.pop()).filter(|number| *number != full);
         assert!(own.eq(0..full - 1));
         assert_eq!((queue.bytes, queue.lines.len(), queue.by_bytes.len()), (0, 0, 0));
+    }
+
+    #[test]
+    fn a_queue_that_one_user_has_made_slow_takes_a_long_message_of_another() {
+        let mut queue = Queue::default();
+        assert!((0..1100).all(|number| push(&mut queue, 1, number, 100, false).is_empty()));
+        assert!(push(&mut queue, 2, 1100, 60_000, true).is_empty());
+        assert_eq!(push(&mut queue, 2, 1101, 60_000, true), [1101]);
     }
 
     #[test]
