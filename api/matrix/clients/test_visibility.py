@@ -2,7 +2,7 @@
 
 import pytest
 
-from people import APIS, CLIENT, User, ok
+from people import APIS, CLIENT, CLIENT_V1, User, ok
 
 
 def memberships(user, room, *others):
@@ -72,3 +72,43 @@ def test_the_preview_of_a_room_has_no_events_of_other_rooms_and_no_encrypted_one
     message = ada.say(room, "Tea?")
     chunk = ada.get(f"{CLIENT}/events", room_id=room.id, timeout=0, **{"from": since})["chunk"]
     assert [event["event_id"] for event in chunk if "event_id" in event] == [message.event_id]
+
+
+def test_a_member_neither_reads_nor_removes_the_pin_of_a_hidden_message(ada, bob):
+    room = ada.matrix.create_room("joined", state_default=0)
+    hidden = ada.say(room, "Secret")
+    ok(ada.v1.pin(hidden))
+    ada.add(room, bob)
+    shown = ada.say(room, "Tea?")
+    ok(bob.matrix.pin(shown))
+    pins = [user.state(room)["m.room.pinned_events", ""]["pinned"] for user in (ada, bob)]
+    assert pins == [[hidden.event_id, shown.event_id], [shown.event_id]]
+    assert hidden.event_id not in str([bob.events(room), bob.get(f"{room.matrix}/state")])
+
+
+def test_a_hidden_reply_does_not_move_its_thread(ada, bob):
+    room = ada.matrix.create_room("joined")
+    ada.add(room, bob)
+    roots = [ada.say(room, body) for body in ("Tea?", "Coffee?")]
+    replies = [ada.say(room, "Yes", root) for root in roots]
+    ok(bob.v1.leave(room))
+    hidden = ada.say(room, "Secret", roots[0])
+    ada.add(room, bob)
+    first = bob.get(f"{room.v1}/threads", limit=1)
+    threads = first["threads"] + bob.get(f"{room.v1}/threads", cursor=first["next_cursor"])["threads"]
+    assert [(it["last_seq"], it["read"]) for it in threads] == [(reply.seq, reply.seq) for reply in replies[::-1]]
+    chunk = bob.get(f"{CLIENT_V1}/rooms/{room.id}/threads")["chunk"]
+    assert [event["event_id"] for event in chunk] == [root.event_id for root in roots[::-1]]
+    assert bob.request("PUT", f"{room.v1}/threads/{roots[0].seq}/read", {"seq": hidden.seq}).is_client_error
+
+
+def test_the_redaction_of_an_ignored_moderator_arrives_without_its_reason(ada, bob):
+    room = ada.matrix.create_room()
+    ada.add(room, bob)
+    message = bob.say(room, "Tea?")
+    ok(bob.request("PUT", f"/v1/me/blocked/{ada.name}"))
+    since = bob.sync()["next_batch"]
+    ok(ada.request("PUT", f"{room.matrix}/redact/{message.event_id}/first", {"reason": "Rude"}))
+    assert "Rude" not in str(bob.event(message))
+    [redaction] = bob.sync(since)["rooms"]["join"][room.id]["timeline"]["events"]
+    assert (redaction["redacts"], redaction["content"]) == (message.event_id, {})

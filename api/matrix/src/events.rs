@@ -235,8 +235,8 @@ impl Ignored {
             .collect()
     }
 
-    /// State events are never hidden, because the client needs them.
+    /// State events and redactions are never hidden, because the client needs them.
     pub(crate) fn hides(&self, event: &Event) -> bool {
-        event.state_key.is_none() && self.has(&event.sender)
+        event.state_key.is_none() && event.redacts.is_none() && self.has(&event.sender)
     }
 }

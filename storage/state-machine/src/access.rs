@@ -7,6 +7,7 @@ pub mod event_ids;
 pub mod event_kinds;
 pub(crate) mod history;
 pub(crate) mod levels;
+pub(crate) mod pinned;
 pub(crate) mod roles;
 pub(crate) mod room_state;
 pub(crate) mod rooms;

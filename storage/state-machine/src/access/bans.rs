@@ -2,6 +2,7 @@
 
 use crate::accounts::former_accounts;
 use crate::engine::prelude::*;
+use crate::policy;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct BanRow {
@@ -35,6 +36,11 @@ pub(crate) fn check<V: View + ?Sized>(
         }
         None => Ok(()),
     }
+}
+
+/// Returns whether only the moderators of a native room may learn who is banned from it. Never below cluster version 6.
+pub(crate) fn are_private<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<bool, Fatal> {
+    Ok(policy::current(read)?.strict_grants.0)
 }
 
 /// Refuses to add or invite `user` if they are banned from the room.

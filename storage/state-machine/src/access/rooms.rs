@@ -3,6 +3,7 @@
 use crate::access::bans;
 use crate::access::event_ids::parse_room_id;
 use crate::access::event_kinds::JOIN_RULES;
+use crate::access::history::Membership;
 use crate::access::room_state::{self, state_content};
 use crate::access::stays::History;
 use crate::engine::prelude::*;
@@ -149,6 +150,25 @@ pub(crate) fn is_direct_name(name: &str) -> bool {
         .strip_prefix(DIRECT_NAME_PREFIX)
         .map(|rest| rest.split(':').all(is_number));
     parts == Some(true)
+}
+
+/// Returns whether the caller may see the name and avatar of a room: they are in it, are invited or may join.
+/// `is_shown_to_all` says whether the room shows them to other users too.
+pub(crate) fn may_preview<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    name: &str,
+    found: &RoomNameRow,
+    is_shown_to_all: bool,
+) -> Result<bool, Fatal> {
+    let (room, user) = (found.room, who.id);
+    let own = read.row(at::MatrixMember { user, room })?.map(|own| own.membership);
+    if matches!(own, Some(Membership::Join | Membership::Invite)) {
+        return Ok(read.require(at::MatrixRoom { room })?.deleted.is_none());
+    }
+    let is_welcome = who.rights.public_rooms && (found.is_open() || is_shown_to_all)
+        || !who.is_guest && may_join_restricted(read, who, found)?;
+    Ok(is_welcome && split_fatal(bans::check(read, who, name, found))?.is_ok())
 }
 
 /// The maximum number of rooms in a restricted join rule that are searched for the user.

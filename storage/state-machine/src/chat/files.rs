@@ -70,8 +70,6 @@ pub(crate) struct FileRow {
     retained_avatars: Since<6, u64>,
     /// The hashes of the items of its sender's account data that name the file. They give nobody access to it.
     items: Since<6, Vec<u64>>,
-    /// Whether events name the file in more rooms than are counted, as with a sticker. It is then kept for good.
-    is_uncounted: Since<6, bool>,
 }
 
 /// The total size and number of a user's files.
@@ -128,7 +126,6 @@ impl Rules for AddFile {
             is_kept: Since(false),
             retained_avatars: Since(0),
             items: Since::default(),
-            is_uncounted: Since(false),
         };
         references::put(context, row);
         context.touch(Touched::Files);

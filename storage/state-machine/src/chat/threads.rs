@@ -3,6 +3,7 @@
 //! (`reading`), followers (`following`) and unread counts (`unread`).
 
 mod following;
+mod order;
 mod reading;
 mod trimming;
 mod unread;
@@ -11,6 +12,7 @@ pub use self::following::FollowThread;
 pub(crate) use self::following::{
     FollowRow, FollowerRow, follow_on_edit, followed_at, followers_among, possible_followers,
 };
+pub(crate) use self::order::latest;
 pub(crate) use self::reading::last_reply_through;
 pub use self::reading::{ReadThread, ThreadReadRow};
 use self::trimming::RemovedRoot;
@@ -259,7 +261,7 @@ fn render<V: View + ?Sized>(
         },
         replies,
         last_seq,
-        read: progress.read,
+        read: order::readable_through(content, (room, thread), progress.read)?.unwrap_or_default(),
         unread: progress.unread,
         following: read.row(at::Follow { room, user, thread })?.is_some(),
         mentions: match member.filter(|_| progress.read < row.last_seq) {
@@ -281,8 +283,9 @@ pub struct ListThreads {
 impl TypedQuery for ListThreads {
     type Answer = ListPage<Thread, Seq>;
 
+    /// Returns true, because the last replies of many threads may be hidden.
     fn may_take_long(&self) -> bool {
-        is_long(self.limit.saturating_mul(8))
+        true
     }
 
     fn check(&self) -> Result<(), Rejection> {
@@ -293,15 +296,13 @@ impl TypedQuery for ListThreads {
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
         let (found, history) = read.readable_room(who, &self.room)?;
         let room = found.room;
-        let (first, limit) = (history.apply_to(read.tail(room)?).first_seq, self.limit as usize);
-        let [from, to] = [first, self.after.unwrap_or(Seq(u64::MAX))].map(|seq| at::LastAnswer { room, seq });
-        let (rows, mut items) = (read.rows(from..to, true, limit + 1)?, Vec::new());
-        for &(_, LastReplyRow { thread }) in rows.iter().take(limit) {
+        let (before, limit) = (self.after.unwrap_or(Seq(u64::MAX)), self.limit as usize);
+        let (rows, mut items) = (latest(&read.within(&history), room, before, limit + 1)?, Vec::new());
+        for &(_, thread) in rows.iter().take(limit) {
             let row = read.require(at::Thread { room, seq: thread })?;
             items.push(render(&read.within(&history), room, &self.room, thread, row, who)?);
         }
-        items.retain(|thread| thread.replies > 0);
-        let next = (rows.len() > limit).then(|| rows[limit - 1].0.seq);
+        let next = (rows.len() > limit).then(|| rows[limit - 1].0);
         Ok(ListPage { items, next })
     }
 }

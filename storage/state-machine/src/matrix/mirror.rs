@@ -236,7 +236,7 @@ fn before_redaction<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Se
     Ok(())
 }
 
-/// Removes the events before the revision, except the state. Replaced state loses its text. Retention calls it.
+/// Removes the events before the revision, except the state. Ended state loses its words. Retention calls it.
 fn trim<V: View>(context: &mut Context<'_, V>, room: RoomId, before: Revision) -> Result<(), Fatal> {
     let Some(mut timeline) = Timeline::open(context, room)? else {
         return Ok(());
@@ -258,8 +258,9 @@ fn trim<V: View>(context: &mut Context<'_, V>, room: RoomId, before: Revision) -
             if event.state_key.is_none() {
                 timeline.release_files(key.point, &event)?;
                 timeline.context.delete_invisible(key);
-            } else if timeline.context.version >= OWNERS {
-                bytes_left = bytes_left.saturating_sub(timeline.empty_replaced(&event)?);
+            }
+            if timeline.context.version >= OWNERS {
+                bytes_left = bytes_left.saturating_sub(timeline.expire_state(key.point, &event)?);
             }
         }
     }

@@ -4,7 +4,7 @@
 //! extra lookup.
 
 pub use crate::access::bans::BanRow;
-use crate::access::bans::bans_of;
+use crate::access::bans::{are_private, bans_of};
 use crate::access::roles::RoomAccess;
 use crate::accounts::blocks;
 use crate::accounts::former_accounts;
@@ -119,7 +119,14 @@ impl Rules for BanUser {
             context.touch(Touched::Left { room, user });
         }
         let banned = is_banned;
-        context.emit_and_record(room, EventBody::Banned { user: name, banned })?;
+        if found.is_matrix.0 || !are_private(&context.read())? {
+            context.emit_and_record(room, EventBody::Banned { user: name, banned })?;
+        } else if member.is_some() && banned {
+            context.emit_and_record(room, EventBody::Member { user: name, role: None })?;
+        } else {
+            // Streams get only recorded events. This one makes them check their reader's access.
+            context.emit(room, EventBody::Banned { user: name, banned });
+        }
         context.announce(Change::MemberChanged(room, user))?;
         Ok(Applied::new(Changed))
     }

@@ -214,3 +214,22 @@ fn a_deleted_file_counts_against_the_quota_until_it_leaves_the_bucket() {
         assert_eq!(response.is_ok(), is_accepted, "{line}: {response:?}");
     }
 }
+
+#[test]
+fn a_sticker_in_very_many_rooms_opens_only_for_their_members() {
+    let mut world = World::default();
+    let mut script = "raise-version 6;create-user ada;create-user ben;create-user cyd;matrix-enable x;".to_owned();
+    script += "@ada upload 1 cat;@ada matrix-keep 1";
+    for room in 1..=205 {
+        script += &format!(";@ada create-room r{room} group");
+        if room != 202 {
+            script += &format!(r#";@ada matrix-send {room} org.example {{"url":"mxc://x/{}"}}"#, id(1));
+        }
+    }
+    script += ";put-member r202 ben;put-member r202 cyd;put-member r204 ben";
+    for line in script.split(';') {
+        crate::bus::run(&mut world, 0, line).response.expect(line);
+    }
+    let opens = |user: &str| world.query(Caller::User(user.to_owned()), get(1)).answer.is_ok();
+    assert_eq!(["ben", "cyd"].map(opens), [true, false]);
+}

@@ -96,6 +96,7 @@ scripts! {
     locks
     look_alikes
     matrix_audit matrix_devices matrix_enable matrix_erasure matrix_hidden_changes matrix_rooms matrix_services
+    matrix_ended
     members
     names
     news

@@ -3,10 +3,9 @@
 
 use super::references::{FILE_ROOMS_MAX, FileRoomRow};
 use super::{File, FileRow, LinkKey};
-use crate::access::bans;
 use crate::access::event_kinds::AVATAR;
 use crate::access::room_state::state_event;
-use crate::access::rooms::may_join_restricted;
+use crate::access::rooms::may_preview;
 use crate::access::stays::History;
 use crate::chat::history::visibility;
 use crate::engine::file_id::FileId;
@@ -19,6 +18,8 @@ use crate::policy::enforce;
 
 /// An avatar of more users than this tells nothing about one of them, so everybody may read it.
 const AVATAR_USERS_MAX: u64 = 10;
+/// The maximum number of the caller's rooms that are compared with those of a file. Further ones give no access.
+const OWN_ROOMS_MAX: usize = 1000;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetFile {
@@ -84,12 +85,12 @@ fn has_lost_references<V: View + ?Sized>(read: &Reader<'_, V>, row: &FileRow) ->
         file,
         room: RoomId(room),
     });
-    for (key, _) in read.rows(from..to, false, row.rooms as usize)? {
+    for (key, _) in read.rows(from..to, false, FILE_ROOMS_MAX as usize)? {
         if read.row(at::RetainedRoom { room: key.room })?.is_none() {
             return Ok(false);
         }
     }
-    Ok(true)
+    Ok(row.rooms <= FILE_ROOMS_MAX)
 }
 
 /// Returns the refusal for a file that the caller may not read. A guest does not learn that it exists.
@@ -137,16 +138,14 @@ pub(super) fn may_read_as_user<V: View + ?Sized>(
         role: UserRole::User,
         ..who.clone()
     };
-    for (key, value) in read.pairs(&KeyGroup::of::<at::FileRoom>(row.file.id), FILE_ROOMS_MAX as usize)? {
-        let room = at::FileRoom::decode(&key)?.room;
+    for (key, here) in rooms_to_check(read, who.id, row)? {
         // Skip a deleted room. It stays in the file's list of rooms until a `SweepFiles` command removes it.
-        let Some(room) = read.row(at::Room { room })? else {
+        let Some(room) = read.row(at::Room { room: key.room })? else {
             continue;
         };
         let found = read.require(at::RoomName { name: &room.name })?;
         let is_inside =
             split_fatal(read.check_room_access(&plain, &room.name, &found))?.is_ok() && !plain.used_admin_access.take();
-        let (key, here) = (at::FileRoom::decode(&key)?, FileRoomRow::from_bytes(&value)?);
         let history = match is_inside {
             true => Some(History::of(read, &plain, &found)?),
             false if read.version()? < OWNERS || who.is_root() => None,
@@ -160,6 +159,40 @@ pub(super) fn may_read_as_user<V: View + ?Sized>(
         }
     }
     Ok(false)
+}
+
+/// Returns the first rooms that refer to the file, and of the others those in which the user has a member event.
+pub(super) fn rooms_to_check<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    user: UserId,
+    row: &FileRow,
+) -> Result<Vec<(at::FileRoom, FileRoomRow)>, Fatal> {
+    let (file, end) = (row.file.id, RoomId(u64::MAX));
+    let of_file = |room, limit| {
+        read.rows(
+            at::FileRoom { file, room }..at::FileRoom { file, room: end },
+            false,
+            limit,
+        )
+    };
+    let mut rooms = of_file(RoomId(0), FILE_ROOMS_MAX as usize)?;
+    let Some((last, _)) = rooms.last().filter(|_| row.rooms > FILE_ROOMS_MAX) else {
+        return Ok(rooms);
+    };
+    // Both lists are ordered by room, so each skips what the other lacks.
+    let mut next = RoomId(last.room.0 + 1);
+    for _ in 0..OWN_ROOMS_MAX {
+        let [from, to] = [next, end].map(|room| at::MatrixMember { user, room });
+        let Some((own, _)) = read.rows(from..to, false, 1)?.pop() else {
+            break;
+        };
+        let Some((key, here)) = of_file(own.room, 1)?.pop() else {
+            break;
+        };
+        rooms.extend((key.room == own.room).then_some((key, here)));
+        next = key.room.max(RoomId(own.room.0 + 1));
+    }
+    Ok(rooms)
 }
 
 /// Returns whether the file is the avatar of a user whom the policy shows to the caller.
@@ -196,14 +229,10 @@ fn is_in_preview<V: View + ?Sized>(
     (name, found): (&str, &RoomNameRow),
     file: FileId,
 ) -> Result<bool, Fatal> {
-    let (room, user) = (found.room, who.id);
+    let room = found.room;
     let Some((point, _)) = state_event(read, room, AVATAR, "")? else {
         return Ok(false);
     };
-    let is_shown = read.row(at::Invitation { room, user })?.is_some()
-        || who.rights.public_rooms && (found.is_open() || read.row(at::Published { room })?.is_some())
-        || !who.is_guest && may_join_restricted(read, who, found)?;
-    Ok(is_shown
-        && read.row(at::FileEvent { room, file, point })?.is_some()
-        && split_fatal(bans::check(read, who, name, found))?.is_ok())
+    let is_published = read.row(at::Published { room })?.is_some();
+    Ok(read.row(at::FileEvent { room, file, point })?.is_some() && may_preview(read, who, name, found, is_published)?)
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::access::may_read_as_user;
-use super::references::{self, FILE_ROOMS_MAX, FORWARDED_MAX, RoomFileRow};
+use super::references::{self, FORWARDED_MAX, RoomFileRow};
 use super::{FileRoomRow, FileRow};
 use crate::access::content::ContentKey;
 use crate::access::event_ids::Point;
@@ -62,18 +62,14 @@ pub(crate) fn attach<V: View>(
         if is_attachment || !is_allowed {
             continue;
         }
-        if known.is_some() || row.rooms < FILE_ROOMS_MAX {
-            let mut here = known.unwrap_or_default();
-            here.events.0 += 1;
-            here.is_forwarded.0 = !is_own && known.is_none_or(|known| known.is_forwarded.0);
-            row.rooms += u64::from(known.is_none());
-            context.put(at::FileRoom { file, room }, &here);
-            context.put(at::RoomFile { room, file }, &RoomFileRow {});
-            context.put(at::FileEvent { room, file, point }, &FileEventRow {});
-            attached.push(file);
-        } else if is_own || row.is_kept.0 {
-            (row.is_kept.0, row.is_uncounted.0) = (true, true);
-        }
+        let mut here = known.unwrap_or_default();
+        here.events.0 += 1;
+        here.is_forwarded.0 = !is_own && known.is_none_or(|known| known.is_forwarded.0);
+        row.rooms += u64::from(known.is_none());
+        context.put(at::FileRoom { file, room }, &here);
+        context.put(at::RoomFile { room, file }, &RoomFileRow {});
+        context.put(at::FileEvent { room, file, point }, &FileEventRow {});
+        attached.push(file);
         references::end_keeping(context, &mut row)?;
         references::put(context, row);
         context.touch(Touched::Files);
@@ -86,7 +82,7 @@ pub(crate) fn attach<V: View>(
 
 /// Brings an upload from before cluster version 6 under the rules for references, if its uploader has sent it.
 pub(crate) fn close_if_sent<V: View>(context: &mut Context<'_, V>, mut row: FileRow) -> Result<(), Fatal> {
-    if !row.is_kept.0 || row.is_uncounted.0 {
+    if !row.is_kept.0 {
         return Ok(());
     }
     let (read, file) = (context.read(), row.file.id);

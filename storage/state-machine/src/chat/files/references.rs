@@ -9,8 +9,8 @@ use crate::engine::owner_index;
 use crate::engine::prelude::*;
 use crate::engine::version::{AVATAR_ACCESS, DISK_ERASURE, FILES};
 
-/// The maximum number of rooms that may refer to one file. It bounds the cost of an access check. Further rooms are
-/// refused.
+/// An access check reads this many of a file's rooms, and beyond them only the caller's own. A message cannot bring the
+/// file into a further room. Other Matrix events can, as a sticker does.
 pub(super) const FILE_ROOMS_MAX: u64 = 200;
 /// The maximum number of other users' files that one send may bring into a room, because each needs an access check.
 pub(super) const FORWARDED_MAX: u64 = 20;
@@ -108,7 +108,7 @@ pub(crate) fn keep<V: View>(context: &mut Context<'_, V>, file: FileId) -> Resul
 
 /// Stops keeping an upload that the caller has uploaded and now names. The migration must first count its older references.
 pub(super) fn end_keeping<V: View>(context: &Context<'_, V>, row: &mut FileRow) -> Result<(), Fatal> {
-    if row.is_kept.0 && !row.is_uncounted.0 && row.sender == context.caller.id {
+    if row.is_kept.0 && row.sender == context.caller.id {
         row.is_kept.0 = !owner_index::is_complete(&context.read())?;
     }
     Ok(())
@@ -245,7 +245,7 @@ fn count_room<V: View>(
         row.rooms += 1;
         context.put(at::RoomFile { room, file }, &RoomFileRow {});
     }
-    let ends_keeping = row.is_kept.0 && !row.is_uncounted.0 && row.sender == context.caller.id;
+    let ends_keeping = row.is_kept.0 && row.sender == context.caller.id;
     if here.is_none() || ends_keeping {
         row.is_kept.0 &= !ends_keeping;
         put(context, row);

@@ -77,7 +77,7 @@ impl Rules for DeleteFile {
                 false => access::unreadable(who, file),
             });
         }
-        check_not_blocked(&read, who, file)?;
+        check_not_blocked(&read, who, &row)?;
         context.check_conditions(None)?;
         remove_now(context, &row)?;
         step(context, file, RemovedFileRow::default())?;
@@ -89,12 +89,11 @@ impl Rules for DeleteFile {
 fn check_not_blocked<V: View + ?Sized>(
     read: &Reader<'_, V>,
     who: &AuthenticatedCaller,
-    file: FileId,
+    file: &FileRow,
 ) -> Result<(), Stop> {
-    for (key, value) in read.pairs(&KeyGroup::of::<at::FileRoom>(file), references::FILE_ROOMS_MAX as usize)? {
-        let room = at::FileRoom::decode(&key)?.room;
+    for (at::FileRoom { room, .. }, here) in access::rooms_to_check(read, who.id, file)? {
         if let Some(row) = read.row(at::Room { room })?
-            && !FileRoomRow::from_bytes(&value).map_err(Fatal::from)?.is_forwarded.0
+            && !here.is_forwarded.0
             && read.member(room, who.id, &who.name)?.is_some()
         {
             blocks::check_direct(read, who, &read.require(at::RoomName { name: &row.name })?)?;

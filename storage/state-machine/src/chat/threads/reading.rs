@@ -2,12 +2,13 @@
 
 use std::ops::Range;
 
-use super::{ReplyRow, ThreadRow, require_thread};
+use super::{ReplyRow, ThreadRow, readable_replies, require_thread};
 use crate::access::bans;
+use crate::access::stays::History;
 use crate::chat::mentions::{self, MessageLocation};
 use crate::chat::receipts::ReadState;
 use crate::engine::prelude::*;
-use crate::engine::version::RECEIPTS;
+use crate::engine::version::{RECEIPTS, STAYS};
 use crate::names;
 
 /// Each time a member reads a thread, this many of the member's oldest receipts and followed threads are checked. Those
@@ -162,9 +163,21 @@ impl Rules for ReadThread {
             return Err(Refusal::NotAMember { room: self.room }.into());
         };
         context.check_conditions(Some(member.rev))?;
-        if self.seq > all.last_seq {
-            let (seq, last) = (self.seq, all.last_seq);
-            return Err(Refusal::NoMessageYet { seq, last }.into());
+        // A Matrix receipt names any event, so the last reply before it may be hidden.
+        let history = match context.version >= STAYS && !context.writes_own_events() {
+            true => History::of(&read, &context.caller, &found)?,
+            false => History::UNRESTRICTED,
+        };
+        let (_, last) = readable_replies(&read.within(&history), (room, thread), &all)?;
+        if last == Seq(0) {
+            return Err(Refusal::NoThread {
+                room: self.room,
+                seq: thread,
+            }
+            .into());
+        }
+        if self.seq > last {
+            return Err(Refusal::NoMessageYet { seq: self.seq, last }.into());
         }
         let Some(receipt) = last_reply_through(&read, (room, thread), self.seq)? else {
             return Ok(Applied::new(Changed));

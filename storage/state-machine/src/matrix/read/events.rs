@@ -6,7 +6,9 @@ use super::{RoomView, Snapshot};
 use crate::access::content::ContentKey;
 use crate::access::event_ids::{EventId, Point};
 use crate::access::event_kinds::{MESSAGE, MESSAGES, REDACTION};
+use crate::access::pinned;
 use crate::access::room_state::{StoredContent, TimelineRow, Transaction};
+use crate::accounts::blocks;
 use crate::chat::history::visibility;
 use crate::engine::prelude::*;
 use crate::engine::streaming::Streaming;
@@ -249,7 +251,7 @@ impl RoomView<'_> {
             StoredContent::Inline(_) if self.hides(point, &row)? || self.redacts_hidden_event(point, &row)? => {
                 return Ok(Vec::new());
             }
-            StoredContent::Inline(_) => return Ok(vec![self.snapshot.inline_event(room, point, row)?]),
+            StoredContent::Inline(_) => return Ok(vec![self.inline_event(point, row)?]),
             StoredContent::Related(seq, relation) => (seq, relation),
         };
         let mut event = self.snapshot.inline_event(room, point, row)?;
@@ -262,6 +264,19 @@ impl RoomView<'_> {
             return Ok(Vec::new());
         }
         Ok(vec![event])
+    }
+
+    /// Converts a row that has its own content, and leaves out the parts that are not for the caller.
+    pub(super) fn inline_event(&self, point: Point, row: TimelineRow) -> Result<Event, Fatal> {
+        let Snapshot { read, who, .. } = self.snapshot;
+        let mut row = pinned::without_hidden(row, self.id, &self.history);
+        let has_reason = row.redacts.is_some() && row.inline_content() != "{}";
+        if has_reason && blocks::is_blocked(read, row.sender, who.id)? {
+            row.content = StoredContent::Inline("{}".to_owned());
+        } else if self.is_for_moderators(point, &row)? {
+            row.content = StoredContent::Inline(r#"{"membership":"leave"}"#.to_owned());
+        }
+        self.snapshot.inline_event(self.id, point, row)
     }
 
     /// Returns whether this is the redaction of a hidden event that is no message. The caller may have a state event from
@@ -340,7 +355,7 @@ impl RoomView<'_> {
         let (snapshot, room) = (self.snapshot, self.id);
         let row = self.content().row(at::Timeline { room, point })?;
         let redaction = match row.filter(|row| row.kind == REDACTION) {
-            Some(row) => snapshot.inline_event(room, point, row)?,
+            Some(row) => self.inline_event(point, row)?,
             // Clients need a redaction even if it is from before Matrix was enabled, or they may not read it.
             None => snapshot.new_event(EventId::new(room, point), event.sender_number, event.at_ms, REDACTION)?,
         };

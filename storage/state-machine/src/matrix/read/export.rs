@@ -4,7 +4,9 @@ use serde_json::{Value, json};
 
 use crate::access::content::decode_unrestricted;
 use crate::access::event_ids::{EventId, Point, room_id};
+use crate::access::pinned;
 use crate::access::room_state::{self, StoredContent, TimelineRow, parse};
+use crate::access::stays::History;
 use crate::engine::owner_index::{OwnedRows, Owner};
 use crate::engine::prelude::*;
 use crate::lists::keys::Key;
@@ -95,6 +97,7 @@ fn item<V: View + ?Sized>(
         }
         Key::Timeline(at::Timeline { room, point }) if read.has_room(room)? => {
             let row: TimelineRow = decode_unrestricted(value)?;
+            let row = pinned::without_hidden(row, room, &History::of_user(read, user, room)?);
             let related = match row.content {
                 _ if row.sender != user => return Ok(None),
                 StoredContent::Related(seq, relation) => {

@@ -1,13 +1,15 @@
 //! Decides who sees an invitation in a native room: the invited user, and those whom the power levels showed as
 //! moderators when it was sent. Root sees all, because it reads for bridges and pushers.
+//! The policy can extend that to bans. The others then see a banned member leave.
 //!
 //! A sync cannot withdraw an event or add an earlier one. So a later role in the room must not change which events show.
 
 use super::RoomView;
 use crate::access::event_ids::Point;
 use crate::access::event_kinds::{MEMBER, POWER_LEVELS};
-use crate::access::levels;
+use crate::access::history::Membership;
 use crate::access::room_state::{self, TimelineRow, state_event};
+use crate::access::{bans, levels};
 use crate::engine::prelude::*;
 use crate::entity::Role;
 
@@ -18,28 +20,46 @@ pub(super) struct RoleSince {
     role: Role,
 }
 
+fn membership(event: &TimelineRow) -> Option<Membership> {
+    Membership::parse(room_state::parse(event.inline_content())["membership"].as_str()?)
+}
+
 impl RoomView<'_> {
-    /// Returns whether the event is an invitation, or the end of one, that the caller must not learn of.
+    /// Returns whether the event is an invitation or a ban, or the end of one, that the caller must not learn of.
     pub(super) fn hides(&self, point: Point, event: &TimelineRow) -> Result<bool, Fatal> {
-        let (room, me) = (self.id, self.snapshot.who.id);
-        let is_about_other = event.kind == MEMBER && event.subject().is_some_and(|user| user != me);
-        if !self.row.is_native || !is_about_other || self.snapshot.who.is_admin() {
-            return Ok(false);
-        }
-        let has = |event: &TimelineRow, word: &str| room_state::parse(event.inline_content())["membership"] == word;
-        let hides_invitation =
-            |point, event: &TimelineRow| Ok(has(event, "invite") && self.role_at(point)? == Role::Member);
-        match event.previous {
-            Some(point) if has(event, "leave") => hides_invitation(
-                point,
-                &self
-                    .snapshot
-                    .read
-                    .unrestricted()
-                    .require(at::Timeline { room, point })?,
-            ),
-            _ => hides_invitation(point, event),
-        }
+        let is_ban = match self.guarded_membership(event) {
+            Some(Membership::Invite) => return self.is_for_moderators(point, event),
+            Some(Membership::Ban) if self.is_for_moderators(point, event)? => true,
+            Some(Membership::Leave) => false,
+            _ => return Ok(false),
+        };
+        // The event shows only if it ends something that the caller has seen.
+        let (room, Some(point)) = (self.id, event.previous) else {
+            return Ok(is_ban);
+        };
+        let previous = self
+            .snapshot
+            .read
+            .unrestricted()
+            .require(at::Timeline { room, point })?;
+        Ok(is_ban && membership(&previous) == Some(Membership::Leave) || self.is_for_moderators(point, &previous)?)
+    }
+
+    /// Returns whether only moderators get the event's content, and the caller was none at its time.
+    pub(super) fn is_for_moderators(&self, point: Point, event: &TimelineRow) -> Result<bool, Fatal> {
+        let is_private = match self.guarded_membership(event) {
+            Some(Membership::Invite) => true,
+            Some(Membership::Ban) => bans::are_private(&self.snapshot.read)?,
+            _ => false,
+        };
+        Ok(is_private && self.role_at(point)? == Role::Member)
+    }
+
+    /// Returns the membership that the event sets, if these rules apply to the event and the caller.
+    fn guarded_membership(&self, event: &TimelineRow) -> Option<Membership> {
+        let who = &self.snapshot.who;
+        let is_about_other = event.kind == MEMBER && event.subject().is_some_and(|user| user != who.id);
+        (self.row.is_native && is_about_other && !who.is_admin()).then(|| membership(event))?
     }
 
     /// Returns the role that the caller had at a point. A view reads each event of the power levels at most once.

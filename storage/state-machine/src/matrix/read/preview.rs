@@ -1,14 +1,11 @@
 //! What the caller may learn of rooms and of users without being in a room with them.
 
 use super::{Event, PublicRoom, Snapshot};
-use crate::access::bans;
 use crate::access::event_kinds::SPACE_CHILD;
-use crate::access::history::Membership;
 use crate::access::room_state::RoomStateRow;
-use crate::access::rooms::may_join_restricted;
+use crate::access::rooms::may_preview;
 use crate::accounts::blocks;
 use crate::engine::prelude::*;
-use crate::policy::enforce;
 
 impl Snapshot<'_> {
     /// Returns a room that the caller is in, is invited to, may join or may read.
@@ -18,12 +15,7 @@ impl Snapshot<'_> {
             return Ok(None);
         };
         let (found, preview) = (read.require(at::RoomName { name: &name })?, self.public_room(room)?);
-        let own = self.membership(room)?.map(|own| own.membership);
-        let is_public = who.rights.public_rooms && (found.is_open() || preview.is_world_readable);
-        let may_join = may_join_restricted(read, who, &found)? && enforce::may_find_room(read, who, room, false)?;
-        let is_shown = matches!(own, Some(Membership::Join | Membership::Invite))
-            || ((is_public || may_join) && split_fatal(bans::check(read, who, &name, &found))?.is_ok());
-        Ok(is_shown.then_some(preview))
+        Ok(may_preview(read, who, &name, &found, preview.is_world_readable)?.then_some(preview))
     }
 
     /// Returns the events that name the rooms in a space.

@@ -7,7 +7,7 @@ use crate::access::event_ids::Point;
 use crate::access::room_state::Relation;
 use crate::accounts::blocks;
 use crate::chat::history::visibility;
-use crate::chat::threads::{LastReplyRow, readable_replies};
+use crate::chat::threads::{self, readable_replies};
 use crate::engine::prelude::*;
 use crate::matrix::messages;
 use crate::matrix::timeline::related_key;
@@ -142,27 +142,18 @@ impl RoomView<'_> {
         Ok(None)
     }
 
-    /// Returns the roots of the threads whose last reply is before the point, starting with the newest reply.
+    /// Returns the roots of the threads whose last readable reply is before the point, the newest reply first.
     pub fn threads(&self, before: Point, limit: usize) -> Result<EventPage, Fatal> {
         let (read, room) = (&self.snapshot.read, self.id);
-        let key_of = |point| {
-            Ok::<_, Fatal>(at::LastAnswer {
-                room,
-                seq: visibility::first_seq_from(read, room, &self.tail, point)?,
-            })
-        };
-        let rows = read.rows(
-            key_of(self.visible.start)?..key_of(before.min(self.visible.end))?,
-            true,
-            limit + 1,
-        )?;
+        let before = visibility::first_seq_from(read, room, &self.tail, before)?;
+        let rows = threads::latest(&self.content(), room, before, limit + 1)?;
         let mut page = EventPage::default();
-        for (key, LastReplyRow { thread }) in rows.iter().take(limit) {
+        for (last, thread) in rows.iter().take(limit) {
             if let Some(root) = messages::point_of(read, room, *thread)? {
                 page.events.extend(self.event(root)?);
             }
             if rows.len() > limit {
-                page.next = messages::point_of(read, room, key.seq)?;
+                page.next = messages::point_of(read, room, *last)?;
             }
         }
         Ok(page)

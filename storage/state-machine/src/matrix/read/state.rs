@@ -108,7 +108,7 @@ impl RoomView<'_> {
                 .require(at::Timeline { room, point })?;
             match row.previous {
                 _ if point < before && !self.hides(point, &row)? => {
-                    return self.snapshot.inline_event(room, point, row).map(Some);
+                    return self.inline_event(point, row).map(Some);
                 }
                 Some(previous) => point = previous,
                 None => return Ok(None),

@@ -2,13 +2,14 @@
 
 use serde_json::{Value, json};
 
+use crate::access::bans;
 use crate::access::event_ids::Point;
 use crate::access::history::Membership::{self, Ban, Join, Leave};
 use crate::chat::invitations::Invite;
 use crate::chat::members::{PutMember, RemoveMember};
 use crate::engine::prelude::*;
 use crate::engine::version::WRITE_GATE;
-use crate::entity::RoomKind;
+use crate::entity::{Role, RoomKind};
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::timeline::Timeline;
 use crate::matrix::{NativeRoom, content, run_native, users};
@@ -36,6 +37,10 @@ pub(super) fn put<V: View>(
         true => NativeRoom::find(&read, room)?,
         false => NativeRoom::joined(&read, who, room)?,
     };
+    // The later refusals tell whether the user is banned.
+    if !is_self && !found.is_matrix.0 && bans::are_private(&read)? {
+        MatrixRefusal::LevelTooLow.unless(read.role(who, room)? != Some(Role::Member))?;
+    }
     // The policy may hide the user, who then seems not to exist.
     let target = target
         .map(|(_, name)| read.visible_user(who, &name))

@@ -7,6 +7,7 @@ use serde_json::Value;
 use crate::access::event_ids::{EventId, Point};
 use crate::access::event_kinds::{CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, NAME, PINNED_EVENTS, POWER_LEVELS};
 use crate::access::levels::{self, Power};
+use crate::access::pinned;
 use crate::access::room_state::{self, state_event};
 use crate::access::stays::History;
 use crate::accounts::blocks;
@@ -16,7 +17,7 @@ use crate::chat::posting::UpdatePosting;
 use crate::chat::rooms::UpdateRoom;
 use crate::engine::command::Patch;
 use crate::engine::prelude::*;
-use crate::engine::version::WRITE_GATE;
+use crate::engine::version::{STAYS, WRITE_GATE};
 use crate::entity::{Join, Role, Senders};
 use crate::fields;
 use crate::lists::refusals::matrix::MatrixRefusal;
@@ -47,6 +48,17 @@ pub(super) fn put<V: View>(
     } else {
         key.to_owned()
     };
+    let mut content = content;
+    let all_pins;
+    if (kind, key) == (PINNED_EVENTS, "") && context.version >= STAYS {
+        let (current, history) = (
+            room_state::state_content(&read, id, kind)?,
+            History::of(&read, who, &room.found)?,
+        );
+        all_pins = pinned::with_hidden(content.clone(), &current, id, &history);
+        MatrixRefusal::StateTooLarge.unless(all_pins.to_string().len() <= content::EVENT_BYTES_MAX)?;
+        content = &all_pins;
+    }
     let (text, current) = (content.to_string(), state_event(&read, id, kind, key)?);
     if let Some((point, _)) = current.as_ref().filter(|(_, event)| event.inline_content() == text) {
         return Ok(*point);

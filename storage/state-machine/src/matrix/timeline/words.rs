@@ -80,10 +80,16 @@ impl<V: View> Timeline<'_, '_, V> {
             .read()
             .unrestricted()
             .require(at::Timeline { room, point })?;
-        if has_standard_name(&event) {
-            return Ok(event);
+        if !has_standard_name(&event) {
+            self.erase_name(point, &mut event)?;
         }
-        if let Some(key) = self.current_key(point, &event)? {
+        Ok(event)
+    }
+
+    /// Removes an event's type and state key, and takes it out of the current state. The calling code must store it.
+    fn erase_name(&mut self, point: Point, event: &mut TimelineRow) -> Result<(), Fatal> {
+        let room = self.room;
+        if let Some(key) = self.current_key(point, event)? {
             let name = &state_name(&event.kind, key);
             self.context.delete_invisible(at::RoomState { room, name });
             let bytes = STATE_OVERHEAD_BYTES + event.kind.len() + key.len() + event.inline_content().len();
@@ -96,7 +102,7 @@ impl<V: View> Timeline<'_, '_, V> {
             self.context.delete_invisible(at::StateLog { room, point });
         }
         ERASED.clone_into(&mut event.kind);
-        Ok(event)
+        Ok(())
     }
 
     /// Redacts an event unless it has a native form, which the native rules of a bulk redaction decide about.
@@ -114,6 +120,25 @@ impl<V: View> Timeline<'_, '_, V> {
         } else {
             self.remove_words(point, event)
         }
+    }
+
+    /// Removes the state that has ended with an expired event: the event has replaced it, redacted it, or is empty itself.
+    /// Returns the size of the replaced content.
+    pub(crate) fn expire_state(&mut self, point: Point, event: &TimelineRow) -> Result<usize, Fatal> {
+        let (room, bytes) = (self.room, self.empty_replaced(event)?);
+        let own = (event.state_key.is_some() && event.redacted_by < Some(self.row.trimmed_to)).then_some(point);
+        for point in [event.previous, event.redacts, own].into_iter().flatten() {
+            let key = at::Timeline { room, point };
+            if let Some(mut ended) = self.context.read().unrestricted().row(key)?
+                && ended.state_key.is_some()
+                && ended.inline_content() == "{}"
+                && !has_standard_name(&ended)
+            {
+                self.erase_name(point, &mut ended)?;
+                self.context.put_invisible(key, &ended);
+            }
+        }
+        Ok(bytes)
     }
 
     /// Removes the text of the state event that this one has replaced. Returns the size that it had.
