@@ -67,7 +67,7 @@ scripts! {
     deletion
     devices
     direct_rooms
-    disk_erasure removed_reactions
+    disk_erasure removed_reactions strict_deletion erased_rooms
     edits
     elections
     enforcement
