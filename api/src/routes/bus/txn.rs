@@ -83,7 +83,11 @@ async fn transact(call: Call, routes: Arc<[Route]>) -> Result<Response, Problem>
         otherwise_paused
     };
     let body = encode_outcome(&committed, paused).await?;
-    let mut response = response_budget::attach_share(share, body.len() as u64, reply::json_bytes(StatusCode::OK, body));
+    let mut response = response_budget::attach_share(
+        share.protected(),
+        body.len() as u64,
+        reply::json_bytes(StatusCode::OK, body),
+    );
     if let Some(rate) = rate {
         response.extensions_mut().insert(rate);
     }

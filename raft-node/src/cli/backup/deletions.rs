@@ -5,7 +5,7 @@ use std::path::Path;
 
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
-use quorate_state_machine::later_deletions::{is_purged, is_strict};
+use quorate_state_machine::later_deletions::{is_possible, is_purged, is_strict};
 use quorate_state_machine::{Revision, RoomId};
 use quorate_storage::state::{RocksState, StateStore};
 use raft_node::backup::repository::timeline::Until;
@@ -25,6 +25,10 @@ pub(super) struct Repeated {
 }
 
 impl Repeated {
+    pub(super) fn count(&self) -> u64 {
+        self.deleted_again.values().sum()
+    }
+
     pub(super) fn describe(&self) -> String {
         let show = |(name, count): (&&str, &u64)| format!("{}: {count}", name.replace('_', " "));
         let counts = self.deleted_again.iter().map(show).collect::<Vec<_>>().join(", ");
@@ -75,11 +79,12 @@ async fn repository_to_compare(
     let all = Repository::all(source.destination).await?;
     let is_own = |it: &Repository| it.identity.cluster_id == source.cluster_id();
     let origin = all.iter().find(|it| is_own(it)).map(|it| &it.identity.origin);
-    let mut is_wanted = built.state.read_once(is_strict).map_err(Failure::local)?;
-    let (mut own, mut others) = (None, Vec::new());
+    let was_strict = built.state.read_once(is_strict).map_err(Failure::local)?;
+    let (mut own, mut others, mut last_policy) = (None, Vec::new(), None);
     for related in all.iter().filter(|it| Some(&it.identity.origin) == origin) {
         let head = related.head().await?;
-        is_wanted |= head.is_some_and(|head| head.strict_deletion);
+        let own_head = head.filter(|_| is_own(related));
+        last_policy = last_policy.max(own_head.map(|head| (head.complete_ms, head.strict_deletion)));
         match related.clone().with_key(source.key.as_ref()) {
             Ok(opened) if is_own(related) => own = Some(opened),
             // What another cluster lacks may be newer than the moment from which that one was restored.
@@ -87,7 +92,14 @@ async fn repository_to_compare(
             _ => {}
         }
     }
-    if !is_wanted {
+    if !was_strict && !matches!(last_policy, Some((_, true))) {
+        return Ok(None);
+    }
+    if !built.state.read_once(is_possible).map_err(Failure::local)? {
+        output.warn(
+            UNKNOWN,
+            "the backup is older than cluster version 5, so no deletion is repeated",
+        );
         return Ok(None);
     }
     if origin.is_none() {

@@ -18,7 +18,7 @@ use quorate_cli::terminal::output::{Output, escape_text};
 use quorate_client::Client;
 use quorate_client::wire::{self, Attributes, NewRoom};
 use quorate_state_machine::entity::Posting;
-use quorate_state_machine::later_deletions::room_named;
+use quorate_state_machine::later_deletions::{name_of_room, room_named};
 use quorate_state_machine::{Join, Role, Room, RoomKind, Seq};
 use quorate_storage::state::{StateStore, inspect_checkpoint};
 use raft_node::backup::repository::Repository;
@@ -61,8 +61,16 @@ pub(super) async fn restore(
     let restored = or_interrupted(Box::pin(async {
         let work = private_dir(work_dir)?;
         let state = work.path().join("state");
-        let (backup, base) = unpack(source, name, &state, output).await?;
-        let target = Target::new(client, room, Some(format!("{backup}/{name}")));
+        let Unpacked {
+            backup,
+            base,
+            new_name,
+            deleted,
+        } = unpack(source, name, &state, output).await?;
+        let name = new_name.as_deref().unwrap_or(name);
+        // Further deletions change the lines, so a restore cannot resume across them.
+        let deleted = deleted.map_or(String::new(), |count| format!("/{count}"));
+        let target = Target::new(client, room, Some(format!("{backup}/{name}{deleted}")));
         let begun = target.check().await?;
         let old = inspect_checkpoint(&state, |view, _| OldRoom::read(view, name)).map_err(Failure::local)?;
         let old = old.map_err(Failure::Local)?.ok_or_else(|| {
@@ -146,33 +154,59 @@ pub(super) async fn restore(
     restored.await
 }
 
-/// Unpacks the state into the checkpoint `dir`. Returns a name that identifies it, and its base if it has one.
-async fn unpack(
-    source: &Source<'_>,
-    room: &str,
-    dir: &Path,
-    output: &Output,
-) -> Result<(String, Option<Base>), Failure> {
+#[derive(Default)]
+struct Unpacked {
+    /// A name that identifies the state.
+    backup: String,
+    base: Option<Base>,
+    /// The room's name after the repeated erasures, which can change it.
+    new_name: Option<String>,
+    /// The number of repeated deletions.
+    deleted: Option<u64>,
+}
+
+/// Unpacks the state into the checkpoint `dir`.
+async fn unpack(source: &Source<'_>, room: &str, dir: &Path, output: &Output) -> Result<Unpacked, Failure> {
+    let is_own = |it: &Repository| it.identity.cluster_id == source.cluster_id();
     if let Kind::Single(folder) = &source.kind
-        && Repository::all(source.destination).await?.is_empty()
+        && !Repository::all(source.destination).await?.iter().any(is_own)
     {
-        return folder.unpack(dir).await.map(|()| (folder.name.clone(), None));
+        return folder.unpack(dir).await.map(|()| Unpacked {
+            backup: folder.name.clone(),
+            ..Unpacked::default()
+        });
     }
     let (work_dir, state_dir) = (dir.with_extension("base"), dir.with_extension("built"));
     let built = source.build(&work_dir, &state_dir, output).await?;
+    let find = || {
+        built
+            .state
+            .read_once(|view| room_named(view, room))
+            .map_err(Failure::local)
+    };
+    let (found, mut new_name, mut deleted) = (find()?, None, None);
     source.begin_cluster(&built, now_us()).await?;
-    let room = built.state.read_once(|view| room_named(view, room));
-    if let only @ Some(_) = room.map_err(Failure::local)?
-        && let Some(repeated) = deletions::repeat((source, &built), only, &dir.with_extension("later"), output).await?
-    {
-        output.warn("deleted_again", &repeated.describe());
+    if let only @ Some(id) = found.or(find()?) {
+        new_name = built
+            .state
+            .read_once(|view| name_of_room(view, id))
+            .map_err(Failure::local)?;
+        if let Some(repeated) = deletions::repeat((source, &built), only, &dir.with_extension("later"), output).await? {
+            output.warn("deleted_again", &repeated.describe());
+            deleted = Some(repeated.count());
+        }
     }
     built.state.checkpoint(dir).map_err(Failure::local)?;
-    let name = match &source.kind {
+    let backup = match &source.kind {
         Kind::Single(folder) => folder.name.clone(),
         Kind::Scheduled(..) => format!("revision-{}", built.revision),
     };
-    Ok((name, built.base()))
+    Ok(Unpacked {
+        backup,
+        base: built.base(),
+        new_name,
+        deleted,
+    })
 }
 
 fn abbreviated_list(names: &[String]) -> String {

@@ -88,6 +88,10 @@ pub(crate) fn change<V: View>(
     for mut change @ BlockChange { other, blocked, .. } in wanted {
         let now = blocks_of(&context.read(), other, user)?;
         if now.is_empty() != blocked {
+            for (key, mut row) in now.into_iter().filter(|(_, row)| row.is_ignoring.0 && !is_ignoring) {
+                row.is_ignoring.0 = false;
+                context.put_invisible(key, &row);
+            }
             continue;
         }
         if blocked {

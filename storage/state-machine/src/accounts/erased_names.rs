@@ -13,14 +13,20 @@ const ERASED_NAMES: u32 = 6;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ErasedNameRow(UserId);
 
+/// Returns the key of the hashes. The upgrade creates it, so that all later backups have the same one.
+pub(crate) fn ensure_key<V: View>(context: &mut Context<'_, V>) -> Result<FormerAccountKeyRow, Fatal> {
+    let secret = context.read().row(at::FormerAccountKey {})?;
+    let secret = secret.unwrap_or_else(|| FormerAccountKeyRow::derive(context));
+    context.put_invisible(at::FormerAccountKey {}, &secret);
+    Ok(secret)
+}
+
 /// Call it once the names are known to belong to an erased user. The account need not exist. A repeated call is harmless.
 pub(crate) fn remember<V: View>(context: &mut Context<'_, V>, user: UserId, names: &[String]) -> Result<(), Fatal> {
     if context.version < ERASED_NAMES {
         return Ok(());
     }
-    let secret = context.read().row(at::FormerAccountKey {})?;
-    let secret = secret.unwrap_or_else(|| FormerAccountKeyRow::derive(context));
-    context.put_invisible(at::FormerAccountKey {}, &secret);
+    let secret = ensure_key(context)?;
     for name in names.iter().filter(|name| *name != ERASED_NAME && *name != names::ROOT) {
         let hash = secret.hash(name);
         context.put_invisible(at::ErasedName { hash }, &ErasedNameRow(user));

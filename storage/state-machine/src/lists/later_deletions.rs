@@ -14,7 +14,7 @@ use crate::deletion::users::DeleteUser;
 use crate::engine::apply::context::{RequestInfo, StartState};
 use crate::engine::command::{Caller, Conditions};
 use crate::engine::prelude::*;
-use crate::engine::version::OWNERS;
+use crate::engine::version::{OWNERS, STEPWISE_DELETION};
 use crate::engine::view::{Change, Overlay};
 use crate::feeds::journal;
 use crate::lists::commands::Command;
@@ -41,6 +41,15 @@ pub fn room_named(view: &dyn View, name: &str) -> Result<Option<RoomId>, Fatal> 
     Ok(reader(view).room_named(name)?.map(|found| found.room))
 }
 
+pub fn name_of_room(view: &dyn View, room: RoomId) -> Result<Option<String>, Fatal> {
+    Ok(reader(view).row(at::Room { room })?.map(|row| row.name))
+}
+
+/// Returns whether the state's cluster version has the commands that repeat the deletions.
+pub fn is_possible(view: &dyn View) -> Result<bool, Fatal> {
+    Ok(reader(view).version()? >= STEPWISE_DELETION)
+}
+
 /// Returns whether the room has existed, and its contents are gone.
 pub fn is_purged(view: &dyn View, room: RoomId) -> Result<bool, Fatal> {
     let read = reader(view);
@@ -57,6 +66,8 @@ pub struct LaterDeletions {
     wall_ms: u64,
     /// The keys that have yet to be compared, with the name under which they count.
     left: VecDeque<(&'static str, Range<Vec<u8>>)>,
+    /// The keys of the later state's erasures that have yet to be copied.
+    erasures: Vec<Range<Vec<u8>>>,
 }
 
 impl LaterDeletions {
@@ -87,6 +98,9 @@ impl LaterDeletions {
             only,
             wall_ms,
             left: left.collect(),
+            erasures: [KeyGroup::all::<at::Erasure>(), KeyGroup::all::<at::ErasedName>()]
+                .map(|group| group.range(SPACE))
+                .into(),
         }
     }
 
@@ -100,7 +114,7 @@ impl LaterDeletions {
 
     fn batch(&mut self, view: &dyn View, later: &dyn View) -> Result<Option<Vec<Change>>, Stop> {
         let Some((name, range)) = self.left.pop_front() else {
-            return Ok(None);
+            return Ok(self.copy_erasures(view, later)?);
         };
         let rows = view.scan(&range.start, &range.end, false, BATCH_ROWS)?;
         if let Some((last, _)) = rows.last() {
@@ -143,6 +157,23 @@ impl LaterDeletions {
             }
         }
         Ok(Some(state.into_changes()))
+    }
+
+    /// Copies what imports know of the erased users whose accounts are newer than the restored state.
+    fn copy_erasures(&mut self, view: &dyn View, later: &dyn View) -> Result<Option<Vec<Change>>, Fatal> {
+        let is_wanted = self.only.is_none() && reader(view).version()? >= OWNERS;
+        let Some(range) = self.erasures.pop().filter(|_| is_wanted) else {
+            return Ok(None);
+        };
+        let (rows, mut changes) = (later.scan(&range.start, &range.end, false, BATCH_ROWS)?, Vec::new());
+        self.erasures
+            .extend(rows.last().map(|(last, _)| successor(last)..range.end));
+        for (key, value) in rows {
+            if view.get(&key)?.is_none() {
+                changes.push(Change::Put { key, value });
+            }
+        }
+        Ok(Some(changes))
     }
 
     /// Returns the context in which root deletes the row under `key`.

@@ -132,7 +132,11 @@ pub(super) fn erase_aliases<V: View>(context: &mut Context<'_, V>, room: RoomId)
             ids.push(format!("#{alias}:{server_name}").into());
         }
     }
-    remove_from_canonical(context, room, &ids)
+    if ids.is_empty() {
+        return Ok(());
+    }
+    remove_from_canonical(context, room, &ids)?;
+    Timeline::require(context, room)?.erase_former(CANONICAL_ALIAS, |_| true)
 }
 
 /// Makes a room stop advertising the aliases that lead to another room, or to none.

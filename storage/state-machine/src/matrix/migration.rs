@@ -70,7 +70,7 @@ fn migrate_event<V: View>(
         && timeline.current_key(point, event)? == Some("")
         && (!timeline.row.is_native || event.previous.is_some());
     if point < timeline.row.trimmed_to {
-        timeline.empty_replaced(event)?;
+        timeline.expire_state(point, event)?;
     }
     if is_title {
         authors::record_title(context, room, event.sender)?;

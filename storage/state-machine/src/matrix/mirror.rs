@@ -12,13 +12,16 @@ use crate::access::event_kinds::{
 use crate::access::history::{Deletion, Membership};
 use crate::access::levels;
 use crate::access::room_state::{self, MatrixUserRow, Relation, state_content};
+use crate::accounts::erased::is_erased;
 use crate::accounts::retained::is_retained;
 use crate::chat::{pins, reactions};
 use crate::engine::apply::timers;
 use crate::engine::prelude::*;
+use crate::engine::version::OWNERS;
 use crate::engine::version::{OWNERS, UNDO, WRITE_GATE};
 use crate::entity::{Role, RoomKind, Senders};
 use crate::lists::keys::Expiring;
+use crate::policy::enforce::has_strict_deletion;
 
 /// The maximum number of rooms that are told of a new profile. The user's other rooms keep the earlier one.
 const PROFILE_ROOMS_MAX: usize = 1000;
@@ -105,6 +108,13 @@ pub(super) fn room_changed<V: View>(
     };
     if before.title != after.title || matrix_name(before, is_native) != matrix_name(after, is_native) {
         timeline.put_state(NAME, "", &json!({ "name": matrix_name(after, is_native) }))?;
+        let read = timeline.context.read();
+        if is_native && has_strict_deletion(&read)? && is_erased(&read, after.created_by)? {
+            let untitled = json!({ "name": before.name }).to_string();
+            timeline.erase_former(NAME, |event| {
+                event.sender == UserId::ROOT || event.inline_content() == untitled
+            })?;
+        }
     }
     if before.join != after.join {
         timeline.put_state(JOIN_RULES, "", &join_rules(after))?;

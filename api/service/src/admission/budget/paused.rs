@@ -52,9 +52,19 @@ impl Used {
     }
 }
 
+impl Share {
+    /// Keeps the transfer from being broken off. Use it for a response that the client cannot ask for again.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn protected(mut self) -> Self {
+        self.is_protected = true;
+        self
+    }
+}
+
 /// The share and the data of a transfer that waits for its client.
 pub(crate) enum Paused<T> {
-    /// Small transfers and those of root are never broken off.
+    /// Small and protected transfers, and those of root, are never broken off.
     Kept(Share, T),
     InBudget(Handle),
 }
@@ -67,7 +77,12 @@ pub(crate) struct Handle {
 
 impl<T: Any + Send> Paused<T> {
     pub(crate) fn new(share: Share, data: T, began: Instant) -> Self {
-        let Some((caller, budget)) = share.caller.clone().zip(share.budget.clone()) else {
+        let Some((caller, budget)) = share
+            .caller
+            .clone()
+            .zip(share.budget.clone())
+            .filter(|_| !share.is_protected)
+        else {
             return Self::Kept(share, data);
         };
         let mut used = budget.used();

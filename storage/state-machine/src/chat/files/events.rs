@@ -88,7 +88,11 @@ pub(crate) fn close_if_sent<V: View>(context: &mut Context<'_, V>, mut row: File
     let (read, file) = (context.read(), row.file.id);
     let avatar = read.row(at::User { user: row.sender })?.and_then(|user| user.avatar.0);
     let is_own = |_: &[u8], here: FileRoomRow| Ok(!here.is_forwarded.0);
-    let rooms = read.map_group(&KeyGroup::of::<at::FileRoom>(file), row.rooms as usize, is_own)?;
+    let rooms = read.map_group(
+        &KeyGroup::of::<at::FileRoom>(file),
+        row.rooms.min(references::FILE_ROOMS_MAX) as usize,
+        is_own,
+    )?;
     if rooms.contains(&true) || avatar == Some(file.to_string()) {
         row.is_kept.0 = false;
         references::put(context, row);

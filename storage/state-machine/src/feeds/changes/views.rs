@@ -2,6 +2,7 @@
 
 use super::{Item, NamedObject, room_of};
 use crate::access::stays::History;
+use crate::accounts::erased::ERASED_NAME;
 use crate::bus::consumers::{Queue, bots};
 use crate::bus::records::{self, Record};
 use crate::chat::receipts::MemberReceipts;
@@ -165,6 +166,7 @@ pub(super) fn render_up_to_limit<V: View + ?Sized>(
         let room = match (item.touched, item.room()) {
             (Touched::RoomDeleted { .. }, _) => match read.row(at::Named { rev, index: 0 })?.map(|row| row.named) {
                 Some(NamedObject::DeletedRoom { room }) => Some(room),
+                Some(NamedObject::Erased(_)) => Some(ERASED_NAME.to_owned()),
                 _ => None,
             },
             (_, Some(room)) => read.row(at::Room { room })?.map(|row| row.name),

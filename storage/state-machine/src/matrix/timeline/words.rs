@@ -8,10 +8,14 @@ use crate::access::event_kinds::*;
 use crate::access::room_state::{self, Relation, StoredContent, TimelineRow, state_name};
 use crate::chat::reactions;
 use crate::engine::prelude::*;
+use crate::engine::version::OWNERS;
 use crate::matrix::mirror::matrix_name;
+use crate::policy::enforce::has_strict_deletion;
 
 /// The type of an event whose own type or state key has been erased.
 const ERASED: &str = "quorate.erased";
+/// How far back [`Timeline::erase_former`] reads.
+const FORMER_STATES_MAX: usize = 256;
 
 /// Returns the fields that must stay, if the event is a redaction or sets a rule, a member or a link of the room.
 fn needed_fields(event: &TimelineRow) -> Option<&'static [&'static str]> {
@@ -105,6 +109,26 @@ impl<V: View> Timeline<'_, '_, V> {
         Ok(())
     }
 
+    /// Empties the earlier values of a state that `is_copy` selects. Others may have repeated an erased user's text there.
+    pub(crate) fn erase_former(&mut self, kind: &str, is_copy: impl Fn(&TimelineRow) -> bool) -> Result<(), Fatal> {
+        let room = self.room;
+        let mut previous =
+            room_state::state_event(&self.context.read(), room, kind, "")?.and_then(|(_, event)| event.previous);
+        for _ in 0..FORMER_STATES_MAX {
+            let Some(point) = previous else { break };
+            let mut event = self
+                .context
+                .read()
+                .unrestricted()
+                .require(at::Timeline { room, point })?;
+            if is_copy(&event) {
+                self.replace_content(point, &mut event, &json!({}))?;
+            }
+            previous = event.previous;
+        }
+        Ok(())
+    }
+
     /// Redacts an event unless it has a native form, which the native rules of a bulk redaction decide about.
     pub(crate) fn redact_in_bulk(&mut self, point: Point, event: TimelineRow) -> Result<(), Fatal> {
         let (read, room, user) = (self.context.read(), self.room, event.sender);
@@ -126,7 +150,13 @@ impl<V: View> Timeline<'_, '_, V> {
     /// Returns the size of the replaced content.
     pub(crate) fn expire_state(&mut self, point: Point, event: &TimelineRow) -> Result<usize, Fatal> {
         let (room, bytes) = (self.room, self.empty_replaced(event)?);
-        let own = (event.state_key.is_some() && event.redacted_by < Some(self.row.trimmed_to)).then_some(point);
+        let has_ended = event.state_key.is_some()
+            && match event.redacted_by {
+                Some(redaction) => redaction < self.row.trimmed_to,
+                // A released program may use empty state as a marker.
+                None => has_strict_deletion(&self.context.read())?,
+            };
+        let own = has_ended.then_some(point);
         for point in [event.previous, event.redacts, own].into_iter().flatten() {
             let key = at::Timeline { room, point };
             if let Some(mut ended) = self.context.read().unrestricted().row(key)?
@@ -142,7 +172,7 @@ impl<V: View> Timeline<'_, '_, V> {
     }
 
     /// Removes the text of the state event that this one has replaced. Returns the size that it had.
-    pub(crate) fn empty_replaced(&mut self, event: &TimelineRow) -> Result<usize, Fatal> {
+    fn empty_replaced(&mut self, event: &TimelineRow) -> Result<usize, Fatal> {
         let (room, Some(point)) = (self.room, event.previous) else {
             return Ok(0);
         };

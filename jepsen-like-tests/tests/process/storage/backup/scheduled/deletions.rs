@@ -64,6 +64,8 @@ async fn a_strict_restore_repeats_the_deletions_that_took_effect() {
     {
         ask(Call::delete(*path), 204).await;
     }
+    cluster.create_user(1, "newer").await.unwrap();
+    ask(Call::delete("/v1/users/newer?erase=true"), 202).await;
     site.backed_up(1).await;
     // The policy is newer than the moment, so the restore learns of it from the head.
     let is_noted = async || find_text(site.place.as_ref(), "strict_deletion").ok_or("it is not");
@@ -91,6 +93,11 @@ async fn a_strict_restore_repeats_the_deletions_that_took_effect() {
     for path in gone {
         trial.expect(1, Call::get(path), 404).await.unwrap();
     }
+    let erased = trial
+        .expect(1, Call::get("/v1/erasures?user=newer"), 200)
+        .await
+        .unwrap();
+    assert!(erased.json().unwrap()["erasures"][0]["done_at"].is_string());
     trial.sign_in(1, "ada").await.unwrap();
     for (path, kept, deleted) in [
         (reactions, "kept", "removed"),
