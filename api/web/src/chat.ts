@@ -33,14 +33,19 @@ export const chat = new Chat({
 });
 
 /** The context of the components. The page's own code uses its helpers directly. */
-export const ui = createUi(new UiState(chat), {
-  get language() {
-    return language.value;
+export const ui = createUi(
+  new UiState(chat, localStore),
+  {
+    get language() {
+      return language.value;
+    },
+    get t() {
+      return t;
+    },
   },
-  get t() {
-    return t;
-  },
-});
+  {},
+  { markdown: true, bookmarks: true },
+);
 export const {
   canModerate,
   close,

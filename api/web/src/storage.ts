@@ -1,6 +1,11 @@
+import { clearDrafts } from "@quorate/react";
 import { storage } from "@quorate/react/internal";
 
-/** Storage that survives closing the browser, for the session, unsent messages and the language. */
+/** Storage that survives closing the browser, for the session, drafts, unsent messages and the language. */
 export const localStore = storage("localStorage");
-/** Storage that survives a reload of this tab. The composer keeps its drafts there. */
-export const tabStore = storage("sessionStorage");
+
+/** Removes what the user has typed and not sent. The client removes its own data when it signs out. */
+export function clearTyped(): void {
+  storage("sessionStorage")?.clear();
+  clearDrafts(localStore);
+}

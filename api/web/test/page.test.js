@@ -180,7 +180,7 @@ test("by keyboard alone: sign up, find a room, answer in a thread, react", async
   await keyboard.press("Control+k");
   await keyboard.type("rose");
   await page.getByRole("button", { name: "Join Rose garden" }).waitFor();
-  await keyboard.press("ArrowDown");
+  await goTo("Join Rose garden", "ArrowDown");
   await keyboard.press("Enter");
   await messages(page).filter({ hasText: "roses?" }).waitFor();
   await until(async () => (await focused()) === "Message to Rose garden", "the focus is where one writes");
@@ -364,7 +364,7 @@ test("markup stays text, names and links do not deceive, and the next user finds
   });
   await page.getByLabel("Password").waitFor();
   await page.getByRole("dialog").waitFor({ state: "detached" });
-  const hasDraft = () => page.evaluate(() => Object.values(window.sessionStorage).includes("A private draft"));
+  const hasDraft = () => page.evaluate(() => Object.values(window.localStorage).includes("A private draft"));
   assert.ok(await hasDraft(), "the draft waits for its writer");
   await signIn(page, "<b>eve");
   assert.ok(!(await hasDraft()));

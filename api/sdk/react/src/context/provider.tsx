@@ -1,11 +1,12 @@
 import type { Chat } from "@quorate/client";
 import { type ComponentType, type ReactNode, useEffect, useMemo } from "react";
 import type { MessageFilesProps } from "../files/message-files.js";
-import type { ComposerProps } from "../messages/composer.js";
+import type { ComposerProps } from "../composer/composer.js";
 import type { MessageActionsProps } from "../messages/message-actions.js";
 import type { MessageTextProps } from "../messages/message-text.js";
 import type { MessageProps } from "../messages/message.js";
 import type { TypingProps } from "../messages/typing.js";
+import { SelectPersonContext } from "../people/person-button.js";
 import type { RoomLinkProps } from "../rooms/room-link.js";
 import { type Texts, en } from "../texts/en.js";
 import { zh } from "../texts/zh.js";
@@ -33,6 +34,14 @@ export interface QuorateProviderProps {
   /** Texts that replace the built-in ones. */
   texts?: Partial<Texts>;
   components?: Components;
+  /** Whether what users type and edit is Markdown, with emoji codes and shortcuts. Default false. */
+  markdown?: boolean;
+  /** Whether the menu of a message offers to save it for a `BookmarkList`. Default false. */
+  bookmarks?: boolean;
+  /** Where drafts are kept. With `localStorage` they outlive the tab. Default `sessionStorage`. */
+  drafts?: Storage;
+  /** Makes the names of senders buttons. It gets the user's id, for example to show a `ProfileCard`. */
+  onSelectPerson?: (id: number) => void;
   children?: ReactNode;
 }
 
@@ -42,9 +51,13 @@ export function QuorateProvider({
   language = "en",
   texts,
   components,
+  markdown,
+  bookmarks,
+  drafts,
+  onSelectPerson,
   children,
 }: QuorateProviderProps): ReactNode {
-  const state = useMemo(() => new UiState(chat), [chat]);
+  const state = useMemo(() => new UiState(chat, drafts), [chat, drafts]);
   useEffect(() => state.mount(), [state]);
   const ui = useMemo(
     () =>
@@ -52,12 +65,13 @@ export function QuorateProvider({
         state,
         { language: tagOf(language), t: { ...(language.startsWith("zh") ? zh : en), ...texts } },
         components,
+        { markdown, bookmarks },
       ),
-    [state, language, texts, components],
+    [state, language, texts, components, markdown, bookmarks],
   );
   return (
     <UiContext.Provider value={ui}>
-      {children}
+      <SelectPersonContext.Provider value={onSelectPerson}>{children}</SelectPersonContext.Provider>
       <Overlays />
     </UiContext.Provider>
   );

@@ -1,7 +1,8 @@
 import type { Chat, Room } from "@quorate/client";
 import type { ReactNode } from "react";
+import { Drafts } from "../composer/drafts.js";
+import type { Unreached } from "../composer/unreached.js";
 import { Uploads } from "../files/uploads.js";
-import { dropDraftsOfOthers } from "../messages/drafts.js";
 import type { Texts } from "../texts/en.js";
 import { Observable } from "../ui/observable.js";
 import { connect, retain } from "./connection.js";
@@ -22,6 +23,9 @@ export class UiState {
   readonly quoting = new Observable<{ room: Room; seq: number; thread: number | undefined } | undefined>(undefined);
   /** The error of the last `connect()`, if it failed. */
   readonly connectError = new Observable<unknown>(undefined);
+  /** The mentions of the last message or edit that notified nobody. */
+  readonly unreached = new Observable<Unreached | undefined>(undefined);
+  readonly drafts: Drafts;
   readonly uploads: Uploads;
   #user: number | undefined;
   #hasConnected = false;
@@ -29,7 +33,11 @@ export class UiState {
   #watched: readonly string[] = [];
   #watchTimer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(readonly chat: Chat) {
+  constructor(
+    readonly chat: Chat,
+    drafts?: Storage,
+  ) {
+    this.drafts = new Drafts(drafts);
     this.uploads = new Uploads(chat, (text) => {
       this.showNotice(text);
     });
@@ -73,11 +81,12 @@ export class UiState {
       }
       if (this.#user !== undefined) {
         this.uploads.clear();
+        this.unreached.value = undefined;
         this.dialog.value = undefined;
       }
       // Drafts wait for the next sign-in, because the same user may return.
       if (user !== undefined) {
-        dropDraftsOfOthers(user);
+        this.drafts.dropOthers(user);
       }
       this.#user = user;
     };

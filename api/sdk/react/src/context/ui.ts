@@ -31,7 +31,12 @@ export function useUi(): Ui {
 }
 
 /** Creates the context's value. The helpers read `locale` at each call, so its properties may be getters. */
-export function createUi(state: UiState, locale: Locale, components: Components = {}) {
+export function createUi(
+  state: UiState,
+  locale: Locale,
+  components: Components = {},
+  { markdown = false, bookmarks = false } = {},
+) {
   const { chat } = state;
 
   const personOf = (idOrName: number | string | undefined) =>
@@ -67,6 +72,8 @@ export function createUi(state: UiState, locale: Locale, components: Components 
     chat,
     state,
     components,
+    markdown,
+    bookmarks,
     get language() {
       return locale.language;
     },

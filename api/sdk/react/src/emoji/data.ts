@@ -5,6 +5,7 @@ export interface Emoji {
   readonly emoji: string;
   readonly annotation: string;
   readonly tags?: readonly string[];
+  readonly shortcodes?: readonly string[];
   readonly group: number;
   /** The version of Unicode Emoji that added it. */
   readonly version: number;
@@ -20,7 +21,7 @@ const VERSION_SAFE = 12;
 export async function loadEmoji(language: string): Promise<readonly Emoji[]> {
   const file: { default: unknown } = await (language.startsWith("zh")
     ? import("emoji-picker-element-data/zh/emojibase-native/data.json")
-    : import("emoji-picker-element-data/en/cldr-native/data.json"));
+    : import("emoji-picker-element-data/en/iamcal/data.json"));
   const canvas = document.createElement("canvas").getContext("2d");
   const widthOf = (text: string) => canvas?.measureText(text).width ?? 1;
   // An emoji that the font lacks is drawn as a narrow box, or as several emoji side by side.

@@ -2,6 +2,7 @@
 
 import { type FileInfo, QuorateError } from "@quorate/client";
 import type { Locale } from "../context/ui.js";
+import { dialectOf, withoutMarks } from "../markdown/parse.js";
 import { isEncrypted } from "../messages/encrypted.js";
 import { excerptOf } from "../messages/excerpt.js";
 import { errorText } from "../texts/errors.js";
@@ -10,6 +11,13 @@ const PICTURES = ["image/jpeg", "image/png", "image/webp", "image/gif"];
 const UNITS = ["B", "kB", "MB", "GB"];
 /** One line shows fewer characters than this. */
 const SUMMARY_MAX = 300;
+
+export interface Summarized {
+  kind?: string;
+  text?: string;
+  files?: readonly FileInfo[];
+  attributes?: Record<string, unknown>;
+}
 
 export function kindOf({ type }: FileInfo): "picture" | "audio" | "video" | "other" {
   if (type.startsWith("video/")) {
@@ -34,10 +42,7 @@ export function fileFormats(locale: Locale) {
     },
 
     /** Returns a short summary of a message: its text, or else the names of its files. */
-    summaryOf: (
-      { kind, text = "", files = [] }: { kind?: string; text?: string; files?: readonly FileInfo[] },
-      max = SUMMARY_MAX,
-    ) => {
+    summaryOf: ({ kind, text = "", files = [], attributes }: Summarized, max = SUMMARY_MAX) => {
       // Nodes write the text of a call in English.
       const [, missed, medium] = (kind === "call" ? /^(missed )?(voice|video) call$/iu.exec(text) : null) ?? [];
       if (medium !== undefined) {
@@ -48,7 +53,8 @@ export function fileFormats(locale: Locale) {
         return locale.t.encrypted;
       }
       if (text !== "" || files.length === 0) {
-        return excerptOf(text, max);
+        const excerpt = excerptOf(text, max);
+        return dialectOf({ attributes }) === "typed" ? withoutMarks(excerpt, "typed") : excerpt;
       }
       const kept = files.filter(({ removed }) => !removed);
       return kept.length > 0 ? kept.map(fileName).join(", ") : locale.t.fileRemoved;

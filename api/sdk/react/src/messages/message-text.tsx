@@ -1,8 +1,9 @@
 import type { Message, RoomMessage } from "@quorate/client";
 import { type ReactNode, useState } from "react";
 import { useUi } from "../context/ui.js";
+import { Markdown } from "../markdown/markdown.js";
+import { dialectOf } from "../markdown/parse.js";
 import { excerptOf } from "./excerpt.js";
-import { Markdown } from "./markdown.js";
 import { isOnlyEmoji, mentionsUser } from "./parse-text.js";
 import { PlainText } from "./plain-text.js";
 
@@ -30,6 +31,7 @@ export function MessageText({ message }: MessageTextProps): ReactNode {
   const max = { folded: FOLD_CHARACTERS, streamed: STREAMED_CHARACTERS, all: Infinity }[size];
   const isExpanded = !isFolded && text.length <= max;
   const shown = excerptOf(text, max);
+  const dialect = dialectOf(message);
   const classes = [
     "qr-text",
     isOnlyEmoji(text) && "is-large",
@@ -49,8 +51,8 @@ export function MessageText({ message }: MessageTextProps): ReactNode {
           }
         }}
       >
-        {message.attributes?.format === "markdown" ? (
-          <Markdown text={shown} mentions={mentions} />
+        {dialect ? (
+          <Markdown dialect={dialect} text={shown} mentions={mentions} />
         ) : (
           <PlainText text={shown} mentions={mentions} />
         )}

@@ -1,12 +1,13 @@
 import type { PendingMessage, Role, Room, RoomMessage, ThreadInfo, User } from "@quorate/client";
 import type { ReactNode } from "react";
 import { CallMessage, isCallMessage } from "../calls/index.js";
+import { Editor } from "../composer/editor.js";
 import { Link } from "../context/navigation.js";
 import { useUi } from "../context/ui.js";
 import { MessageFiles } from "../files/message-files.js";
+import { PersonButton } from "../people/person-button.js";
 import { UserAvatar } from "../ui/avatar.js";
 import { Icon } from "../ui/icons.js";
-import { Editor } from "./editor.js";
 import { isEncrypted } from "./encrypted.js";
 import { MessageActions } from "./message-actions.js";
 import { MessageText } from "./message-text.js";
@@ -41,7 +42,7 @@ export interface MessageProps extends Row {
 
 /** One message with its sender, text, files, reactions and toolbar. */
 export function Message(properties: MessageProps): ReactNode {
-  const { t, state, components, errorText, dayOf, timeOf, fullTimeOf, runAction } = useUi();
+  const { t, components, errorText, dayOf, timeOf, fullTimeOf } = useUi();
   const { room, message, name, isEditing, isGrouped, isTarget, readers } = properties;
   const {
     MessageText: Text = MessageText,
@@ -60,7 +61,9 @@ export function Message(properties: MessageProps): ReactNode {
         <>
           <UserAvatar user={properties.senderId} fallback={name} />
           <header>
-            <strong title={`@${message.sender}`}>{name}</strong>{" "}
+            <PersonButton user={properties.senderId} isTabStop={properties.isActive}>
+              <strong title={`@${message.sender}`}>{name}</strong>
+            </PersonButton>{" "}
             {properties.person?.bot && <small className="qr-bot">{t.bot}</small>}{" "}
             <time dateTime={message.sent_at} title={fullTimeOf(message.sent_at)}>
               {isTarget && `${dayOf(message.sent_at)} `}
@@ -73,13 +76,7 @@ export function Message(properties: MessageProps): ReactNode {
         <Quote room={room} seq={message.reply_to} known={properties.repliedTo} isLink />
       )}
       {isStored && isEditing ? (
-        <Editor
-          text={message.text ?? ""}
-          save={(text) => runAction(() => room.edit(message.seq, text))}
-          close={() => {
-            state.edit(room, undefined);
-          }}
-        />
+        <Editor room={room} message={message} />
       ) : isRedacted ? (
         <p className="qr-text is-redacted">{t.removed}</p>
       ) : isEncrypted(message) ? (

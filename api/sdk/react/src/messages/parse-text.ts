@@ -58,7 +58,10 @@ function withMentions(text: string, names: readonly string[]): readonly Segment[
   const segments: Segment[] = [];
   let end = 0;
   for (const { start, name } of findMentions(text, names)) {
-    segments.push({ text: text.slice(end, start) }, { text: `@${name}`, isMention: true });
+    segments.push(
+      { text: text.slice(end, start) },
+      { text: text.slice(start, start + 1 + name.length), isMention: true },
+    );
     end = start + 1 + name.length;
   }
   segments.push({ text: text.slice(end) });
@@ -67,24 +70,44 @@ function withMentions(text: string, names: readonly string[]): readonly Segment[
 
 /** Returns those of `names` that the text mentions with `@name`. */
 export function mentionsIn(text: string, names: readonly string[]): readonly string[] {
-  return [...new Set(findMentions(text, names).map(({ name }) => name))];
+  return [...new Set(findMentions(withoutUrls(text), names).map(({ name }) => name))];
+}
+
+/** Returns the words that look like mentions of other names. `@types/node` and `@retry(3)` do not. */
+export function unknownMentionsIn(text: string, names: readonly string[]): readonly string[] {
+  const prose = withoutUrls(text);
+  const known = new Set(findMentions(prose, names).map(({ start }) => start));
+  const words = [...prose.matchAll(/(?<![\w./@])[@＠](\p{L}(?:[.@-]?[\p{L}\p{M}\p{N}_]){0,60})([/(]?)/gu)];
+  return [...new Set(words.flatMap(({ 1: word = "", 2: sign, index }) => (sign || known.has(index) ? [] : word)))];
+}
+
+function withoutUrls(text: string): string {
+  return text.replace(URL_PATTERN, " ");
 }
 
 /**
  * Finds mentions, preferring the longest name: `@ann-marie` does not mention ann. No space is required after a name,
- * because Chinese uses none.
+ * because Chinese uses none. Letter case matters only between names that differ in nothing else.
  */
 function findMentions(text: string, names: readonly string[]): readonly { start: number; name: string }[] {
-  const longestFirst = [...names].sort((one, other) => other.length - one.length);
-  return [...text.matchAll(/(?<![\w.])@/gu)].flatMap(({ index: start }) => {
+  const spellings = new Map<string, string[]>();
+  for (const name of names) {
+    spellings.set(name.toLowerCase(), [...(spellings.get(name.toLowerCase()) ?? []), name]);
+  }
+  const lengths = [...new Set(names.map(({ length }) => length))].sort((one, other) => other - one);
+  return [...text.matchAll(/(?<![\w.])[@＠]/gu)].flatMap(({ index: start }) => {
     const rest = text.slice(start + 1);
-    const name = longestFirst.find((one) => rest.startsWith(one) && !continuesWord(one, rest.slice(one.length)));
+    const typed = lengths
+      .map((length) => rest.slice(0, length))
+      .find((one) => spellings.has(one.toLowerCase()) && !continuesWord(one, rest.slice(one.length)));
+    const found = spellings.get(typed?.toLowerCase() ?? "") ?? [];
+    const name = found.length === 1 ? found[0] : found.find((one) => one === typed);
     return name === undefined ? [] : [{ start, name }];
   });
 }
 
 function continuesWord(name: string, rest: string): boolean {
-  return /[\p{Script=Latin}\p{N}_]$/u.test(name) && /^-?[\p{Script=Latin}\p{N}_]/u.test(rest);
+  return /[\p{Script=Latin}\p{N}_]$/u.test(name) && /^[.-]?[\p{Script=Latin}\p{N}_]/u.test(rest);
 }
 
 /** Returns the partial mention that ends at the caret, if any. Accepts the full-width `＠` of Chinese keyboards. */

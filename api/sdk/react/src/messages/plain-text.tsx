@@ -15,7 +15,10 @@ export function PlainText({ text, mentions }: TextProperties): ReactNode {
         {withoutOverrides(segment.text)}
       </ExternalLink>
     ) : segment.isMention ? (
-      <mark key={index}>{segment.text}</mark>
+      // With a direction of its own, a name does not decide that of the sentence.
+      <mark key={index} dir="auto">
+        {segment.text}
+      </mark>
     ) : (
       segment.text
     ),

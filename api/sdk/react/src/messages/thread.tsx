@@ -3,7 +3,7 @@ import type { ReactNode } from "react";
 import { useUi } from "../context/ui.js";
 import { SidePanel } from "../rooms/side-panel.js";
 import { useStore } from "../ui/observable.js";
-import { Composer } from "./composer.js";
+import { Composer } from "../composer/composer.js";
 import { MessageCard } from "./message-card.js";
 import { MessageList } from "./message-list.js";
 

@@ -4,7 +4,7 @@ import { useRoom } from "../context/hooks.js";
 import { type Destination, NavigationContext } from "../context/navigation.js";
 import { useUi } from "../context/ui.js";
 import { Announcer } from "../messages/announcer.js";
-import { Composer } from "../messages/composer.js";
+import { Composer } from "../composer/composer.js";
 import { MessageList } from "../messages/message-list.js";
 import { PinList } from "../messages/pin-list.js";
 import { ThreadList } from "../messages/thread-list.js";

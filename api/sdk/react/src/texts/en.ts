@@ -1,6 +1,8 @@
 import * as calls from "../calls/texts.js";
+import * as rooms from "../rooms/texts.js";
+import * as writing from "./writing.js";
 
-export const en = {
+const released = {
   ...calls.en,
 
   signedOut: "You are signed out.",
@@ -190,4 +192,14 @@ export const en = {
   removingAll: (name: string) => `The messages of ${name} are being deleted.`,
 };
 
+/** New texts go here. They are optional for apps, so that a complete translation of an earlier release still compiles. */
+const added = { ...rooms.en, ...writing.en };
+
+export const en = { ...released, ...added };
+
 export type Texts = typeof en;
+
+type Released = typeof released;
+
+/** The texts as apps see them. */
+export interface AppTexts extends Released, Partial<typeof added> {}

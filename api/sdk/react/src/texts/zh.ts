@@ -1,8 +1,12 @@
 import * as calls from "../calls/texts.js";
+import * as rooms from "../rooms/texts.js";
 import type { Texts } from "./en.js";
+import * as writing from "./writing.js";
 
 export const zh: Texts = {
   ...calls.zh,
+  ...rooms.zh,
+  ...writing.zh,
 
   signedOut: "你已退出登录。",
   notConnected: "聊天未连接。",

@@ -1,33 +1,17 @@
 // Renders Markdown. The library only parses it, and each token becomes an element here. No HTML string is ever made.
 
-import { Marked, type MarkedToken, type Token, type Tokens } from "marked";
-import cjkFriendly from "marked-cjk-friendly";
+import type { MarkedToken, Token, Tokens } from "marked";
 import { Fragment, type ReactNode, memo } from "react";
+import { ExternalLink, PlainText, type TextProperties } from "../messages/plain-text.js";
 import { CodeBlock } from "./code-block.js";
-import { ExternalLink, PlainText, type TextProperties } from "./plain-text.js";
+import { DEPTH_MAX, type Dialect, decode, parse } from "./parse.js";
 
-/** Tokens that are nested deeper than this are shown as their source, so that a text cannot overflow the stack. */
-const DEPTH_MAX = 16;
-/** Matches a line that opens many nested lists or quotes, which are slow to parse. */
-const TOO_DEEP = /^(?:[ \t]*(?:>|(?:[*+-]|\d+[.)])[ \t])){32}/mu;
-/** Matches a long run of white space, for which the parser needs quadratic time. */
-const TOO_BLANK = /(?<![^\S\n])[^\S\n]{256}/u;
-/** The parser pads short rows of a table, so a small text could make millions of cells. */
-const CELLS_MAX = 10_000;
 /** Other URLs, such as `javascript:` and relative ones, do not become links. */
 const SAFE_URL = /^(?:https?:\/\/|mailto:)/iu;
-/** The parser decodes only numeric entities. These are the common named ones. */
-const ENTITIES = new Map(
-  Object.entries({
-    ...{ amp: "&", lt: "<", gt: ">", quot: '"', apos: "'", nbsp: "\u00a0", ensp: "\u2002", emsp: "\u2003" },
-    ...{ ndash: "–", mdash: "—", hellip: "…", bull: "•", middot: "·", sect: "§", copy: "©", reg: "®", trade: "™" },
-    ...{ lsquo: "‘", rsquo: "’", ldquo: "“", rdquo: "”", laquo: "«", raquo: "»", larr: "←", rarr: "→" },
-    ...{ deg: "°", times: "×", divide: "÷", plusmn: "±", le: "≤", ge: "≥", ne: "≠", euro: "€", pound: "£", yen: "¥" },
-  }),
-);
 
-/** The extension lets emphasis end at Chinese, Japanese and Korean punctuation, as in `**注意：**正文`. */
-const parser = new Marked({ gfm: true, breaks: true }, cjkFriendly());
+interface Properties extends TextProperties {
+  dialect: Dialect;
+}
 
 interface Scope {
   readonly mentions: TextProperties["mentions"];
@@ -35,38 +19,16 @@ interface Scope {
   readonly isInLink: boolean;
 }
 
-export const Markdown = memo(function Markdown({ text, mentions }: TextProperties): ReactNode {
-  const tokens = parse(text);
+export const Markdown = memo(function Markdown({ text, mentions, dialect }: Properties): ReactNode {
+  const tokens = parse(text, dialect);
   return tokens ? (
-    <div className="qr-markdown">{renderAll(tokens, { mentions, depth: 0, isInLink: false })}</div>
+    <div className={dialect === "typed" ? "qr-markdown is-typed" : "qr-markdown"}>
+      {renderAll(tokens, { mentions, depth: 0, isInLink: false })}
+    </div>
   ) : (
     <PlainText text={text} mentions={mentions} />
   );
 });
-
-/** Returns the tokens, or `undefined` if the text is too complex to be shown as Markdown. */
-function parse(text: string): Token[] | undefined {
-  const cells = text.split(/\n[ \t]*\n/u).reduce((sum, block) => sum + cellsMaxOf(block), 0);
-  if (cells > CELLS_MAX || TOO_DEEP.test(text) || TOO_BLANK.test(text)) {
-    return undefined;
-  }
-  try {
-    return parser.lexer(text);
-  } catch {
-    // The parser overflows the stack on other kinds of deep nesting.
-    return undefined;
-  }
-}
-
-/** Returns an upper bound for the table cells in a block of lines. */
-function cellsMaxOf(block: string): number {
-  const lines = block.split(/\r|\n/u);
-  return lines.length * lines.reduce((columns, line) => Math.max(columns, line.split("|").length), 0);
-}
-
-function decode(text: string): string {
-  return text.replace(/&(\w{2,6});/gu, (entity, name: string) => ENTITIES.get(name) ?? entity);
-}
 
 function renderAll(tokens: readonly Token[], scope: Scope): ReactNode {
   const inner = { ...scope, depth: scope.depth + 1 };

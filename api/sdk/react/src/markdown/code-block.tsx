@@ -7,7 +7,7 @@ export function CodeBlock({ code, language }: { code: string; language: string |
   const ui = useUi();
   const { t } = ui;
   return (
-    <div className="qr-code">
+    <div className="qr-code" dir="ltr">
       <div>
         <small>{language}</small>
         <IconButton icon="copy" label={t.copy} onClick={() => void copyText(code, ui)} />

@@ -1,25 +1,21 @@
+import type { Room, StoredMessage } from "@quorate/client";
 import { type ReactNode, useRef, useState } from "react";
 import { useUi } from "../context/ui.js";
-import { fitToText, isComposing, isSubmit } from "../ui/text-field.js";
+import { MessageField } from "./message-field.js";
+import { editTyped, editsMarkdown } from "./submit.js";
 import { TooLong, excessOf } from "./text-limit.js";
 import { useLayoutEffect } from "../ui/layout-effect.js";
 
-interface Properties {
-  text: string;
-  /** Saves the text. Resolves to false if saving failed, so that the editor stays open. */
-  save: (text: string) => Promise<boolean>;
-  close: () => void;
-}
-
 /** Edits a message in place. */
-export function Editor({ text, save, close }: Properties): ReactNode {
-  const { t } = useUi();
+export function Editor({ room, message }: { room: Room; message: StoredMessage }): ReactNode {
+  const ui = useUi();
+  const { t, state, runAction } = ui;
   const field = useRef<HTMLTextAreaElement>(null);
-  const [excess, setExcess] = useState(0);
+  const [text, setText] = useState(message.text ?? "");
+  const excess = excessOf(text);
   useLayoutEffect(() => {
     // The element to focus afterwards: the composer if it had the focus, otherwise the edited message.
     const before = document.activeElement?.closest("textarea") ?? field.current?.closest<HTMLElement>("[data-item]");
-    fitToText(field.current);
     field.current?.focus();
     field.current?.setSelectionRange(text.length, text.length);
     return () => {
@@ -29,9 +25,13 @@ export function Editor({ text, save, close }: Properties): ReactNode {
       }
     };
   }, []);
+  const close = () => {
+    state.edit(room, undefined);
+  };
   const finish = async () => {
     const changed = field.current?.value.trim() ?? "";
-    if (changed === "" || changed === text || (excessOf(changed) === 0 && (await save(changed)))) {
+    const save = () => runAction(() => editTyped(ui, room, message, changed));
+    if (changed === "" || changed === message.text || (excessOf(changed) === 0 && (await save()))) {
       close();
     }
   };
@@ -43,23 +43,18 @@ export function Editor({ text, save, close }: Properties): ReactNode {
         void finish();
       }}
     >
-      <textarea
-        ref={field}
-        rows={1}
-        dir="auto"
-        defaultValue={text}
-        aria-label={t.editMessage}
-        onInput={({ currentTarget }) => {
-          fitToText(currentTarget);
-          setExcess(excessOf(currentTarget.value));
-        }}
-        onKeyDown={(event) => {
-          if (event.key === "Escape" && !isComposing(event)) {
+      <MessageField
+        place={{ room, thread: message.thread }}
+        field={field}
+        text={text}
+        label={t.editMessage}
+        isMarkdown={editsMarkdown(ui, message)}
+        onText={setText}
+        onSubmit={() => void finish()}
+        onKey={(event) => {
+          if (event.key === "Escape") {
             event.preventDefault();
             close();
-          } else if (isSubmit(event)) {
-            event.preventDefault();
-            void finish();
           }
         }}
       />

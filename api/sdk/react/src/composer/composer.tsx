@@ -1,0 +1,189 @@
+import type { Room } from "@quorate/client";
+import { type KeyboardEvent, type ReactNode, useEffect, useRef, useState } from "react";
+import { isCallMessage } from "../calls/index.js";
+import { useUi } from "../context/ui.js";
+import { EmojiButton } from "../emoji/button.js";
+import { Attach, Attached, useAttachments } from "../files/attach.js";
+import { Voice } from "../files/voice.js";
+import { endsInCode } from "../markdown/typed.js";
+import { Quote } from "../messages/quote.js";
+import { IconButton } from "../ui/icons.js";
+import { useLayoutEffect } from "../ui/layout-effect.js";
+import { useStore } from "../ui/observable.js";
+import { focusField } from "../ui/text-field.js";
+import { isTouchDevice } from "../ui/touch.js";
+import { draftKey } from "./drafts.js";
+import { replaceIn } from "./formatting.js";
+import { MessageField } from "./message-field.js";
+import { sendTyped } from "./submit.js";
+import { TooLong, excessOf } from "./text-limit.js";
+import { UnreachedNote } from "./unreached.js";
+
+export interface ComposerProps {
+  room: Room;
+  /** The seq of the message in whose thread the user replies. */
+  thread?: number;
+  autoFocus?: boolean;
+  /** Whether what the user types is Markdown, with emoji codes and shortcuts. By default as the provider says. */
+  markdown?: boolean;
+}
+
+/** The field in which the user writes, with mentions, files and voice messages. Each room and thread has its draft. */
+export function Composer(props: ComposerProps): ReactNode {
+  const { chat, t } = useUi();
+  const { room, thread } = props;
+  useStore(room);
+  const draftId = thread === undefined ? room.name : `${room.name}/${thread}`;
+  return room.maySend ? (
+    <Form key={`${chat.me?.id}/${room.summary.id}/${draftId}`} {...props} draftId={draftId} />
+  ) : (
+    <p className="quorate qr-hint">{t.readOnly}</p>
+  );
+}
+
+function Form({ room, thread, autoFocus = false, markdown, draftId }: ComposerProps & { draftId: string }): ReactNode {
+  const ui = useUi();
+  const { chat, t, state, titleOf, durationOf, runAction } = ui;
+  const isMarkdown = markdown ?? ui.markdown;
+  const place = { room, thread };
+  const field = useRef<HTMLTextAreaElement>(null);
+  const key = draftKey(chat.me?.id, draftId);
+  const [text, setText] = useState(() => state.drafts.load(key));
+  const attachments = useAttachments(draftId);
+  useStore(state.quoting);
+  const quoting = state.quoting.value;
+  const quoted = quoting?.room === room && quoting.thread === thread ? quoting : undefined;
+  const excess = excessOf(text);
+  const slowMs = room.role === "member" ? room.summary.slow_ms : undefined;
+
+  const roomLabel = room.peer === undefined ? t.messageTo(titleOf(room)) : t.messageToPerson(titleOf(room));
+  const label = thread === undefined ? roomLabel : t.replyHere;
+  const source = () => (thread === undefined ? room : room.thread(thread));
+
+  // Another tab has sent or emptied the draft. This one drops it too, unless the user has written something else here.
+  useEffect(() => {
+    const follow = (event: StorageEvent) => {
+      if (event.key === key && event.newValue === null) {
+        setText((own) => (own === event.oldValue ? "" : own));
+      }
+    };
+    addEventListener("storage", follow);
+    return () => {
+      removeEventListener("storage", follow);
+    };
+  }, [key]);
+
+  useLayoutEffect(() => {
+    if (autoFocus) {
+      focusField(field.current);
+    }
+  }, []);
+
+  useLayoutEffect(() => {
+    if (quoted) {
+      field.current?.focus();
+    }
+  }, [quoted]);
+
+  const dropQuote = () => {
+    if (quoted) {
+      state.quoting.value = undefined;
+    }
+  };
+  const change = (changed: string) => {
+    setText(changed);
+    state.drafts.save(key, changed);
+    room.setTyping(changed !== "");
+  };
+  const submit = () => {
+    const message = text.trim();
+    const files = excess > 0 ? undefined : attachments.take();
+    if (files && (message !== "" || files.length > 0)) {
+      void runAction(() => sendTyped(ui, place, { text: message, files, reply_to: quoted?.seq }, isMarkdown));
+      dropQuote();
+      change("");
+    }
+  };
+  attachments.send = submit;
+  const editLast = () => {
+    const own = source().messages.findLast(
+      (message) =>
+        message.state === "sent"
+        && message.sender_id === chat.me?.id
+        && message.redacted_at === undefined
+        && !isCallMessage(message),
+    );
+    state.edit(room, own?.seq);
+  };
+  const insert = (emoji: string) => {
+    if (field.current) {
+      const { selectionStart: start, selectionEnd: end } = field.current;
+      replaceIn(field.current, { start, end, parts: [emoji] });
+    }
+  };
+  const handleKey = (event: KeyboardEvent<HTMLTextAreaElement>) => {
+    if (quoted && event.key === "Escape") {
+      event.preventDefault();
+      dropQuote();
+    } else if (event.key === "ArrowUp" && text === "" && !event.altKey) {
+      event.preventDefault();
+      editLast();
+    }
+  };
+
+  return (
+    <form
+      className="quorate qr-composer"
+      onSubmit={(event) => {
+        event.preventDefault();
+        submit();
+        field.current?.focus();
+      }}
+    >
+      <UnreachedNote
+        {...place}
+        onClose={() => {
+          focusField(field.current);
+        }}
+      />
+      {isMarkdown && endsInCode(text) && !isTouchDevice() && <small>{t.inCodeBlock}</small>}
+      {slowMs !== undefined && <small>{t.slowModeHint(durationOf(slowMs))}</small>}
+      {quoted && (
+        <div className="qr-quoting">
+          <Quote room={room} seq={quoted.seq} known={source().messages.find(({ seq }) => seq === quoted.seq)} />
+          <IconButton
+            icon="close"
+            label={t.dropQuote}
+            onClick={() => {
+              dropQuote();
+              field.current?.focus();
+            }}
+          />
+        </div>
+      )}
+      <TooLong excess={excess} />
+      <Attached attachments={attachments} field={field} />
+      <MessageField
+        place={place}
+        field={field}
+        text={text}
+        label={label}
+        isMarkdown={isMarkdown}
+        isReadOnly={attachments.isSendPending}
+        onText={change}
+        onSubmit={submit}
+        onKey={handleKey}
+      />
+      <Attach attachments={attachments} field={field} />
+      <EmojiButton label={t.insertEmoji} choose={insert} />
+      <Voice draftId={draftId} />
+      <IconButton
+        icon="send"
+        className="qr-main"
+        type="submit"
+        label={t.send}
+        disabled={excess > 0 || (text.trim() === "" && attachments.value.length === 0)}
+      />
+    </form>
+  );
+}

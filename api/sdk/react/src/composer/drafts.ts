@@ -1,0 +1,81 @@
+// Keeps the texts that the user has not sent yet. Each has its own key, so that tabs do not overwrite each other's.
+
+import { storage } from "../ui/storage.js";
+
+const PREFIX = "quorate.draft.";
+/** Lists the keys of the drafts, the most recently changed first. */
+const ORDER = "quorate.drafts";
+/** Beyond either limit, the drafts that were changed longest ago are dropped. */
+const DRAFTS_MAX = 100;
+const CHARACTERS_MAX = 500_000;
+
+export function draftKey(user: number | undefined, draftId: string): string {
+  return `${PREFIX}${user}/${draftId}`;
+}
+
+export class Drafts {
+  readonly #tab = storage("sessionStorage");
+  readonly #store: Storage | undefined;
+
+  constructor(store?: Storage) {
+    this.#store = store ?? this.#tab;
+  }
+
+  load(key: string): string {
+    return this.#tab?.getItem(key) ?? this.#store?.getItem(key) ?? "";
+  }
+
+  save(key: string, text: string): void {
+    const store = this.#store;
+    // The tab may have this draft from before the app named another storage.
+    if (store !== this.#tab) {
+      this.#tab?.removeItem(key);
+    }
+    try {
+      if (text === "" || text.length > CHARACTERS_MAX) {
+        store?.removeItem(key);
+      } else {
+        store?.setItem(key, text);
+      }
+      prune(store, () => true, [key]);
+    } catch {
+      // The storage is full. The text stays in the field, but does not survive a reload.
+    }
+  }
+
+  dropOthers(user: number): void {
+    for (const store of new Set([this.#tab, this.#store])) {
+      prune(store, (key) => key.startsWith(draftKey(user, "")));
+    }
+  }
+}
+
+/** Removes all drafts from a storage. Call it when the user signs out. */
+export function clearDrafts(store: Storage | undefined): void {
+  prune(store, () => false);
+}
+
+/** Removes the drafts that are not wanted or exceed the limits. */
+function prune(store: Storage | undefined, isWanted: (key: string) => boolean, newest: string[] = []): void {
+  if (!store) {
+    return;
+  }
+  const stored = Object.keys(store).filter((key) => key.startsWith(PREFIX));
+  const order = [...newest, ...(store.getItem(ORDER)?.split(" ") ?? [])].filter((key) => stored.includes(key));
+  const kept = new Set<string>();
+  let characters = 0;
+  for (const key of new Set([...order, ...stored])) {
+    const length = store.getItem(key)?.length ?? 0;
+    if (isWanted(key) && kept.size < DRAFTS_MAX && characters + length <= CHARACTERS_MAX) {
+      kept.add(key);
+      characters += length;
+    } else {
+      store.removeItem(key);
+    }
+  }
+  if (kept.size > 0) {
+    store.setItem(ORDER, [...new Set(order)].filter((key) => kept.has(key)).join(" "));
+  } else {
+    store.removeItem(ORDER);
+  }
+}

@@ -1,0 +1,84 @@
+// Turns what the user has typed into a message or an edit, with its emoji, format and mentions.
+
+import type { Draft, Room, StoredMessage } from "@quorate/client";
+import type { Ui } from "../context/ui.js";
+import { hasCodes, loadCodes, replaceCodes } from "../emoji/codes.js";
+import { TYPED, dialectOf, hasFormatting, proseOf } from "../markdown/parse.js";
+import { type Audience, type Resolved, resolveEdit, resolveMentions } from "./mentions.js";
+
+/** A message waits this long for the members and the emoji codes. Then it is sent without them. */
+const WAIT_MS = 5000;
+
+/** The newest message of each room that may still be waiting. The next one must not overtake it. */
+const waiting = new WeakMap<Room, Promise<unknown>>();
+
+export interface Place {
+  readonly room: Room;
+  readonly thread?: number | undefined;
+}
+
+export function audienceOf({ canModerate }: Ui, { room, thread }: Place): Audience {
+  return { members: room.allMembers.map(({ user }) => user), mayMentionAll: canModerate(room) && thread === undefined };
+}
+
+export async function sendTyped(ui: Ui, place: Place, draft: Draft, isMarkdown: boolean): Promise<void> {
+  const { room, thread } = place;
+  const writer = ui.chat.me?.id;
+  const prepared = Promise.all([prepare(ui, room, draft.text ?? "", isMarkdown), waiting.get(room)]).then(
+    ([own]) => own,
+  );
+  waiting.set(room, prepared);
+  const text = await prepared;
+  if (ui.chat.me?.id !== writer) {
+    return;
+  }
+  const isFormatted = isMarkdown && hasFormatting(text);
+  const resolved = resolveMentions(proseOf(text, isFormatted ? "typed" : undefined), audienceOf(ui, place));
+  const { mentions } = resolved;
+  tell(ui, place, resolved);
+  const target = thread === undefined ? room : room.thread(thread);
+  await target.send({ ...draft, text, ...(mentions && { mentions }), ...(isFormatted && { attributes: TYPED }) });
+}
+
+/** Whether the editor takes Markdown. A plain message whose signs would turn into formatting stays plain. */
+export function editsMarkdown(ui: Ui, message: StoredMessage): boolean {
+  const isPlain = message.attributes?.format === undefined;
+  return dialectOf(message) === "typed" || (ui.markdown && isPlain && !hasFormatting(message.text ?? ""));
+}
+
+export async function editTyped(ui: Ui, room: Room, message: StoredMessage, typed: string): Promise<void> {
+  const place = { room, thread: message.thread };
+  const isMarkdown = editsMarkdown(ui, message);
+  const text = await prepare(ui, room, typed, isMarkdown);
+  const dialect = dialectOf(message);
+  const getsFormat = isMarkdown && !dialect && hasFormatting(text);
+  const before = { text: proseOf(message.text ?? "", dialect), mentions: message.mentions };
+  const resolved = resolveEdit(proseOf(text, getsFormat ? "typed" : dialect), before, audienceOf(ui, place));
+  await room.edit(message.seq, { text, mentions: resolved.mentions, attributes: getsFormat ? TYPED : undefined });
+  tell(ui, place, resolved);
+}
+
+function tell({ state }: Ui, place: Place, { unknown, problem }: Resolved): void {
+  state.unreached.value = unknown.length > 0 || problem ? { ...place, unknown, problem } : undefined;
+}
+
+/** Loads what the text needs, and returns it with emoji for its codes. It never rejects. */
+async function prepare({ chat }: Ui, room: Room, text: string, isMarkdown: boolean): Promise<string> {
+  const [codes] = await Promise.all([
+    isMarkdown && hasCodes(text) ? inTime(loadCodes()) : undefined,
+    /[@＠]/u.test(text) && chat.status === "online" ? inTime(room.loadAllMembers()) : undefined,
+  ]);
+  return codes ? replaceCodes(text, codes) : text;
+}
+
+/** The waiting text is neither a draft nor in the outbox, so the browser asks before it closes the page. */
+function inTime<T>(work: Promise<T>): Promise<T | undefined> {
+  const warn = (event: Event) => {
+    event.preventDefault();
+  };
+  addEventListener("beforeunload", warn);
+  const late = new Promise<undefined>((resolve) => setTimeout(resolve, WAIT_MS));
+  return Promise.race([work.catch(() => undefined), late]).finally(() => {
+    removeEventListener("beforeunload", warn);
+  });
+}

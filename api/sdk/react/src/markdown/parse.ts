@@ -1,0 +1,106 @@
+// Parses the Markdown of a message, within bounds of time and depth.
+
+import { Marked, type MarkedToken, type Token } from "marked";
+import cjkFriendly from "marked-cjk-friendly";
+import { formulas } from "./formula.js";
+import { parseTyped } from "./typed.js";
+
+/** Programs write GitHub's Markdown. See `typed.ts` for what people write. */
+export type Dialect = "github" | "typed";
+
+/** The attributes of a message in which a person has typed Markdown. */
+export const TYPED = { format: "markdown", dialect: "typed" };
+
+/** Tokens that are nested deeper than this are shown as their source, so that a text cannot overflow the stack. */
+export const DEPTH_MAX = 16;
+/** Matches a line that opens many nested lists or quotes, which are slow to parse. */
+const TOO_DEEP = /^(?:[ \t]*(?:>|(?:[*+-]|\d+[.)])[ \t])){32}/mu;
+/** Matches a long run of white space, for which the parser needs quadratic time. */
+const TOO_BLANK = /(?<![^\S\n])[^\S\n]{256}/u;
+/** The parser pads short rows of a table, so a small text could make millions of cells. */
+const CELLS_MAX = 10_000;
+/** The parser decodes only numeric entities. These are the common named ones. */
+const ENTITIES = new Map(
+  Object.entries({
+    ...{ amp: "&", lt: "<", gt: ">", quot: '"', apos: "'", nbsp: "\u00a0", ensp: "\u2002", emsp: "\u2003" },
+    ...{ ndash: "–", mdash: "—", hellip: "…", bull: "•", middot: "·", sect: "§", copy: "©", reg: "®", trade: "™" },
+    ...{ lsquo: "‘", rsquo: "’", ldquo: "“", rdquo: "”", laquo: "«", raquo: "»", larr: "←", rarr: "→" },
+    ...{ deg: "°", times: "×", divide: "÷", plusmn: "±", le: "≤", ge: "≥", ne: "≠", euro: "€", pound: "£", yen: "¥" },
+  }),
+);
+
+/** The extension lets emphasis end at Chinese, Japanese and Korean punctuation, as in `**注意：**正文`. */
+const parser = new Marked({ gfm: true, breaks: true, extensions: formulas }, cjkFriendly());
+
+/** Returns `undefined` for a plain message. */
+export function dialectOf({ attributes }: { attributes?: Record<string, unknown> }): Dialect | undefined {
+  if (attributes?.format !== TYPED.format) {
+    return undefined;
+  }
+  return attributes.dialect === TYPED.dialect ? "typed" : "github";
+}
+
+/** Whether a typed text would look different as Markdown. */
+export function hasFormatting(text: string): boolean {
+  const isPlain = (token: Token) => token.type === "paragraph" && token.tokens?.every(({ type }) => type === "text");
+  return parse(text, "typed")?.every(isPlain) === false;
+}
+
+/** Returns a text without its marks, for a summary. */
+export function withoutMarks(text: string, dialect: Dialect | undefined): string {
+  const tokens = dialect && parse(text, dialect);
+  return tokens ? flatten(tokens, true).trim() : text;
+}
+
+/** Returns a text without its marks and its code, in which `@` mentions nobody. */
+export function proseOf(text: string, dialect: Dialect | undefined): string {
+  const tokens = dialect && parse(text, dialect);
+  return tokens ? flatten(tokens, false) : text;
+}
+
+function flatten(tokens: readonly Token[], withCode: boolean, depth = 0): string {
+  const inner = (children: readonly Token[]) => (depth < DEPTH_MAX ? flatten(children, withCode, depth + 1) : "");
+  const textOf = (token: MarkedToken): string => {
+    switch (token.type) {
+      case "code":
+        return withCode ? `${token.text}\n` : "\n";
+      case "codespan":
+        return withCode ? token.text : " ";
+      case "list":
+        return `\n${inner(token.items)}`;
+      case "table":
+        return [token.header, ...token.rows].flatMap((row) => row.map((cell) => `${inner(cell.tokens)} `)).join("");
+      case "paragraph":
+      case "heading":
+      case "list_item":
+        return `${inner(token.tokens)}\n`;
+      default:
+        return "tokens" in token && token.tokens ? inner(token.tokens) : token.raw;
+    }
+  };
+  return (tokens as MarkedToken[]).map(textOf).join("");
+}
+
+/** Returns the tokens, or `undefined` if the text is too complex to be shown as Markdown. */
+export function parse(text: string, dialect: Dialect): Token[] | undefined {
+  const cells = text.split(/\n[ \t]*\n/u).reduce((sum, block) => sum + cellsMaxOf(block), 0);
+  if (cells > CELLS_MAX || TOO_DEEP.test(text) || TOO_BLANK.test(text)) {
+    return undefined;
+  }
+  try {
+    return dialect === "typed" ? parseTyped(text) : parser.lexer(text);
+  } catch {
+    // The parser overflows the stack on other kinds of deep nesting.
+    return undefined;
+  }
+}
+
+/** Returns an upper bound for the table cells in a block of lines. */
+function cellsMaxOf(block: string): number {
+  const lines = block.split(/\r|\n/u);
+  return lines.length * lines.reduce((columns, line) => Math.max(columns, line.split("|").length), 0);
+}
+
+export function decode(text: string): string {
+  return text.replace(/&(\w{2,6});/gu, (entity, name: string) => ENTITIES.get(name) ?? entity);
+}

@@ -1,0 +1,139 @@
+// Reads the Markdown that people type. They also paste logs, paths and formulas, so a sign formats only where it clearly
+// means to. All other signs and blanks stay. There are no escapes, entities or HTML.
+
+import { Lexer, type Token } from "marked";
+import { FORMULA } from "./formula.js";
+
+const anyOf = (...patterns: RegExp[]) => patterns.map(({ source }) => source).join("|");
+
+/** A code block. Its last fence may follow the code on the same line, or be missing. */
+const FENCE = /^ {0,3}(?<fence>`{3,9})(?<info>[^`\n]*)(?:\n|(?![^]))(?<body>[^]*?)(?:(?<end>\k<fence>) *$|(?![^]))/gmu;
+const CODE = /(?<![`\w\\])(?<ticks>`{1,3})(?!`)(?<code>.{1,1000}?)(?<!`)\k<ticks>(?!`|(?<=\s`)\w)/u;
+/** A line that a program has probably written: a log, a prompt, a stack trace or a diff. */
+const OUTPUT = new RegExp(
+  `^(?:${anyOf(
+    /\[?(?:[\d/-]{10}[T ]|\w{3} [ \d]\d )?\d\d:\d\d:\d\d|\[ *\d+\.\d+\]/u,
+    /\[?(?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL)\b|npm (?:ERR!|error|warn)|error\[|make(?:\[\d+\])?: /u,
+    /[$<+] |>>> |#!|> \S+@\d|@@ |(?:---|\+\+\+) \S/u,
+    /Traceback \(|[ \t]+(?:at \S+(?: ?\(|:\d)|File ")/u,
+  )}).*`,
+  "mu",
+);
+
+const INLINE = new RegExp(
+  `${OUTPUT.source}|${FORMULA}|${anyOf(
+    CODE,
+    /https?:\/\/[!-~]+/u,
+    /(?<![\w\]\\])\[(?<label>[^[\]\n]{1,500})\]\((?<href>(?:https?:\/\/|mailto:)(?:[^\s()]|\([^\s()]*\))+)\)/u,
+    // These may touch Chinese text, but not a Latin word, a number or a path.
+    /(?<![\w*~\\/)\]])(?<two>\*\*\*?|~~)(?![\s*/\\,]|~(?<=~~))(?<strong>.{1,1000}?)(?<![\s/\\])\k<two>(?![\w*~/])/u,
+    /(?<![^\s(（，。：])(?<one>\*|_(?!\w*[/\\]))(?![\s*_./\\,)])(?<em>.{1,500}?)(?<![\s*_/\\])\k<one>(?=[.,;:!?)]{0,3}(?:\s|$)|[，。！？）])/u,
+  )}`,
+  "gmu",
+);
+
+/** Whole lines that make a heading, a quote, a list or a table. */
+const BLOCK = new RegExp(
+  `^(?:${anyOf(
+    // One `#` more often begins a comment.
+    /#{2,6} .*[^#\s]$|# (?![a-z]).*[^#\s]$(?!\n[a-z#])/u,
+    /> .*(?:\n>(?: .*)?$)*/u,
+    /(?:[-*]|\d{1,3}\.) (?![-*]+(?: |$))\S.*(?:\n(?: *(?:[-*]|\d{1,3}\.) | {2}).*)*/u,
+    /\|.*\n\|[-:| ]+$(?:\n\|.*)*/u,
+  )})|${FORMULA}`,
+  "gmu",
+);
+
+/** The library finds the items, rows and cells of a block. */
+class BlockLexer extends Lexer {
+  override inlineTokens(source: string, tokens: Token[] = []): Token[] {
+    tokens.push(...inlineOf(source));
+    return tokens;
+  }
+}
+
+export function parseTyped(text: string): Token[] {
+  // Beside a program's output, `#`, `>` and `-` at the start of a line are most likely output too.
+  const hasOutput = OUTPUT.test(text.replace(FENCE, ""));
+  return split(text, FENCE, codeOf, (rest) =>
+    hasOutput ? paragraphOf(rest) : split(rest, BLOCK, blockOf, paragraphOf),
+  );
+}
+
+/** Whether the text ends inside a code block. */
+export function endsInCode(text: string): boolean {
+  return [...text.matchAll(FENCE)].some(({ groups }) => groups?.end === undefined);
+}
+
+/** Replaces the matches of `pattern`, except in code, formulas and a program's output. */
+export function replaceInProse(text: string, pattern: RegExp, replace: (match: string) => string): string {
+  const all = new RegExp(`(${pattern.source})|${anyOf(FENCE, OUTPUT, CODE)}|${FORMULA}`, "gmu");
+  return text.replace(all, (match, wanted?: string) => (wanted === undefined ? match : replace(match)));
+}
+
+type Groups = Partial<Record<string, string>>;
+
+/** Makes tokens of the matches and of the text between them. A match that gives no token counts as such text. */
+function split(
+  text: string,
+  pattern: RegExp,
+  tokenOf: (raw: string, groups: Groups) => Token | undefined,
+  between: (text: string) => Token[],
+): Token[] {
+  const tokens: Token[] = [];
+  let end = 0;
+  for (const match of text.matchAll(pattern)) {
+    const token = tokenOf(match[0], match.groups ?? {});
+    if (token) {
+      tokens.push(...between(text.slice(end, match.index)), token);
+      end = match.index + match[0].length;
+    }
+  }
+  return [...tokens, ...between(text.slice(end))];
+}
+
+function codeOf(raw: string, { info = "", body = "" }: Groups): Token {
+  const isLanguage = /^[\w+#-]*$/u.test(info.trim());
+  const text = (isLanguage ? body : `${info}\n${body}`).replace(/\n *$/u, "");
+  return { type: "code", raw, text, lang: isLanguage ? info.trim() : "" };
+}
+
+function blockOf(raw: string): Token | undefined {
+  // A list would renumber its items, and a table would drop the cells beyond its header.
+  const numbers = raw.match(/^\d+/gmu)?.map(Number) ?? [];
+  const isCounted = numbers.every((number, index) => number - index === numbers[0]) || numbers.every((n) => n === 1);
+  const isRagged = raw.startsWith("|") && new Set(raw.split("\n").map((row) => row.split("|").length)).size > 1;
+  if (!isCounted || isRagged || /^[$\\]/u.test(raw)) {
+    return undefined;
+  }
+  const [token, ...more] = new BlockLexer({ gfm: true }).lex(raw.trimEnd());
+  return more.length === 0 ? token : undefined;
+}
+
+function paragraphOf(raw: string): Token[] {
+  const text = raw.replace(/^\n+/u, "").trimEnd();
+  return text === "" ? [] : [{ type: "paragraph", raw, text, tokens: inlineOf(text) }];
+}
+
+function inlineOf(text: string): Token[] {
+  return split(text, INLINE, spanOf, (raw) => (raw === "" ? [] : [{ type: "text", raw, text: encode(raw) }]));
+}
+
+function spanOf(raw: string, { code, label, href = "", two, strong, em }: Groups): Token | undefined {
+  if (code !== undefined) {
+    return { type: "codespan", raw, text: code };
+  }
+  if (label !== undefined) {
+    return { type: "link", raw, href: encode(href), tokens: inlineOf(label) };
+  }
+  if (strong !== undefined) {
+    const tokens = two === "***" ? [{ type: "em", raw, tokens: inlineOf(strong) }] : inlineOf(strong);
+    return { type: two === "~~" ? "del" : "strong", raw, tokens };
+  }
+  return em === undefined ? undefined : { type: "em", raw, tokens: inlineOf(em) };
+}
+
+/** The renderer decodes entities. */
+function encode(text: string): string {
+  return text.replaceAll("&", "&amp;");
+}
