@@ -1,5 +1,6 @@
 import type { Room, StoredMessage } from "@quorate/client";
 import { type ReactNode, useContext } from "react";
+import { BookmarkItem } from "../bookmarks/item.js";
 import { isCallMessage } from "../calls/index.js";
 import { Link, type LinkMaker, NavigationContext, linkMakerOf } from "../context/navigation.js";
 import { useUi } from "../context/ui.js";
@@ -12,6 +13,7 @@ import { Icon, IconButton } from "../ui/icons.js";
 import { MenuButton, MenuItem } from "../ui/menu.js";
 import { useStore } from "../ui/observable.js";
 import { toggleReaction } from "./reactions.js";
+import { ReactorDialog } from "./reactors.js";
 
 /** The common reactions that the toolbar offers directly. */
 const QUICK = ["👍", "❤️", "😂"];
@@ -81,6 +83,9 @@ function Items({ room, message, linkOf }: ItemsProperties): ReactNode {
   const quote = () => {
     state.quoting.value = { room, seq, thread: message.thread };
   };
+  const showReactors = () => {
+    open(<ReactorDialog room={room} message={message} />);
+  };
   const report = () => {
     open(<ReportDialog room={room} seq={seq} />);
   };
@@ -98,6 +103,8 @@ function Items({ room, message, linkOf }: ItemsProperties): ReactNode {
           {t.copyLink}
         </MenuItem>
       )}
+      {ui.bookmarks && <BookmarkItem message={message} />}
+      {message.reactions.length > 0 && <MenuItem onSelect={showReactors}>{t.whoReacted}</MenuItem>}
       {canModerate(room) && (
         <MenuItem onSelect={() => void runAction(() => (isPinned ? room.unpin(seq) : room.pin(seq)))}>
           {isPinned ? t.unpin : t.pin}

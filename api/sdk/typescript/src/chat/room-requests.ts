@@ -7,6 +7,7 @@ import { Store } from "../util/store.js";
 import type { MessageChange } from "./message.js";
 
 export type Posting = Pick<BodyOf<"patch", "/v1/rooms/{room}">, "send" | "slow_ms">;
+export type Reactor = ResponseOf<"get", "/v1/rooms/{room}/messages/{seq}/reactions">["users"][number];
 export type RoomReport = ResponseOf<"get", "/v1/rooms/{room}/reports">["reports"][number];
 
 /** The methods of a `Room` that only send a request. Their effects reach the room through the feed. */
@@ -63,6 +64,15 @@ export class RoomRequests extends Store {
     const path = { room: this.name, seq, key };
     const query = user === undefined ? {} : { user };
     await this.#quorate.delete("/v1/rooms/{room}/messages/{seq}/reactions/{key}", { path, query });
+  }
+
+  /** Yields the users who have reacted to a message, each with their `keys`. */
+  reactors(seq: number): AsyncGenerator<Reactor, void> {
+    const path = { room: this.name, seq };
+    return paginate(
+      (query) => this.#quorate.get("/v1/rooms/{room}/messages/{seq}/reactions", { path, query }),
+      ({ users }) => users,
+    );
   }
 
   async pin(seq: number): Promise<void> {
