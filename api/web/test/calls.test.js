@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { IS_LONG } from "../../sdk/typescript/test/until.js";
+import { IS_LONG, LONG } from "../../sdk/typescript/test/until.js";
 import { until } from "./browser.js";
 import { button, startFixture } from "./calls/fixture.js";
 import { captures, hasHungUp, mediaFlows, reportState, statsOf, staysSilent, unplug } from "./calls/probe.js";
@@ -308,4 +308,30 @@ test(`two people on two nodes call by keyboard${IS_LONG ? ", while leaders are k
   await Promise.all(pages.map(hasHungUp));
   await hasFocus(callee.getByRole("textbox", { name: "Message to ann" }));
   await lastCall(caller, /^Ended after \d+:\d\d · ann, bob$/);
+});
+
+test("a shared screen takes the place of the camera until it ends", LONG, async (t) => {
+  const [sam, tia] = await newUsers(t, "screen-sam", "screen-tia");
+  const room = await sam.direct("screen-tia");
+  const [sharer, viewer] = [await fixture.open(t, sam, room), await fixture.open(t, tia, room)];
+  const picture = tile(viewer, "screen-sam").locator("video");
+  const hasWidth = (width) =>
+    until(async () => (await picture.evaluate((one) => one.videoWidth)) === width, `${width} pixels`);
+  await button(sharer, "Start a video call").click();
+  await button(viewer, "Accept without camera").click();
+  await button(sharer, "Share your screen").click();
+  await viewer.locator(".is-large .is-screen").waitFor();
+  await hasWidth(120);
+  await checkAppearance(viewer, "screen");
+  await sharer.setViewportSize(PHONE.viewport);
+  await checkAppearance(sharer, "screen-phone");
+
+  await unplug(sharer, "video");
+  await hasWidth(160);
+  await button(sharer, "Share your screen").click();
+  await button(sharer, "Stop sharing your screen").click();
+  await captures(sharer, ["audio", "video"]);
+  await button(sharer, "Share your screen").click();
+  await button(sharer, "Leave the call").click();
+  await hasHungUp(sharer);
 });

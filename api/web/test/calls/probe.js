@@ -29,6 +29,12 @@ export function installProbe({ size = { width: 160, height: 90, frameRate: 5 } }
   const devices = window.navigator.mediaDevices;
   if (devices) {
     const capture = devices.getUserMedia.bind(devices);
+    // The fake camera stands in for the screen. Its width tells the two apart.
+    devices.getDisplayMedia = async () => {
+      const stream = await capture({ video: { ...size, width: 120 } });
+      probe.tracks.push(...stream.getTracks());
+      return stream;
+    };
     devices.getUserMedia = async ({ audio, video }) => {
       // Noise suppression would remove the beeps of the fake microphone.
       const plain = { echoCancellation: false, noiseSuppression: false, autoGainControl: false };

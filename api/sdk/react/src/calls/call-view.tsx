@@ -11,12 +11,12 @@ import { useLayoutEffect } from "../ui/layout-effect.js";
 
 /** The current call: its controls, and a tile for each person. */
 export function CallView({ call }: { call: Call }): ReactNode {
-  const { chat, t, nameOf, titleOf } = useUi();
+  const { chat, t, nameOf, titleOf, showNotice } = useUi();
   const [isLarge, setIsLarge] = useState(false);
   const section = useRef<HTMLElement>(null);
   useCalls();
   useStore(chat);
-  const { participants, connectedAt, isMuted, video } = call;
+  const { participants, connectedAt, isMuted, video, screen } = call;
   const isAlone = call.state === "joined" && participants.length === 0;
   useTone(isAlone && connectedAt === undefined ? "outgoing" : undefined);
 
@@ -31,12 +31,23 @@ export function CallView({ call }: { call: Call }): ReactNode {
     };
   }, []);
 
+  // Nobody can read a screen in a small tile.
+  const seesScreen = participants.some((one) => one.isSharingScreen);
+  useLayoutEffect(() => {
+    setIsLarge(seesScreen);
+  }, [seesScreen]);
+  const toggleScreen = () => {
+    call.setScreenSharing(!screen).catch(() => {
+      showNotice(t.screenNotShared);
+    });
+  };
+
   const room = chat.room(call.room);
   const title = room ? titleOf(room) : call.room;
   const status =
     call.state === "starting" ? t.callStarting : isAlone ? t.callWaiting : connectedAt ? undefined : t.callConnecting;
   const failed = participants.filter(({ state }) => state === "failed").map(({ user }) => nameOf(user, user));
-  const hasVideo = video !== undefined || participants.some((one) => one.video);
+  const hasVideo = (screen ?? video) !== undefined || participants.some((one) => one.video);
   // A failure shows as `call.deviceError`.
   const ignore = () => undefined;
   return (
@@ -74,6 +85,14 @@ export function CallView({ call }: { call: Call }): ReactNode {
           label={video ? t.turnCameraOff : t.turnCameraOn}
           onClick={() => void call.setCamera(!video).catch(ignore)}
         />
+        {call.canShareScreen && (
+          <IconButton
+            className={screen ? "is-on" : ""}
+            icon="screen"
+            label={screen ? t.stopSharingScreen : t.shareScreen}
+            onClick={toggleScreen}
+          />
+        )}
         <IconButton
           className="qr-call-leave"
           icon="hangUp"
@@ -93,7 +112,15 @@ export function CallView({ call }: { call: Call }): ReactNode {
             {one.audio && <Sound stream={one.audio} />}
           </Tile>
         ))}
-        <Tile userId={chat.me?.id} name={t.you} isMuted={isMuted} video={video} state="connected" isOwn />
+        <Tile
+          userId={chat.me?.id}
+          name={t.you}
+          isMuted={isMuted}
+          video={screen ?? video}
+          isSharingScreen={screen !== undefined}
+          state="connected"
+          isOwn
+        />
       </ul>
     </section>
   );

@@ -11,6 +11,7 @@ const paths = {
   cameraOff: CAMERA + STROKE,
   microphone: MICROPHONE,
   microphoneOff: MICROPHONE + STROKE,
+  screen: "M3 5h18v12H3zM8 20.5h8M12 14V8.5M9.5 11L12 8.5l2.5 2.5",
   enlarge: "M14 4h6v6M20 4l-6 6M10 20H4v-6M4 20l6-6",
   shrink: "M20 10h-6V4M14 10l6-6M4 14h6v6M10 14l-6 6",
 } as const;

@@ -4,7 +4,7 @@ import { useUi } from "../context/ui.js";
 import { UserAvatar } from "../ui/avatar.js";
 import { CallIcon } from "./icons.js";
 
-interface Properties extends Pick<Participant, "state" | "isMuted" | "video"> {
+interface Properties extends Pick<Participant, "state" | "isMuted" | "video" | "isSharingScreen"> {
   userId: number | undefined;
   name: string;
   isOwn?: boolean;
@@ -12,17 +12,26 @@ interface Properties extends Pick<Participant, "state" | "isMuted" | "video"> {
 }
 
 /** One person's picture or avatar, with their name and state. */
-export function Tile({ userId, name, state, isMuted, video, isOwn = false, children }: Properties): ReactNode {
+export function Tile({
+  userId,
+  name,
+  state,
+  isMuted,
+  video,
+  isSharingScreen,
+  isOwn = false,
+  children,
+}: Properties): ReactNode {
   const { t } = useUi();
-  const problem = {
+  const note = {
     connecting: t.callConnecting,
     reconnecting: t.callReconnecting,
     failed: t.callNotConnected,
-    connected: undefined,
+    connected: isSharingScreen ? t.sharedScreen : undefined,
     closed: undefined,
   }[state];
   return (
-    <li className={`qr-call-tile is-${state} ${isOwn ? "is-own" : ""}`}>
+    <li className={`qr-call-tile is-${state} ${isOwn ? "is-own" : ""} ${isSharingScreen ? "is-screen" : ""}`}>
       {video && state === "connected" ? <Picture stream={video} /> : <UserAvatar user={userId} fallback={name} />}
       <p>
         {isMuted && (
@@ -30,7 +39,7 @@ export function Tile({ userId, name, state, isMuted, video, isOwn = false, child
             <CallIcon name="microphoneOff" />
           </span>
         )}
-        <span>{problem === undefined ? name : `${name} · ${problem}`}</span>
+        <span>{note === undefined ? name : `${name} · ${note}`}</span>
       </p>
       {children}
     </li>

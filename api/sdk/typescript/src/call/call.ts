@@ -26,8 +26,10 @@ export interface Participant {
   readonly isMuted: boolean;
   /** The sound, for an `<audio>` element. */
   readonly audio: MediaStream | undefined;
-  /** The picture, for a `<video>` element, while the camera is on. */
+  /** The picture, for a `<video>` element, while the camera is on or the screen is shared. */
   readonly video: MediaStream | undefined;
+  /** Whether `video` shows the person's screen. */
+  readonly isSharingScreen?: boolean;
 }
 
 /** The `data` of a signal. `from` and `to` are peers. */
@@ -111,6 +113,16 @@ export class Call {
     return this.#devices.camera;
   }
 
+  /** This device's screen, while it is shared. */
+  get screen(): MediaStream | undefined {
+    return this.#devices.screen;
+  }
+
+  /** False in the browsers of phones. */
+  get canShareScreen(): boolean {
+    return "navigator" in globalThis && "mediaDevices" in navigator && "getDisplayMedia" in navigator.mediaDevices;
+  }
+
   /** The reason why the camera or the microphone is off against the user's wish. The call goes on without it. */
   get deviceError(): DeviceError | undefined {
     return this.#devices.error;
@@ -124,6 +136,14 @@ export class Call {
   /** Turns the camera on or off, also in a voice call. Rejects with a `DeviceError` if it cannot be used. */
   setCamera(isOn: boolean): Promise<void> {
     return this.#devices.setCamera(isOn);
+  }
+
+  /**
+   * Shows a screen, window or tab in place of the camera. Call it from a click. Rejects with the browser's error if the
+   * user chooses nothing.
+   */
+  setScreenSharing(isOn: boolean): Promise<void> {
+    return this.#devices.setScreen(isOn);
   }
 
   /** Hangs up, and releases the microphone and the camera at once. */
@@ -283,8 +303,8 @@ export class Call {
   #publish(): void {
     this.#participants = this.#others
       .filter(({ connection }) => connection.state !== "closed")
-      .map(({ member: { user, user_id, peer }, connection: { state, isMuted, audio, video } }) => {
-        return { user, userId: user_id, peer, state, isMuted, audio, video };
+      .map(({ member: { user, user_id, peer }, connection: { state, isMuted, audio, video, isSharingScreen } }) => {
+        return { user, userId: user_id, peer, state, isMuted, audio, video, isSharingScreen };
       });
     if (this.#participants.some(({ state }) => state === "connected")) {
       this.#connectedAt ??= Date.now();

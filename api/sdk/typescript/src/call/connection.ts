@@ -42,6 +42,8 @@ export class Connection {
   state: ConnectionState = "connecting";
   /** Whether the other side has muted its microphone. */
   isMuted = false;
+  /** Whether the other side's picture is its screen. */
+  isSharingScreen = false;
   audio: MediaStream | undefined;
   readonly channel: Channel<Negotiation>;
   readonly #context: ConnectionContext;
@@ -81,13 +83,15 @@ export class Connection {
     if (this.state === "closed") {
       return;
     }
-    const { microphone, camera, isMuted } = this.#context.devices;
+    const { microphone, camera, screen, isMuted } = this.#context.devices;
+    const picture = screen ?? camera;
     for (const { sender, receiver } of this.#rtc.getTransceivers()) {
-      const track = receiver.track.kind === "audio" ? microphone : camera?.getTracks()[0];
+      const track = receiver.track.kind === "audio" ? microphone : picture?.getTracks()[0];
       sender.replaceTrack(track ?? null).catch(() => undefined);
     }
     if (this.#data.readyState === "open") {
-      this.#data.send(`${isMuted ? "muted" : ""} ${camera ? "camera" : ""}`);
+      // Earlier releases read two words, and so show a screen as a camera.
+      this.#data.send(`${isMuted ? "muted" : ""} ${picture ? "camera" : ""} ${screen ? "screen" : ""}`);
     }
   }
 
@@ -137,9 +141,10 @@ export class Connection {
       this.#limitBitrate();
     };
     this.#data.onmessage = ({ data }) => {
-      const words = String(data).split(" ", 2);
+      const words = String(data).split(" ", 3);
       this.isMuted = words.includes("muted");
       this.#hasCamera = words.includes("camera");
+      this.isSharingScreen = words.includes("screen");
       this.#context.changed();
     };
     this.#data.onclose = () => {

@@ -3,17 +3,22 @@ import { DeviceError } from "./device-error.js";
 const MICROPHONE = { echoCancellation: true, noiseSuppression: true, autoGainControl: true };
 /** The picture is small, because the browser encodes it once for each other participant. */
 const CAMERA = { width: 640, height: 360, frameRate: 24, facingMode: "user" };
+/** Text needs many pixels and few frames. */
+const SCREEN = { width: { max: 1920 }, height: { max: 1080 }, frameRate: { max: 10 } };
 
-/** This device's microphone and camera during one call. */
+/** This device's microphone, camera and screen during one call. */
 export class Devices {
   microphone: MediaStreamTrack | undefined;
   /** The camera's picture, while it is on. */
   camera: MediaStream | undefined;
+  /** The shared screen. It is sent in place of the camera's picture. */
+  screen: MediaStream | undefined;
   /** The reason why a device is off although the user did not turn it off. */
   error: DeviceError | undefined;
   readonly #changed: () => void;
   #wantsMicrophone = true;
   #wantsCamera = false;
+  #wantsScreen = false;
   #isClosed = false;
 
   constructor(changed: () => void) {
@@ -58,13 +63,29 @@ export class Devices {
     }
   }
 
+  async setScreen(isOn: boolean): Promise<void> {
+    this.#wantsScreen = isOn && !this.#isClosed;
+    if (this.#wantsScreen && !this.screen) {
+      const stream = await navigator.mediaDevices.getDisplayMedia({ video: SCREEN });
+      this.#stopScreen();
+      this.screen = stream;
+      for (const track of stream.getTracks()) {
+        track.contentHint = "detail";
+        // The browser has a button of its own that ends the sharing.
+        track.onended = () => void this.setScreen(false);
+      }
+    }
+    this.#apply();
+  }
+
   /** Releases the devices, and also those that the browser grants later. */
   close(): void {
     this.#isClosed = true;
-    this.#wantsCamera = false;
+    this.#wantsCamera = this.#wantsScreen = false;
     this.microphone?.stop();
     this.microphone = undefined;
     this.#stopCamera();
+    this.#stopScreen();
   }
 
   async #capture(device: DeviceError["device"], constraints: MediaStreamConstraints): Promise<void> {
@@ -119,7 +140,15 @@ export class Devices {
     if (!this.#wantsCamera) {
       this.#stopCamera();
     }
+    if (!this.#wantsScreen) {
+      this.#stopScreen();
+    }
     this.#changed();
+  }
+
+  #stopScreen(): void {
+    this.screen?.getTracks()[0]?.stop();
+    this.screen = undefined;
   }
 
   /** Stops the track, because a track that is only disabled can keep the camera's light on. */
