@@ -139,7 +139,7 @@ export function TotpStep({ actions, setup }: { actions: Actions; setup: TotpSetu
   return (
     <Step actions={actions} title={t.authenticatorApp} submitLabel={t.save} submit={submit}>
       <p>{t.scan}</p>
-      <svg class="qr-code" viewBox={`0 0 ${size} ${size}`} aria-hidden="true">
+      <svg class="totp-picture" viewBox={`0 0 ${size} ${size}`} aria-hidden="true">
         <path d={squares.join("")} />
       </svg>
       <a class="secret" href={setup.url}>
