@@ -12,6 +12,8 @@ export type {
   UndeleteOptions,
   Undo,
 } from "./client/admin.js";
+export { type UserStatus, topicOf, userStatusOf } from "./chat/attributes.js";
+export { type Bookmark, Bookmarks } from "./bookmarks.js";
 export type { CallOptions } from "./client/calls.js";
 export { Chat, type ChatOptions, type ChatStatus } from "./chat/chat.js";
 export { type ErrorCode, QuorateError, type SessionFault } from "./error.js";
@@ -31,6 +33,7 @@ export { type SignInIssuer, type Ticket, leaveForIssuer, takeTicket } from "./cl
 export { Quorate, type QuorateOptions } from "./client/quorate.js";
 export type { TokenStorage } from "./client/stored-session.js";
 export type { Posting, Room, RoomReport } from "./chat/room.js";
+export type { Reactor } from "./chat/room-requests.js";
 export type { Unread } from "./chat/rooms.js";
 export type { OutboxStorage } from "./chat/saved.js";
 export type { components, paths } from "./schema.js";

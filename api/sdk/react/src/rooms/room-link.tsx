@@ -10,10 +10,12 @@ export interface RoomLinkProps {
   room: Room;
   isOpen?: boolean;
   isTabStop?: boolean;
+  /** Whether a private room gets a lock before its name. */
+  marksPrivate?: boolean;
 }
 
 /** A room in the list of rooms, with its last message and unread counts. */
-export function RoomLink({ room, isOpen = false, isTabStop = true }: RoomLinkProps): ReactNode {
+export function RoomLink({ room, isOpen = false, isTabStop = true, marksPrivate = false }: RoomLinkProps): ReactNode {
   const ui = useUi();
   const { t, titleOf, fullTimeOf, shortTimeOf } = ui;
   const { last_message: last, muted = false } = room.summary;
@@ -30,6 +32,7 @@ export function RoomLink({ room, isOpen = false, isTabStop = true }: RoomLinkPro
     >
       <RoomAvatar room={room} />
       <span className="qr-title">
+        {marksPrivate && <PrivateMark room={room} />}
         {titleOf(room)}
         <BotMark user={room.peer} />
       </span>
@@ -62,6 +65,19 @@ export function RoomLink({ room, isOpen = false, isTabStop = true }: RoomLinkPro
         )}
       </span>
     </Link>
+  );
+}
+
+/** Marks a group that only invited people can join. */
+export function PrivateMark({ room: { summary } }: { room: Room }): ReactNode {
+  const { t } = useUi();
+  return (
+    summary.kind === "group"
+    && summary.join !== "open" && (
+      <span className="qr-private" role="img" aria-label={t.privateRoom} title={t.privateRoom}>
+        <Icon name="lock" />
+      </span>
+    )
   );
 }
 

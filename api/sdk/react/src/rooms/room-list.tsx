@@ -5,6 +5,7 @@ import { useUi } from "../context/ui.js";
 import { moveFocus, updateTabStop } from "../ui/list-navigation.js";
 import { useShowMore } from "../ui/show-more.js";
 import { RoomLink } from "./room-link.js";
+import { RoomSections } from "./room-sections.js";
 import { Unavailable } from "./unavailable.js";
 
 export interface RoomListProps {
@@ -12,10 +13,12 @@ export interface RoomListProps {
   selected?: string | undefined;
   /** Called with the name of the room that the user chooses. */
   onSelect: (room: string) => void;
+  /** Lists favourites, rooms and direct rooms separately, each by name, and marks private rooms. */
+  grouped?: boolean;
 }
 
-/** The user's rooms, most recently active first. */
-export function RoomList({ selected, onSelect }: RoomListProps): ReactNode {
+/** The user's rooms, by default the most recently active first. */
+export function RoomList({ selected, onSelect, grouped = false }: RoomListProps): ReactNode {
   const { t } = useUi();
   const { me, rooms } = useChat();
   const go = ({ room }: Destination) => {
@@ -28,6 +31,8 @@ export function RoomList({ selected, onSelect }: RoomListProps): ReactNode {
           <Unavailable />
         ) : rooms.length === 0 ? (
           <p className="qr-hint">{t.noRooms}</p>
+        ) : grouped ? (
+          <RoomSections open={selected} />
         ) : (
           <Rooms open={selected} />
         )}
@@ -36,7 +41,7 @@ export function RoomList({ selected, onSelect }: RoomListProps): ReactNode {
   );
 }
 
-export function Rooms({ open }: { open: string | undefined }): ReactNode {
+function Rooms({ open }: { open: string | undefined }): ReactNode {
   const { chat, state, components } = useUi();
   const View = components.RoomLink ?? RoomLink;
   const { rooms } = chat;

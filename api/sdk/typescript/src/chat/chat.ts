@@ -1,3 +1,4 @@
+import type { UserStatus } from "./attributes.js";
 import { Connection } from "./connection.js";
 import { type QuorateError, hasCode } from "../error.js";
 import type { FeedEvents } from "../events.js";
@@ -211,6 +212,23 @@ export class Chat extends Store {
     const { api } = this.#view;
     const { room } = await api.put("/v1/direct/{user}", { path: { user } });
     return this.#openAs(api, room);
+  }
+
+  /** The first call starts loading the favourites. Subscribers are notified when they arrive or change. */
+  isFavourite(room: Room): boolean {
+    return this.#view.favourites.has(room.summary.id);
+  }
+
+  /** Adds a room to the favourites on all of the user's devices, or removes it with `false`. */
+  setFavourite(room: Room, isFavourite = true): Promise<void> {
+    return this.#view.favourites.set(room.summary.id, isFavourite);
+  }
+
+  /** Stores a status in the user's profile, or removes it. `userStatusOf` reads it. */
+  async setUserStatus(status: UserStatus | undefined): Promise<void> {
+    const { api, me } = this.#view;
+    const attributes = { status_text: status?.text ?? null, status_until: status?.until?.toISOString() ?? null };
+    await api.patch("/v1/users/{user}", { path: { user: me.user }, body: { attributes } });
   }
 
   /** Declines an invitation. */

@@ -3,6 +3,7 @@ import { QuorateError } from "../error.js";
 import type { FeedEvent } from "../events.js";
 import type { Me } from "../types.js";
 import { coalesce } from "../util/coalesce.js";
+import { FAVOURITES_KEY, Favourites } from "./favourites.js";
 import { Invitations } from "./invitations.js";
 import { readOverview } from "./overview.js";
 import { People } from "./people.js";
@@ -21,6 +22,7 @@ export class View {
   readonly rooms: Rooms;
   readonly people: People;
   readonly invitations: Invitations;
+  readonly favourites: Favourites;
   /** Its id is negative before `load()` and after `end()`. */
   me = NOBODY;
   readonly #context: ViewContext;
@@ -30,6 +32,7 @@ export class View {
     this.#context = context;
     this.people = new People(api, context.changed);
     this.invitations = new Invitations(api, context.changed);
+    this.favourites = new Favourites(api, context.changed);
     const senderErased = (id: number) => {
       this.people.forget(id);
     };
@@ -46,6 +49,7 @@ export class View {
     this.api.owner.id = me.id;
     saved.hideOtherUsers(me.id);
     this.invitations.set(invitations);
+    this.favourites.refresh();
     changes.batch(() => {
       this.rooms.reload(rooms);
     });
@@ -55,6 +59,9 @@ export class View {
   apply(event: FeedEvent): void {
     if (event.event === "member") {
       this.people.forgetMissing();
+    }
+    if (event.event === "data" && event.data.key === FAVOURITES_KEY) {
+      this.favourites.refresh();
     }
     switch (event.event) {
       case "invitation":

@@ -1,0 +1,59 @@
+import type { Room } from "@quorate/client";
+import { type ReactNode, useEffect } from "react";
+import { useUi } from "../context/ui.js";
+import { moveFocus, updateTabStop } from "../ui/list-navigation.js";
+import { useShowMore } from "../ui/show-more.js";
+import { RoomLink } from "./room-link.js";
+
+/** The favourites, the other rooms and the direct rooms. Each list is sorted by name, so messages do not reorder it. */
+export function RoomSections({ open }: { open: string | undefined }): ReactNode {
+  const { chat, t, state, components } = useUi();
+  const View = components.RoomLink ?? RoomLink;
+  const favourites = chat.rooms.filter((room) => chat.isFavourite(room));
+  const others = chat.rooms.filter((room) => !chat.isFavourite(room));
+  const named = others.filter(({ summary }) => summary.kind !== "direct");
+  const direct = others.filter(({ summary }) => summary.kind === "direct");
+  const sections = [
+    useSection(t.favourites, favourites, open),
+    useSection(t.rooms, named, open),
+    useSection(t.directRooms, direct, open),
+  ].filter(({ shown }) => shown.length > 0);
+  const all = sections.flatMap(({ shown }) => shown);
+  const stop = all.find(({ name }) => name === open) ?? all[0];
+  const peers = all.flatMap(({ peer }) => peer ?? []).sort();
+  useEffect(() => {
+    if (peers.length > 0) {
+      state.watchPresence(peers);
+    }
+  }, [state, peers.join("/")]);
+  return (
+    <div className="qr-room-sections" onKeyDown={moveFocus}>
+      {sections.map(({ title, shown, showMore }) => (
+        <section key={title}>
+          <h2>{title}</h2>
+          <ul onFocus={updateTabStop}>
+            {shown.map((room) => (
+              <li key={room.name}>
+                <View room={room} isOpen={room.name === open} isTabStop={room === stop} marksPrivate />
+              </li>
+            ))}
+          </ul>
+          {showMore}
+        </section>
+      ))}
+    </div>
+  );
+}
+
+/** A long list is cut before it is sorted, so that the rooms with the newest messages are always shown. */
+function useSection(title: string, rooms: readonly Room[], open: string | undefined) {
+  const { language, titleOf } = useUi();
+  const [active, showMore] = useShowMore(rooms);
+  const collator = new Intl.Collator(language, { numeric: true });
+  const shown = rooms
+    .filter(({ name }, index) => index < active.length || name === open)
+    .map((room) => ({ room, name: titleOf(room) }))
+    .sort((one, other) => collator.compare(one.name, other.name) || one.room.summary.id - other.room.summary.id)
+    .map(({ room }) => room);
+  return { title, shown, showMore };
+}
