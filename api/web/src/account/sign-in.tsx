@@ -6,6 +6,7 @@ import { chat, errorText } from "../chat.js";
 import { CodeField, PasskeyAddress } from "./fields.js";
 import { canUsePasskeys, device, failureText, isUnderPath, useMethods } from "./methods.js";
 import { LanguagePicker, LicencesLink } from "./settings.js";
+import { hrefOf } from "../routing/route.js";
 import { t } from "../texts.js";
 
 interface Typed {
@@ -69,7 +70,8 @@ export function SignIn({ notice }: { notice: string }): VNode {
   const submit = (event: TargetedSubmitEvent<HTMLFormElement>) => {
     event.preventDefault();
     const value = (name: string) => fieldValue(event.currentTarget, name);
-    const given = { user: value("user"), password: value("password") };
+    // Phone keyboards add a blank after a word.
+    const given = { user: value("user").trim(), password: value("password") };
     if (typed) {
       attempt(
         () => chat.signIn({ ...typed, code: value("code"), device }),
@@ -157,6 +159,7 @@ export function SignIn({ notice }: { notice: string }): VNode {
             </button>
           </p>
         )}
+        {isFirstStep && <a href={hrefOf({ page: "password", link: "" })}>{t.forgotPassword}</a>}
         <LanguagePicker />
         <LicencesLink />
       </form>

@@ -4,6 +4,7 @@ import { LoadStatus, moveFocus, updateTabStop } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { chat, fullTimeOf, open, runAction, showNotice } from "../chat.js";
+import { AddPerson } from "./add-person.js";
 import { More, PAGE, useList } from "./load.js";
 import { Person } from "./person.js";
 import { t } from "./texts.js";
@@ -69,16 +70,27 @@ export function People(): VNode {
 
   return (
     <div class="admin-column">
-      <input
-        type="search"
-        maxLength={256}
-        aria-label={t.findPeople}
-        placeholder={t.findPeople}
-        value={typed}
-        onInput={({ currentTarget }) => {
-          setTyped(currentTarget.value);
-        }}
-      />
+      <div class="with-button">
+        <input
+          type="search"
+          maxLength={256}
+          aria-label={t.findPeople}
+          placeholder={t.findPeople}
+          value={typed}
+          onInput={({ currentTarget }) => {
+            setTyped(currentTarget.value);
+          }}
+        />
+        <button
+          class="qr-main"
+          type="button"
+          onClick={() => {
+            open(<AddPerson onChange={reload} />);
+          }}
+        >
+          {t.addPerson}
+        </button>
+      </div>
       <LoadStatus of={{ ...found, error: found.error ?? suspensions.error ?? erasures.error, reload }} />
       <Erasures all={erasures.value ?? []} />
       <Suspensions all={matching ?? []} onChange={reload} />

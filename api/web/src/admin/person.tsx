@@ -5,6 +5,7 @@ import { Dialog } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { chat, fullTimeOf, open } from "../chat.js";
 import { ActionDialog, TermsFields, termsOf } from "./action-dialog.js";
+import { PasswordLink } from "./password-link.js";
 import { t } from "./texts.js";
 
 interface Properties {
@@ -38,6 +39,7 @@ export function Person({ person, onChange }: Properties): VNode {
       ) : (
         <>
           {choice(ChangeRole, t.changeRole)}
+          {choice(PasswordLink, t.makeLink)}
           {choice(Suspend, t.suspend, role === "admin")}
           {choice(Erase, t.erase, role === "admin")}
           {role === "admin" && <small>{t.takeRoleFirst}</small>}

@@ -16,6 +16,17 @@ const en = {
   changesSaved: "Saved.",
   refresh: "Refresh",
 
+  addPerson: "Add a person",
+  addExplained: "You get a link to pass on. With it, the person chooses a password and signs in.",
+  optional: (label: string) => `${label} (optional)`,
+  email: "E-mail address",
+  notAddedTo: (rooms: string) => `The account exists, but could not be added to: ${rooms}`,
+  makeLink: "Make a link for a new password",
+  linkFor: (user: string) => `Link for ${user}`,
+  linkExplained: (user: string) => `Send this link only to ${user}. Whoever has it can set the account's password.`,
+  linkTerms: (time: string) =>
+    `It works once, until ${time}, and replaces earlier links. Using it ends the account's sessions and keys.`,
+
   findPeople: "Find people by name",
   searchForMore: "Use the search to find the others.",
   accounts: "Accounts",
@@ -124,6 +135,16 @@ const zh: typeof en = {
   sections: { people: "用户", reports: "举报", deleted: "已删除", policy: "策略", health: "诊断", cluster: "集群" },
   changesSaved: "已保存。",
   refresh: "刷新",
+
+  addPerson: "添加用户",
+  addExplained: "你会得到一个链接。对方通过它设置密码并登录。",
+  optional: (label) => `${label}（可选）`,
+  email: "电子邮箱",
+  notAddedTo: (rooms) => `账号已创建，但未能加入：${rooms}`,
+  makeLink: "生成设置新密码的链接",
+  linkFor: (user) => `给 ${user} 的链接`,
+  linkExplained: (user) => `请只把此链接发给 ${user}。任何持有它的人都可以设置该账号的密码。`,
+  linkTerms: (time) => `链接在 ${time} 前可使用一次，并取代之前的链接。使用后，该账号的会话和密钥都会失效。`,
 
   findPeople: "按名称查找用户",
   searchForMore: "请通过搜索查找其他人。",

@@ -11,7 +11,10 @@ export type Route =
   | { page: "home" }
   /** The link that `quorate init` prints. `link` is its `USER:TOKEN`. */
   | { page: "setup"; link: string }
+  /** A link that sets a password. Without `USER:TOKEN` in `link`, the form asks for both. */
+  | { page: "password"; link: string }
   | { page: "admin"; section: AdminSection }
+  | { page: "saved" }
   | { page: "search"; query?: Record<string, string> }
   /** `at` is the seq of a message to scroll to: in the thread if `side` is a thread, otherwise in the conversation. */
   | { page: "room"; room: string; side?: Side | undefined; at?: number | undefined };
@@ -21,9 +24,12 @@ export function hrefOf(route: Route): string {
     case "home":
       return "#/";
     case "setup":
-      return `#setup=${route.link}`;
+    case "password":
+      return `#${route.page}=${route.link}`;
     case "admin":
       return `#/admin/${route.section}`;
+    case "saved":
+      return "#/saved";
     case "search":
       return `#/search${queryOf(route.query ?? {})}`;
     case "room": {
@@ -34,8 +40,10 @@ export function hrefOf(route: Route): string {
 }
 
 export function parseRoute(hash: string): Route {
-  if (hash.startsWith("#setup")) {
-    return { page: "setup", link: hash.slice("#setup=".length) };
+  for (const page of ["setup", "password"] as const) {
+    if (hash.startsWith(`#${page}`)) {
+      return { page, link: hash.slice(`#${page}=`.length) };
+    }
   }
   const [path = "", queryString] = hash.split("?");
   const [, page, name, side] = path.split("/");
@@ -45,6 +53,9 @@ export function parseRoute(hash: string): Route {
   }
   if (page === "admin") {
     return { page, section: ADMIN_SECTIONS.find((section) => section === name) ?? "people" };
+  }
+  if (page === "saved") {
+    return { page };
   }
   if (page === "search") {
     return { page, query: values };

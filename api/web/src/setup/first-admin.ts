@@ -4,8 +4,10 @@
 import { Quorate, QuorateError } from "@quorate/client";
 import { Observable } from "@quorate/react/internal";
 import { device } from "../account/methods.js";
+import { userNameOf } from "../account/user-name.js";
 import { chat, nodes } from "../chat.js";
 import { hrefOf, replace } from "../routing/route.js";
+import { parseLink } from "./link.js";
 
 export interface Fields {
   user: string;
@@ -27,7 +29,7 @@ export class FirstAdmin {
 
   /** `link` is `USER:TOKEN`, and may be percent-encoded. */
   constructor(readonly link: string) {
-    const [, user = "", token = ""] = /^(.+):(qpt_[\da-f]{64})/.exec(decode(link)) ?? [];
+    const { user, token } = parseLink(link);
     this.user = user;
     this.#token = token;
     this.tokenState = token === "" ? "incomplete" : "unused";
@@ -110,18 +112,6 @@ export class FirstAdmin {
   }
 }
 
-export function userNameOf(typed: string): string {
-  return typed.trim().normalize();
-}
-
-function isUnauthenticated(error: unknown): error is QuorateError {
+export function isUnauthenticated(error: unknown): error is QuorateError {
   return error instanceof QuorateError && error.code === "unauthenticated";
-}
-
-function decode(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return "";
-  }
 }

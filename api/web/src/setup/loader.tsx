@@ -7,7 +7,7 @@ import { ReloadButton } from "../offline/version.js";
 import { t } from "../texts.js";
 import type * as view from "./view.js";
 
-export function Setup({ link }: { link: string }): VNode {
+export function Setup({ page, link }: { page: "setup" | "password"; link: string }): VNode {
   const [loaded, setLoaded] = useState<typeof view | "failed">();
   useEffect(() => {
     import("./view.js").then(setLoaded, () => {
@@ -15,7 +15,8 @@ export function Setup({ link }: { link: string }): VNode {
     });
   }, []);
   if (typeof loaded === "object") {
-    return <loaded.SetupView key={link} link={link} />;
+    const View = page === "setup" ? loaded.SetupView : loaded.PasswordView;
+    return <View key={link} link={link} />;
   }
   return (
     <main class="empty">

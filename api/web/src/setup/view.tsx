@@ -1,20 +1,18 @@
 // What the link of `quorate init` shows.
 
-import { QuorateError } from "@quorate/client";
 import { useStore } from "@quorate/react/internal";
-import type { ComponentChildren, TargetedInputEvent, VNode } from "preact";
-import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { failureText } from "../account/methods.js";
-import { LanguagePicker } from "../account/settings.js";
-import { chat, runAction } from "../chat.js";
+import type { TargetedInputEvent, VNode } from "preact";
+import { useState } from "preact/hooks";
+import { mistakeInName, userNameOf } from "../account/user-name.js";
+import { chat } from "../chat.js";
 import { replace } from "../routing/route.js";
-import { tabStore } from "../storage.js";
 import { t } from "../texts.js";
-import { type Fields, FirstAdmin, userNameOf } from "./first-admin.js";
+import { Card, SignedIn } from "./card.js";
+import { type Fields, FirstAdmin } from "./first-admin.js";
+import { PASSWORD_CHARS_MIN, mistakeInPassword, reasonOf } from "./problems.js";
 import { setupTexts } from "./texts.js";
 
-/** The minimum of the preset `community`. The default policy would accept a single character. */
-const PASSWORD_CHARS_MIN = 10;
+export { PasswordView } from "./password.js";
 
 /** It is kept outside the components, because a change of the language replaces them. */
 let current: FirstAdmin | undefined;
@@ -26,7 +24,7 @@ export function SetupView({ link }: { link: string }): VNode {
   if (admin.tokenState === "incomplete" || admin.tokenState === "refused") {
     return <BadLink admin={admin} />;
   }
-  return chat.quorate.isSignedIn && !admin.isBusy.value ? <SignedIn /> : <Form admin={admin} />;
+  return chat.quorate.isSignedIn && !admin.isBusy.value ? <SignedIn onStay={leave} /> : <Form admin={admin} />;
 }
 
 function leave(): void {
@@ -119,52 +117,7 @@ function Form({ admin }: { admin: FirstAdmin }): VNode {
 
 /** Finds the common mistakes before the link is used. Nodes check the name only after the password is set. */
 function mistakeIn({ user, password }: Fields): string {
-  const name = userNameOf(user);
-  if (!/^[^\s/\p{Cc}]+$/u.test(name)) {
-    return t.badName;
-  }
-  if (["root", ".", ".."].includes(name)) {
-    return setupTexts().reservedName;
-  }
-  return Array.from(password.normalize()).length < PASSWORD_CHARS_MIN
-    ? setupTexts().shortPassword(PASSWORD_CHARS_MIN)
-    : "";
-}
-
-function reasonOf(error: unknown): string {
-  if (!(error instanceof QuorateError)) {
-    return failureText(error);
-  }
-  const charsMin = /^password: .* at least (\d+)/.exec(error.detail)?.[1];
-  if (charsMin !== undefined) {
-    return setupTexts().shortPassword(Number(charsMin));
-  }
-  if (error.code === "already_exists") {
-    return t.nameTaken;
-  }
-  if (error.cause === "second_factor") {
-    return t.failed(error.detail);
-  }
-  return error.outcome === "unknown" ? setupTexts().noAnswer : failureText(error);
-}
-
-function SignedIn(): VNode {
-  const texts = setupTexts();
-  const signOut = () => {
-    tabStore?.clear();
-    void runAction(() => chat.signOut());
-  };
-  return (
-    <Card title={texts.signedIn} onSubmit={leave}>
-      <p>{texts.signOutFirst(chat.me?.user ?? chat.quorate.session?.user ?? "")}</p>
-      <button class="qr-main" type="submit">
-        {texts.stay}
-      </button>
-      <button type="button" onClick={signOut}>
-        {texts.signOut}
-      </button>
-    </Card>
-  );
+  return mistakeInName(userNameOf(user)) || mistakeInPassword(password);
 }
 
 function BadLink({ admin }: { admin: FirstAdmin }): VNode {
@@ -181,27 +134,5 @@ function BadLink({ admin }: { admin: FirstAdmin }): VNode {
         {isSignedIn ? texts.stay : t.signIn}
       </button>
     </Card>
-  );
-}
-
-function Card(props: { title: string; onSubmit: () => void; children: ComponentChildren }): VNode {
-  const form = useRef<HTMLFormElement>(null);
-  // A card without fields focuses its heading, so that screen readers announce it.
-  useLayoutEffect(() => (form.current?.querySelector("input") ?? form.current?.querySelector("h1"))?.focus(), []);
-  return (
-    <main class="sign-in setup">
-      <form
-        ref={form}
-        onSubmit={(event) => {
-          event.preventDefault();
-          props.onSubmit();
-        }}
-      >
-        <img src="page/icon.svg" alt="" width="56" height="56" />
-        <h1 tabIndex={-1}>{props.title}</h1>
-        {props.children}
-        <LanguagePicker />
-      </form>
-    </main>
   );
 }
