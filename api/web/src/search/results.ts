@@ -1,6 +1,7 @@
 import { QuorateError, type SearchOptions, type SearchPage, type SearchResult } from "@quorate/client";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { chat, errorText } from "../chat.js";
+import { type PublicResults, searchPublicRooms } from "./public-rooms.js";
 
 /** The search starts once the user has stopped typing for this long. */
 const PAUSE_MS = 250;
@@ -11,6 +12,8 @@ export type SearchQuery = Partial<Record<"q" | "room" | "sender" | "from" | "to"
 
 interface State {
   readonly found?: SearchPage;
+  /** The results in public rooms that the user has not joined. */
+  readonly elsewhere?: PublicResults;
   readonly isLoading?: boolean;
   readonly problem?: string;
 }
@@ -35,21 +38,29 @@ export function useResults(query: SearchQuery): State & { load: (before?: Search
     }
     request.current = new AbortController();
     const { signal } = request.current;
-    setState({ found: before, isLoading: true });
-    void chat
-      .search(words, { ...optionsOf(query), cursor: before?.next_cursor, signal })
-      .then(
-        (page): State => ({ found: before ? appendPage(before, page) : page }),
-        (error: unknown): State =>
-          // A partly typed sender name gives `not_found`. Show that as no results.
-          error instanceof QuorateError && error.code === "not_found"
-            ? { found: { results: [], complete: true } }
-            : { found: before, problem: errorText(error) },
-      )
-      .then((next) => {
-        if (!signal.aborted) {
-          setState(next);
-        }
+    const update = (part: State) => {
+      if (!signal.aborted) {
+        setState((old) => ({ ...old, ...part }));
+      }
+    };
+    const options = { ...optionsOf(query), signal };
+    const elsewhere = before && state.elsewhere;
+    const search = async () => {
+      const page = await chat.search(words, { ...options, cursor: before?.next_cursor });
+      update({ found: before ? appendPage(before, page) : page });
+      if (query.room === undefined && !elsewhere) {
+        update({ elsewhere: await searchPublicRooms(chat, words, options) });
+      }
+    };
+    setState({ found: before, elsewhere, isLoading: true });
+    search()
+      .catch((error: unknown) => {
+        // A partly typed sender name gives `not_found`. Show that as no results.
+        const isUnknown = error instanceof QuorateError && error.code === "not_found";
+        update(isUnknown ? { found: { results: [], complete: true } } : { problem: errorText(error) });
+      })
+      .finally(() => {
+        update({ isLoading: false });
       });
   };
 

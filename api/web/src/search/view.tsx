@@ -7,12 +7,15 @@ import {
   isTouchDevice,
   moveFocus,
   updateTabStop,
+  useLoaded,
+  withoutOverrides,
 } from "@quorate/react/internal";
 import type { TargetedEvent, VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { chat, dayOf, fullTimeOf, summaryOf, timeOf, titleOf } from "../chat.js";
 import { hrefOf, replace } from "../routing/route.js";
 import { t } from "../texts.js";
+import { SEARCHED_MAX, otherPublicRooms } from "./public-rooms.js";
 import { type SearchQuery, keyOf, useResults } from "./results.js";
 
 /** The maximum number of results shown. After that, the user is asked to narrow the search. */
@@ -21,12 +24,20 @@ const SHOWN_MAX = 500;
 /** The search page. The query is kept in the URL, so that the back button returns from a message to the results. */
 export function SearchView({ query }: { query: SearchQuery }): VNode {
   const words = useRef<HTMLInputElement>(null);
-  const list = useRef<HTMLOListElement>(null);
-  const { found, isLoading = false, problem, load } = useResults(query);
+  const list = useRef<HTMLDivElement>(null);
+  const { found, elsewhere, isLoading = false, problem, load } = useResults(query);
   const [hasFilters] = useState(!isTouchDevice() || Object.keys(query).some((name) => name !== "q"));
   const results = found?.results ?? [];
   const hasMore = found?.next_cursor !== undefined;
-  const rooms = new Set([...chat.rooms.map(({ name }) => name), ...(query.room === undefined ? [] : [query.room])]);
+  const otherPages = elsewhere?.pages.filter((page) => page.results.length > 0) ?? [];
+  const shownCount = otherPages.reduce((sum, page) => sum + page.results.length, results.length);
+  const { value: others = [] } = useLoaded(() => otherPublicRooms(chat));
+  const titles = new Map([
+    ...others.map(({ room, title = room }) => [room, withoutOverrides(title)] as const),
+    ...chat.rooms.map((room) => [room.name, titleOf(room)] as const),
+  ]);
+  const roomTitle = (name: string) => titles.get(name) ?? name;
+  const rooms = new Set([...titles.keys(), ...(query.room === undefined ? [] : [query.room])]);
 
   useLayoutEffect(() => {
     if (!isTouchDevice() || query.q === undefined) {
@@ -40,7 +51,14 @@ export function SearchView({ query }: { query: SearchQuery }): VNode {
       replace({ page: "search", query: { ...query, [name]: currentTarget.value } });
     },
   });
-  const count = results.length === 0 && !hasMore ? t.nothingFound : t.resultCount(results.length);
+  const count = shownCount === 0 && !hasMore ? t.nothingFound : t.resultCount(shownCount);
+  const listOf = (label: string, all: readonly SearchResult[]) => (
+    <ol class="results" aria-label={label} onFocusIn={updateTabStop}>
+      {all.map((result, index) => (
+        <Result key={keyOf(result)} result={result} roomTitle={roomTitle(result.room)} isTabStop={index === 0} />
+      ))}
+    </ol>
+  );
 
   return (
     <main class="search" aria-label={t.search}>
@@ -72,7 +90,7 @@ export function SearchView({ query }: { query: SearchQuery }): VNode {
           }}
         />
       </header>
-      <div class="qr-scroll-area">
+      <div ref={list} class="qr-scroll-area" onKeyDown={moveFocus}>
         <details open={hasFilters}>
           <summary>{t.filters}</summary>
           <div class="filters">
@@ -110,7 +128,7 @@ export function SearchView({ query }: { query: SearchQuery }): VNode {
             </label>
           </div>
         </details>
-        {found?.complete === false && (
+        {[found, ...(elsewhere?.pages ?? [])].some((page) => page?.complete === false) && (
           <p class="incomplete" role="alert">
             {t.incomplete}{" "}
             <button
@@ -124,11 +142,7 @@ export function SearchView({ query }: { query: SearchQuery }): VNode {
             </button>
           </p>
         )}
-        <ol ref={list} class="results" aria-label={t.results} onKeyDown={moveFocus} onFocusIn={updateTabStop}>
-          {results.map((result, index) => (
-            <Result key={keyOf(result)} result={result} isTabStop={index === 0} />
-          ))}
-        </ol>
+        {listOf(t.results, results)}
         <p class="qr-hint">
           <span role="status">{problem ?? (isLoading ? t.searching : found ? count : t.searchHint)}</span>{" "}
           {hasMore && results.length >= SHOWN_MAX
@@ -145,6 +159,16 @@ export function SearchView({ query }: { query: SearchQuery }): VNode {
                 </button>
               )}
         </p>
+        {otherPages.map(({ room: { room }, results, next_cursor }) => (
+          <section key={room} class="elsewhere">
+            <h2>{t.notJoined(roomTitle(room))}</h2>
+            {listOf(roomTitle(room), results)}
+            {next_cursor !== undefined && (
+              <a href={hrefOf({ page: "search", query: { ...query, room } })}>{t.allResultsIn(roomTitle(room))}</a>
+            )}
+          </section>
+        ))}
+        {elsewhere?.hasMoreRooms && <p class="qr-hint">{t.someRoomsSearched(SEARCHED_MAX)}</p>}
       </div>
     </main>
   );
@@ -152,9 +176,11 @@ export function SearchView({ query }: { query: SearchQuery }): VNode {
 
 function Result({
   result: { room, message, excerpt },
+  roomTitle,
   isTabStop,
 }: {
   result: SearchResult;
+  roomTitle: string;
   isTabStop: boolean;
 }): VNode {
   const { seq, thread, sender, sender_id, sent_at } = message;
@@ -165,7 +191,7 @@ function Result({
         <p>
           <SenderName message={message} />{" "}
           <small>
-            {roomTitle(room)} · {thread !== undefined && `${t.thread} · `}
+            {roomTitle} · {thread !== undefined && `${t.thread} · `}
             <time dateTime={sent_at} title={fullTimeOf(sent_at)}>
               {dayOf(sent_at)} {timeOf(sent_at)}
             </time>
@@ -179,9 +205,4 @@ function Result({
       </a>
     </li>
   );
-}
-
-function roomTitle(name: string): string {
-  const room = chat.room(name);
-  return room ? titleOf(room) : name;
 }
