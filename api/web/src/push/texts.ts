@@ -1,5 +1,11 @@
 export const en = {
   notifications: "Notifications",
+  offer: "Get notifications on this device?",
+  offerUsesPush: "With the page closed, they come through your browser's push service.",
+  acceptOffer: "Notify me",
+  notNow: "Not now",
+  notifiesAlways: "Notifications are on.",
+  notifiesWhileOpen: "Notifications are on, but only while this page is open.",
   notifyOf: "Notify me of",
   levels: { all: "All messages", mentions: "Mentions and direct messages", nothing: "Nothing" },
   quietHours: "Quiet hours",
@@ -21,6 +27,12 @@ export const en = {
 
 export const zh: typeof en = {
   notifications: "通知",
+  offer: "要在此设备上接收通知吗？",
+  offerUsesPush: "页面未打开时，通知经由浏览器的推送服务送达。",
+  acceptOffer: "提醒我",
+  notNow: "暂不",
+  notifiesAlways: "通知已开启。",
+  notifiesWhileOpen: "通知已开启，但仅在页面打开时有效。",
   notifyOf: "通知范围",
   levels: { all: "所有消息", mentions: "提到我的消息和私信", nothing: "不通知" },
   quietHours: "免打扰时段",
