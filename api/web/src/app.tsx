@@ -7,6 +7,7 @@ import { chat, titleOf } from "./chat.js";
 import { Waiting } from "./offline/waiting.js";
 import { type Route, navigate, useRoute } from "./routing/route.js";
 import { RoomView } from "./rooms/room-view.js";
+import { SavedView } from "./saved/view.js";
 import { SearchView } from "./search/view.js";
 import { Setup } from "./setup/loader.js";
 import { Sidebar, openHelp } from "./rooms/sidebar.js";
@@ -63,8 +64,8 @@ export function App(): VNode {
   return (
     // The key makes everything render again when the language changes.
     <div key={language.value} class="page">
-      {route.page === "setup" && (isSignedIn || !isResuming) ? (
-        <Setup link={route.link} />
+      {(route.page === "setup" || route.page === "password") && (isSignedIn || !isResuming) ? (
+        <Setup {...route} />
       ) : isSignedIn ? (
         <Main route={route} />
       ) : isResuming || isRefused ? (
@@ -102,13 +103,14 @@ function Main({ route }: { route: Route }): VNode {
     };
   });
 
-  const view = route.page === "room" && route.side !== undefined ? "side" : route.page;
+  const view = route.page === "room" && room && route.side !== undefined ? "side" : route.page;
   return (
     <div class={`app shows-${view}`}>
       <CallLayer />
       <Sidebar route={route} />
       {route.page === "room" && <RoomView name={route.room} side={route.side} at={route.at} />}
       {route.page === "search" && <SearchView query={route.query ?? {}} />}
+      {route.page === "saved" && <SavedView />}
       {route.page === "admin" && <Administration section={route.section} />}
       {route.page === "home" && (
         <main class="empty">
@@ -145,11 +147,8 @@ function shortcut(event: KeyboardEvent, route: Route): void {
     navigate({ page: "room", room: route.room });
   } else if (altKey && (key === "ArrowUp" || key === "ArrowDown")) {
     event.preventDefault();
-    const names = chat.rooms.map(({ name }) => name);
-    const index = route.page === "room" ? names.indexOf(route.room) : -1;
-    const next = names[Math.max(index + (key === "ArrowDown" ? 1 : -1), 0)];
-    if (next !== undefined) {
-      navigate({ page: "room", room: next });
-    }
+    const links = [...document.querySelectorAll<HTMLElement>(".sidebar .qr-room")];
+    const index = links.findIndex((link) => link.hasAttribute("aria-current"));
+    links[Math.max(index + (key === "ArrowDown" ? 1 : -1), 0)]?.click();
   }
 }

@@ -4,8 +4,9 @@
 // which preserves focus, selection and scroll position, and it inserts user content only as text nodes. The chat's
 // components come from @quorate/react, and run on Preact through `preact/compat`.
 
-import { type Navigation, NavigationContext, UiContext, hasFiles } from "@quorate/react/internal";
+import { type Navigation, NavigationContext, SelectPersonContext, UiContext, hasFiles } from "@quorate/react/internal";
 import { render } from "preact";
+import { openProfile } from "./account/profile.js";
 import { App } from "./app.js";
 import { ui } from "./chat.js";
 import { watchVersion } from "./offline/version.js";
@@ -25,7 +26,9 @@ document.getElementById("not-loaded")?.remove();
 render(
   <UiContext.Provider value={ui}>
     <NavigationContext.Provider value={navigation}>
-      <App />
+      <SelectPersonContext.Provider value={openProfile}>
+        <App />
+      </SelectPersonContext.Provider>
     </NavigationContext.Provider>
   </UiContext.Provider>,
   document.body,

@@ -29,7 +29,7 @@ async function signIn(user, options) {
   await page.locator("[name=user]").fill(user);
   await page.locator("[name=password]").fill(PASSWORD);
   await page.locator("[type=submit]").click();
-  await page.locator(".sidebar").waitFor();
+  await page.locator(".offer button").first().dispatchEvent("click");
   return page;
 }
 

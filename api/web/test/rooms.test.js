@@ -58,7 +58,7 @@ test("a report goes from a member to a moderator to a ban, by keyboard, at 360 p
   await hasFocus(reporter.getByRole("textbox"));
   await reporter.keyboard.press("Shift+Tab");
   await reach(button(reporter, "更多"));
-  assert.deepEqual(await itemsOf(reporter), ["引用", "复制链接", "举报", "屏蔽 广告"]);
+  assert.deepEqual(await itemsOf(reporter), ["引用", "复制链接", "保存消息", "举报", "屏蔽 广告"]);
   await checkAppearance(reporter, "message-menu");
   await reachItem(reporter, "举报");
   await hasFocus(reporter.getByLabel("举报原因"));
@@ -137,6 +137,7 @@ test("an owner gives roles, removes people, changes the room and deletes it", as
     "Pinned messages",
     "Search in this room",
     "Copy the link",
+    "Add to favourites",
     "Mute",
     "Leave the room",
   ]);

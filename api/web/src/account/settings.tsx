@@ -6,8 +6,9 @@ import { ExportButton } from "./export.js";
 import { AvatarPicker } from "./avatar-picker.js";
 import { NotificationSettings } from "../push/settings.js";
 import { navigate } from "../routing/route.js";
+import { StatusButton } from "./profile.js";
 import { Security } from "./security.js";
-import { tabStore } from "../storage.js";
+import { clearTyped } from "../storage.js";
 import { language, languages, setLanguage, t } from "../texts.js";
 
 export function LanguagePicker(): VNode {
@@ -40,7 +41,7 @@ export function LicencesLink(): VNode {
 
 export function signOut(): void {
   close();
-  tabStore?.clear();
+  clearTyped();
   // Hide from the next user which room was open.
   navigate({ page: "home" });
   void runAction(() => chat.signOut());
@@ -68,6 +69,7 @@ export function Settings(): VNode {
             </label>
             <button type="submit">{t.save}</button>
           </form>
+          <StatusButton />
         </>
       )}
       <LanguagePicker />

@@ -2,9 +2,9 @@ import { QuorateError, type Room, type RoomInfo, type User } from "@quorate/clie
 import { RoomLink } from "@quorate/react";
 import { BotMark, UserAvatar, isComposing, moveFocus } from "@quorate/react/internal";
 import type { TargetedFocusEvent, TargetedKeyboardEvent, VNode } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { chat, errorText, nameOf, runAction, titleOf } from "../chat.js";
-import { navigate } from "../routing/route.js";
+import { hrefOf, navigate } from "../routing/route.js";
 import { t } from "../texts.js";
 
 /** The search starts once the user has stopped typing for this long. */
@@ -41,7 +41,9 @@ async function find(text: string, signal: AbortSignal): Promise<Found> {
       break;
     }
   }
-  return { rooms: rooms.slice(0, FOUND_MAX), people: (await people) ?? [] };
+  // Nodes have no direct room of a user alone.
+  const others = (await people)?.filter(({ id }) => id !== chat.me?.id);
+  return { rooms: rooms.slice(0, FOUND_MAX), people: others ?? [] };
 }
 
 interface Properties {
@@ -56,7 +58,7 @@ export function Find({ isOpen, setIsOpen }: Properties): VNode {
   const [found, setFound] = useState<Found | string | undefined>(undefined);
   const searchText = text.trim();
 
-  useEffect(() => {
+  useLayoutEffect(() => {
     setFound(undefined);
     if (!isOpen) {
       return;
@@ -96,6 +98,11 @@ export function Find({ isOpen, setIsOpen }: Properties): VNode {
       event.preventDefault();
       field.current?.blur();
       close();
+    } else if (event.key === "Enter" && event.target === field.current && searchText !== "") {
+      event.preventDefault();
+      const first = event.currentTarget.querySelector<HTMLElement>("[data-item]");
+      first?.focus();
+      first?.click();
     } else if (event.key === "ArrowDown" && event.target === field.current) {
       event.preventDefault();
       event.currentTarget.querySelector<HTMLElement>("[data-item]")?.focus();
@@ -138,7 +145,7 @@ export function Find({ isOpen, setIsOpen }: Properties): VNode {
               <ul class="rooms" onClick={close}>
                 {own.slice(0, FOUND_MAX).map((room) => (
                   <li key={room.name}>
-                    <RoomLink room={room} />
+                    <RoomLink room={room} marksPrivate />
                   </li>
                 ))}
               </ul>
@@ -172,20 +179,22 @@ export function Find({ isOpen, setIsOpen }: Properties): VNode {
             <section aria-label={t.openRooms}>
               <h2>{t.openRooms}</h2>
               {rooms.map(({ room, title = room, member_count }) => (
-                <button
-                  key={room}
-                  class="found"
-                  type="button"
-                  data-item
-                  aria-label={t.joinRoom(title)}
-                  onClick={() => {
-                    open(() => chat.join(room));
-                  }}
-                >
-                  <span class="qr-title">{title}</span>
-                  <small>{t.members(member_count)}</small>
-                  <span class="action">{t.join}</span>
-                </button>
+                <div key={room} class="joinable">
+                  <a class="found" href={hrefOf({ page: "room", room })} data-item onClick={close}>
+                    <span class="qr-title">{title}</span>
+                    <small>{t.members(member_count)}</small>
+                  </a>
+                  <button
+                    type="button"
+                    data-item
+                    aria-label={t.joinRoom(title)}
+                    onClick={() => {
+                      open(() => chat.join(room));
+                    }}
+                  >
+                    {t.join}
+                  </button>
+                </div>
               ))}
             </section>
           )}

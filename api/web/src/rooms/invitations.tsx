@@ -16,10 +16,14 @@ export async function invite(room: Room, user: string): Promise<boolean> {
     showNotice(t.invited(user));
     return true;
   } catch (error) {
-    const isUnknown = error instanceof QuorateError && error.code === "not_found";
-    showNotice(isUnknown ? t.noSuchPerson(user) : t.notInvited(user, errorText(error)));
+    showNotice(whyNotInvited(user, error));
     return false;
   }
+}
+
+export function whyNotInvited(user: string, error: unknown): string {
+  const isUnknown = error instanceof QuorateError && ["not_found", "bad_request"].includes(error.code);
+  return isUnknown ? t.noSuchPerson(user) : t.notInvited(user, errorText(error));
 }
 
 export function Invitations(): VNode | null {

@@ -2,9 +2,9 @@ import type { NewRoom as NewRoomBody, Room } from "@quorate/client";
 import { Dialog, fieldValue } from "@quorate/react/internal";
 import type { TargetedSubmitEvent, VNode } from "preact";
 import { useState } from "preact/hooks";
-import { chat, close, errorText } from "../chat.js";
-import { invite } from "./invitations.js";
-import { navigate } from "../routing/route.js";
+import { chat, close, errorText, open, showNotice } from "../chat.js";
+import { whyNotInvited } from "./invitations.js";
+import { hrefOf, navigate } from "../routing/route.js";
 import { t } from "../texts.js";
 
 /**
@@ -15,6 +15,33 @@ function roomOf(form: HTMLFormElement): NewRoomBody {
   const room = title.toLowerCase().replace(/[\s/]+/gu, "-");
   const kind = fieldValue(form, "kind") === "public" ? "public" : "group";
   return { room, kind, ...(title === room ? {} : { title }) };
+}
+
+/** Failures get a dialog, because each notice replaces the one before. */
+async function inviteAll(room: Room, people: readonly string[]): Promise<void> {
+  const problems: string[] = [];
+  for (const user of new Set(people.filter((one) => one !== chat.me?.user))) {
+    try {
+      await room.invite(user);
+      showNotice(t.invited(user));
+    } catch (error) {
+      problems.push(whyNotInvited(user, error));
+    }
+  }
+  if (problems.length > 0 && chat.room(room.name) === room) {
+    open(
+      <Dialog title={t.notAllInvited}>
+        {problems.map((problem) => (
+          <p key={problem}>{problem}</p>
+        ))}
+        <div class="qr-choices">
+          <a class="button" href={hrefOf({ page: "room", room: room.name, side: "people" })} onClick={close}>
+            {t.inviteWhom}
+          </a>
+        </div>
+      </Dialog>,
+    );
+  }
 }
 
 export function NewRoom(): VNode {
@@ -34,9 +61,7 @@ export function NewRoom(): VNode {
     }
     close();
     navigate({ page: "room", room: room.name });
-    for (const user of people) {
-      await invite(room, user);
-    }
+    await inviteAll(room, people);
   };
   return (
     <Dialog title={t.newRoom}>

@@ -6,10 +6,12 @@ import {
   Icon,
   MenuButton,
   MenuItem,
+  PrivateMark,
   RoomAvatar,
   ThreadBadges,
   copyText,
   isModerator,
+  useUserStatus,
 } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { canModerate, chat, runAction, titleOf, ui } from "../chat.js";
@@ -26,6 +28,7 @@ interface Properties {
 
 export function RoomHeader({ room, side, reportCount }: Properties): VNode {
   const { threadUnread, threadMentions } = room;
+  const status = useUserStatus(room.peer);
   const threadNews = [
     ...(threadUnread > 0 ? [t.unreadReplies(threadUnread)] : []),
     ...(threadMentions > 0 ? [t.mentions(threadMentions)] : []),
@@ -45,6 +48,7 @@ export function RoomHeader({ room, side, reportCount }: Properties): VNode {
           <BotMark user={room.peer} />
         </h1>
         <small>
+          <PrivateMark room={room} />
           {/* Display names are not unique. */}
           {room.peer !== undefined && room.peer !== titleOf(room) && (
             <>
@@ -52,6 +56,12 @@ export function RoomHeader({ room, side, reportCount }: Properties): VNode {
             </>
           )}
           {room.peer === undefined ? t.members(room.memberCount) : t[chat.presence(room.peer)?.state ?? "offline"]}
+          {status && (
+            <>
+              {" · "}
+              <bdi>{status.text}</bdi>
+            </>
+          )}
         </small>
       </div>
       <CallButtons room={room} />
@@ -83,6 +93,7 @@ function searchIn(room: Room): Route {
 
 function Items({ room, badge }: { room: Room; badge: VNode | false }): VNode {
   const { kind, muted = false } = room.summary;
+  const isFavourite = chat.isFavourite(room);
   const here = { page: "room", room: room.name } as const;
   const goTo = (route: Route) => () => {
     navigate(route);
@@ -108,6 +119,9 @@ function Items({ room, badge }: { room: Room; badge: VNode | false }): VNode {
             {t.copyLink}
           </MenuItem>
         )}
+        <MenuItem onSelect={() => void runAction(() => chat.setFavourite(room, !isFavourite))}>
+          {isFavourite ? t.removeFavourite : t.addFavourite}
+        </MenuItem>
         <MenuItem onSelect={() => void runAction(() => room.mute(!muted))}>{muted ? t.unmute : t.mute}</MenuItem>
         {room.peer !== undefined && <BlockItem user={room.peer} />}
         <MenuItem isDanger onSelect={leave}>

@@ -1,13 +1,15 @@
-import { QuorateError, type Room } from "@quorate/client";
+import { QuorateError, type Room, type RoomInfo } from "@quorate/client";
 import { Composer, MessageList, PinList, Thread, Typing, useMembers } from "@quorate/react";
 import { LoadStatus, SidePanel, ThreadList, isModerator, openRoom, useLoaded, useStore } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { canModerate, chat, errorText, runAction, titleOf, ui } from "../chat.js";
+import { PublicRoom } from "./public-room.js";
 import { type Reports, useReports } from "./reports.js";
 import { RoomHeader } from "./room-header.js";
 import { type Side, hrefOf } from "../routing/route.js";
 import { t } from "../texts.js";
+import { Topic } from "./topic.js";
 
 interface Properties {
   name: string;
@@ -21,16 +23,20 @@ export function RoomView({ name, side, at }: Properties): VNode {
   return room ? (
     <OpenRoom key={room.summary.id} room={room} side={side} at={at} />
   ) : (
-    <ClosedRoom key={name} name={name} />
+    <ClosedRoom key={name} name={name} at={at ?? (typeof side === "number" ? side : undefined)} />
   );
 }
 
 /** Shown for a room that is not in memory, because the user is not a member or the room was too inactive. */
-function ClosedRoom({ name }: { name: string }): VNode {
+function ClosedRoom({ name, at }: Omit<Properties, "side">): VNode {
   const [problem, setProblem] = useState<unknown>(undefined);
+  const [info, setInfo] = useState<RoomInfo>();
   useEffect(() => {
-    openRoom(chat, name).catch(setProblem);
+    openRoom(chat, name, setInfo).catch(setProblem);
   }, [name]);
+  if (info?.kind === "public") {
+    return <PublicRoom info={info} at={at} />;
+  }
   const code = problem instanceof QuorateError ? problem.code : undefined;
   const mayJoin = code === "not_a_member";
   return (
@@ -72,6 +78,7 @@ function OpenRoom({ room, side, at }: { room: Room } & Omit<Properties, "name">)
     <>
       <main class="qr-pane qr-conversation" aria-label={titleOf(room)}>
         <RoomHeader room={room} side={side} reportCount={reports.value?.length ?? 0} />
+        <Topic of={room.summary} />
         <MessageList room={room} at={typeof side === "number" ? undefined : at} />
         <Typing names={room.typing} />
         <Composer room={room} autoFocus />

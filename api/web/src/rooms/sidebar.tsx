@@ -1,4 +1,4 @@
-import { Icon, Rooms, UserAvatar, useStore } from "@quorate/react/internal";
+import { Icon, RoomSections, UserAvatar, useStore } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { chat, nameOf, open as openDialog } from "../chat.js";
@@ -6,7 +6,9 @@ import { Find } from "./find.js";
 import { Invitations } from "./invitations.js";
 import { NewRoom } from "./new-room.js";
 import { NewVersion } from "../offline/version.js";
+import { NotificationOffer } from "../push/offer.js";
 import { type Route, hrefOf } from "../routing/route.js";
+import { StatusLine } from "../account/profile.js";
 import { Help, Settings } from "../account/settings.js";
 import { t } from "../texts.js";
 
@@ -32,10 +34,16 @@ export function Sidebar({ route }: { route: Route }): VNode {
         <button class="qr-plain me" type="button" title={t.settings} onClick={openSettings}>
           <UserAvatar user={me?.id} fallback={me?.user ?? ""} />
           <span class="qr-visually-hidden">{t.settings}: </span>
-          <span class="qr-name">{name}</span>
+          <span class="qr-name">
+            {name}
+            <StatusLine user={me?.id} />
+          </span>
         </button>
         <a class="qr-plain" href={hrefOf({ page: "search" })} aria-label={t.search} title={t.search}>
           <Icon name="find" />
+        </a>
+        <a class="qr-plain" href={hrefOf({ page: "saved" })} aria-label={t.bookmarks} title={t.bookmarks}>
+          <Icon name="bookmark" />
         </a>
         {me?.role === "admin" && (
           <a
@@ -61,12 +69,13 @@ export function Sidebar({ route }: { route: Route }): VNode {
         <div class="qr-scroll-area">
           <Invitations />
           {chat.rooms.length > 0 ? (
-            <Rooms open={open} />
+            <RoomSections open={open} />
           ) : (
             <p class="qr-hint">{me?.guest ? t.noRooms : t.findOrCreateRoom}</p>
           )}
         </div>
       )}
+      <NotificationOffer />
       <NewVersion />
     </nav>
   );

@@ -3,6 +3,7 @@ import {
   LoadStatus,
   MenuButton,
   MenuItem,
+  PersonButton,
   PersonItems,
   Presence,
   UserAvatar,
@@ -12,6 +13,7 @@ import {
 } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
+import { StatusLine } from "../../account/profile.js";
 import { chat, nameOf, runAction, ui } from "../../chat.js";
 import { navigate } from "../../routing/route.js";
 import { t } from "../../texts.js";
@@ -74,7 +76,12 @@ function MemberRow({ room, member }: { room: Room; member: RoomMember }): VNode 
         <UserAvatar user={user} fallback={user} />
         <Presence user={user} />
       </span>
-      <UserName user={user} />
+      <div class="qr-name">
+        <PersonButton user={user}>
+          <UserName user={user} />
+        </PersonButton>
+        <StatusLine user={user} />
+      </div>
       {!isDirect && <small>{t.roles[role]}</small>}
       {hasActions && (
         <MenuButton label={t.actionsFor(nameOf(user, user))}>

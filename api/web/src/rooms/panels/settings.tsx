@@ -1,10 +1,11 @@
-import type { Room, RoomChange } from "@quorate/client";
+import { type Room, type RoomChange, topicOf } from "@quorate/client";
 import { TITLE_LENGTH_MAX } from "@quorate/react/internal";
 import type { TargetedSubmitEvent, VNode } from "preact";
 import { useState } from "preact/hooks";
 import { runAction, showNotice, titleOf, ui } from "../../chat.js";
 import { navigate } from "../../routing/route.js";
 import { t } from "../../texts.js";
+import { TOPIC_LENGTH_MAX } from "../topic.js";
 
 const WAITS_MS = [5, 10, 30, 60, 300, 900, 3600].map((seconds) => seconds * 1000);
 const AGES_MS = [1, 7, 30, 90, 365].map((days) => days * 86_400_000);
@@ -20,6 +21,7 @@ export function RoomSettings({ room }: { room: Room }): VNode {
   const { summary } = room;
   const { kind, title, join = kind === "public" ? "open" : "invite", send, slow_ms } = { ...summary, ...change };
   const { age_ms, messages } = { ...summary.retention, ...change.retention };
+  const topic = change.attributes?.topic;
   const set = (part: RoomChange) => {
     setChange({ ...change, ...part });
   };
@@ -29,8 +31,9 @@ export function RoomSettings({ room }: { room: Room }): VNode {
 
   const save = async () => {
     const title = change.title?.trim();
+    const attributes = change.attributes ? { topic: topicOf({ attributes: change.attributes }) ?? null } : undefined;
     // Without a title, the room is shown by its name.
-    await room.update({ ...change, title: title === "" ? null : title });
+    await room.update({ ...change, attributes, title: title === "" ? null : title });
     setChange((latest) => (latest === change ? {} : latest));
     showNotice(t.roomSaved);
   };
@@ -65,6 +68,18 @@ export function RoomSettings({ room }: { room: Room }): VNode {
               autocomplete="off"
               onInput={({ currentTarget }) => {
                 set({ title: currentTarget.value });
+              }}
+            />
+          </label>
+          <label>
+            {t.topic}
+            <textarea
+              rows={3}
+              dir="auto"
+              value={typeof topic === "string" ? topic : (topicOf(summary) ?? "")}
+              maxLength={TOPIC_LENGTH_MAX}
+              onInput={({ currentTarget }) => {
+                set({ attributes: { topic: currentTarget.value } });
               }}
             />
           </label>
