@@ -136,7 +136,7 @@ var init_time = __esm({
 
 // ../sdk/typescript/src/client/path.ts
 function pathOf(template, names = {}, query = {}) {
-  const path = template.replace(/\{(\w+)\}/g, (_, key) => {
+  const path2 = template.replace(/\{(\w+)\}/g, (_, key) => {
     const name = String(names[key] ?? "");
     if (name === "" || name === "." || name === "..") {
       throw new TypeError(`${key}: ${JSON.stringify(name)} cannot be used in a path`);
@@ -146,7 +146,7 @@ function pathOf(template, names = {}, query = {}) {
   const parameters = Object.entries(query).flatMap(
     ([key, value = []]) => [value].flat().map((one) => `${encodeURIComponent(key)}=${encodeURIComponent(one)}`)
   );
-  return parameters.length === 0 ? path : `${path}?${parameters.join("&")}`;
+  return parameters.length === 0 ? path2 : `${path2}?${parameters.join("&")}`;
 }
 var init_path = __esm({
   "../sdk/typescript/src/client/path.ts"() {
@@ -324,6 +324,8 @@ var init_connection = __esm({
       state = "connecting";
       /** Whether the other side has muted its microphone. */
       isMuted = false;
+      /** Whether the other side's picture is its screen. */
+      isSharingScreen = false;
       audio;
       channel;
       #context;
@@ -360,13 +362,14 @@ var init_connection = __esm({
         if (this.state === "closed") {
           return;
         }
-        const { microphone, camera, isMuted } = this.#context.devices;
+        const { microphone, camera, screen, isMuted } = this.#context.devices;
+        const picture = screen ?? camera;
         for (const { sender, receiver } of this.#rtc.getTransceivers()) {
-          const track = receiver.track.kind === "audio" ? microphone : camera?.getTracks()[0];
+          const track = receiver.track.kind === "audio" ? microphone : picture?.getTracks()[0];
           sender.replaceTrack(track ?? null).catch(() => void 0);
         }
         if (this.#data.readyState === "open") {
-          this.#data.send(`${isMuted ? "muted" : ""} ${camera ? "camera" : ""}`);
+          this.#data.send(`${isMuted ? "muted" : ""} ${picture ? "camera" : ""} ${screen ? "screen" : ""}`);
         }
       }
       close() {
@@ -412,9 +415,10 @@ var init_connection = __esm({
           this.#limitBitrate();
         };
         this.#data.onmessage = ({ data }) => {
-          const words = String(data).split(" ", 2);
+          const words = String(data).split(" ", 3);
           this.isMuted = words.includes("muted");
           this.#hasCamera = words.includes("camera");
+          this.isSharingScreen = words.includes("screen");
           this.#context.changed();
         };
         this.#data.onclose = () => {
@@ -579,22 +583,26 @@ function reasonOf2(error) {
   }
   return name === "NotFoundError" || name === "OverconstrainedError" ? "missing" : "busy";
 }
-var MICROPHONE, CAMERA, Devices;
+var MICROPHONE, CAMERA, SCREEN, Devices;
 var init_devices = __esm({
   "../sdk/typescript/src/call/devices.ts"() {
     "use strict";
     init_device_error();
     MICROPHONE = { echoCancellation: true, noiseSuppression: true, autoGainControl: true };
     CAMERA = { width: 640, height: 360, frameRate: 24, facingMode: "user" };
+    SCREEN = { width: { max: 1920 }, height: { max: 1080 }, frameRate: { max: 10 } };
     Devices = class {
       microphone;
       /** The camera's picture, while it is on. */
       camera;
+      /** The shared screen. It is sent in place of the camera's picture. */
+      screen;
       /** The reason why a device is off although the user did not turn it off. */
       error;
       #changed;
       #wantsMicrophone = true;
       #wantsCamera = false;
+      #wantsScreen = false;
       #isClosed = false;
       constructor(changed) {
         this.#changed = changed;
@@ -632,13 +640,27 @@ var init_devices = __esm({
           await this.#capture("camera", { video: CAMERA });
         }
       }
+      async setScreen(isOn) {
+        this.#wantsScreen = isOn && !this.#isClosed;
+        if (this.#wantsScreen && !this.screen) {
+          const stream = await navigator.mediaDevices.getDisplayMedia({ video: SCREEN });
+          this.#stopScreen();
+          this.screen = stream;
+          for (const track of stream.getTracks()) {
+            track.contentHint = "detail";
+            track.onended = () => void this.setScreen(false);
+          }
+        }
+        this.#apply();
+      }
       /** Releases the devices, and also those that the browser grants later. */
       close() {
         this.#isClosed = true;
-        this.#wantsCamera = false;
+        this.#wantsCamera = this.#wantsScreen = false;
         this.microphone?.stop();
         this.microphone = void 0;
         this.#stopCamera();
+        this.#stopScreen();
       }
       async #capture(device, constraints) {
         if (this.#isClosed) {
@@ -689,7 +711,14 @@ var init_devices = __esm({
         if (!this.#wantsCamera) {
           this.#stopCamera();
         }
+        if (!this.#wantsScreen) {
+          this.#stopScreen();
+        }
         this.#changed();
+      }
+      #stopScreen() {
+        this.screen?.getTracks()[0]?.stop();
+        this.screen = void 0;
       }
       /** Stops the track, because a track that is only disabled can keep the camera's light on. */
       #stopCamera() {
@@ -892,6 +921,14 @@ var init_call = __esm({
       get video() {
         return this.#devices.camera;
       }
+      /** This device's screen, while it is shared. */
+      get screen() {
+        return this.#devices.screen;
+      }
+      /** False in the browsers of phones. */
+      get canShareScreen() {
+        return "navigator" in globalThis && "mediaDevices" in navigator && "getDisplayMedia" in navigator.mediaDevices;
+      }
       /** The reason why the camera or the microphone is off against the user's wish. The call goes on without it. */
       get deviceError() {
         return this.#devices.error;
@@ -903,6 +940,13 @@ var init_call = __esm({
       /** Turns the camera on or off, also in a voice call. Rejects with a `DeviceError` if it cannot be used. */
       setCamera(isOn) {
         return this.#devices.setCamera(isOn);
+      }
+      /**
+       * Shows a screen, window or tab in place of the camera. Call it from a click. Rejects with the browser's error if the
+       * user chooses nothing.
+       */
+      setScreenSharing(isOn) {
+        return this.#devices.setScreen(isOn);
       }
       /** Hangs up, and releases the microphone and the camera at once. */
       leave() {
@@ -1047,8 +1091,8 @@ var init_call = __esm({
         this.#publish();
       }
       #publish() {
-        this.#participants = this.#others.filter(({ connection }) => connection.state !== "closed").map(({ member: { user, user_id, peer }, connection: { state, isMuted, audio, video } }) => {
-          return { user, userId: user_id, peer, state, isMuted, audio, video };
+        this.#participants = this.#others.filter(({ connection }) => connection.state !== "closed").map(({ member: { user, user_id, peer }, connection: { state, isMuted, audio, video, isSharingScreen } }) => {
+          return { user, userId: user_id, peer, state, isMuted, audio, video, isSharingScreen };
         });
         if (this.#participants.some(({ state }) => state === "connected")) {
           this.#connectedAt ??= Date.now();
@@ -1059,72 +1103,17 @@ var init_call = __esm({
   }
 });
 
-// ../sdk/typescript/src/client/nodes.ts
-var PAUSE_MIN_MS = 10;
-var PAUSE_GROWTH = 1.5;
-var PAUSE_MAX_MS = 1e3;
-var Nodes = class {
-  #nodes;
-  #preferred;
-  /** Puts the nodes in a random order, so that clients spread evenly, at first and when their node dies. */
-  constructor(urls, random) {
-    const nodes = shuffled([...new Set(urls.map(parse))], random).map((url) => ({ url, failures: 0, notBefore: 0 }));
-    const [preferred] = nodes;
-    if (!preferred) {
-      throw new TypeError("nodes: name the URL of at least one node");
-    }
-    this.#nodes = nodes;
-    this.#preferred = preferred;
-  }
-  get preferred() {
-    return this.#preferred.url;
-  }
-  get urls() {
-    return this.#nodes.map(({ url }) => url);
-  }
-  get preferredNode() {
-    return this.#preferred;
-  }
-  /**
-   * Returns the next node and how long to wait for it: the node that responded last, else the first to leave back-off.
-   */
-  choose(now) {
-    const start = this.#nodes.indexOf(this.#preferred);
-    const rotated = [...this.#nodes.slice(start), ...this.#nodes.slice(0, start)];
-    const node = rotated.reduce((best, other) => Math.max(other.notBefore, now) < best.notBefore ? other : best);
-    return { node, waitMs: Math.max(0, node.notBefore - now) };
-  }
-  except(node) {
-    return this.#nodes.filter((other) => other !== node);
-  }
-  succeeded(node) {
-    node.failures = 0;
-    node.notBefore = 0;
-    this.#preferred = node;
-  }
-  failed(node, now, retryAfterMs, random) {
-    const pauseMs = Math.max(retryAfterMs, backoffMs(node.failures, random));
-    node.failures += 1;
-    node.notBefore = Math.max(node.notBefore, now + pauseMs);
-  }
-};
-function backoffMs(failures, random, maxMs = PAUSE_MAX_MS) {
-  return Math.min(PAUSE_MIN_MS * PAUSE_GROWTH ** failures, maxMs) * (0.5 + random / 2);
+// ../sdk/typescript/src/chat/attributes.ts
+function topicOf({ attributes }) {
+  return textOf(attributes?.topic);
 }
-function shuffled(items, random) {
-  const drawn = [];
-  for (let rest = random; items.length > 0; rest %= 1) {
-    rest *= items.length;
-    drawn.push(...items.splice(Math.min(Math.floor(rest), items.length - 1), 1));
-  }
-  return drawn;
+function userStatusOf({ attributes }, now = Date.now()) {
+  const text = textOf(attributes?.status_text);
+  const end = Date.parse(textOf(attributes?.status_until) ?? "");
+  return text === void 0 || end <= now ? void 0 : { text, until: Number.isNaN(end) ? void 0 : new Date(end) };
 }
-function parse(text) {
-  const url = URL.canParse(text) ? new URL(text) : void 0;
-  if (url?.protocol !== "http:" && url?.protocol !== "https:") {
-    throw new TypeError(`nodes: ${JSON.stringify(text)} is not the URL of a node, such as https://chat.example.org`);
-  }
-  return url.origin + url.pathname.replace(/\/+$/, "");
+function textOf(value) {
+  return typeof value === "string" && value.trim() !== "" ? value.trim() : void 0;
 }
 
 // ../sdk/typescript/src/client/session.ts
@@ -1228,6 +1217,74 @@ async function askForJwt({ getJwt, getJwtMs = 1e4 }, signal, { wrapsErrors = fal
     throw new QuorateError({ ...refusal, detail: "what getJwt returned is not a JSON Web Token", sessionFault });
   }
   return jwt.trim();
+}
+
+// ../sdk/typescript/src/client/nodes.ts
+var PAUSE_MIN_MS = 10;
+var PAUSE_GROWTH = 1.5;
+var PAUSE_MAX_MS = 1e3;
+var Nodes = class {
+  #nodes;
+  #preferred;
+  /** Puts the nodes in a random order, so that clients spread evenly, at first and when their node dies. */
+  constructor(urls, random) {
+    const nodes = shuffled([...new Set(urls.map(parse))], random).map((url) => ({ url, failures: 0, notBefore: 0 }));
+    const [preferred] = nodes;
+    if (!preferred) {
+      throw new TypeError("nodes: name the URL of at least one node");
+    }
+    this.#nodes = nodes;
+    this.#preferred = preferred;
+  }
+  get preferred() {
+    return this.#preferred.url;
+  }
+  get urls() {
+    return this.#nodes.map(({ url }) => url);
+  }
+  get preferredNode() {
+    return this.#preferred;
+  }
+  /**
+   * Returns the next node and how long to wait for it: the node that responded last, else the first to leave back-off.
+   */
+  choose(now) {
+    const start = this.#nodes.indexOf(this.#preferred);
+    const rotated = [...this.#nodes.slice(start), ...this.#nodes.slice(0, start)];
+    const node = rotated.reduce((best, other) => Math.max(other.notBefore, now) < best.notBefore ? other : best);
+    return { node, waitMs: Math.max(0, node.notBefore - now) };
+  }
+  except(node) {
+    return this.#nodes.filter((other) => other !== node);
+  }
+  succeeded(node) {
+    node.failures = 0;
+    node.notBefore = 0;
+    this.#preferred = node;
+  }
+  failed(node, now, retryAfterMs, random) {
+    const pauseMs = Math.max(retryAfterMs, backoffMs(node.failures, random));
+    node.failures += 1;
+    node.notBefore = Math.max(node.notBefore, now + pauseMs);
+  }
+};
+function backoffMs(failures, random, maxMs = PAUSE_MAX_MS) {
+  return Math.min(PAUSE_MIN_MS * PAUSE_GROWTH ** failures, maxMs) * (0.5 + random / 2);
+}
+function shuffled(items, random) {
+  const drawn = [];
+  for (let rest = random; items.length > 0; rest %= 1) {
+    rest *= items.length;
+    drawn.push(...items.splice(Math.min(Math.floor(rest), items.length - 1), 1));
+  }
+  return drawn;
+}
+function parse(text) {
+  const url = URL.canParse(text) ? new URL(text) : void 0;
+  if (url?.protocol !== "http:" && url?.protocol !== "https:") {
+    throw new TypeError(`nodes: ${JSON.stringify(text)} is not the URL of a node, such as https://chat.example.org`);
+  }
+  return url.origin + url.pathname.replace(/\/+$/, "");
 }
 
 // ../sdk/typescript/src/util/limit.ts
@@ -1569,8 +1626,8 @@ var Sessions = class extends Store {
   }
   /** Returns the owner for a new session. The user of a stored session is not known. */
   #ownerFor(userId) {
-    const isSame = this.#owner.isVacant || userId !== void 0 && userId === this.#owner.id;
-    return Object.assign(isSame ? this.#owner : new Owner("session"), { id: userId, isVacant: false });
+    const isSame2 = this.#owner.isVacant || userId !== void 0 && userId === this.#owner.id;
+    return Object.assign(isSame2 ? this.#owner : new Owner("session"), { id: userId, isVacant: false });
   }
   #set(state, owner = this.#owner) {
     const [ownerBefore, sessionBefore] = [this.#owner, this.session];
@@ -1628,7 +1685,7 @@ function busApi(quorate) {
   });
 }
 function within(quorate, scope) {
-  const bound = (method) => ((path, input) => quorate[method](path, { ...input, scope }));
+  const bound = (method) => ((path2, input) => quorate[method](path2, { ...input, scope }));
   const isCurrent = () => scope.owner === quorate.sessions.owner;
   return {
     owner: scope.owner,
@@ -1638,8 +1695,8 @@ function within(quorate, scope) {
     put: bound("put"),
     patch: bound("patch"),
     delete: bound("delete"),
-    async openStream(path, signal) {
-      const stream = await quorate.openStream(path, signal, { scope });
+    async openStream(path2, signal) {
+      const stream = await quorate.openStream(path2, signal, { scope });
       const check = () => {
         if (!isCurrent()) {
           stream.close();
@@ -1658,6 +1715,124 @@ function within(quorate, scope) {
       abortAll(scope.calls, reason);
     }
   };
+}
+
+// ../sdk/typescript/src/bookmarks.ts
+init_error();
+var NAME = "saved-messages";
+var BOOKMARKS_MAX = 200;
+var instances = /* @__PURE__ */ new WeakMap();
+var Bookmarks = class _Bookmarks extends Store {
+  #chat;
+  #all = [];
+  #isWanted = false;
+  #loaded;
+  /** Each change rewrites the whole list, so requests must not overlap. */
+  #inTurn = limitConcurrency(1);
+  static of(chat) {
+    const bookmarks = instances.get(chat) ?? new _Bookmarks(chat);
+    instances.set(chat, bookmarks);
+    return bookmarks;
+  }
+  constructor(chat) {
+    super();
+    this.#chat = chat;
+    let [user, status] = [chat.me?.id, chat.status];
+    chat.subscribe(() => {
+      if (chat.me?.id !== user) {
+        this.#loaded = void 0;
+        this.#set([]);
+      }
+      if (chat.status === "online" && status !== "online") {
+        this.#reload();
+      }
+      [user, status] = [chat.me?.id, chat.status];
+    });
+    chat.on("data", ({ key }) => {
+      if (key === NAME) {
+        this.#reload();
+      }
+    });
+  }
+  /** The most recently saved first, after `load()`. */
+  get all() {
+    return this.#all;
+  }
+  has(message) {
+    return this.#all.some((one) => isSame(one, message));
+  }
+  /** Loads the list once, and keeps it up to date. */
+  async load() {
+    this.#isWanted = true;
+    try {
+      await (this.#loaded ??= this.#update((all) => all));
+    } catch (error) {
+      this.#loaded = void 0;
+      throw error;
+    }
+  }
+  /** Resolves with false if the list is full. */
+  async add({ room, seq, sent_at }) {
+    const added = { room, seq, sent_at };
+    const isIn = (all) => all.some((one) => isSame(one, added));
+    return isIn(await this.#update((all) => isIn(all) || all.length >= BOOKMARKS_MAX ? all : [added, ...all]));
+  }
+  async remove(message) {
+    await this.#update((all) => all.filter((one) => !isSame(one, message)));
+  }
+  /** Returns the message as it is now, or `undefined` if it is gone or the user may no longer read it. */
+  async message(bookmark) {
+    const path2 = { room: bookmark.room, seq: bookmark.seq };
+    try {
+      const message = await this.#chat.quorate.get("/v1/rooms/{room}/messages/{seq}", { path: path2 });
+      return isSame(message, bookmark) ? message : void 0;
+    } catch (error) {
+      if (isRefusal(error) && (error.status === 403 || error.status === 404)) {
+        return void 0;
+      }
+      throw error;
+    }
+  }
+  #reload() {
+    this.#loaded = void 0;
+    if (this.#isWanted) {
+      this.load().catch(() => void 0);
+    }
+  }
+  /** Reads the list before it writes, because another device may have changed it. */
+  #update(change) {
+    const api = userApi(this.#chat.quorate);
+    return this.#inTurn(async () => {
+      const before = await read(api);
+      const value = change(before);
+      if (value !== before) {
+        await api.put("/v1/me/data/{name}", { path: { name: NAME }, body: { value } });
+      }
+      if (api.isCurrent() && this.#chat.me) {
+        this.#set(value);
+      }
+      return value;
+    });
+  }
+  #set(all) {
+    this.#all = all;
+    this.notify();
+  }
+};
+function isSame(one, other) {
+  return one.room === other.room && one.seq === other.seq && one.sent_at === other.sent_at;
+}
+async function read(api) {
+  try {
+    const { value } = await api.get("/v1/me/data/{name}", { path: { name: NAME } });
+    const entries = Array.isArray(value) ? value : [];
+    return entries.filter((one) => typeof one?.room === "string" && Number.isInteger(one.seq));
+  } catch (error) {
+    if (hasCode(error, "not_found")) {
+      return [];
+    }
+    throw error;
+  }
 }
 
 // ../sdk/typescript/src/chat/connection.ts
@@ -1758,11 +1933,11 @@ async function followOverSocket(quorate, request, signal) {
   answer = isNode ? await next() : void 0;
   clearTimeout(timer);
   if (answer?.type === "following") {
-    const read2 = async () => {
+    const read3 = async () => {
       const frame = await next();
       return frame?.type === "event" ? [frame] : frame && frame.type !== "error" ? [] : void 0;
     };
-    return { isConfirmed: true, isSocket: true, read: read2, close, lost: tracked.lost };
+    return { isConfirmed: true, isSocket: true, read: read3, close, lost: tracked.lost };
   }
   close();
   const problem = answer?.type === "error" ? answer.problem : { detail: "the node did not start the feed" };
@@ -2360,6 +2535,68 @@ function reportUnhandled(error) {
 init_error();
 init_coalesce();
 
+// ../sdk/typescript/src/chat/favourites.ts
+init_error();
+init_coalesce();
+var FAVOURITES_KEY = "favourite-rooms";
+var FAVOURITES_MAX = 500;
+var path = { name: FAVOURITES_KEY };
+var Favourites = class {
+  #api;
+  #changed;
+  /** Each change rewrites the whole list, so requests must not overlap. */
+  #inTurn = limitConcurrency(1);
+  #ids = /* @__PURE__ */ new Set();
+  #isWanted = false;
+  constructor(api, changed) {
+    this.#api = api;
+    this.#changed = changed;
+  }
+  has(id) {
+    if (!this.#isWanted) {
+      this.#isWanted = true;
+      this.refresh();
+    }
+    return this.#ids.has(id);
+  }
+  set(id, isFavourite) {
+    return this.#inTurn(async () => {
+      const others = (await this.#read()).filter((one) => one !== id);
+      const value = isFavourite ? [...others, id].slice(-FAVOURITES_MAX) : others;
+      await this.#api.put("/v1/me/data/{name}", { path, body: { value } });
+      this.#show(value);
+    });
+  }
+  /** Loads the list again if it is in use. After an error, the next use does. */
+  refresh() {
+    if (this.#isWanted) {
+      this.#load().catch(() => {
+        this.#isWanted = false;
+      });
+    }
+  }
+  #load = coalesce(
+    () => this.#inTurn(async () => {
+      this.#show(await this.#read());
+    })
+  );
+  async #read() {
+    try {
+      const { value } = await this.#api.get("/v1/me/data/{name}", { path });
+      return Array.isArray(value) ? value.filter((id) => typeof id === "number") : [];
+    } catch (error) {
+      if (hasCode(error, "not_found")) {
+        return [];
+      }
+      throw error;
+    }
+  }
+  #show(ids) {
+    this.#ids = new Set(ids);
+    this.#changed();
+  }
+};
+
 // ../sdk/typescript/src/chat/invitations.ts
 init_coalesce();
 var Invitations = class {
@@ -2523,10 +2760,10 @@ function revisionOf(position) {
 
 // ../sdk/typescript/src/client/paginate.ts
 var PAGE_MAX = 500;
-async function* paginate(read2, entriesOf, limit = PAGE_MAX) {
+async function* paginate(read3, entriesOf, limit = PAGE_MAX) {
   let cursor;
   do {
-    const page = await read2({ cursor, limit });
+    const page = await read3({ cursor, limit });
     yield* entriesOf(page);
     cursor = page.next_cursor;
   } while (cursor !== void 0);
@@ -2911,9 +3148,9 @@ var Members = class {
     }
   }
   #update({ user, role, was }) {
-    const isSame = (member) => member.user === user || member.user === was;
-    const place = this.all.findIndex(isSame);
-    const all = this.all.filter((member) => !isSame(member));
+    const isSame2 = (member) => member.user === user || member.user === was;
+    const place = this.all.findIndex(isSame2);
+    const all = this.all.filter((member) => !isSame2(member));
     if (role !== void 0 && all.length >= this.#max) {
       this.isComplete = false;
     } else if (role !== void 0) {
@@ -3077,11 +3314,11 @@ var Files = class {
   async link(id, { width, height, fresh = false } = {}) {
     const cached = this.#links.get(id);
     const isUsable = cached && (fresh ? cached.cachedUntil === Infinity : cached.cachedUntil > Date.now());
-    const path = await (isUsable ? cached : this.#requestLink(id)).path;
+    const path2 = await (isUsable ? cached : this.#requestLink(id)).path;
     const size = Object.entries({ width, height }).map(
       ([side, pixels]) => pixels === void 0 ? "" : `&${side}=${pixels}`
     );
-    return this.#quorate.node + path + size.join("");
+    return this.#quorate.node + path2 + size.join("");
   }
   /** Deletes a file, for its uploader and for admins. Messages then show it as `removed`. */
   async delete(id, options = {}) {
@@ -3482,10 +3719,10 @@ var Receipts = class {
     }
   }
   /** Applies a receipt. Receipts only move forward, so their order does not matter. */
-  apply({ user, delivered, read: read2 }) {
+  apply({ user, delivered, read: read3 }) {
     const before = this.#all.get(user) ?? { delivered: 0, read: 0 };
-    if (delivered > before.delivered || read2 > before.read) {
-      const merged = { delivered: Math.max(delivered, before.delivered), read: Math.max(read2, before.read) };
+    if (delivered > before.delivered || read3 > before.read) {
+      const merged = { delivered: Math.max(delivered, before.delivered), read: Math.max(read3, before.read) };
       this.#all = new Map(this.#all).set(user, merged);
       this.#changed();
     }
@@ -3518,9 +3755,9 @@ var Receipts = class {
     this.#isFlushing = true;
     try {
       while (this.#confirmedRead < this.#localRead) {
-        const read2 = this.#localRead;
-        await this.#quorate.put("/v1/rooms/{room}/receipts", { path: this.#path, body: { read: read2 } });
-        this.#confirmedRead = read2;
+        const read3 = this.#localRead;
+        await this.#quorate.put("/v1/rooms/{room}/receipts", { path: this.#path, body: { read: read3 } });
+        this.#confirmedRead = read3;
       }
     } catch (error) {
       if (isRefusal(error)) {
@@ -3575,9 +3812,17 @@ var RoomRequests = class extends Store {
   }
   /** Removes the caller's reaction. Owners and moderators can name another `user`. */
   async unreact(seq, key, user) {
-    const path = { room: this.name, seq, key };
+    const path2 = { room: this.name, seq, key };
     const query = user === void 0 ? {} : { user };
-    await this.#quorate.delete("/v1/rooms/{room}/messages/{seq}/reactions/{key}", { path, query });
+    await this.#quorate.delete("/v1/rooms/{room}/messages/{seq}/reactions/{key}", { path: path2, query });
+  }
+  /** Yields the users who have reacted to a message, each with their `keys`. */
+  reactors(seq) {
+    const path2 = { room: this.name, seq };
+    return paginate(
+      (query) => this.#quorate.get("/v1/rooms/{room}/messages/{seq}/reactions", { path: path2, query }),
+      ({ users }) => users
+    );
   }
   async pin(seq) {
     await this.#quorate.put("/v1/rooms/{room}/messages/{seq}/pin", { path: { room: this.name, seq } });
@@ -3636,8 +3881,8 @@ var RoomRequests = class extends Store {
   }
   /** Reports a message to the admins and the room's moderators. */
   async report(seq, reason) {
-    const path = { room: this.name, seq };
-    await this.#quorate.post("/v1/rooms/{room}/messages/{seq}/reports", { path, body: { reason } });
+    const path2 = { room: this.name, seq };
+    await this.#quorate.post("/v1/rooms/{room}/messages/{seq}/reports", { path: path2, body: { reason } });
   }
   /** Yields the room's open reports, of which one request reads `pageSize`. For owners and moderators. */
   reports({ pageSize } = {}) {
@@ -3674,8 +3919,8 @@ function withMessage(summary, message, me) {
   };
 }
 function withRead(summary, event) {
-  const { read: read2, unread, mentions, last_seq, muted } = event;
-  return last_seq < summary.last_seq ? summary : { ...summary, read: read2, unread, mentions, last_seq, muted };
+  const { read: read3, unread, mentions, last_seq, muted } = event;
+  return last_seq < summary.last_seq ? summary : { ...summary, read: read3, unread, mentions, last_seq, muted };
 }
 function withThreadCounts(summary, event) {
   const { thread_unread, thread_mentions, last_seq } = event;
@@ -3718,9 +3963,9 @@ var TextBuffer = class {
     const joined = this.#highSurrogate + token;
     const text = joined.replace(/[\ud800-\udbff]$/, "");
     this.#highSurrogate = joined.slice(text.length);
-    const { read: read2, written } = encoder.encodeInto(text, this.#bytes.subarray(this.length));
+    const { read: read3, written } = encoder.encodeInto(text, this.#bytes.subarray(this.length));
     this.length += written;
-    this.isFull = read2 < text.length || this.length === TEXT_BYTES_MAX;
+    this.isFull = read3 < text.length || this.length === TEXT_BYTES_MAX;
   }
   /** Returns the text from the last character boundary at or before this byte, and the offset of that boundary. */
   from(byte) {
@@ -3758,9 +4003,9 @@ var Writer = class {
   #text;
   /** Aborted when no more text is wanted. */
   #ending = new AbortController();
-  constructor(quorate, path, text) {
+  constructor(quorate, path2, text) {
     this.#quorate = quorate;
-    this.#path = path;
+    this.#path = path2;
     this.#text = text;
   }
   async write(tokens, signal, onStart) {
@@ -4016,8 +4261,8 @@ var Thread = class extends Store {
       if (around !== "unread") {
         return this.#replies.around(around === "newest" ? Infinity : around);
       }
-      const { read: read2, unread } = await this.#page(void 0, 1);
-      return this.#replies.around(unread > 0 ? read2 + 1 : Infinity);
+      const { read: read3, unread } = await this.#page(void 0, 1);
+      return this.#replies.around(unread > 0 ? read3 + 1 : Infinity);
     });
   }
   async loadOlder() {
@@ -4044,10 +4289,10 @@ var Thread = class extends Store {
   }
   /** Marks the replies up to `seq` as read, by default all. Sends no request if they are already marked. */
   async markRead(seq = this.#lastSeq) {
-    const read2 = Math.min(seq, this.#lastSeq);
-    if (read2 > this.#read) {
-      this.#read = read2;
-      if (read2 === this.#lastSeq) {
+    const read3 = Math.min(seq, this.#lastSeq);
+    if (read3 > this.#read) {
+      this.#read = read3;
+      if (read3 === this.#lastSeq) {
         this.#unread = this.#mentions = 0;
       }
       this.#context.changes.add(this);
@@ -4249,9 +4494,9 @@ var ThreadList = class extends Store {
   }
   /** Marks the listed threads as read. Replies that the list does not count yet stay unread. */
   async markRead() {
-    for (const { message, last_seq, read: read2 } of this.#threads ?? []) {
+    for (const { message, last_seq, read: read3 } of this.#threads ?? []) {
       const request = { path: { room: this.#room, seq: message.seq }, body: { seq: last_seq } };
-      if (read2 < last_seq) {
+      if (read3 < last_seq) {
         await this.#context.quorate.put("/v1/rooms/{room}/threads/{seq}/read", request).catch((error) => {
           if (!hasCode(error, "not_found")) {
             throw error;
@@ -4386,7 +4631,7 @@ var Room = class extends RoomRequests {
   constructor(context, summary) {
     super(context.quorate, summary.room);
     const { quorate } = context;
-    const path = { room: summary.room };
+    const path2 = { room: summary.room };
     const me = () => context.me();
     const changed = () => {
       this.#messages = void 0;
@@ -4397,7 +4642,7 @@ var Room = class extends RoomRequests {
     this.#outbox = new Outbox({
       me,
       saved: (userId) => context.saved.of(userId, summary),
-      post: (body) => quorate.post("/v1/rooms/{room}/messages", { path, body }),
+      post: (body) => quorate.post("/v1/rooms/{room}/messages", { path: path2, body }),
       lastSeq: () => this.#summary.last_message?.seq ?? 0,
       changed: () => {
         changed();
@@ -4412,7 +4657,7 @@ var Room = class extends RoomRequests {
     this.unreadThreadList = new ThreadList(context, summary.room, () => this.threadUnread + this.threadMentions > 0);
     this.#typingUsers = new TypingUsers(changed);
     this.#typing = new TypingReporter(
-      (typing, deadlineMs) => quorate.put("/v1/rooms/{room}/typing", { path, body: { typing }, deadlineMs })
+      (typing, deadlineMs) => quorate.put("/v1/rooms/{room}/typing", { path: path2, body: { typing }, deadlineMs })
     );
     this.#receipts = new Receipts(quorate, summary.room, changed);
     this.#pins = new Pins(quorate, summary.room, changed);
@@ -4723,8 +4968,8 @@ var Room = class extends RoomRequests {
       return;
     }
     try {
-      const path = { room: this.name };
-      const { members } = await this.#context.quorate.get("/v1/rooms/{room}/members", { path });
+      const path2 = { room: this.name };
+      const { members } = await this.#context.quorate.get("/v1/rooms/{room}/members", { path: path2 });
       this.#peer = members.find(({ user }) => user !== this.#context.me().user)?.user;
       this.#setSummary({ ...this.#summary });
     } catch {
@@ -5039,6 +5284,7 @@ var View = class {
   rooms;
   people;
   invitations;
+  favourites;
   /** Its id is negative before `load()` and after `end()`. */
   me = NOBODY;
   #context;
@@ -5047,6 +5293,7 @@ var View = class {
     this.#context = context;
     this.people = new People(api, context.changed);
     this.invitations = new Invitations(api, context.changed);
+    this.favourites = new Favourites(api, context.changed);
     const senderErased = (id) => {
       this.people.forget(id);
     };
@@ -5062,6 +5309,7 @@ var View = class {
     this.api.owner.id = me.id;
     saved.hideOtherUsers(me.id);
     this.invitations.set(invitations);
+    this.favourites.refresh();
     changes2.batch(() => {
       this.rooms.reload(rooms);
     });
@@ -5070,6 +5318,9 @@ var View = class {
   apply(event) {
     if (event.event === "member") {
       this.people.forgetMissing();
+    }
+    if (event.event === "data" && event.data.key === FAVOURITES_KEY) {
+      this.favourites.refresh();
     }
     switch (event.event) {
       case "invitation":
@@ -5422,9 +5673,9 @@ var Admin = class {
 init_error();
 init_path();
 async function exportUser(quorate, user, { signal = new AbortController().signal }) {
-  const path = pathOf("/v1/users/{user}/export", { user });
+  const path2 = pathOf("/v1/users/{user}/export", { user });
   const { owner } = quorate.sessions;
-  const stream = await quorate.openStream(path, signal, { canResume: false });
+  const stream = await quorate.openStream(path2, signal, { canResume: false });
   let unsubscribe;
   const close = () => {
     unsubscribe();
@@ -5622,7 +5873,7 @@ var SessionRequests = class {
     this.#send = send;
   }
   async signIn(credentials, until) {
-    const post = (path, body) => this.#send("post", path, { body, withoutKey: true }, void 0, until);
+    const post = (path2, body) => this.#send("post", path2, { body, withoutKey: true }, void 0, until);
     const withPasskey = async ({ user, password, device }) => {
       const begin = "/v1/sessions/passkey/begin";
       const { public_key } = await post(begin, { user, password });
@@ -5887,7 +6138,7 @@ var Transport = class {
       }
     }
   }
-  async #perform(request, { deadlineMs, attemptMs, waitMs: pollMs = 0, attemptMaxMs = Infinity }, signal, read2) {
+  async #perform(request, { deadlineMs, attemptMs, waitMs: pollMs = 0, attemptMaxMs = Infinity }, signal, read3) {
     let deadline = performance.now() + deadlineMs;
     let transfers = 0;
     let uncertain = false;
@@ -5920,7 +6171,7 @@ var Transport = class {
       const nodeMs = nodeTimeMs(responseMs);
       const began = performance.now();
       let movedAt = began;
-      const outcome = await this.#attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read2, {
+      const outcome = await this.#attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read3, {
         moved: () => movedAt = performance.now(),
         // The response to the request does not say whether the copy was applied.
         copied: () => uncertain = true
@@ -5956,7 +6207,7 @@ var Transport = class {
       }
     }
   }
-  async #attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read2, { moved, copied }) {
+  async #attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read3, { moved, copied }) {
     const isWrite = request.method !== "GET";
     const abort = new AbortController();
     const stop = () => {
@@ -5996,7 +6247,7 @@ var Transport = class {
       recordRole(node, response.headers);
       const isPage = !request.transfer && response.headers.get("content-type")?.startsWith("text/html") === true;
       if (response.ok && !isPage) {
-        return { result: await read2(response, stop, node) };
+        return { result: await read3(response, stop, node) };
       }
       const problem = await problemOf(response, node);
       const { status } = response;
@@ -6188,20 +6439,20 @@ var Quorate = class extends Store {
   signOut() {
     return this.sessions.signOut();
   }
-  get(path, ...input) {
-    return this.#call("get", path, input);
+  get(path2, ...input) {
+    return this.#call("get", path2, input);
   }
-  post(path, ...input) {
-    return this.#call("post", path, input);
+  post(path2, ...input) {
+    return this.#call("post", path2, input);
   }
-  put(path, ...input) {
-    return this.#call("put", path, input);
+  put(path2, ...input) {
+    return this.#call("put", path2, input);
   }
-  patch(path, ...input) {
-    return this.#call("patch", path, input);
+  patch(path2, ...input) {
+    return this.#call("patch", path2, input);
   }
-  delete(path, ...input) {
-    return this.#call("delete", path, input);
+  delete(path2, ...input) {
+    return this.#call("delete", path2, input);
   }
   /** Finds messages in the user's rooms by words and "phrases". */
   search(words, options = {}) {
@@ -6223,8 +6474,8 @@ var Quorate = class extends Store {
     return exportUser(this, user, options);
   }
   /** @internal Uploads or downloads a file. A node may be silent for `moreMs` longer than in other calls. */
-  transfer(method, path, input, transfer, moreMs) {
-    const request = { ...this.#request(method, path, input), transfer };
+  transfer(method, path2, input, transfer, moreMs) {
+    const request = { ...this.#request(method, path2, input), transfer };
     const timeouts = { deadlineMs: this.#timeouts.deadlineMs + moreMs, attemptMs: this.#timeouts.attemptMs + moreMs };
     const terms = { isRead: method === "get", deadlineMs: timeouts.deadlineMs, signal: input.signal };
     return this.sessions.call(
@@ -6233,9 +6484,9 @@ var Quorate = class extends Store {
     );
   }
   /** @internal Opens a streaming response. */
-  openStream(path, signal, options = {}) {
+  openStream(path2, signal, options = {}) {
     const { canResume = true, scope } = options;
-    const request = this.#request("get", path, {});
+    const request = this.#request("get", path2, {});
     return this.sessions.call(
       { isRead: false, deadlineMs: this.#timeouts.deadlineMs, signal, scope },
       (token, until) => this.#transport.open(withToken(request, token, until), this.#timeouts, signal, canResume)
@@ -6249,8 +6500,8 @@ var Quorate = class extends Store {
   get stalls() {
     return this.#transport.stalls;
   }
-  async #call(method, path, [input = {}]) {
-    const request = { ...this.#request(method, path, input), check: input.scope?.check };
+  async #call(method, path2, [input = {}]) {
+    const request = { ...this.#request(method, path2, input), check: input.scope?.check };
     const { wait_ms: waitMs = 0 } = input.body ?? input.query ?? {};
     const { deadlineMs = this.#timeouts.deadlineMs + waitMs, attemptMaxMs } = input;
     const timeouts = { ...this.#timeouts, waitMs, deadlineMs, attemptMaxMs };
@@ -6259,9 +6510,9 @@ var Quorate = class extends Store {
     return await this.sessions.call(terms, send);
   }
   /** Sends a request with exactly this token. */
-  async #json(method, path, input, token, until) {
+  async #json(method, path2, input, token, until) {
     const timeouts = { ...this.#timeouts, deadlineMs: input.deadlineMs ?? this.#timeouts.deadlineMs };
-    return this.#send(withToken(this.#request(method, path, input), token, until), timeouts, input);
+    return this.#send(withToken(this.#request(method, path2, input), token, until), timeouts, input);
   }
   async #send(request, timeouts, options) {
     const { headers, text } = await this.#transport.call(request, timeouts, options.signal);
@@ -6272,7 +6523,7 @@ var Quorate = class extends Store {
     return text === "" ? void 0 : JSON.parse(text);
   }
   #request(method, template, input) {
-    const { path, query, body } = input;
+    const { path: path2, query, body } = input;
     const headers = {};
     const isOnce = (method === "post" || method === "put") && NEVER_REPEATED.includes(template);
     if (body !== void 0) {
@@ -6290,10 +6541,10 @@ var Quorate = class extends Store {
     }
     return {
       method: method.toUpperCase(),
-      path: pathOf(template, path, query),
+      path: pathOf(template, path2, query),
       headers,
       isOnce,
-      sendsTo: method === "post" && isPlainSend(template, input) ? String(path?.room) : void 0,
+      sendsTo: method === "post" && isPlainSend(template, input) ? String(path2?.room) : void 0,
       body: body === void 0 ? void 0 : JSON.stringify(body)
     };
   }
@@ -6439,11 +6690,25 @@ var Chat = class extends Store {
     const { room } = await api.put("/v1/direct/{user}", { path: { user } });
     return this.#openAs(api, room);
   }
+  /** The first call starts loading the favourites. Subscribers are notified when they arrive or change. */
+  isFavourite(room) {
+    return this.#view.favourites.has(room.summary.id);
+  }
+  /** Adds a room to the favourites on all of the user's devices, or removes it with `false`. */
+  setFavourite(room, isFavourite = true) {
+    return this.#view.favourites.set(room.summary.id, isFavourite);
+  }
+  /** Stores a status in the user's profile, or removes it. `userStatusOf` reads it. */
+  async setUserStatus(status) {
+    const { api, me } = this.#view;
+    const attributes = { status_text: status?.text ?? null, status_until: status?.until?.toISOString() ?? null };
+    await api.patch("/v1/users/{user}", { path: { user: me.user }, body: { attributes } });
+  }
   /** Declines an invitation. */
   async decline(room) {
     const { api, me } = this.#view;
-    const path = { room, user: me.user };
-    await api.delete("/v1/rooms/{room}/invitations/{user}", { path });
+    const path2 = { room, user: me.user };
+    await api.delete("/v1/rooms/{room}/invitations/{user}", { path: path2 });
   }
   /** Sets the users whose presence the feed reports, at most 500. */
   watchPresence(users) {
@@ -6856,15 +7121,15 @@ var Guard = class {
 
 // ../sdk/typescript/src/bus/state-stream.ts
 var SILENT_MS_MAX2 = 2e4;
-async function* streamStates(quorate, path, event, signal = new AbortController().signal) {
+async function* streamStates(quorate, path2, event, signal = new AbortController().signal) {
   for (let failures = 0; ; failures += 1) {
-    const stream = await withRetries(() => quorate.openStream(path, signal), signal);
+    const stream = await withRetries(() => quorate.openStream(path2, signal), signal);
     if (!stream) {
       return;
     }
     try {
       const [text, frames] = [new TextDecoder(), new SseDecoder()];
-      for (let chunk = await read(stream); chunk; chunk = await read(stream)) {
+      for (let chunk = await read2(stream); chunk; chunk = await read2(stream)) {
         const newest = frames.push(text.decode(chunk, { stream: true })).findLast((frame) => frame.event === event);
         if (newest) {
           failures = 0;
@@ -6884,7 +7149,7 @@ async function* streamStates(quorate, path, event, signal = new AbortController(
     await sleepUnlessAborted(backoffMs(failures + 5, Math.random()), signal);
   }
 }
-async function read(stream) {
+async function read2(stream) {
   const timer = setTimeout(() => {
     stream.close();
   }, SILENT_MS_MAX2);
@@ -6897,9 +7162,9 @@ async function read(stream) {
 var CANDIDATE = "/v1/elections/{election}/candidates/{id}";
 async function campaign(quorate, election, options) {
   const { id = randomId(), ttlMs = TTL_MS, data, signal } = options;
-  const path = { election, id };
-  const putCandidate = (call) => quorate.put(CANDIDATE, { ...call, path, body: { ttl_ms: ttlMs, data } });
-  const withdraw = (call) => quorate.delete(CANDIDATE, { ...call, path });
+  const path2 = { election, id };
+  const putCandidate = (call) => quorate.put(CANDIDATE, { ...call, path: path2, body: { ttl_ms: ttlMs, data } });
+  const withdraw = (call) => quorate.delete(CANDIDATE, { ...call, path: path2 });
   signal?.throwIfAborted();
   let pause = new AbortController();
   const wake = () => {
@@ -7125,9 +7390,9 @@ var Consumer = class {
     if (!Number.isInteger(max) || max < 1 || max > DELIVERIES_MAX) {
       throw new RangeError(`max: ${max} is not a whole number from 1 to ${DELIVERIES_MAX}`);
     }
-    const path = this.#path;
+    const path2 = this.#path;
     const group = await withRetries(
-      () => this.#quorate.get("/v1/consumers/{group}", { path, signal }),
+      () => this.#quorate.get("/v1/consumers/{group}", { path: path2, signal }),
       signal,
       this.#report
     );
@@ -7139,7 +7404,7 @@ var Consumer = class {
           continue;
         }
         const headers = { "idempotency-key": randomId() };
-        const input = { path, body: { max: free, wait_ms: POLL_MS }, headers, signal };
+        const input = { path: path2, body: { max: free, wait_ms: POLL_MS }, headers, signal };
         const response = await withRetries(
           () => this.#quorate.post("/v1/consumers/{group}/next", input),
           signal,
@@ -7148,7 +7413,7 @@ var Consumer = class {
         if (response?.lost) {
           this.#reportLost(response.lost);
         }
-        const terms = { ...path, quorate: this.#quorate, visibilityMs: group.visibility_ms, extendMaxMs };
+        const terms = { ...path2, quorate: this.#quorate, visibilityMs: group.visibility_ms, extendMaxMs };
         this.#dispatch(response?.deliveries ?? [], { ...terms, onError: this.#report });
       }
     } finally {
@@ -7393,15 +7658,15 @@ var RETRY_PAUSE_MS = 100;
 var RENEWALS_MAX2 = 3;
 async function acquire(quorate, lock, options) {
   const { owner = "javascript", ttlMs = TTL_MS, waitMs = 0, mode, data, signal } = options;
-  const path = { lock };
+  const path2 = { lock };
   const endsAt = performance.now() + waitMs;
   const leftMs = () => Math.min(Math.max(Math.ceil(endsAt - performance.now()), 0), WAIT_MS_MAX);
   const tryAcquire = async () => {
     let sentAt = performance.now();
     const body = { owner, ttl_ms: ttlMs, wait_ms: leftMs(), mode, data };
-    const { token, expires_in_ms } = await quorate.put("/v1/locks/{lock}", { path, body, signal });
-    const renew = async (call) => (await quorate.post("/v1/locks/{lock}/renew", { ...call, path, body: { token } }).catch(throwAsLockLost)).expires_in_ms;
-    const release = (call) => quorate.delete("/v1/locks/{lock}", { ...call, path, query: { token } }).catch(throwAsLockLost);
+    const { token, expires_in_ms } = await quorate.put("/v1/locks/{lock}", { path: path2, body, signal });
+    const renew = async (call) => (await quorate.post("/v1/locks/{lock}/renew", { ...call, path: path2, body: { token } }).catch(throwAsLockLost)).expires_in_ms;
+    const release = (call) => quorate.delete("/v1/locks/{lock}", { ...call, path: path2, query: { token } }).catch(throwAsLockLost);
     sentAt -= ttlMs - expires_in_ms;
     try {
       for (let renewals = 0; performance.now() - sentAt > ttlMs / 2 && renewals < RENEWALS_MAX2; renewals += 1) {
@@ -7440,9 +7705,9 @@ init_time();
 
 // ../sdk/typescript/src/bus/txn.ts
 init_path();
-function operation(method, path, input) {
+function operation(method, path2, input) {
   const { path: names, query, body } = input;
-  return { method: method.toUpperCase(), path: pathOf(path, names, query), body };
+  return { method: method.toUpperCase(), path: pathOf(path2, names, query), body };
 }
 
 // ../sdk/typescript/src/bus/records.ts
@@ -7496,16 +7761,16 @@ var Records = class {
   }
   /** Lists the records in key order. Each page of up to 500 records is read from one consistent state. */
   list({ prefix, ...options } = {}) {
-    const path = { collection: this.#collection };
+    const path2 = { collection: this.#collection };
     return paginate(
-      (page) => this.#quorate.get("/v1/records/{collection}", { ...options, path, query: { ...page, prefix } }),
+      (page) => this.#quorate.get("/v1/records/{collection}", { ...options, path: path2, query: { ...page, prefix } }),
       ({ records }) => records
     );
   }
   /** Returns a transaction condition: the record is still as `get` returned it, or is absent if given `undefined`. */
   unchanged(key, record) {
-    const path = pathOf(RECORD, this.#path(key));
-    return record ? { path, rev: record.rev } : { path, absent: true };
+    const path2 = pathOf(RECORD, this.#path(key));
+    return record ? { path: path2, rev: record.rev } : { path: path2, absent: true };
   }
   /** Returns a transaction operation that writes the record. */
   toPut(key, value, { ttlMs } = {}) {
@@ -7538,15 +7803,15 @@ var Registration = class _Registration {
   /** Every heartbeat fails after a change of user, but `onError` is called only for the first. */
   #hasReportedUserChange = false;
   /** @internal */
-  static async create(quorate, path, state, options) {
+  static async create(quorate, path2, state, options) {
     const body = { ...state, ttl_ms: options.ttlMs ?? TTL_MS };
     const sentAt = performance.now();
-    await quorate.put(INSTANCE, { path, body, withoutKey: true });
-    return new _Registration(quorate, path, body, sentAt, options);
+    await quorate.put(INSTANCE, { path: path2, body, withoutKey: true });
+    return new _Registration(quorate, path2, body, sentAt, options);
   }
-  constructor(quorate, path, body, sentAt, { onError = logError }) {
+  constructor(quorate, path2, body, sentAt, { onError = logError }) {
     this.#quorate = quorate;
-    this.#path = path;
+    this.#path = path2;
     this.#body = body;
     const failed = (error) => {
       const isRepeated = this.#hasReportedUserChange && isUserChange(error);
@@ -7591,7 +7856,7 @@ var Registration = class _Registration {
   }
 };
 async function* watchService(quorate, service, signal) {
-  const read2 = (position2) => {
+  const read3 = (position2) => {
     const query = { healthy: "true", position: position2, wait_ms: position2 === void 0 ? 0 : POLL_MS };
     return quorate.get("/v1/services/{service}", { path: { service }, query, signal });
   };
@@ -7599,12 +7864,12 @@ async function* watchService(quorate, service, signal) {
     if (!hasCode(error, "position_expired")) {
       throw error;
     }
-    return read2();
+    return read3();
   };
   let position;
   let lastYielded;
   for (; ; ) {
-    const response = await withRetries(() => read2(position).catch(restartIfExpired), signal);
+    const response = await withRetries(() => read3(position).catch(restartIfExpired), signal);
     if (!response) {
       return;
     }
@@ -7795,15 +8060,15 @@ function keyOf2(room, seq) {
 }
 
 // ../sdk/typescript/src/call/calls.ts
-var instances = /* @__PURE__ */ new WeakMap();
+var instances2 = /* @__PURE__ */ new WeakMap();
 var Calls = class _Calls extends Store {
   #chat;
   #incoming;
   #current;
   /** Returns the chat's calls. It looks out for incoming calls from the first use on. */
   static of(chat) {
-    const calls = instances.get(chat) ?? new _Calls(chat);
-    instances.set(chat, calls);
+    const calls = instances2.get(chat) ?? new _Calls(chat);
+    instances2.set(chat, calls);
     return calls;
   }
   constructor(chat) {
@@ -7879,6 +8144,7 @@ var Calls = class _Calls extends Store {
 init_device_error();
 init_record();
 export {
+  Bookmarks,
   Bus,
   Calls,
   Chat,
@@ -7893,6 +8159,8 @@ export {
   leaveForIssuer,
   operation,
   takeTicket,
+  topicOf,
+  userStatusOf,
   verifyCheck,
   verifyWebhook
 };
