@@ -1103,7 +1103,7 @@ var init_call = __esm({
   }
 });
 
-// ../sdk/typescript/src/chat/attributes.ts
+// ../sdk/typescript/src/attributes.ts
 function topicOf({ attributes }) {
   return textOf(attributes?.topic);
 }

@@ -12,7 +12,7 @@ export type {
   UndeleteOptions,
   Undo,
 } from "./client/admin.js";
-export { type UserStatus, topicOf, userStatusOf } from "./chat/attributes.js";
+export { type UserStatus, topicOf, userStatusOf } from "./attributes.js";
 export { type Bookmark, Bookmarks } from "./bookmarks.js";
 export type { CallOptions } from "./client/calls.js";
 export { Chat, type ChatOptions, type ChatStatus } from "./chat/chat.js";

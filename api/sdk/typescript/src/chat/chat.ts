@@ -1,4 +1,4 @@
-import type { UserStatus } from "./attributes.js";
+import type { UserStatus } from "../attributes.js";
 import { Connection } from "./connection.js";
 import { type QuorateError, hasCode } from "../error.js";
 import type { FeedEvents } from "../events.js";

@@ -1,6 +1,6 @@
 // Reads the attributes that have a meaning by convention. Any client can store any JSON in them.
 
-import type { RoomInfo, User } from "../types.js";
+import type { RoomInfo, User } from "./types.js";
 
 /** What a user tells others, such as "On holiday". */
 export interface UserStatus {
