@@ -45,10 +45,13 @@ function Form({ room, thread, autoFocus = false, markdown, draftId }: ComposerPr
   const ui = useUi();
   const { chat, t, state, titleOf, durationOf, runAction } = ui;
   const isMarkdown = markdown ?? ui.markdown;
-  const place = { room, thread };
+  const target = { room, thread };
   const field = useRef<HTMLTextAreaElement>(null);
   const key = draftKey(chat.me?.id, draftId);
   const [text, setText] = useState(() => state.drafts.load(key));
+  /** The text of the last change, which may not be rendered yet. */
+  const latest = useRef(text);
+  const hasTyped = useRef(false);
   const attachments = useAttachments(draftId);
   useStore(state.quoting);
   const quoting = state.quoting.value;
@@ -60,10 +63,10 @@ function Form({ room, thread, autoFocus = false, markdown, draftId }: ComposerPr
   const label = thread === undefined ? roomLabel : t.replyHere;
   const source = () => (thread === undefined ? room : room.thread(thread));
 
-  // Another tab has sent or emptied the draft. This one drops it too, unless the user has written something else here.
+  // Another tab has sent or emptied the draft. This one drops it too, unless the user has typed here.
   useEffect(() => {
     const follow = (event: StorageEvent) => {
-      if (event.key === key && event.newValue === null) {
+      if (event.key === key && event.newValue === null && !hasTyped.current) {
         setText((own) => (own === event.oldValue ? "" : own));
       }
     };
@@ -92,14 +95,19 @@ function Form({ room, thread, autoFocus = false, markdown, draftId }: ComposerPr
   };
   const change = (changed: string) => {
     setText(changed);
-    state.drafts.save(key, changed);
+    hasTyped.current = true;
+    // Sending must not remove a different draft that another tab has stored since.
+    if (changed !== "" || state.drafts.load(key) === latest.current) {
+      state.drafts.save(key, changed);
+    }
+    latest.current = changed;
     room.setTyping(changed !== "");
   };
   const submit = () => {
     const message = text.trim();
     const files = excess > 0 ? undefined : attachments.take();
     if (files && (message !== "" || files.length > 0)) {
-      void runAction(() => sendTyped(ui, place, { text: message, files, reply_to: quoted?.seq }, isMarkdown));
+      void runAction(() => sendTyped(ui, target, { text: message, files, reply_to: quoted?.seq }, isMarkdown));
       dropQuote();
       change("");
     }
@@ -141,7 +149,7 @@ function Form({ room, thread, autoFocus = false, markdown, draftId }: ComposerPr
       }}
     >
       <UnreachedNote
-        {...place}
+        {...target}
         onClose={() => {
           focusField(field.current);
         }}
@@ -164,7 +172,7 @@ function Form({ room, thread, autoFocus = false, markdown, draftId }: ComposerPr
       <TooLong excess={excess} />
       <Attached attachments={attachments} field={field} />
       <MessageField
-        place={place}
+        target={target}
         field={field}
         text={text}
         label={label}

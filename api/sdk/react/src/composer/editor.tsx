@@ -44,7 +44,7 @@ export function Editor({ room, message }: { room: Room; message: StoredMessage }
       }}
     >
       <MessageField
-        place={{ room, thread: message.thread }}
+        target={{ room, thread: message.thread }}
         field={field}
         text={text}
         label={t.editMessage}

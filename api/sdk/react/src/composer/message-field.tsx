@@ -3,12 +3,12 @@ import { endsInCode } from "../markdown/typed.js";
 import { useLayoutEffect } from "../ui/layout-effect.js";
 import { fitToText, isComposing, isSubmit } from "../ui/text-field.js";
 import { formatting, replaceIn } from "./formatting.js";
-import type { Place } from "./submit.js";
+import type { Target } from "./submit.js";
 import { useSuggestions } from "./suggestions.js";
 import { excessOf } from "./text-limit.js";
 
 interface Properties {
-  place: Place;
+  target: Target;
   field: RefObject<HTMLTextAreaElement | null>;
   text: string;
   label: string;
@@ -22,7 +22,7 @@ interface Properties {
 
 /** The text field of the composer and the editor, with suggestions and shortcuts. */
 export function MessageField(properties: Properties): ReactNode {
-  const { place, field, text, label, isMarkdown, isReadOnly, onText, onSubmit, onKey } = properties;
+  const { target, field, text, label, isMarkdown, isReadOnly, onText, onSubmit, onKey } = properties;
   const id = useId();
   const [caret, setCaret] = useState(0);
   const [chosen, setChosen] = useState(0);
@@ -30,7 +30,7 @@ export function MessageField(properties: Properties): ReactNode {
   const [hasTyped, setHasTyped] = useState(false);
   /** The offset of the word whose suggestions were dismissed. */
   const [dismissedAt, setDismissedAt] = useState<number | undefined>(undefined);
-  const suggestions = useSuggestions(place, text, caret, isMarkdown);
+  const suggestions = useSuggestions(target, text, caret, isMarkdown);
   const options = hasTyped && suggestions && suggestions.start !== dismissedAt ? suggestions.options : [];
 
   useLayoutEffect(() => {

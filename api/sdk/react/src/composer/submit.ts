@@ -12,17 +12,17 @@ const WAIT_MS = 5000;
 /** The newest message of each room that may still be waiting. The next one must not overtake it. */
 const waiting = new WeakMap<Room, Promise<unknown>>();
 
-export interface Place {
+export interface Target {
   readonly room: Room;
   readonly thread?: number | undefined;
 }
 
-export function audienceOf({ canModerate }: Ui, { room, thread }: Place): Audience {
+export function audienceOf({ canModerate }: Ui, { room, thread }: Target): Audience {
   return { members: room.allMembers.map(({ user }) => user), mayMentionAll: canModerate(room) && thread === undefined };
 }
 
-export async function sendTyped(ui: Ui, place: Place, draft: Draft, isMarkdown: boolean): Promise<void> {
-  const { room, thread } = place;
+export async function sendTyped(ui: Ui, target: Target, draft: Draft, isMarkdown: boolean): Promise<void> {
+  const { room, thread } = target;
   const writer = ui.chat.me?.id;
   const prepared = Promise.all([prepare(ui, room, draft.text ?? "", isMarkdown), waiting.get(room)]).then(
     ([own]) => own,
@@ -33,11 +33,11 @@ export async function sendTyped(ui: Ui, place: Place, draft: Draft, isMarkdown: 
     return;
   }
   const isFormatted = isMarkdown && hasFormatting(text);
-  const resolved = resolveMentions(proseOf(text, isFormatted ? "typed" : undefined), audienceOf(ui, place));
+  const resolved = resolveMentions(proseOf(text, isFormatted ? "typed" : undefined), audienceOf(ui, target));
   const { mentions } = resolved;
-  tell(ui, place, resolved);
-  const target = thread === undefined ? room : room.thread(thread);
-  await target.send({ ...draft, text, ...(mentions && { mentions }), ...(isFormatted && { attributes: TYPED }) });
+  showUnreached(ui, target, resolved);
+  const source = thread === undefined ? room : room.thread(thread);
+  await source.send({ ...draft, text, ...(mentions && { mentions }), ...(isFormatted && { attributes: TYPED }) });
 }
 
 /** Whether the editor takes Markdown. A plain message whose signs would turn into formatting stays plain. */
@@ -47,19 +47,19 @@ export function editsMarkdown(ui: Ui, message: StoredMessage): boolean {
 }
 
 export async function editTyped(ui: Ui, room: Room, message: StoredMessage, typed: string): Promise<void> {
-  const place = { room, thread: message.thread };
+  const target = { room, thread: message.thread };
   const isMarkdown = editsMarkdown(ui, message);
   const text = await prepare(ui, room, typed, isMarkdown);
   const dialect = dialectOf(message);
   const getsFormat = isMarkdown && !dialect && hasFormatting(text);
   const before = { text: proseOf(message.text ?? "", dialect), mentions: message.mentions };
-  const resolved = resolveEdit(proseOf(text, getsFormat ? "typed" : dialect), before, audienceOf(ui, place));
+  const resolved = resolveEdit(proseOf(text, getsFormat ? "typed" : dialect), before, audienceOf(ui, target));
   await room.edit(message.seq, { text, mentions: resolved.mentions, attributes: getsFormat ? TYPED : undefined });
-  tell(ui, place, resolved);
+  showUnreached(ui, target, resolved);
 }
 
-function tell({ state }: Ui, place: Place, { unknown, problem }: Resolved): void {
-  state.unreached.value = unknown.length > 0 || problem ? { ...place, unknown, problem } : undefined;
+function showUnreached({ state }: Ui, target: Target, { unknown, problem }: Resolved): void {
+  state.unreached.value = unknown.length > 0 || problem ? { ...target, unknown, problem } : undefined;
 }
 
 /** Loads what the text needs, and returns it with emoji for its codes. It never rejects. */

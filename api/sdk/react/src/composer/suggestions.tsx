@@ -7,7 +7,7 @@ import { type Member, useMembers } from "../rooms/members.js";
 import { UserAvatar, UserName } from "../ui/avatar.js";
 import { useLoaded } from "../ui/loaded.js";
 import { EVERYBODY } from "./mentions.js";
-import { type Place, audienceOf } from "./submit.js";
+import { type Target, audienceOf } from "./submit.js";
 
 const SUGGESTED_MAX = 6;
 
@@ -20,14 +20,14 @@ interface Suggestions {
 
 /** Returns the members or the emoji that complete the word before the caret. */
 export function useSuggestions(
-  place: Place,
+  target: Target,
   text: string,
   caret: number,
   isMarkdown: boolean,
 ): Suggestions | undefined {
   const ui = useUi();
   const { chat, t } = ui;
-  const { room } = place;
+  const { room } = target;
   const members = useMembers(room);
   const mention = partialMentionAt(text, caret);
   const code = isMarkdown ? partialCodeAt(text, caret) : undefined;
@@ -57,7 +57,7 @@ export function useSuggestions(
     return { start: code.start, label: t.insertEmoji, options };
   }
   if (mention) {
-    const { members: all, mayMentionAll } = audienceOf(ui, place);
+    const { members: all, mayMentionAll } = audienceOf(ui, target);
     const names = findNames(mention.typed, mayMentionAll ? [...all, EVERYBODY] : all, members, ui);
     const options = names.map((name) => ({ text: `@${name}`, view: <Person name={name} /> }));
     return { start: mention.start, label: t.peopleHere, options };

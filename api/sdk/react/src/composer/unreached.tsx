@@ -6,15 +6,15 @@ import { IconButton } from "../ui/icons.js";
 import { useLoaded } from "../ui/loaded.js";
 import { useStore } from "../ui/observable.js";
 import { MENTIONS_MAX, type Resolved } from "./mentions.js";
-import type { Place } from "./submit.js";
+import type { Target } from "./submit.js";
 
 /** Each name takes up to two requests. Further names are only counted. */
 const NAMES_MAX = 5;
 
-export type Unreached = Place & Pick<Resolved, "unknown" | "problem">;
+export type Unreached = Target & Pick<Resolved, "unknown" | "problem">;
 
 /** Tells the writer whom the last message or edit in this place did not notify. */
-export function UnreachedNote({ room, thread, onClose }: Place & { onClose: () => void }): ReactNode {
+export function UnreachedNote({ room, thread, onClose }: Target & { onClose: () => void }): ReactNode {
   const { t, state } = useUi();
   useStore(state.unreached);
   const { value } = state.unreached;
