@@ -1,0 +1,72 @@
+import type { Room, StoredMessage } from "@quorate/client";
+import { type ReactNode, useRef, useState } from "react";
+import { useUi } from "../context/ui.js";
+import { MessageField } from "./message-field.js";
+import { editTyped, editsMarkdown } from "./submit.js";
+import { TooLong, excessOf } from "./text-limit.js";
+import { useLayoutEffect } from "../ui/layout-effect.js";
+
+/** Edits a message in place. */
+export function Editor({ room, message }: { room: Room; message: StoredMessage }): ReactNode {
+  const ui = useUi();
+  const { t, state, runAction } = ui;
+  const field = useRef<HTMLTextAreaElement>(null);
+  const [text, setText] = useState(message.text ?? "");
+  const excess = excessOf(text);
+  useLayoutEffect(() => {
+    // The element to focus afterwards: the composer if it had the focus, otherwise the edited message.
+    const before = document.activeElement?.closest("textarea") ?? field.current?.closest<HTMLElement>("[data-item]");
+    field.current?.focus();
+    field.current?.setSelectionRange(text.length, text.length);
+    return () => {
+      // Restore the focus only if it is still in the editor. The user may have moved on during a slow save.
+      if (field.current?.form?.contains(document.activeElement)) {
+        before?.focus();
+      }
+    };
+  }, []);
+  const close = () => {
+    state.edit(room, undefined);
+  };
+  const finish = async () => {
+    const changed = field.current?.value.trim() ?? "";
+    const save = () => runAction(() => editTyped(ui, room, message, changed));
+    if (changed === "" || changed === message.text || (excessOf(changed) === 0 && (await save()))) {
+      close();
+    }
+  };
+  return (
+    <form
+      className="qr-editor"
+      onSubmit={(event) => {
+        event.preventDefault();
+        void finish();
+      }}
+    >
+      <MessageField
+        target={{ room, thread: message.thread }}
+        field={field}
+        text={text}
+        label={t.editMessage}
+        isMarkdown={editsMarkdown(ui, message)}
+        onText={setText}
+        onSubmit={() => void finish()}
+        onKey={(event) => {
+          if (event.key === "Escape") {
+            event.preventDefault();
+            close();
+          }
+        }}
+      />
+      <TooLong excess={excess} />
+      <div className="qr-choices">
+        <button type="button" onClick={close}>
+          {t.cancel}
+        </button>
+        <button className="qr-main" type="submit" disabled={excess > 0}>
+          {t.save}
+        </button>
+      </div>
+    </form>
+  );
+}
