@@ -90,7 +90,8 @@ pub(crate) fn change<V: View>(
         if now.is_empty() != blocked {
             for (key, mut row) in now.into_iter().filter(|(_, row)| row.is_ignoring.0 && !is_ignoring) {
                 row.is_ignoring.0 = false;
-                context.put_invisible(key, &row);
+                context.put(key, &row);
+                context.touch(Touched::Data { user });
             }
             continue;
         }

@@ -17,7 +17,6 @@ use crate::accounts::retained::is_retained;
 use crate::chat::{pins, reactions};
 use crate::engine::apply::timers;
 use crate::engine::prelude::*;
-use crate::engine::version::OWNERS;
 use crate::engine::version::{OWNERS, UNDO, WRITE_GATE};
 use crate::entity::{Role, RoomKind, Senders};
 use crate::lists::keys::Expiring;

@@ -8,7 +8,6 @@ use crate::access::event_kinds::*;
 use crate::access::room_state::{self, Relation, StoredContent, TimelineRow, state_name};
 use crate::chat::reactions;
 use crate::engine::prelude::*;
-use crate::engine::version::OWNERS;
 use crate::matrix::mirror::matrix_name;
 use crate::policy::enforce::has_strict_deletion;
 
