@@ -119,14 +119,58 @@ test("a guest's quota of a day fails with its wait, and `me` follows the account
 });
 
 test("a removed reaction disappears although its event has no key", LIMIT, async (t) => {
-  const { owned, joined } = await newPair(t);
+  const { ann, owned, joined } = await newPair(t);
   await cluster.root.admin.updatePolicy({ strict_deletion: true });
   t.after(() => cluster.root.admin.updatePolicy({ strict_deletion: false }));
   const { seq } = await joined.send("hello");
-  await joined.react(seq, "word");
-  await until(owned, () => owned.messages[0]?.reactions.length === 1);
-  await joined.unreact(seq, "word");
-  await until(owned, () => owned.messages[0]?.reactions.length === 0);
+  const reply = await joined.thread(seq).send("a reply");
+  const thread = owned.thread(seq);
+  await thread.load();
+  const shows = (view, keys) =>
+    until(
+      view,
+      () =>
+        view.messages[0]?.reactions
+          .map(({ key }) => key)
+          .sort()
+          .join() === keys,
+    );
+  await joined.react(reply.seq, "word");
+  for (const key of ["one", "two", "three"]) {
+    await joined.react(seq, key);
+  }
+  await Promise.all([shows(owned, "one,three,two"), shows(thread, "word")]);
+
+  // Each of these happens after the node has read the reactions, and before the client gets its answer.
+  const meanwhile = [
+    async () => {
+      await joined.unreact(seq, "two");
+      await joined.react(seq, "x");
+      await shows(owned, "one,three,two,x");
+    },
+    async () => {
+      await joined.react(seq, "y");
+      await shows(owned, "three,two,x,y");
+    },
+  ];
+  const get = ann.quorate.get.bind(ann.quorate);
+  const routes = [];
+  t.mock.method(ann.quorate, "get", async (route, input) => {
+    routes.push(route.split("/").at(-1));
+    const answer = await get(route, input);
+    if (route.endsWith("/reactions")) {
+      await meanwhile.shift()?.();
+    }
+    return answer;
+  });
+  await joined.unreact(seq, "one");
+  await shows(owned, "three,x,y");
+  await joined.unreact(reply.seq, "word");
+  await shows(thread, "");
+  assert.deepEqual(
+    routes.filter((route) => ["messages", "reactions"].includes(route)),
+    Array(3).fill("reactions"),
+  );
 });
 
 test("a moderator dismisses a report and removes another user's reaction", LIMIT, async (t) => {

@@ -22,7 +22,7 @@ export class History {
   #loads = 0;
 
   constructor(context: RoomContext, room: string, outbox: Outbox, changed: () => void) {
-    this.timeline = new Timeline(() => context.me(), context.messagesMax, undefined, changed);
+    this.timeline = new Timeline(context, room, undefined, changed);
     this.#context = context;
     this.#room = room;
     this.#outbox = outbox;

@@ -327,9 +327,10 @@ export class Room extends RoomRequests {
     void this.#outbox.send();
   }
 
-  /** @internal Resends receipts after the feed has connected, and refreshes the threads. */
+  /** @internal Resends receipts after the feed has connected, and refreshes reactions and threads. */
   connected(): void {
     void this.#receipts.flush();
+    this.#timeline.refreshReactions();
     this.#refreshThreads();
   }
 
@@ -398,9 +399,6 @@ export class Room extends RoomRequests {
       case "delta":
       case "reaction":
         this.#timeline.apply(event);
-        if (this.#timeline.isOutdatedBy(event)) {
-          void this.reload(this.#summary);
-        }
         break;
       case "room": {
         const summary = withRoom(this.#summary, event.data);

@@ -48,14 +48,9 @@ export class Thread extends Store {
     this.#context = context;
     this.#path = { room, seq };
     this.#outbox = outbox;
-    this.#timeline = new Timeline(
-      () => context.me(),
-      context.messagesMax,
-      seq,
-      () => {
-        this.pendingChanged();
-      },
-    );
+    this.#timeline = new Timeline(context, room, seq, () => {
+      this.pendingChanged();
+    });
   }
 
   /** The message that started the thread, available after `load()`. It is redacted if retention has removed it. */
@@ -179,6 +174,7 @@ export class Thread extends Store {
 
   /** @internal Loads the counts and `isFollowing` again, because the feed has them only for the whole room. */
   refresh(): void {
+    this.#timeline.refreshReactions();
     if (this.isWatched && this.#lastSeq > 0) {
       this.#fetchState().catch(() => undefined);
     }
@@ -219,9 +215,6 @@ export class Thread extends Store {
         this.#mentions = Math.max(this.#mentions - Number(this.#mentionsUser(reply)), 0);
       }
       this.#timeline.apply(event);
-      if (this.#timeline.isOutdatedBy(event)) {
-        void Promise.allSettled([this.reload()]);
-      }
       if (this.#root?.seq === event.data.seq && event.event !== "reaction") {
         this.#version += 1;
         this.#root =

@@ -1,4 +1,6 @@
+import { isRefusal } from "../error.js";
 import type { EventOf } from "../events.js";
+import { coalesce } from "../util/coalesce.js";
 import {
   type LoadedMessage,
   type CurrentUser,
@@ -11,6 +13,7 @@ import {
   keepLongerText,
   toStored,
 } from "./message.js";
+import type { RoomContext } from "./room.js";
 
 export type MessageEvent = EventOf<"message" | "edit" | "delta" | "redact" | "reaction">;
 
@@ -25,12 +28,16 @@ export interface Page {
 
 /** The maximum number of events buffered while a page is loading. On overflow, the page is loaded again. */
 const BUFFERED_EVENTS_MAX = 1000;
+/** An event has this key if the nodes no longer tell which reaction it was. */
+const ERASED_KEY = "(erased)";
 
 /**
  * A contiguous range of the messages of a room or thread, kept up to date by the feed. New messages are appended only
  * while the range includes the newest message.
  */
 export class Timeline {
+  readonly #quorate: RoomContext["quorate"];
+  readonly #room: string;
   readonly #me: () => CurrentUser;
   readonly #max: number;
   readonly #thread: number | undefined;
@@ -42,6 +49,10 @@ export class Timeline {
    * may have been read before they happened.
    */
   #buffered: MessageEvent[] = [];
+  /** The seqs of the messages whose reactions must be read again. */
+  readonly #outdated = new Set<number>();
+  /** The running request for reactions, with the events that its answer may lack. */
+  #reading: { seq: number; events: EventOf<"reaction">["data"][] } | undefined;
 
   hasOlder = false;
   hasNewer = false;
@@ -51,13 +62,15 @@ export class Timeline {
   last = 0;
 
   /**
-   * `max` is the maximum number of messages. Loading more evicts those at the opposite end. The timeline keeps only the
+   * Beyond `messagesMax`, loading more evicts the messages at the opposite end. The timeline keeps only the
    * replies in `thread`, or without it only the messages outside of threads.
    */
-  constructor(me: () => CurrentUser, max: number, thread: number | undefined, changed: () => void) {
+  constructor(context: RoomContext, room: string, thread: number | undefined, changed: () => void) {
     this.#thread = thread;
-    this.#me = me;
-    this.#max = max;
+    this.#quorate = context.quorate;
+    this.#room = room;
+    this.#me = () => context.me();
+    this.#max = context.messagesMax;
     this.#changed = changed;
   }
 
@@ -138,6 +151,10 @@ export class Timeline {
       this.hasOlder = page.hasOlder;
       this.hasNewer = page.hasNewer;
     }
+    if (this.#reading) {
+      // Its answer may be older than this page.
+      this.#outdated.add(this.#reading.seq);
+    }
     for (const event of this.#buffered) {
       this.#applyEvent(event);
     }
@@ -170,16 +187,60 @@ export class Timeline {
         this.#replace(event.data.seq, (message) => ({ ...applyRedaction(message, event.data), reactions: [] }));
         break;
       case "reaction":
-        this.#replace(event.data.seq, (message) => applyReaction(message, event.data, this.#me()));
+        this.#react(event.data);
     }
   }
 
-  /** Returns whether a loaded message has lost a reaction whose key the event does not tell. */
-  isOutdatedBy(event: MessageEvent): boolean {
-    if (event.event !== "reaction" || event.data.key !== "(erased)" || event.data.count > 0) {
-      return false;
+  #react(event: EventOf<"reaction">["data"]): void {
+    const { seq, key } = event;
+    const events = this.#reading?.seq === seq ? this.#reading.events : [];
+    if (key !== ERASED_KEY && events.length < BUFFERED_EVENTS_MAX) {
+      events.push(event);
+      this.#replace(seq, (message) => applyReaction(message, event, this.#me()));
+    } else if (this.find(seq)) {
+      this.#outdated.add(seq);
+      this.refreshReactions();
     }
-    return Boolean(this.find(event.data.seq)?.reactions.length);
+  }
+
+  /** Reads the outdated reactions, one message at a time. After a failure, the next call continues. */
+  refreshReactions(): void {
+    this.#readOutdated().catch(() => undefined);
+  }
+
+  readonly #readOutdated = coalesce(async () => {
+    // The loop also visits the seqs that are added while it runs.
+    for (const seq of this.#outdated) {
+      this.#outdated.delete(seq);
+      if (this.find(seq)) {
+        await this.#readReactions(seq);
+      }
+    }
+  });
+
+  async #readReactions(seq: number): Promise<void> {
+    this.#reading = { seq, events: [] };
+    const { events } = this.#reading;
+    try {
+      const request = { path: { room: this.#room, seq }, query: { limit: 1 } };
+      const { reactions } = await this.#quorate.get("/v1/rooms/{room}/messages/{seq}/reactions", request);
+      this.#replace(seq, (message) =>
+        message.redacted_at === undefined
+          ? events.reduce<StoredMessage>((one, event) => applyReaction(one, event, this.#me()), {
+              ...message,
+              reactions,
+            })
+          : message,
+      );
+      this.#changed();
+    } catch (error) {
+      if (!isRefusal(error)) {
+        this.#outdated.add(seq);
+        throw error;
+      }
+    } finally {
+      this.#reading = undefined;
+    }
   }
 
   #add(message: StoredMessage): void {
