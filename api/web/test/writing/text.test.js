@@ -58,6 +58,8 @@ test("typed Markdown is formatted", () => {
     ["```\nnot closed", "code<not closed>"],
     ["# Plan\n1. **a**\n2. b\nDone", "heading<Plan>list<list_item<strong<a>>list_item<b>>Done"],
     ["- **a**\n  - b", "list<list_item<strong<a>list<list_item<b>>>>"],
+    ["```hello", "code<hello>"],
+    ["- [TODO]: fix", "list<list_item<[TODO]: fix>>"],
     ["> asked\nanswered", "blockquote<asked>answered"],
     ["| a | b |\n|---|---|\n| 1 | 2 |", "table<ab>"],
   ]) {
@@ -83,6 +85,9 @@ test("logs, paths and formulas keep their signs, also beside formatting", () => 
     "* Connected\n> GET / HTTP/1.1\n< HTTP/1.1 200",
     "2026-01-31 12:00:00 **failed** in `main`",
     "reference to `foo' in `bar'",
+    "> 1. a\n> 5. b",
+    "> |a|\n> |-|\n> |b|c",
+    "> ~~~ some words\n> x",
     "3. third\n7. seventh",
     "| a |\n|---|\n| 1 | 2 |",
     "https://example.org/**a**",

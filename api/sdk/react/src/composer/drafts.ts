@@ -73,8 +73,9 @@ function prune(store: Storage | undefined, isWanted: (key: string) => boolean, n
       store.removeItem(key);
     }
   }
-  if (kept.size > 0) {
-    store.setItem(ORDER, [...new Set(order)].filter((key) => kept.has(key)).join(" "));
+  const listed = [...new Set(order)].filter((key) => kept.has(key));
+  if (listed.length > 0) {
+    store.setItem(ORDER, listed.join(" "));
   } else {
     store.removeItem(ORDER);
   }

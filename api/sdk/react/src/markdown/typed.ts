@@ -1,7 +1,7 @@
 // Reads the Markdown that people type. They also paste logs, paths and formulas, so a sign formats only where it clearly
 // means to. All other signs and blanks stay. There are no escapes, entities or HTML.
 
-import { Lexer, type Token } from "marked";
+import { Lexer, type MarkedToken, type Token, Tokenizer } from "marked";
 import { FORMULA } from "./formula.js";
 
 const anyOf = (...patterns: RegExp[]) => patterns.map(({ source }) => source).join("|");
@@ -52,6 +52,13 @@ class BlockLexer extends Lexer {
   }
 }
 
+/** In a list or a quote, `[TODO]: fix`, `<br>` and a line of dashes would not be shown. */
+class BlockTokenizer extends Tokenizer {
+  override def = () => undefined;
+  override html = () => undefined;
+  override lheading = () => undefined;
+}
+
 export function parseTyped(text: string): Token[] {
   // Beside a program's output, `#`, `>` and `-` at the start of a line are most likely output too.
   const hasOutput = OUTPUT.test(text.replace(FENCE, ""));
@@ -93,21 +100,44 @@ function split(
 }
 
 function codeOf(raw: string, { info = "", body = "" }: Groups): Token {
-  const isLanguage = /^[\w+#-]*$/u.test(info.trim());
+  const isLanguage = body !== "" && /^[\w+#-]*$/u.test(info.trim());
   const text = (isLanguage ? body : `${info}\n${body}`).replace(/\n *$/u, "");
   return { type: "code", raw, text, lang: isLanguage ? info.trim() : "" };
 }
 
 function blockOf(raw: string): Token | undefined {
-  // A list would renumber its items, and a table would drop the cells beyond its header.
-  const numbers = raw.match(/^\d+/gmu)?.map(Number) ?? [];
-  const isCounted = numbers.every((number, index) => number - index === numbers[0]) || numbers.every((n) => n === 1);
-  const isRagged = raw.startsWith("|") && new Set(raw.split("\n").map((row) => row.split("|").length)).size > 1;
-  if (!isCounted || isRagged || /^[$\\]/u.test(raw)) {
+  if (/^[$\\]/u.test(raw)) {
     return undefined;
   }
-  const [token, ...more] = new BlockLexer({ gfm: true }).lex(raw.trimEnd());
-  return more.length === 0 ? token : undefined;
+  const tokens = new BlockLexer({ gfm: true, tokenizer: new BlockTokenizer() }).lex(raw.trimEnd());
+  return tokens.length === 1 && keepsText(tokens) ? tokens[0] : undefined;
+}
+
+/** A list would renumber its items, a table drop the cells beyond its header, and code the words after its fence. */
+function keepsText(tokens: readonly Token[]): boolean {
+  return (tokens as MarkedToken[]).every((token) => {
+    switch (token.type) {
+      case "list": {
+        const numbers = token.ordered ? token.items.map(({ raw }) => parseInt(raw, 10)) : [];
+        const isCounted = numbers.every((n, index) => n - index === numbers[0]) || numbers.every((n) => n === 1);
+        return isCounted && token.items.every((item) => keepsText(item.tokens));
+      }
+      case "table": {
+        const rows = token.raw.trim().split("\n");
+        return rows.every(
+          (row) =>
+            row
+              .trim()
+              .replace(/^\||\|$/gu, "")
+              .split("|").length === token.header.length,
+        );
+      }
+      case "code":
+        return !token.lang?.includes(" ");
+      default:
+        return token.type !== "blockquote" || keepsText(token.tokens);
+    }
+  });
 }
 
 function paragraphOf(raw: string): Token[] {

@@ -22,6 +22,9 @@ const URL_PATTERN = new RegExp(
   String.raw`(https?://)${REST}|${BEFORE_HOST}${HOST}${AFTER_HOST}(?::\d+)?(?:[/?#]${REST}|/)?`,
   "gu",
 );
+/** A new `@ben.smith` does not mention ben. A stored message that does mention ben still marks `@ben.Thanks`. */
+const MORE_OF_NAME = /^[.-]?[\p{Script=Latin}\p{N}_]/u;
+const MORE_OF_WORD = /^-?[\p{Script=Latin}\p{N}_]/u;
 
 /** Splits a text into plain text, URLs and mentions. */
 export function segmentsOf(text: string, mentions: readonly string[] | "room" = []): readonly Segment[] {
@@ -57,7 +60,7 @@ function bare(host: string): string {
 function withMentions(text: string, names: readonly string[]): readonly Segment[] {
   const segments: Segment[] = [];
   let end = 0;
-  for (const { start, name } of findMentions(text, names)) {
+  for (const { start, name } of findMentions(text, names, MORE_OF_WORD)) {
     segments.push(
       { text: text.slice(end, start) },
       { text: text.slice(start, start + 1 + name.length), isMention: true },
@@ -89,7 +92,11 @@ function withoutUrls(text: string): string {
  * Finds mentions, preferring the longest name: `@ann-marie` does not mention ann. No space is required after a name,
  * because Chinese uses none. Letter case matters only between names that differ in nothing else.
  */
-function findMentions(text: string, names: readonly string[]): readonly { start: number; name: string }[] {
+function findMentions(
+  text: string,
+  names: readonly string[],
+  more = MORE_OF_NAME,
+): readonly { start: number; name: string }[] {
   const spellings = new Map<string, string[]>();
   for (const name of names) {
     spellings.set(name.toLowerCase(), [...(spellings.get(name.toLowerCase()) ?? []), name]);
@@ -99,15 +106,15 @@ function findMentions(text: string, names: readonly string[]): readonly { start:
     const rest = text.slice(start + 1);
     const typed = lengths
       .map((length) => rest.slice(0, length))
-      .find((one) => spellings.has(one.toLowerCase()) && !continuesWord(one, rest.slice(one.length)));
+      .find((one) => spellings.has(one.toLowerCase()) && !continuesWord(one, rest.slice(one.length), more));
     const found = spellings.get(typed?.toLowerCase() ?? "") ?? [];
     const name = found.length === 1 ? found[0] : found.find((one) => one === typed);
     return name === undefined ? [] : [{ start, name }];
   });
 }
 
-function continuesWord(name: string, rest: string): boolean {
-  return /[\p{Script=Latin}\p{N}_]$/u.test(name) && /^[.-]?[\p{Script=Latin}\p{N}_]/u.test(rest);
+function continuesWord(name: string, rest: string, more: RegExp): boolean {
+  return /[\p{Script=Latin}\p{N}_]$/u.test(name) && more.test(rest);
 }
 
 /** Returns the partial mention that ends at the caret, if any. Accepts the full-width `＠` of Chinese keyboards. */
