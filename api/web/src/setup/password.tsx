@@ -14,6 +14,7 @@ import { parseLink } from "./link.js";
 import { PASSWORD_CHARS_MIN, mistakeInPassword, reasonOf } from "./problems.js";
 import { setupTexts } from "./texts.js";
 
+/** Also removes the token from the tab's history, where "Back" would show it to the next person. */
 function leave(): void {
   replace({ page: "home" });
 }
@@ -132,7 +133,9 @@ export function PasswordView({ link }: { link: string }): VNode {
       <button class="qr-main" type="submit" disabled={step === "busy"}>
         {step === "busy" ? t.connecting : texts.saveAndSignIn}
       </button>
-      <a href={hrefOf({ page: "home" })}>{texts.toSignIn}</a>
+      <a href={hrefOf({ page: "home" })} onClick={leave}>
+        {texts.toSignIn}
+      </a>
     </Card>
   );
 }

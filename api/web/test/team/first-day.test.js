@@ -57,6 +57,15 @@ describe("a team's first day", LONG, () => {
     await button(page, "Sign out and continue").click();
     await submit("New password", "a second password", "This link has been used");
     await page.getByRole("link", { name: "Go to the sign-in" }).click();
+    assert.doesNotMatch(
+      await page.evaluate(() =>
+        window.navigation
+          .entries()
+          .map(({ url }) => url)
+          .join(),
+      ),
+      /qpt_/,
+    );
     await page.getByRole("link", { name: "Forgot your password?" }).click();
     const { token } = await root.post("/v1/users/{user}/password-reset", { path: { user } });
     await page.getByLabel("Token").fill(` ${token} `);
