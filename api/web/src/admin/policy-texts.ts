@@ -50,10 +50,13 @@ export const en = {
     admin_second_factor: ["Admins need a second factor", "Without one, an admin has only the rights of a user."],
     strict_grants: [
       "Access ends with its grant",
-      "Removes the passwords, identities and roles that former admins set, also yours. Users of an app cannot add a password.",
+      "Removes the passwords, identities and roles that former admins set, also yours. Users of an app cannot add a password. Notifications end with the session, and a shared push URL notifies only its last user. Only moderators see bans.",
     ],
     require_leader: ["A node that is cut off serves nobody", "It may have missed a suspension or a sign-out."],
-    strict_deletion: ["Keep less of what was deleted", "A deleted message also loses its kind and its client id."],
+    strict_deletion: [
+      "Keep less of what was deleted",
+      "A deleted message also loses its kind and its client id. Reports lose their copies of it, so a sender can destroy the evidence. Rooms that an erased user created are renamed. A restore repeats later deletions.",
+    ],
     guest_issuers: ["Issuers of guests", "New people from these issuers become guests. One a line, at most 8."],
   }),
   addFactorFirst: "Not saved, because you would lose your own rights. First add a second factor in your settings.",
@@ -105,10 +108,13 @@ export const zh: typeof en = {
     admin_second_factor: ["系统管理员须两步验证", "未通过两步验证时，系统管理员只有普通用户的权限。"],
     strict_grants: [
       "访问权随授权结束",
-      "移除前任系统管理员设置的密码、身份和角色，包括你的。通过应用登录的人不能另设密码。",
+      "移除前任系统管理员设置的密码、身份和角色，包括你的。通过应用登录的人不能另设密码。会话过期后不再推送通知，共用的推送地址只通知最后注册它的用户。只有群主和管理员能看到封禁。",
     ],
     require_leader: ["失联的节点停止服务", "它可能不知道账号已被停用或已退出登录。"],
-    strict_deletion: ["删除后保留更少的内容", "被删除的消息同时失去其类型和客户端 ID。"],
+    strict_deletion: [
+      "删除后保留更少的内容",
+      "被删除的消息同时失去其类型和客户端 ID。举报中的副本也会清除，因此发送者可以销毁证据。被抹除的用户创建的聊天室会改名。恢复备份时会重做之后的删除。",
+    ],
     guest_issuers: ["访客的签发方", "来自这些签发方的新用户会成为访客。每行一个，最多 8 个。"],
   },
   addFactorFirst: "未保存，因为你会失去自己的权限。请先在设置中添加两步验证。",
