@@ -2769,6 +2769,10 @@ async function* paginate(read3, entriesOf, limit = PAGE_MAX) {
   } while (cursor !== void 0);
 }
 
+// ../sdk/typescript/src/chat/timeline.ts
+init_error();
+init_coalesce();
+
 // ../sdk/typescript/src/chat/message.ts
 init_utf8();
 function toStored(message, me) {
@@ -2840,7 +2844,10 @@ function applyReply(message, reply) {
 
 // ../sdk/typescript/src/chat/timeline.ts
 var BUFFERED_EVENTS_MAX = 1e3;
+var ERASED_KEY = "(erased)";
 var Timeline = class {
+  #quorate;
+  #room;
   #me;
   #max;
   #thread;
@@ -2852,6 +2859,10 @@ var Timeline = class {
    * may have been read before they happened.
    */
   #buffered = [];
+  /** The seqs of the messages whose reactions must be read again. */
+  #outdated = /* @__PURE__ */ new Set();
+  /** The running request for reactions, with the events that its answer may lack. */
+  #reading;
   hasOlder = false;
   hasNewer = false;
   isLoaded = false;
@@ -2859,13 +2870,15 @@ var Timeline = class {
   first = 0;
   last = 0;
   /**
-   * `max` is the maximum number of messages. Loading more evicts those at the opposite end. The timeline keeps only the
+   * Beyond `messagesMax`, loading more evicts the messages at the opposite end. The timeline keeps only the
    * replies in `thread`, or without it only the messages outside of threads.
    */
-  constructor(me, max, thread, changed) {
+  constructor(context, room, thread, changed) {
     this.#thread = thread;
-    this.#me = me;
-    this.#max = max;
+    this.#quorate = context.quorate;
+    this.#room = room;
+    this.#me = () => context.me();
+    this.#max = context.messagesMax;
     this.#changed = changed;
   }
   get messages() {
@@ -2936,6 +2949,9 @@ var Timeline = class {
       this.hasOlder = page.hasOlder;
       this.hasNewer = page.hasNewer;
     }
+    if (this.#reading) {
+      this.#outdated.add(this.#reading.seq);
+    }
     for (const event of this.#buffered) {
       this.#applyEvent(event);
     }
@@ -2965,7 +2981,53 @@ var Timeline = class {
         this.#replace(event.data.seq, (message) => ({ ...applyRedaction(message, event.data), reactions: [] }));
         break;
       case "reaction":
-        this.#replace(event.data.seq, (message) => applyReaction(message, event.data, this.#me()));
+        this.#react(event.data);
+    }
+  }
+  #react(event) {
+    const { seq, key } = event;
+    const events = this.#reading?.seq === seq ? this.#reading.events : [];
+    if (key !== ERASED_KEY && events.length < BUFFERED_EVENTS_MAX) {
+      events.push(event);
+      this.#replace(seq, (message) => applyReaction(message, event, this.#me()));
+    } else if (this.find(seq)) {
+      this.#outdated.add(seq);
+      this.refreshReactions();
+    }
+  }
+  /** Reads the outdated reactions, one message at a time. After a failure, the next call continues. */
+  refreshReactions() {
+    this.#readOutdated().catch(() => void 0);
+  }
+  #readOutdated = coalesce(async () => {
+    for (const seq of this.#outdated) {
+      this.#outdated.delete(seq);
+      if (this.find(seq)) {
+        await this.#readReactions(seq);
+      }
+    }
+  });
+  async #readReactions(seq) {
+    this.#reading = { seq, events: [] };
+    const { events } = this.#reading;
+    try {
+      const request = { path: { room: this.#room, seq }, query: { limit: 1 } };
+      const { reactions } = await this.#quorate.get("/v1/rooms/{room}/messages/{seq}/reactions", request);
+      this.#replace(
+        seq,
+        (message) => message.redacted_at === void 0 ? events.reduce((one, event) => applyReaction(one, event, this.#me()), {
+          ...message,
+          reactions
+        }) : message
+      );
+      this.#changed();
+    } catch (error) {
+      if (!isRefusal(error)) {
+        this.#outdated.add(seq);
+        throw error;
+      }
+    } finally {
+      this.#reading = void 0;
     }
   }
   #add(message) {
@@ -3020,7 +3082,7 @@ var History = class {
   #isSparse = false;
   #loads = 0;
   constructor(context, room, outbox, changed) {
-    this.timeline = new Timeline(() => context.me(), context.messagesMax, void 0, changed);
+    this.timeline = new Timeline(context, room, void 0, changed);
     this.#context = context;
     this.#room = room;
     this.#outbox = outbox;
@@ -4209,14 +4271,9 @@ var Thread = class extends Store {
     this.#context = context;
     this.#path = { room, seq };
     this.#outbox = outbox;
-    this.#timeline = new Timeline(
-      () => context.me(),
-      context.messagesMax,
-      seq,
-      () => {
-        this.pendingChanged();
-      }
-    );
+    this.#timeline = new Timeline(context, room, seq, () => {
+      this.pendingChanged();
+    });
   }
   /** The message that started the thread, available after `load()`. It is redacted if retention has removed it. */
   get root() {
@@ -4319,6 +4376,7 @@ var Thread = class extends Store {
   }
   /** @internal Loads the counts and `isFollowing` again, because the feed has them only for the whole room. */
   refresh() {
+    this.#timeline.refreshReactions();
     if (this.isWatched && this.#lastSeq > 0) {
       this.#fetchState().catch(() => void 0);
     }
@@ -4851,9 +4909,10 @@ var Room = class extends RoomRequests {
   resend() {
     void this.#outbox.send();
   }
-  /** @internal Resends receipts after the feed has connected, and refreshes the threads. */
+  /** @internal Resends receipts after the feed has connected, and refreshes reactions and threads. */
   connected() {
     void this.#receipts.flush();
+    this.#timeline.refreshReactions();
     this.#refreshThreads();
   }
   /**
