@@ -191,3 +191,8 @@ test("drafts are bounded, and belong to their user", () => {
   clearDrafts(store);
   assert.deepEqual(Object.keys(store), ["other"]);
 });
+
+test("a paragraph with thousands of open marks is shown as plain text", () => {
+  assert.equal(parse(" *a".repeat(5000), "github"), undefined);
+  assert.equal(parse("- **a** snake_case\n".repeat(500), "github")[0].items.length, 500);
+});

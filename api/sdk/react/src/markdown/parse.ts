@@ -29,8 +29,24 @@ const ENTITIES = new Map(
   }),
 );
 
+/** For each sign that may open an emphasis, the parser can search the rest of the paragraph. This bounds the sum. */
+const SEARCHED_MAX = 1_000_000;
+let searched = 0;
+
+/** Throws if the search would exceed the bound. `false` lets the parser go on as usual. */
+function countSearch(rest: string, before = ""): false {
+  const opens = /^(?:\*+[^\s*]|~+[^\s~])/u.test(rest) || (/^_+[^\s_]/u.test(rest) && !/[\p{L}\p{N}]/u.test(before));
+  searched += opens ? rest.length : 0;
+  if (searched > SEARCHED_MAX) {
+    throw new RangeError("the text has too many signs of emphasis");
+  }
+  return false;
+}
+
 /** The extension lets emphasis end at Chinese, Japanese and Korean punctuation, as in `**注意：**正文`. */
-const parser = new Marked({ gfm: true, breaks: true, extensions: formulas }, cjkFriendly());
+const parser = new Marked({ gfm: true, breaks: true, extensions: formulas }, cjkFriendly(), {
+  tokenizer: { emStrong: (rest, _masked, before) => countSearch(rest, before) },
+});
 
 /** Returns `undefined` for a plain message. */
 export function dialectOf({ attributes }: { attributes?: Record<string, unknown> }): Dialect | undefined {
@@ -87,10 +103,11 @@ export function parse(text: string, dialect: Dialect): Token[] | undefined {
   if (cells > CELLS_MAX || TOO_DEEP.test(text) || TOO_BLANK.test(text)) {
     return undefined;
   }
+  searched = 0;
   try {
     return dialect === "typed" ? parseTyped(text) : parser.lexer(text);
   } catch {
-    // The parser overflows the stack on other kinds of deep nesting.
+    // The parser overflows the stack on other kinds of deep nesting, and `countSearch` can stop it.
     return undefined;
   }
 }
