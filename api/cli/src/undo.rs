@@ -140,7 +140,10 @@ impl Undelete {
             }
             done => done?,
         }
-        let name = name.unwrap_or(deleted);
+        // Under `strict_deletion`, the room of an erased user comes back under a neutral name.
+        let neutral = format!("room-{}", deletion.id);
+        let is_renamed = kind == "room" && client.room(&neutral).await.is_ok_and(|room| room.id == deletion.id);
+        let name = name.unwrap_or(if is_renamed { neutral } else { deleted });
         output.value(&json!({ "undeleted": name, "id": deletion.id }), || {
             format!("{kind} {name} is back")
         })

@@ -9,6 +9,8 @@ use quorate_state_machine::accounts::erasure::{self, commands_to_erase, erased_u
 use quorate_state_machine::engine::apply::elapsed_ms;
 use quorate_state_machine::engine::command::EntryMeta;
 use quorate_state_machine::feeds::journal;
+use quorate_state_machine::policy::UpdatePolicy;
+use quorate_state_machine::policy::strict::UpdateStrictPolicy;
 use quorate_state_machine::{Command, Fatal, Outcome, Overlay, SpaceId, UserId, apply};
 use quorate_storage::state::{RocksState, StateStore};
 
@@ -27,6 +29,8 @@ pub struct ErasedUsers {
     pub listed_ms: u64,
     /// The number of users who were listed, and whose marks are gone.
     pub missing: usize,
+    /// Whether the policy had `strict_deletion` at the end of the cluster's own backups.
+    is_strict: bool,
 }
 
 impl Repository {
@@ -48,9 +52,13 @@ impl ErasedUsers {
             return Ok(None);
         };
         let (mut ids, mut listed_ms, mut count) = (BTreeSet::new(), 0, 0);
+        let mut last_policy = (0, false);
         for related in all.iter().filter(|it| it.identity.origin == own.identity.origin) {
             if let Some(head) = related.head().await? {
                 (listed_ms, count) = (head.complete_ms.max(listed_ms), head.erased.max(count));
+                if related.identity.cluster_id == cluster_id {
+                    last_policy = last_policy.max((head.complete_ms, head.strict_deletion));
+                }
             }
             ids.extend(related.erased().await?);
         }
@@ -59,6 +67,7 @@ impl ErasedUsers {
             ids,
             listed_ms,
             missing,
+            is_strict: last_policy.1,
         }))
     }
 
@@ -66,6 +75,17 @@ impl ErasedUsers {
     ///
     /// The state's files keep deleted rows, so they are rewritten unless all erasures ended long before `base_ms`.
     pub fn erase_from(&self, state: &RocksState, base_ms: u64, now_ms: u64) -> Result<Vec<u64>, Failure> {
+        if self.is_strict {
+            // The erasures must remove as much as they did in the old cluster. A state before cluster version 6 refuses this.
+            let policy = UpdateStrictPolicy {
+                update: UpdatePolicy::default(),
+                strict_grants: None,
+                require_leader: None,
+                strict_deletion: Some(true),
+            };
+            run(state, policy.into(), now_ms).map_err(Failure::local)?;
+            state.sync().map_err(Failure::local)?;
+        }
         let commands = state.read_once(|view| commands_to_erase(view, &self.ids));
         let commands = commands.map_err(Failure::local)?;
         let mut ids = Vec::new();

@@ -74,7 +74,10 @@ pub(super) async fn restore(
         let begun = target.check().await?;
         let old = inspect_checkpoint(&state, |view, _| OldRoom::read(view, name)).map_err(Failure::local)?;
         let old = old.map_err(Failure::Local)?.ok_or_else(|| {
-            let earlier = base.map_or("", |_| ": give --until a time at which it existed");
+            let earlier = base.map_or(
+                "",
+                |_| ": give --until a time at which it existed, unless it was erased with its creator",
+            );
             Failure::not_found(format!("there is no room {name} in {backup}{earlier}"))
         })?;
         old.check_restorable()?;

@@ -75,7 +75,7 @@ async fn a_strict_restore_repeats_the_deletions_that_took_effect() {
 
     let one_room = ["--until", &moment, "--room", "purged", "--to"];
     site.backup("restore", &[&one_room[..], &["strict"]].concat(), 0).await;
-    assert_eq!(said_in(cluster, "strict").await, ["kept", "spam"]);
+    assert_eq!(said_in(cluster, "strict").await, ["kept", "", "spam"]);
     site.backup("restore", &[&one_room[..], &["whole", "--with-deleted"]].concat(), 0)
         .await;
     assert_eq!(said_in(cluster, "whole").await, ["kept", "redacted", "spam"]);
@@ -98,6 +98,8 @@ async fn a_strict_restore_repeats_the_deletions_that_took_effect() {
         .await
         .unwrap();
     assert!(erased.json().unwrap()["erasures"][0]["done_at"].is_string());
+    let policy = trial.expect(1, Call::get("/v1/policy"), 200).await.unwrap();
+    assert_eq!(policy.json().unwrap()["strict_deletion"], true);
     trial.sign_in(1, "ada").await.unwrap();
     for (path, kept, deleted) in [
         (reactions, "kept", "removed"),
