@@ -90,6 +90,7 @@ async fn a_strict_restore_repeats_the_deletions_that_took_effect() {
     let trial = Cluster::options().nodes(1).accounts(true).data(&folder);
     let trial = trial.start().await.unwrap();
     assert_eq!(said_in(&trial, "tea").await, ["kept", "last"]);
+    trial.expect(1, Call::get("/v1/rooms/undone"), 200).await.unwrap();
     for path in gone {
         trial.expect(1, Call::get(path), 404).await.unwrap();
     }
@@ -103,7 +104,7 @@ async fn a_strict_restore_repeats_the_deletions_that_took_effect() {
     trial.sign_in(1, "ada").await.unwrap();
     for (path, kept, deleted) in [
         (reactions, "kept", "removed"),
-        ("/v1/rooms", "undone", "secret"),
+        ("/v1/rooms", "matrix:", "secret"),
         (&format!("{room}/messages?dir=b&limit=100"), "first text", "secret"),
     ] {
         let answer = trial.expect(1, Call::get(path).as_user("ada"), 200).await.unwrap();
