@@ -232,8 +232,9 @@ pub(crate) fn has_leader_token<V: View + ?Sized>(
         return Ok(false);
     };
     let (election, since) = (row.created, row.leader);
-    let leader = read.require(at::Candidate { election, since })?;
-    Ok(!leader.candidate.ttl.is_expired(now_ms))
+    // The command that asks may just have removed the expired leader.
+    let leader = read.row(at::Candidate { election, since })?;
+    Ok(leader.is_some_and(|leader| !leader.candidate.ttl.is_expired(now_ms)))
 }
 
 /// Removes an expired candidate. The candidate may already be gone, because the same cleanup command may have removed
