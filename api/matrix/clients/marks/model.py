@@ -73,6 +73,7 @@ class Mark:
     removed: str | None = None
     # The node may keep or drop it.
     optional: bool = False
+    is_encrypted_edit: bool = False
     reported: bool = False
     # All who were ever allowed to know it. Deliveries are judged by this, because they arrive at any time.
     ever: set = field(default_factory=set)
@@ -116,7 +117,7 @@ class Model:
             return None
         if room.read_only:
             return "the room was read-only"
-        if author in room.waiting and mark.kind not in {*EDITS, "signal"}:
+        if author in room.waiting and mark.kind not in {*EDITS, "signal"} and not mark.is_encrypted_edit:
             return "the room was in slow mode"
         return None
 

@@ -133,14 +133,15 @@ class Writes:
         file, mark = self.upload("sticker's file", user), self.model.write("sticker", user, room)
         return self.send_event(mark, "m.sticker", {"body": sentence(mark), "url": mxc(file), "info": {}}, files=[file])
 
-    def encrypted(self, user, room, kind="encrypted event", **more):
-        mark = self.model.write(kind, user, room)
+    def encrypted(self, user, room, kind="encrypted event", is_edit=False, **more):
+        mark = self.model.write(kind, user, room, is_encrypted_edit=is_edit)
         content = {"algorithm": "m.megolm.v1.aes-sha2", "session_id": "s", "ciphertext": mark.word}
         return self.send_event(mark, "m.room.encrypted", content | more)
 
     def encrypted_relation(self, user, room):
         target, how = self.target(room, user), self.random.choice(["m.replace", "m.reference", "org.example.any"])
-        mark = self.encrypted(user, room, "encrypted relation", **related(how, target.event))
+        is_edit = how == "m.replace" and target.author == user
+        mark = self.encrypted(user, room, "encrypted relation", is_edit, **related(how, target.event))
         # It may be hidden and removed with its target.
         mark.optional = True
         return mark
