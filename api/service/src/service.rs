@@ -25,6 +25,7 @@ use crate::files::Files;
 use crate::metrics::Metrics;
 use crate::name_search::NameIndexes;
 use crate::outgoing::Outgoing;
+use crate::push::sender::Subject;
 use crate::push::{self, Push};
 use crate::replica::SharedReplica;
 use crate::sync::hub::{Encoding, Hub};
@@ -141,7 +142,9 @@ impl Service {
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn(presence::run(Arc::downgrade(&service)));
             runtime.spawn(cut_off::run(Arc::downgrade(&service)));
-            runtime.spawn(push::sender::run(Arc::downgrade(&service.push)));
+            for subject in [Subject::Messages, Subject::Calls] {
+                runtime.spawn(push::sender::run(Arc::downgrade(&service.push), subject));
+            }
             runtime.spawn(push::outbox::run(Arc::downgrade(&service.push)));
             runtime.spawn(push::phones::badges::run(Arc::downgrade(&service.push)));
             runtime.spawn(audit::run(Arc::downgrade(&service.audit)));

@@ -1,6 +1,8 @@
 //! Delivers one notification to one device. It is retried if it was certainly not accepted. For a device that wants its
 //! notifications at least once, it is also retried if the outcome is unknown.
 
+mod ringing;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -51,6 +53,8 @@ pub(super) struct Delivery {
     give_up_at: Instant,
     /// Whether an attempt may have been made before.
     is_retry: bool,
+    /// Whether this tells the device that the call in `notice` no longer rings.
+    stops_ringing: bool,
     /// The lease on the entry in the outbox, if the device wants its notifications at least once.
     lease: Option<Lease>,
 }
@@ -95,6 +99,7 @@ impl Delivery {
             read_at,
             give_up_at: read_at + GIVE_UP_AFTER,
             is_retry: false,
+            stops_ringing: false,
             lease: None,
         }
     }
@@ -131,6 +136,9 @@ impl Delivery {
             if let Some(lease) = self.lease.take() {
                 lease.finish();
             }
+            if self.notice.is_ringing && matches!(outcome, "sent" | "unknown") {
+                tokio::spawn(self.stop_ringing_later());
+            }
         }
     }
 
@@ -142,7 +150,7 @@ impl Delivery {
             let acquire = async {
                 ticket.wait_for_previous().await;
                 let is_late = self.is_retry || self.read_at.elapsed() >= LATE_AFTER;
-                match is_late && self.is_delivered_by_feed().await {
+                match is_late && !self.notice.is_ringing && self.is_delivered_by_feed().await {
                     true => None,
                     false => Some(ticket.acquire_permits().await),
                 }
@@ -181,7 +189,7 @@ impl Delivery {
     }
 
     async fn attempt(&mut self) -> Result<Attempt, PushError> {
-        if !self.is_still_due().await? {
+        if !self.stops_ringing && !self.is_still_due().await? {
             return Ok(Attempt::Stale);
         }
         let hours = self.notice.quiet_hours.as_ref();
@@ -190,6 +198,9 @@ impl Delivery {
         }
         let (push, origin, user) = (&self.push, &self.origin, self.notice.due.mark.user);
         let Answer { verdict, reason, pause } = match &self.channel {
+            Channel::Phone(phone) if self.stops_ringing => {
+                Box::pin(phones::stop_ringing(push, phone, &self.notice)).await?
+            }
             Channel::Phone(phone) => Box::pin(phones::notify(push, phone, &self.notice)).await?,
             Channel::Plain | Channel::Signed(_) => self.post().await?,
         };
@@ -218,7 +229,10 @@ impl Delivery {
 
     /// Sends the notification to a browser or a web hook.
     async fn post(&self) -> Result<Answer, PushError> {
-        let notification = payload(&self.notice);
+        let notification = match self.stops_ringing {
+            true => stop_payload(&self.notice),
+            false => payload(&self.notice),
+        };
         let json = serde_json::to_vec(&notification).expect("a notification has only strings and numbers");
         let (headers, body) = match (&self.target.keys, &self.channel) {
             (Some(keys), _) => web_push::vapid(&self.push)
@@ -271,6 +285,18 @@ fn without_targets(mut notice: Notification) -> Notification {
     notice
 }
 
+/// The text is for receivers that do not know `stop_ringing`.
+pub(super) fn stop_payload(ringing: &Notification) -> wire::Notification {
+    let ringing = payload(ringing);
+    wire::Notification {
+        id: format!("{}-stop", ringing.id),
+        text: "The call is no longer ringing".to_owned(),
+        call: false,
+        stop_ringing: true,
+        ..ringing
+    }
+}
+
 pub(super) fn payload(notice: &Notification) -> wire::Notification {
     let (mark, notice) = (notice.due.mark, notice.clone());
     wire::Notification {
@@ -284,6 +310,7 @@ pub(super) fn payload(notice: &Notification) -> wire::Notification {
         text: notice.text,
         file: notice.file,
         call: notice.is_ringing,
+        stop_ringing: false,
         reason: match notice.reason {
             Reason::Mention => wire::NotificationReason::Mention,
             Reason::Direct => wire::NotificationReason::Direct,

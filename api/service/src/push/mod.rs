@@ -24,7 +24,7 @@ use prometheus::{IntCounterVec, IntGauge, Opts, Registry};
 use quorate_state_machine::engine::apply::Response;
 use quorate_state_machine::feeds::audit::INTERNAL_REQUEST_ID;
 use quorate_state_machine::{Caller, Command, Conditions, Envelope, Position, Rejection, SpaceId, TypedQuery};
-use tokio::sync::OnceCell;
+use tokio::sync::{OnceCell, Semaphore};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -48,6 +48,8 @@ const STORE_TIMEOUT: Duration = Duration::from_secs(5);
 const FINISH_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long it then tries to remove the sent ones from the outbox. After that, the next leader repeats them.
 const LAST_SETTLE_TIMEOUT: Duration = Duration::from_secs(1);
+/// The maximum number of ringing devices that the node will tell to stop. Further ones are not told.
+const RINGING_MAX: usize = 1024;
 
 pub struct Push {
     replica: SharedReplica,
@@ -58,6 +60,7 @@ pub struct Push {
     pub feeds: Feeds,
     lanes: DeliveryQueues,
     leases: Leases,
+    ringing: Semaphore,
     failures: FailureLog,
     vapid: OnceCell<Vapid>,
     apps: phones::Apps,
@@ -101,6 +104,7 @@ impl Push {
             feeds: Feeds::default(),
             lanes: DeliveryQueues::default(),
             leases: Leases::default(),
+            ringing: Semaphore::new(RINGING_MAX),
             failures: FailureLog::default(),
             vapid: OnceCell::new(),
             apps: phones::Apps::default(),

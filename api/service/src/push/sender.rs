@@ -10,6 +10,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures::future::join_all;
+use quorate_state_machine::chat::push::calls::{ClaimCalls, FindDueCalls};
 use quorate_state_machine::chat::push::{
     ClaimDue, ClaimIntoOutbox, DEVICES_MAX, Due, DueRange, FindDue, GetNotices, OUTBOX_BATCH_MAX, OutboxEntry,
     PushCursor,
@@ -41,18 +42,28 @@ const MARK_INTERVAL: Duration = Duration::from_secs(10);
 /// the write was committed, those notifications are lost, unless they are in the outbox.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// Which notifications a sender handles. Each subject has its own stored cursor.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Subject {
+    Messages,
+    /// These do not wait for `GRACE`.
+    Calls,
+}
+
 /// Sends notifications whenever this node is the leader, until the node shuts down.
-pub(crate) async fn run(push: Weak<Push>) {
+pub(crate) async fn run(push: Weak<Push>, subject: Subject) {
     let mut sender = None;
     loop {
         sleep(POLL_INTERVAL).await;
         let Some(push) = push.upgrade().filter(|push| !push.closing.is_cancelled()) else {
             return;
         };
-        push.failing_apps.set(phones::count_failing_apps(&push).await);
+        if subject == Subject::Messages {
+            push.failing_apps.set(phones::count_failing_apps(&push).await);
+        }
         if !push.is_leader() || !push.replica.has_devices() {
             sender = None;
-        } else if let Err(error) = sender.get_or_insert_with(Sender::new).catch_up(&push).await {
+        } else if let Err(error) = sender.get_or_insert_with(|| Sender::new(subject)).catch_up(&push).await {
             tracing::debug!(target: LOG_TARGET, %error, "notifications are delayed by an error");
         }
     }
@@ -68,6 +79,7 @@ async fn wait_for_capacity(push: &Push, deliveries: &[Delivery]) {
 }
 
 struct Sender {
+    subject: Subject,
     /// The time and the store's revision at each poll within the last `GRACE`. They show which messages are old enough
     /// to cause notifications.
     seen: VecDeque<(Instant, Revision)>,
@@ -81,8 +93,9 @@ struct Sender {
 }
 
 impl Sender {
-    fn new() -> Self {
+    fn new(subject: Subject) -> Self {
         Self {
+            subject,
             seen: VecDeque::new(),
             done: PushCursor::after(Revision(0)),
             claimed: None,
@@ -91,17 +104,23 @@ impl Sender {
         }
     }
 
-    /// Handles the notifications of all messages that are at least `GRACE` old.
+    /// Handles the notifications of all calls, or of all messages that are at least `GRACE` old.
     async fn catch_up(&mut self, push: &Arc<Push>) -> Result<(), PushError> {
         let now = Instant::now();
         self.seen.push_back((now, push.replica.status().position.revision));
-        let ripe = self.seen.partition_point(|(at, _)| *at + GRACE <= now);
+        let ripe = self
+            .seen
+            .partition_point(|(at, _)| self.subject == Subject::Calls || *at + GRACE <= now);
         let Some((_, through)) = self.seen.drain(..ripe).next_back() else {
             return Ok(());
         };
         while self.done < PushCursor::after(through) && push.is_leader() {
             let after = self.done;
-            let found = query(push, FindDue { after, through }, Level::Local).await?;
+            let find = FindDue { after, through };
+            let found = match self.subject {
+                Subject::Messages => query(push, find, Level::Local).await?,
+                Subject::Calls => query(push, FindDueCalls(find), Level::Local).await?,
+            };
             let Some(DueRange {
                 mut claimed,
                 due,
@@ -168,6 +187,7 @@ impl Sender {
         }
         let nonce = rand::random();
         let command: Command = match (ClaimDue { from, to, nonce }, entries.is_empty()) {
+            (claim, _) if self.subject == Subject::Calls => ClaimCalls(ClaimIntoOutbox::new(claim, entries)).into(),
             (claim, true) => claim.into(),
             (claim, false) => ClaimIntoOutbox::new(claim, entries).into(),
         };

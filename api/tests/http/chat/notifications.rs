@@ -369,3 +369,27 @@ async fn at_least_once_keeps_more_than_a_devices_queue_holds() {
     until_the_outbox_is_empty(&node).await;
     assert_eq!(hook.texts("503").len(), 301);
 }
+
+#[tokio::test]
+async fn a_call_rings_once_by_its_own_cursor_and_stops_when_it_is_answered() {
+    let (node, hook) = start().await;
+    hook.add_at_least_once(&node, "phone", "ann").await;
+    let (calls, peer) = ("/v1/rooms/tea/calls", r#"{"peer":"p"}"#);
+    node.send("POST", calls, &[BOB], peer).await.expect(200);
+    hook.expect("ann", &["Voice call"]).await;
+    let writes = &node.replica.writes;
+    assert!(
+        writes
+            .lock()
+            .unwrap()
+            .iter()
+            .any(|(it, _)| matches!(it.command, Command::ClaimCalls(_)))
+    );
+    mention_both(&node, "later").await;
+    hook.expect("ann", &["Voice call", "later"]).await;
+    node.send("POST", &format!("{calls}/1/join"), &[ANN], peer)
+        .await
+        .expect(200);
+    hook.expect("ann", &["Voice call", "later", "The call is no longer ringing"])
+        .await;
+}

@@ -10,6 +10,8 @@ pub mod apps;
 #[doc(hidden)]
 pub mod badges;
 #[doc(hidden)]
+pub mod calls;
+#[doc(hidden)]
 pub mod channels;
 mod claims;
 mod devices;

@@ -40,6 +40,7 @@ use crate::chat::messages::SendMessages;
 use crate::chat::pins::PinMessage;
 use crate::chat::posting::UpdatePosting;
 use crate::chat::push::apps::PutPushApp;
+use crate::chat::push::calls::ClaimCalls;
 use crate::chat::push::channels::RegisterChannel;
 use crate::chat::push::{
     ClaimDue, ClaimIntoOutbox, ForgetDevice, KeepPushKey, PutDevice, PutNotifications, RegisterDevice, SettleOutbox,
@@ -383,6 +384,8 @@ commands! {
     PutPushApp -> Changed, keyed;
     #[doc(hidden)]
     RegisterChannel -> Changed, keyed;
+    #[doc(hidden)]
+    ClaimCalls -> Changed, once;
 }
 
 impl Command {

@@ -200,6 +200,9 @@ pub struct Notification {
     /// Whether the message is a call that is ringing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub call: bool,
+    /// Whether this only says that the call with this `room` and `seq` no longer rings for the user.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stop_ringing: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

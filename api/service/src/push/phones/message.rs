@@ -17,6 +17,7 @@ const CHARS_TRIED: [usize; 6] = [usize::MAX, 150, 100, 50, 20, 0];
 pub(super) enum PushType {
     Alert,
     Voip,
+    Background,
 }
 
 #[derive(Clone)]
@@ -57,8 +58,10 @@ impl Message {
         }
         self.fitted(|message| {
             let mut payload = json!({"aps": {}});
-            if push_type == PushType::Alert {
+            if push_type != PushType::Voip {
                 payload["aps"] = message.aps();
+            }
+            if push_type == PushType::Alert {
                 payload["aps"]["alert"] = message.alert();
             }
             if let Some(notification) = &message.notification {
@@ -71,7 +74,12 @@ impl Message {
     /// Only a badge has a `collapse_key`, because Firebase keeps only four of them for a phone that is offline.
     pub(super) fn for_firebase(&self, token: &str, now_s: i64) -> String {
         let priority = if self.is_urgent() { "HIGH" } else { "NORMAL" };
-        let headers = self.apple_headers(None, PushType::Alert, now_s);
+        let push_type = if self.stops_ringing() {
+            PushType::Background
+        } else {
+            PushType::Alert
+        };
+        let headers = self.apple_headers(None, push_type, now_s);
         self.fitted(|message| {
             let mut fields = json!({
                 "token": token,
@@ -90,7 +98,7 @@ impl Message {
                 fields["android"]["collapse_key"] = json!(message.collapse_id);
             } else if message.is_ringing() {
                 fields["apns"]["payload"]["aps"]["alert"] = message.alert();
-            } else {
+            } else if !message.stops_ringing() {
                 fields["notification"] = message.alert();
                 fields["android"]["notification"] = json!({"tag": message.collapse_id, "sound": "default"});
             }
@@ -108,15 +116,18 @@ impl Message {
         let (name, suffix) = match push_type {
             PushType::Alert => ("alert", ""),
             PushType::Voip => ("voip", ".voip"),
+            PushType::Background => ("background", ""),
         };
         let priority = if self.is_urgent() { "10" } else { "5" };
+        // Apple stores one notification for a phone that is offline. That must be the missed call, so 0 stores nothing.
+        let expires_s = match push_type {
+            PushType::Background => 0,
+            _ => now_s.saturating_add_unsigned(self.ttl_s(now_s)),
+        };
         let mut headers = BTreeMap::from([
             ("apns-push-type", name.to_owned()),
             ("apns-priority", priority.to_owned()),
-            (
-                "apns-expiration",
-                now_s.saturating_add_unsigned(self.ttl_s(now_s)).to_string(),
-            ),
+            ("apns-expiration", expires_s.to_string()),
             ("apns-collapse-id", self.collapse_id.clone()),
         ]);
         headers.extend(topic.map(|topic| ("apns-topic", format!("{topic}{suffix}"))));
@@ -170,6 +181,9 @@ impl Message {
         if self.is_only_badge() {
             return json!({"badge": self.badge});
         }
+        if self.stops_ringing() {
+            return json!({"content-available": 1});
+        }
         let mut aps = json!({"sound": "default"});
         if let Some(notification) = &self.notification {
             aps["thread-id"] = json!(notification.room);
@@ -189,15 +203,21 @@ impl Message {
         self.notification.as_ref().is_some_and(|it| it.call)
     }
 
+    fn stops_ringing(&self) -> bool {
+        self.notification.as_ref().is_some_and(|it| it.stop_ringing)
+    }
+
     fn is_urgent(&self) -> bool {
         match &self.notification {
+            // Both services reserve the high priority for what the user sees.
+            Some(it) if it.stop_ringing => false,
             Some(it) => it.call || it.reason != NotificationReason::Message,
             None => !self.is_only_badge(),
         }
     }
 
     fn ttl_s(&self, now_s: i64) -> u64 {
-        if !self.is_ringing() {
+        if !self.is_ringing() && !self.stops_ringing() {
             return TTL_S;
         }
         let age_s = u64::try_from(now_s).unwrap_or(0).saturating_sub(self.sent_at_ms / 1000);
@@ -244,6 +264,22 @@ mod tests {
         assert_eq!(sent["message"]["data"], json!({"badge": "0"}));
         assert_eq!(sent["message"]["apns"]["payload"], json!({"aps": {"badge": 0}}));
         assert!(sent["message"]["notification"].is_null());
+    }
+
+    #[test]
+    fn the_end_of_the_ringing_runs_the_app_and_shows_nothing() {
+        let mut stop = message("ada", "", false);
+        let notification = stop.notification.as_mut().unwrap();
+        (notification.stop_ringing, notification.reason) = (true, NotificationReason::Direct);
+        let apple: Value = stop.for_apple(PushType::Background).parse().unwrap();
+        assert_eq!(apple["aps"], json!({"content-available": 1}));
+        assert_eq!(apple["quorate"]["stop_ringing"], json!(true));
+        let sent: Value = stop.for_firebase("t", 0).parse().unwrap();
+        assert_eq!(sent["message"]["android"], json!({"priority": "NORMAL", "ttl": "45s"}));
+        assert!(sent["message"]["notification"].is_null());
+        let headers = &sent["message"]["apns"]["headers"];
+        assert_eq!(headers["apns-push-type"], "background");
+        assert_eq!(headers["apns-priority"], "5");
     }
 
     #[test]

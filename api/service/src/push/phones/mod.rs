@@ -70,6 +70,22 @@ pub(super) async fn notify(push: &Push, phone: &Phone, notice: &Notification) ->
         .await)
 }
 
+/// Makes one attempt to end a phone's ringing. It never uses PushKit, because iOS ends an app whose VoIP push is no call.
+pub(super) async fn stop_ringing(push: &Push, phone: &Phone, ringing: &Notification) -> Result<Answer, PushError> {
+    let app = app_of(push, phone).await?;
+    let message = Message {
+        notification: Some(delivery::stop_payload(ringing)),
+        collapse_id: format!("{}-{}-stop", ringing.due.room.0, ringing.due.mark.seq),
+        sent_at_ms: ringing.sent_at_ms,
+        badge: None,
+        hide_text: app.row.settings.hide_text,
+    };
+    let user = ringing.due.mark.user;
+    Ok(app
+        .send_to(push, user, phone, &phone.token, &message, PushType::Background)
+        .await)
+}
+
 /// Sends a test notification. Returns the reason if the service did not accept it.
 pub async fn send_test(push: &Push, row: PushAppRow, token: &str) -> Option<String> {
     let (app, message) = (push.apps.get(row), Message::test());
@@ -207,7 +223,7 @@ impl App {
         let (term, registered_at_ms) = (push.replica.status().term, phone.registered_at_ms);
         let answer = Box::pin(self.send(&push.outgoing, token, registered_at_ms, message, push_type)).await;
         if answer.verdict == Verdict::Accepted {
-            let badge = message.badge;
+            let badge = message.badge.or_else(|| self.shown_badge(push, phone));
             self.accepted.insert(
                 hash,
                 SentBadge {

@@ -34,6 +34,14 @@ pub struct NotifierRow {
     pub(super) claimed: PushCursor,
     /// The nonce of the last `ClaimDue` command that advanced `claimed`. It identifies a retry of that command.
     nonce: u64,
+    /// The cursor and the nonce for calls. Until the first `ClaimCalls`, `claimed` also covers calls.
+    pub(super) calls: Since<6, Option<(PushCursor, u64)>>,
+}
+
+impl NotifierRow {
+    pub(super) fn claimed_calls(&self) -> PushCursor {
+        self.calls.0.map_or(self.claimed, |(claimed, _)| claimed)
+    }
 }
 
 /// Returns whether any user has a device.
@@ -47,6 +55,7 @@ pub(super) fn count_user<V: View>(context: &mut Context<'_, V>, has_some: bool) 
         users: 0,
         claimed: PushCursor::after(context.rev),
         nonce: 0,
+        calls: Since(None),
     });
     row.users = if has_some { row.users + 1 } else { row.users - 1 };
     match row.users {

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
+use super::calls::LatestCalls;
 use super::devices::Endpoints;
 use super::{NotifyLevel, PushCursor, QuietHours, Target, check_root, has_devices};
 use crate::access::stays::History;
@@ -75,12 +76,21 @@ impl TypedQuery for FindDue {
         Ok(())
     }
 
-    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+    fn answer(&mut self, context: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        self.find(context, false)
+    }
+}
+
+impl FindDue {
+    /// Searches from the cursor for calls, or else from the cursor for messages.
+    pub(super) fn find(&self, context: &QueryContext<'_>, only_calls: bool) -> Result<Option<DueRange>, Stop> {
+        let QueryContext { read, who, system } = context;
         check_root(who)?;
         let (Some(row), Some(start)) = (read.row(at::Notifier {})?, journal::start(read.view, read.space)?) else {
             return Ok(None);
         };
-        let after = self.after.max(row.claimed).max(PushCursor::after(start));
+        let claimed = if only_calls { row.claimed_calls() } else { row.claimed };
+        let after = self.after.max(claimed).max(PushCursor::after(start));
         // Start one revision earlier, because the cursor `after` may be in the middle of its revision.
         let from = Revision(after.rev.0.saturating_sub(1)).max(start);
         let from = Position::after(system.epoch, read.space, from);
@@ -95,14 +105,18 @@ impl TypedQuery for FindDue {
         let messages = fresh.flat_map(messages_of).filter(|(_, end)| *end > after);
 
         let (mut search, mut end) = (Search::default(), after.max(PushCursor::after(through)));
+        let mut latest_calls = LatestCalls::default();
         for (batch, message) in messages {
+            if (only_calls || row.calls.0.is_some()) && latest_calls.has(read, batch.room, message.seq)? != only_calls {
+                continue;
+            }
             search.check_message(read, batch, message, after)?;
             if search.checks >= CHECKS_MAX {
                 end = message;
                 break;
             }
         }
-        let (claimed, due, calls) = (row.claimed, search.due, search.calls);
+        let (due, calls) = (search.due, search.calls);
         Ok(Some(DueRange {
             claimed,
             due,
@@ -135,6 +149,9 @@ pub struct Notification {
     pub reason: Reason,
     /// Whether the message is a call that rings for the user.
     pub is_ringing: bool,
+    /// Whether the message is a call that nobody has answered.
+    #[doc(hidden)]
+    pub is_missed: bool,
     /// The wall time of the message.
     #[doc(hidden)]
     pub sent_at_ms: u64,
@@ -461,6 +478,7 @@ fn notice(read: &Read<'_>, room: &Room, said: &LiveMessage, due: Due) -> Result<
                 file: files::first_name(&said.row.files.0)?,
                 reason,
                 is_ringing,
+                is_missed: call.is_some_and(|call| call.missed_rev().is_some()),
                 sent_at_ms: said.row.sent_at_ms,
                 quiet_hours: settings.settings.quiet_hours,
                 targets,

@@ -80,6 +80,13 @@ impl Rules for ClaimIntoOutbox {
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let claimed = self.claim.apply(context)?;
+        self.store_entries(context)?;
+        Ok(claimed)
+    }
+}
+
+impl ClaimIntoOutbox {
+    pub(super) fn store_entries<V: View>(&self, context: &mut Context<'_, V>) -> Result<(), Fatal> {
         let expires_ms = context.now_ms() + OUTBOX_TTL_MS;
         for entry in &self.entries {
             let (read, user, room) = (context.read(), entry.mark.user, entry.room);
@@ -91,7 +98,7 @@ impl Rules for ClaimIntoOutbox {
                 context.put_invisible(at::OutboxSize { user }, &OutboxSizeRow(size + 1));
             }
         }
-        Ok(claimed)
+        Ok(())
     }
 }
 

@@ -53,6 +53,8 @@ async fn both_services_and_a_signed_url_get_each_kind_of_message() {
     let plain = Call::post("/v1/rooms/tea/messages", &json!({ "text": "No hurry" }));
     setup.call(plain.as_user("bob"), 201).await;
     setup.mention(&long_room, &long_text).await;
+    // A call would overtake the messages.
+    setup.wait_for("sent", 5 * 3).await;
     let call = Call::post("/v1/rooms/tea/calls", &json!({ "peer": "p" }));
     setup.call(call.as_user("bob"), 200).await;
     setup.wait_for("sent", 5 * 4).await;
@@ -102,6 +104,12 @@ async fn both_services_and_a_signed_url_get_each_kind_of_message() {
     // Each app has signed in once.
     assert_eq!(setup.apple.state().bearers.len(), 1);
     assert_eq!(setup.google.state().bearers.len(), 2);
+
+    let join = Call::post("/v1/rooms/tea/calls/3/join", &json!({ "peer": "q" }));
+    setup.call(join.as_user("ann"), 200).await;
+    setup.wait_for("sent", 5 * 5).await;
+    assert_eq!(setup.refused(), [""; 0]);
+    assert_eq!(received(&setup.apple, "voip").len(), 1);
 
     let endpoints = setup.cluster.endpoints();
     let list = ["notify", "list", "--as", "ann", "--endpoints", endpoints.as_str()];
