@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, UNIX_EPOCH};
 
+use quorate_service::markdown;
 use quorate_state_machine::Fatal;
-use quorate_state_machine::matrix::{Event, Point, PutAccountData, RoomView, Snapshot};
+use quorate_state_machine::matrix::{Dialect, Event, Point, PutAccountData, RoomView, Snapshot};
 use serde::Serialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -120,6 +121,7 @@ impl PlainEvent {
 impl ClientEvent {
     /// Converts an event without looking up what refers to it.
     pub(crate) fn bare(event: Event, room_id: Option<&str>) -> Result<Self, Fatal> {
+        let content = with_html(&event).unwrap_or(event.content);
         let sent_at = UNIX_EPOCH + Duration::from_millis(event.at_ms);
         let age = event
             .kind
@@ -130,7 +132,7 @@ impl ClientEvent {
             event_id: event.id.to_string(),
             sender: event.sender,
             origin_server_ts: event.at_ms,
-            content: raw(event.content)?,
+            content: raw(content)?,
             state_key: event.state_key,
             room_id: room_id.map(str::to_owned),
             redacts: event.redacts.map(|target| target.to_string()),
@@ -185,6 +187,25 @@ impl ClientEvent {
             .map(|event| Self::new(room, event, room_id))
             .collect()
     }
+}
+
+/// Returns the content of a Markdown message or its edit with HTML added, because clients do not read Markdown.
+fn with_html(event: &Event) -> Option<String> {
+    let is_typed = event.dialect? == Dialect::Typed;
+    let mut content = content_of(event);
+    let path = if content["m.new_content"].is_object() {
+        "/m.new_content"
+    } else {
+        ""
+    };
+    let shown = content.pointer_mut(path)?;
+    if shown["formatted_body"].is_string() || shown["body"] == shown["filename"] {
+        return None;
+    }
+    let html = markdown::to_html(shown["body"].as_str()?, is_typed)?;
+    shown["format"] = "org.matrix.custom.html".into();
+    shown["formatted_body"] = html.into();
+    Some(content.to_string())
 }
 
 pub(crate) fn content_of(event: &Event) -> Value {

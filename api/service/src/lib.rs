@@ -21,6 +21,8 @@ mod cut_off;
 pub mod dispatch;
 pub mod error;
 pub mod files;
+#[doc(hidden)]
+pub mod markdown;
 pub mod metrics;
 pub mod name_search;
 pub mod outgoing;

@@ -67,6 +67,14 @@ pub fn pairs(object: &str) -> Vec<String> {
     pair_of_each_key(object).flatten().collect()
 }
 
+/// Returns the JSON text of a key's value in a canonical object.
+pub(crate) fn value_of<'a>(mut object: &'a str, key: &str) -> Option<&'a str> {
+    while take_key(&mut object)? != key {
+        take_value(&mut object);
+    }
+    Some(take_value(&mut object))
+}
+
 /// Yields `None` for a key whose value is an object, a list or null.
 fn pair_of_each_key(mut object: &str) -> impl Iterator<Item = Option<String>> {
     std::iter::from_fn(move || {

@@ -70,6 +70,8 @@ pub use self::uploads::KeepUpload;
 pub use self::visibility::{Protection, protection_of};
 pub use crate::access::event_ids as ids;
 pub use crate::access::event_kinds as kinds;
+#[doc(hidden)]
+pub use crate::chat::messages::formatting::Dialect;
 use crate::engine::apply::Response;
 use crate::engine::prelude::*;
 use crate::entity::UserRole;

@@ -11,6 +11,7 @@ use crate::access::roles::RoomAccess;
 use crate::access::stays::History;
 use crate::accounts::users;
 use crate::chat::mentions::{self, Mentions, MessageLocation};
+use crate::chat::messages::formatting::{html_in, without_forged_html};
 use crate::chat::messages::{KIND_DEFAULT, KIND_SYSTEM, client_ids};
 use crate::chat::refusal::ChatRefusal;
 use crate::chat::{calls, files, posting, receipts, streaming, threads};
@@ -278,6 +279,9 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: UpdateMessage) -> Result
     };
     let called = called.filter(|called| called.text != row.mentions.0);
     users::patch_attributes_within(&mut row.attributes, attributes, MESSAGE_ATTRIBUTES_BYTES_MAX)?;
+    if row.text != before.text || html_in(row.attributes.as_deref()) != html_in(before.attributes.as_deref()) {
+        row.attributes = without_forged_html(context, row.attributes.take())?;
+    }
     if let Some(files) = files {
         replace_files(context, (room, seq), &mut row, &files)?;
     }

@@ -5,6 +5,7 @@
 //! `If-None-Match: *` never sends, because the room exists.
 
 pub(crate) mod client_ids;
+pub(crate) mod formatting;
 pub(crate) mod sender;
 
 use std::collections::BTreeSet;
@@ -426,7 +427,7 @@ fn send_one<V: View>(
         kind,
         client_id: message.client_id,
         reply_to: message.reply_to,
-        attributes: message.attributes,
+        attributes: formatting::without_forged_html(context, message.attributes)?,
         text: Some(message.text),
         edited_at_ms: None,
         redacted_at_ms: None,

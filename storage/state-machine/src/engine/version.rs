@@ -199,6 +199,9 @@ pub(crate) const WRITE_GATE: u32 = 6;
 /// The version from which all content has an owner, and Matrix events refer to the uploads that they name.
 pub(crate) const OWNERS: u32 = 6;
 
+/// The version from which a message has the HTML of its Matrix event as an attribute.
+pub(crate) const FORMATTING: u32 = 6;
+
 const _: () = assert!(VERSION_FIRST <= VERSION_MAX && VERSION_MIN <= VERSION_MAX);
 
 /// Reads the cluster version.

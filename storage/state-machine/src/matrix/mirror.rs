@@ -14,10 +14,11 @@ use crate::access::levels;
 use crate::access::room_state::{self, MatrixUserRow, Relation, state_content};
 use crate::accounts::erased::is_erased;
 use crate::accounts::retained::is_retained;
+use crate::chat::messages::formatting::{dialect_of, html_in};
 use crate::chat::{pins, reactions};
 use crate::engine::apply::timers;
 use crate::engine::prelude::*;
-use crate::engine::version::{OWNERS, UNDO, WRITE_GATE};
+use crate::engine::version::{FORMATTING, OWNERS, UNDO, WRITE_GATE};
 use crate::entity::{Role, RoomKind, Senders};
 use crate::lists::keys::Expiring;
 use crate::policy::enforce::has_strict_deletion;
@@ -196,8 +197,10 @@ fn before_edit<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq, af
     };
     let read = timeline.context.read();
     let before = read.unrestricted().require(at::Message { room, seq })?;
+    let format_of = |row: &MessageRow| (dialect_of(row), html_in(row.attributes.as_deref()).is_some());
+    let keeps_format = timeline.context.version < FORMATTING || format_of(&before) == format_of(after);
     // Clients may have read any state of a streaming message, so its end is always an edit.
-    if before.text == after.text && before.streaming == after.streaming {
+    if before.text == after.text && before.streaming == after.streaming && keeps_format {
         return Ok(());
     }
     let original = read.unrestricted().row(at::Original { room, seq })?;

@@ -1,6 +1,7 @@
 //! Sends one event of any type. Each kind of event has a file that stores it and runs its native commands.
 
 mod gate;
+mod html;
 mod member;
 mod message;
 pub(crate) mod redaction;

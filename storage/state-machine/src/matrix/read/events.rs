@@ -7,9 +7,10 @@ use crate::access::content::ContentKey;
 use crate::access::event_ids::{EventId, Point};
 use crate::access::event_kinds::{MESSAGE, MESSAGES, REDACTION};
 use crate::access::pinned;
-use crate::access::room_state::{StoredContent, TimelineRow, Transaction};
+use crate::access::room_state::{Relation, StoredContent, TimelineRow, Transaction};
 use crate::accounts::blocks;
 use crate::chat::history::visibility;
+use crate::chat::messages::formatting::{Dialect, dialect_of};
 use crate::engine::prelude::*;
 use crate::engine::streaming::Streaming;
 use crate::matrix::messages;
@@ -32,6 +33,9 @@ pub struct Event {
     pub state_key: Option<String>,
     /// A JSON object as text.
     pub content: String,
+    /// Set if the body, or that of an edit's new content, is Markdown.
+    #[doc(hidden)]
+    pub dialect: Option<Dialect>,
     pub redacts: Option<EventId>,
     /// Only the device that sent the event gets its transaction id.
     pub transaction_id: Option<String>,
@@ -65,6 +69,7 @@ impl Snapshot<'_> {
             kind: kind.to_owned(),
             state_key: None,
             content: "{}".to_owned(),
+            dialect: None,
             redacts: None,
             transaction_id: None,
             previous: None,
@@ -257,6 +262,9 @@ impl RoomView<'_> {
         let mut event = self.snapshot.inline_event(room, point, row)?;
         if let Some(related) = content.row(related_key(room, seq, relation, point))? {
             event.content = related.content;
+            if relation == Relation::Edit {
+                event.dialect = content.row(at::Message { room, seq })?.as_ref().and_then(dialect_of);
+            }
         } else if let Some(message) = content.row(at::Message { room, seq })? {
             event.redacted_by.get_or_insert(Point::first_event(message.rev));
         } else {
@@ -327,6 +335,7 @@ impl RoomView<'_> {
             }
             original => {
                 event.may_have_edits = original.is_some();
+                event.dialect = dialect_of(&row);
                 let text = match &original {
                     _ if has_grown => "",
                     Some(OriginalRow::Text(first)) => first,

@@ -3,22 +3,22 @@
 
 use serde_json::Value;
 
-use super::SendEvent;
+use super::{SendEvent, html};
 use crate::access::event_ids::{EventId, Point, parse_media_uri};
 use crate::access::event_kinds::{ENCRYPTED, MESSAGE, MESSAGES, REACTION};
 use crate::access::levels::Power;
 use crate::access::room_state::{Relation, Transaction, server_name};
 use crate::access::stays::History;
 use crate::accounts::blocks;
-use crate::chat::edits::EditMessage;
+use crate::chat::edits::UpdateMessage;
 use crate::chat::files;
 use crate::chat::mentions::{MENTIONS_MAX, Mentions};
-use crate::chat::messages::{NewMessage, SendMessages};
+use crate::chat::messages::{NewMessage, SendMessages, formatting};
 use crate::chat::reactions::{self, React};
 use crate::engine::apply::Response;
 use crate::engine::file_id::FileId;
 use crate::engine::prelude::*;
-use crate::engine::version::STAYS;
+use crate::engine::version::{FORMATTING, STAYS};
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::content::{self, ID_BYTES_MAX};
 use crate::matrix::rows::{OriginalRow, SentEvent};
@@ -61,15 +61,17 @@ pub(super) fn checked_text<'a>(kind: &str, content: &'a Value) -> Option<&'a str
 
 /// Returns the native text of a content: without the quote that older clients put before a reply, and empty for a file
 /// without a caption.
-fn native_text(content: &Value) -> &str {
+fn native_text(content: &Value, version: u32) -> &str {
     let body = content["body"].as_str().unwrap_or_default();
     let is_file = content["msgtype"].is_string() && content["url"].is_string();
     if is_file && content["filename"].as_str().is_none_or(|name| name == body) {
         return "";
     }
+    // Such a quote begins with its sender. Any other quote is a part of the reply.
+    let is_fallback = version < FORMATTING || body.starts_with("> <") || body.starts_with("> * <");
     let is_reply = content["m.relates_to"]["m.in_reply_to"].is_object() && body.starts_with("> ");
     body.split_once("\n\n")
-        .filter(|_| is_reply)
+        .filter(|_| is_reply && is_fallback)
         .map_or(body, |(_, reply)| reply)
 }
 
@@ -106,16 +108,12 @@ pub(super) fn send<V: View>(
             if read.unrestricted().row(at::Original { room: id, seq: *seq })?.is_none() {
                 mirror::keep_original_text(context, id, *seq, row.clone());
             }
-            let (room, text) = (room.name.clone(), native_text(&content[NEW_CONTENT]).to_owned());
-            run_native(
-                context,
-                EditMessage {
-                    room,
-                    seq: *seq,
-                    text,
-                    mentions: Since(None),
-                },
-            )?;
+            let mut update = UpdateMessage::new(room.name.clone(), *seq);
+            update.text = Some(native_text(&content[NEW_CONTENT], context.version).to_owned());
+            if context.version >= FORMATTING {
+                update.attributes = formatting::html_patch(row, html::of_content(&content[NEW_CONTENT]).as_deref())?;
+            }
+            run_native(context, update)?;
         }
         (REACTION, Some(Relation::Annotation), Some((seq, _))) => react(context, room, *seq, &content)?,
         (ENCRYPTED, Some(_), _) if content["m.relates_to"]["rel_type"] != "m.thread" => {}
@@ -227,7 +225,7 @@ fn send_message<V: View>(
     let thread = find_thread(context, room, relation)?;
     let target = find_message(context, room, &relation["m.in_reply_to"]["event_id"])?;
     let file = readable_file(context, &content)?;
-    let text = match native_text(&content) {
+    let text = match native_text(&content, context.version) {
         "" if file.is_none() => content["body"].as_str().unwrap_or_default(),
         text => text,
     };
@@ -235,7 +233,9 @@ fn send_message<V: View>(
         true => Mentions::Room,
         false => mentioned_members(context, id, &content)?,
     };
+    let html = html::of_content(&content).filter(|_| kind == MESSAGE && context.version >= FORMATTING);
     let message = NewMessage {
+        attributes: formatting::with_html(None, html.as_deref())?,
         text: text.to_owned(),
         kind: (kind != MESSAGE).then(|| kind.to_owned()),
         reply_to: target
@@ -246,7 +246,8 @@ fn send_message<V: View>(
         files: Since(file.into_iter().collect()),
         ..NewMessage::default()
     };
-    let (text_bytes, messages) = (message.text.len(), vec![message]);
+    let text_bytes = message.text.len() + message.attributes.as_ref().map_or(0, String::len);
+    let messages = vec![message];
     let Response::Sent(sent) = run_native(
         context,
         SendMessages {

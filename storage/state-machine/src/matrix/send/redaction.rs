@@ -2,15 +2,17 @@
 
 use serde_json::{Value, json};
 
-use super::state;
+use super::{html, state};
 use crate::access::event_ids::Point;
 use crate::access::event_kinds::{CREATE, ENCRYPTION, HISTORY_VISIBILITY, JOIN_RULES, NAME, POWER_LEVELS};
 use crate::access::roles::RoomAccess;
 use crate::access::room_state::{Relation, StoredContent, TimelineRow, Transaction, parse, state_event};
 use crate::access::stays::History;
 use crate::chat::edits::{self, RedactMessage};
+use crate::chat::messages::formatting;
 use crate::chat::reactions;
 use crate::engine::prelude::*;
+use crate::engine::version::FORMATTING;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::timeline::{Timeline, related_key};
 use crate::matrix::{NativeRoom, messages, run_native};
@@ -156,9 +158,13 @@ fn undo_edit<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq, edit
     for (key, _) in texts {
         context.delete_invisible(key);
     }
-    // An edit of the formatting alone has not changed the native text.
+    // An edit may have left the native message as it was.
     if next.is_none() && message.rev >= edit.rev {
         message.text = Some(earlier.text);
+        if context.version >= FORMATTING {
+            let html = html::before_edit(&context.read(), room, seq, edit)?;
+            message.attributes = formatting::with_html(message.attributes.take(), html.as_deref())?;
+        }
         edits::store_amended(context, room, seq, message)?;
     }
     Ok(())

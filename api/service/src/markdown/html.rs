@@ -1,0 +1,116 @@
+//! Writes HTML. Every tag is named in this file, and all that comes from the message is escaped.
+
+use pulldown_cmark::{CodeBlockKind, Event, LinkType, Tag, TagEnd};
+
+use super::HTML_BYTES_MAX;
+use super::search::word_or;
+
+/// A text with deeper nesting stays plain. Matrix allows 100 levels.
+const DEPTH_MAX: usize = 64;
+const END_OF_CODE: &str = "</code></pre>";
+
+pub(super) fn write(events: Vec<Event<'_>>) -> Option<String> {
+    let (mut html, mut ends) = (String::new(), Vec::<&str>::new());
+    let mut events = events.into_iter().peekable();
+    while let Some(event) = events.next() {
+        match event {
+            Event::Start(tag) => {
+                let (start, end) = tags_of(&tag, &ends);
+                html.push_str(&start);
+                ends.push(end);
+                if let (Tag::Image { dest_url, .. }, Some(Event::End(_))) = (&tag, events.peek()) {
+                    html.push_str(&escape(dest_url));
+                }
+            }
+            Event::End(tag) => {
+                let last_break = match tag {
+                    TagEnd::CodeBlock => "\n",
+                    TagEnd::HtmlBlock => "<br>",
+                    _ => "",
+                };
+                html.truncate(html.strip_suffix(last_break).map_or(html.len(), str::len));
+                html.push_str(ends.pop()?);
+            }
+            Event::Text(text) if ends.last() == Some(&END_OF_CODE) => html.push_str(&escape(&text)),
+            // A table cell has no other way to break a line.
+            Event::InlineHtml(tag)
+                if ["<br>", "<br/>", "<br />"]
+                    .iter()
+                    .any(|it| tag.eq_ignore_ascii_case(it)) =>
+            {
+                html.push_str("<br>");
+            }
+            Event::Text(text) | Event::Html(text) | Event::InlineHtml(text) => html.push_str(&lines(&text)),
+            Event::Code(text) => html.extend(["<code>", escape(&text).as_str(), "</code>"]),
+            Event::SoftBreak | Event::HardBreak => html.push_str("<br>"),
+            Event::Rule => html.push_str("<hr>"),
+            Event::TaskListMarker(is_done) => html.push_str(if is_done { "☑ " } else { "☐ " }),
+            Event::InlineMath(_) | Event::DisplayMath(_) | Event::FootnoteReference(_) => {}
+        }
+        if html.len() > HTML_BYTES_MAX || ends.len() > DEPTH_MAX {
+            return None;
+        }
+    }
+    // Clients put a margin around a paragraph, so a single one loses its tags.
+    let inner = html.strip_prefix("<p>").and_then(|rest| rest.strip_suffix("</p>"));
+    Some(inner.filter(|it| !it.contains("<p>")).unwrap_or(&html).to_owned())
+}
+
+/// Returns the start and the end of an element. `ends` has those of the elements around it.
+fn tags_of(tag: &Tag<'_>, ends: &[&str]) -> (String, &'static str) {
+    const END_OF_HEAD: &str = "</tr></thead><tbody>";
+    let end = match tag {
+        Tag::CodeBlock(CodeBlockKind::Fenced(name)) if !name.is_empty() && is_language(name) => {
+            return (format!("<pre><code class=\"language-{name}\">"), END_OF_CODE);
+        }
+        Tag::CodeBlock(_) => return ("<pre><code>".to_owned(), END_OF_CODE),
+        Tag::Table(_) => return ("<table>".to_owned(), "</tbody></table>"),
+        Tag::TableHead => return ("<thead><tr>".to_owned(), END_OF_HEAD),
+        // Loading a picture would give the reader's address to its server, so it becomes a link.
+        Tag::Link {
+            link_type, dest_url, ..
+        }
+        | Tag::Image {
+            link_type, dest_url, ..
+        } => {
+            let scheme = if *link_type == LinkType::Email { "mailto:" } else { "" };
+            let href = format!("{scheme}{}", escape(dest_url));
+            let has = |scheme: &str| {
+                href.get(..scheme.len())
+                    .is_some_and(|it| it.eq_ignore_ascii_case(scheme))
+            };
+            if ["http://", "https://", "mailto:"].into_iter().any(has) && !ends.contains(&"</a>") {
+                return (format!("<a href=\"{href}\">"), "</a>");
+            }
+            ""
+        }
+        Tag::List(None) => "</ul>",
+        Tag::List(Some(1)) => "</ol>",
+        Tag::List(Some(start)) => return (format!("<ol start=\"{start}\">"), "</ol>"),
+        Tag::Item => "</li>",
+        Tag::Paragraph | Tag::HtmlBlock => "</p>",
+        Tag::Heading { level, .. } => ["</h1>", "</h2>", "</h3>", "</h4>", "</h5>", "</h6>"][*level as usize - 1],
+        Tag::BlockQuote(_) => "</blockquote>",
+        Tag::TableRow => "</tr>",
+        Tag::TableCell if ends.last() == Some(&END_OF_HEAD) => "</th>",
+        Tag::TableCell => "</td>",
+        Tag::Emphasis => "</em>",
+        Tag::Strong => "</strong>",
+        Tag::Strikethrough => "</del>",
+        _ => "",
+    };
+    (end.replace('/', ""), end)
+}
+
+pub(super) fn is_language(name: &str) -> bool {
+    name.chars().all(word_or("+#-"))
+}
+
+/// Escapes a text, and keeps its line breaks.
+pub(super) fn lines(text: &str) -> String {
+    escape(text).replace('\n', "<br>")
+}
+
+fn escape(text: &str) -> String {
+    maud::Render::render(text).into_string()
+}

@@ -1,0 +1,59 @@
+//! Turns the Markdown of a message into the HTML that Matrix clients show. The result is never stored.
+//!
+//! The React components read the same two dialects, in `api/sdk/react/src/markdown`. `cases.json` tests both sides.
+
+mod github;
+mod html;
+mod search;
+#[cfg(test)]
+mod tests;
+mod typed;
+
+use std::sync::LazyLock;
+
+use pulldown_cmark::{Options, Parser};
+use regex::Regex;
+
+use self::search::Search;
+
+/// A text with longer HTML stays plain.
+const HTML_BYTES_MAX: usize = 128 << 10;
+/// The parser pads short rows of a table. A text that could make more cells stays plain.
+const CELLS_MAX: usize = 10_000;
+/// Matches many nested lists or quotes, and long runs of blanks. The page shows such a text plain.
+static TOO_COMPLEX: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r"(?m)^(?:[ \t]*(?:>|(?:[*+-]|[0-9]+[.)])[ \t])){32}|[ \t]{256}"));
+
+/// Returns `None` if the text has no formatting or is too complex. `is_typed` chooses the dialect that people type,
+/// instead of GitHub's.
+pub fn to_html(text: &str, is_typed: bool) -> Option<String> {
+    let text = text.replace("\r\n", "\n").replace('\r', "\n");
+    if text.split("\n\n").map(cells_max_of).sum::<usize>() > CELLS_MAX || TOO_COMPLEX.is_match(&text) {
+        return None;
+    }
+    let search = Search::new(&text);
+    let events = match is_typed {
+        true => typed::parse(&text, &search),
+        false => github::parse(&text, &search)?,
+    };
+    if search.is_exhausted() {
+        return None;
+    }
+    html::write(events).filter(|html| !html.is_empty() && *html != html::lines(&text))
+}
+
+fn cells_max_of(block: &str) -> usize {
+    let columns = block.lines().map(|line| line.split('|').count()).max();
+    block.lines().count() * columns.unwrap_or(0)
+}
+
+fn parser(text: &str) -> Parser<'_> {
+    Parser::new_ext(
+        text,
+        Options::ENABLE_TABLES | Options::ENABLE_STRIKETHROUGH | Options::ENABLE_TASKLISTS,
+    )
+}
+
+fn pattern(source: &str) -> Regex {
+    Regex::new(source).expect("the pattern is valid")
+}

@@ -1,0 +1,39 @@
+use proptest::prelude::*;
+
+use super::{pattern, to_html};
+
+/// Each case has its dialects, a text and its HTML. `null` means that the text is shown as it is.
+#[test]
+fn markdown_means_the_same_as_in_the_page() {
+    let cases: Vec<(String, String, Option<String>)> = serde_json::from_str(include_str!("cases.json")).unwrap();
+    for (dialects, text, html) in cases {
+        for dialect in dialects.split(' ') {
+            assert_eq!(to_html(&text, dialect == "typed"), html, "{dialect}: {text:?}");
+        }
+    }
+}
+
+#[test]
+fn a_text_that_is_too_complex_stays_plain() {
+    let table = format!("{}\n{}{}", "|a".repeat(200), "|-".repeat(200), "\n|b".repeat(200));
+    for text in [r"\[".repeat(1000), "> ".repeat(40), "\"".repeat(22_000), table] {
+        for is_typed in [false, true] {
+            assert_eq!(to_html(&format!("**a**\n\n{text}"), is_typed), None);
+        }
+    }
+}
+
+#[test]
+fn no_text_makes_a_tag_of_its_own() {
+    let own = pattern(concat!(
+        "</?(?:p|br|hr|h[1-6]|strong|em|del|code|pre|blockquote|[uo]l|li|a|table|thead|tbody|t[rhd])>",
+        r#"|<ol start="[0-9]+">|<code class="language-[^"<> ]+">|<a href="(?:https?://|mailto:)[^"<>]*">"#,
+    ));
+    let parts = r#"*,**,_,~~,`,```,$,\,[,](,),![,<,>,> ,- ,1. ,# ,|,|-|,",&lt;,<img>,http://,data:,a,é,好, ,  "#;
+    let parts: Vec<_> = parts.split(',').chain(["\n", "\n", "\t"]).collect();
+    let texts = prop::collection::vec(prop::sample::select(parts), 0..30);
+    proptest!(|(text in texts, is_typed in any::<bool>())| {
+        let html = to_html(&text.concat(), is_typed).unwrap_or_default();
+        prop_assert!(!own.replace_all(&html, "").contains(['<', '>', '"']), "{}", html);
+    });
+}

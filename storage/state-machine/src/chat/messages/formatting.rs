@@ -1,0 +1,66 @@
+//! The attributes that say how a message's text is formatted. The rules parse neither Markdown nor HTML, because a
+//! library's version would then decide stored bytes.
+
+use serde_json::json;
+
+use crate::attributes;
+use crate::engine::command::Patch;
+use crate::engine::prelude::*;
+use crate::engine::version::FORMATTING;
+use crate::limits::MESSAGE_ATTRIBUTES_BYTES_MAX;
+
+/// The attribute with the HTML that a Matrix client has sent for the present text.
+const HTML: &str = "matrix_html";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[doc(hidden)]
+pub enum Dialect {
+    GitHub,
+    Typed,
+}
+
+/// Returns `None` unless the message is Markdown.
+pub(crate) fn dialect_of(row: &MessageRow) -> Option<Dialect> {
+    let all = row.attributes.as_deref()?;
+    attributes::has_pair(all, "format:markdown").then(|| match attributes::has_pair(all, "dialect:typed") {
+        true => Dialect::Typed,
+        false => Dialect::GitHub,
+    })
+}
+
+/// Removes the HTML, unless the command is a Matrix event. Readers see it in place of the text, which checks have read.
+pub(crate) fn without_forged_html<V: View>(
+    context: &Context<'_, V>,
+    all: Option<String>,
+) -> Result<Option<String>, Fatal> {
+    match context.version >= FORMATTING && !context.writes_own_events() {
+        true => with_html(all, None),
+        false => Ok(all),
+    }
+}
+
+/// Returns the HTML as a JSON string.
+pub(crate) fn html_in(all: Option<&str>) -> Option<&str> {
+    attributes::value_of(all.filter(|all| all.contains(HTML))?, HTML)
+}
+
+/// Sets or removes the HTML. It is left out if the attributes have no room for it.
+pub(crate) fn with_html(all: Option<String>, html: Option<&str>) -> Result<Option<String>, Fatal> {
+    if html.is_none() && html_in(all.as_deref()).is_none() {
+        return Ok(all);
+    }
+    let merged = attributes::merge(all.as_deref(), &json!({ HTML: html }).to_string()).map_err(Fatal::Corrupt)?;
+    match html.is_some() && merged.len() > MESSAGE_ATTRIBUTES_BYTES_MAX {
+        true => with_html(all, None),
+        false => Ok((merged != "{}").then_some(merged)),
+    }
+}
+
+/// Returns the patch that has the effect of [`with_html`].
+pub(crate) fn html_patch(row: &MessageRow, html: Option<&str>) -> Result<Patch<String>, Fatal> {
+    Ok(match with_html(row.attributes.clone(), html)? {
+        same if same == row.attributes => Patch::Keep,
+        None => Patch::Remove,
+        all => Patch::Set(json!({ HTML: html_in(all.as_deref()).and(html) }).to_string()),
+    })
+}
