@@ -103,7 +103,7 @@ fn begin<V: View>(context: &mut Context<'_, V>) -> Result<(), Stop> {
 }
 
 /// Runs a native command in a new revision, and audits it.
-fn run_native<V: View>(context: &mut Context<'_, V>, command: impl Into<Command>) -> Result<Response, Stop> {
+pub(crate) fn run_native<V: View>(context: &mut Context<'_, V>, command: impl Into<Command>) -> Result<Response, Stop> {
     let mut command = command.into();
     MatrixRefusal::InvalidValue.unless(command.check().is_ok())?;
     audited(context, command, |context, command| {

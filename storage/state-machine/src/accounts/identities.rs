@@ -5,6 +5,7 @@
 //! name may belong to another user in this store, or the issuer may reassign it.
 
 use crate::accounts::grants::dismissal::{self, Grant};
+use crate::accounts::issuers::imported;
 use crate::accounts::sessions::{self, NewSession};
 use crate::accounts::users::{self, NewUser};
 use crate::accounts::{confirmation, former_accounts, suspensions};
@@ -240,7 +241,7 @@ pub(crate) fn delete_for_user<V: View>(context: &mut Context<'_, V>, user: UserI
         former_accounts::remember(context, user, name)?;
         context.delete(at::Identity { name });
     }
-    Ok(())
+    imported::unlist(context, user)
 }
 
 /// Gives an undeleted user the identities back that nobody else has taken.
@@ -255,7 +256,7 @@ pub(crate) fn restore_for_user<V: View>(context: &mut Context<'_, V>, user: User
             }
         }
     }
-    Ok(())
+    imported::enlist(context, user)
 }
 
 // ---- Helpers ----
@@ -328,6 +329,7 @@ pub(super) fn unlink<V: View>(context: &mut Context<'_, V>, user: UserId, identi
     context.delete(at::Identity { name });
     context.delete(at::UserIdentity { user, name });
     context.touch(Touched::User { user });
+    imported::close(context, user)?;
     dismissal::record(context, user, Grant::of(identity), false)
 }
 

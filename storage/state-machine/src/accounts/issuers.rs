@@ -3,6 +3,13 @@
 //! The cluster follows what an issuer changes. It remembers what the issuer last said, so a role that an admin gave by
 //! hand stays until the issuer says something new.
 
+#[doc(hidden)]
+pub mod imported;
+#[doc(hidden)]
+pub mod login;
+#[doc(hidden)]
+pub mod logout;
+
 use crate::accounts::identities::{self, Identity};
 use crate::accounts::one_time::{self, check_root};
 use crate::accounts::sessions::{self, NewSession, SessionTerms};
@@ -18,6 +25,9 @@ use crate::limits::USER_IDENTITIES_MAX;
 use crate::lists::changes::PendingChange;
 use crate::policy::{self, look_alikes};
 
+/// The cluster version from which issuers link imported accounts, give rooms and end sessions.
+#[doc(hidden)]
+pub const COMPANY_LOGIN: u32 = 6;
 /// The maximum number of [`SignInWithIssuer::earlier`] identities.
 pub const EARLIER_IDENTITIES_MAX: usize = 16;
 
@@ -149,13 +159,32 @@ impl Rules for SignInWithIssuer {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SessionCreated>, Stop> {
+        self.run(context, None, &[])
+    }
+}
+
+impl SignInWithIssuer {
+    /// The arguments are those of [`login::SignInWithLogin`].
+    fn run<V: View>(
+        self,
+        context: &mut Context<'_, V>,
+        address: Option<&str>,
+        rooms: &[(String, bool)],
+    ) -> Result<Applied<SessionCreated>, Stop> {
         check_root(&context.caller)?;
         context.check_conditions(None)?;
         context.drop_conditions();
         self.flow.map(|hash| one_time::use_once(context, hash)).transpose()?;
+        if let Some(address) = address {
+            imported::link(context, &self, address)?;
+        }
         let user = self.find_or_create(context)?;
         suspensions::check(&context.read(), &user, context.now_ms())?;
         follow(context, &user, self.statement)?;
+        // The session begins last, because its id is the command's last revision.
+        for room in rooms {
+            context.submit(PendingChange::RoomIssued(&self.identity.issuer, &user, room))?;
+        }
         // The issuer decides whether its users need a second factor.
         let set_terms = |terms: &mut SessionTerms| (terms.is_verified, terms.push_ttl_ms) = (true, self.push_ttl_ms);
         if self.prolongs {

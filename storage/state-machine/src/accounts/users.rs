@@ -8,6 +8,7 @@
 //! A renamed user keeps the old name as an alias. Nobody else can take it until the user is deleted.
 
 use crate::accounts::grants::dismissal::{self, Grant};
+use crate::accounts::issuers::imported;
 use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{confirmation, factors, former_accounts, password_reset};
 use crate::engine::command::Patch;
@@ -626,6 +627,7 @@ pub(super) fn update<V: View>(
         dismissal::record(context, id, Grant::Password, sets_password)?;
         password_reset::delete_token(context, id)?;
         factors::after_new_password(context, id, locked_out)?;
+        imported::close(context, id)?;
         sessions::end_all(context, id, KeepSession::Own)?;
     }
     Ok(Applied::new(row.entity(id)))

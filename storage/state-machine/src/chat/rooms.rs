@@ -1,6 +1,7 @@
 //! Creating, changing and listing rooms. The creator of a room becomes its owner, unless the creator is root.
 
 pub(crate) mod authors;
+pub(crate) mod issued;
 pub(crate) mod retained;
 pub(crate) mod retention;
 

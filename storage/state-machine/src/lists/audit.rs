@@ -114,6 +114,8 @@ actions! {
     PutPushApp = "push_app.put";
     #[doc(hidden)]
     DeletePushApp = "push_app.delete";
+    #[doc(hidden)]
+    MarkImported = "user.import";
 }
 
 impl AuditAction {

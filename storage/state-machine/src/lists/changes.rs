@@ -9,9 +9,11 @@ use crate::accounts::blocks::BlockChange;
 use crate::accounts::sessions::row::SessionRow;
 use crate::bus::consumers::bots;
 use crate::bus::{eviction, hooks};
+use crate::chat::rooms::issued;
 use crate::chat::{files, invitations, members, push};
 use crate::deletion::steps;
 use crate::engine::prelude::*;
+use crate::lists::commands::Command;
 use crate::matrix::rows::MatrixReceiptsRow;
 use crate::matrix::undo::RetainedListing;
 use crate::matrix::{self, devices, mirror};
@@ -101,6 +103,8 @@ pub(crate) enum PendingChange<'a> {
     SessionBegan(TokenHash, &'a SessionRow, Option<u64>),
     /// The user of this session has signed in at an issuer again.
     IssuerConfirmed(UserId, TokenHash),
+    /// An issuer has said whether it gives a room to the user.
+    RoomIssued(&'a str, &'a ResolvedUser, &'a (String, bool)),
     Avatar {
         from: Option<&'a str>,
         to: Option<&'a str>,
@@ -135,12 +139,20 @@ impl<V: View> Context<'_, V> {
         mirror::follow(self, change)
     }
 
+    /// Runs a part of a command, with its own revision and audit record.
+    pub(crate) fn run_audited(&mut self, command: Command) -> Result<(), Stop> {
+        matrix::run_native(self, command)?;
+        self.next_revision();
+        Ok(())
+    }
+
     pub(crate) fn submit(&mut self, change: PendingChange<'_>) -> Result<(), Stop> {
         match change {
             PendingChange::SessionBegan(token, session, idle_ttl_ms) => {
                 devices::session_began(self, token, session, idle_ttl_ms)
             }
             PendingChange::IssuerConfirmed(user, token) => devices::confirm(self, user, token),
+            PendingChange::RoomIssued(issuer, user, room) => issued::follow(self, issuer, user, room),
             PendingChange::Avatar { from, to } => files::change_avatar(self, from, to),
             PendingChange::MemberRenamed { room, from, to } => members::rename(self, room, from, to),
             PendingChange::NewRoomName(name) => matrix::create::check_native_name(self, name),

@@ -6,6 +6,9 @@ use crate::accounts::bot_keys::{AddKey, NoteKeyUse, RevokeKey};
 use crate::accounts::confirmation::{ChangePassword, ConfirmSession};
 use crate::accounts::factors::{AddFactor, RemoveFactor};
 use crate::accounts::identities::{LinkIdentity, ProlongSession, SignInAs, UnlinkIdentity};
+use crate::accounts::issuers::imported::MarkImported;
+use crate::accounts::issuers::login::SignInWithLogin;
+use crate::accounts::issuers::logout::EndLogins;
 use crate::accounts::issuers::{ConfirmWithIssuer, SignInWithIssuer};
 use crate::accounts::one_time::KeepSignInKey;
 use crate::accounts::password_reset::{AllowPassword, SetPassword};
@@ -386,6 +389,12 @@ commands! {
     RegisterChannel -> Changed, keyed;
     #[doc(hidden)]
     ClaimCalls -> Changed, once;
+    #[doc(hidden)]
+    MarkImported -> Changed, keyed;
+    #[doc(hidden)]
+    SignInWithLogin -> SessionCreated, once;
+    #[doc(hidden)]
+    EndLogins -> Changed, once;
 }
 
 impl Command {

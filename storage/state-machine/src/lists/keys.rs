@@ -27,6 +27,8 @@ use crate::accounts::grants::GrantedSessionRow;
 use crate::accounts::grants::dismissal::{GrantSweepRow, GrantsRow};
 use crate::accounts::identities::{IdentityRow, UserIdentityRow};
 use crate::accounts::issuers::IssuedRow;
+use crate::accounts::issuers::imported::{ImportedAddressRow, ImportedRow};
+use crate::accounts::issuers::logout::LoginSessionRow;
 use crate::accounts::one_time::{SignInKey as SignInKeyRow, UsedExpiryRow, UsedRow};
 use crate::accounts::password_reset::PasswordTokenRow;
 use crate::accounts::retained::RetainedNameRow;
@@ -64,6 +66,7 @@ use crate::chat::push::{
 };
 use crate::chat::reactions::{ReactionsRow, UserReactionsRow};
 use crate::chat::rooms::authors::RoomAuthorsRow;
+use crate::chat::rooms::issued::IssuedRoomRow;
 use crate::chat::rooms::retention::RetentionIndexRow;
 use crate::chat::streaming::StreamingRow;
 use crate::chat::threads::{FollowRow, FollowerRow, LastReplyRow, ReplyRow, ThreadReadRow, ThreadRow};
@@ -352,6 +355,18 @@ keys! {
     Factors { user: UserId } = 0xc4, FactorsRow = 245, User;
     /// What the user's issuer last said about the user.
     Issued { user: UserId } = 0xc5, IssuedRow = 246, User;
+    /// The mark of an account that an import has made.
+    #[doc(hidden)]
+    Imported { user: UserId } = 0x6a, ImportedRow = 15, User;
+    /// The marked accounts, by the hash of their address.
+    #[doc(hidden)]
+    ImportedAddress { hash: TokenHash, user: UserId } = 0x6b, ImportedAddressRow = 15, Nothing;
+    /// A room that an issuer has given to a user.
+    #[doc(hidden)]
+    IssuedRoom<'a> { user: UserId, room: RoomId, issuer: &'a str } = 0x6c, IssuedRoomRow = 15, User;
+    /// The sessions that end with a login at an issuer.
+    #[doc(hidden)]
+    LoginSession { login: TokenHash, began: Revision } = 0x6d, LoginSessionRow = 15, Nothing;
     /// The key that encrypts the challenges and tickets of sign-ins.
     SignInKey {} = 0xc6, SignInKeyRow = 247, Nothing;
     /// A challenge or a ticket that has been used.

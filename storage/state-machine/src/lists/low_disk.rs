@@ -37,6 +37,9 @@ pub fn admission(view: &dyn View, envelope: &Envelope) -> Result<Admission, Fata
         Command::SignInWithIssuer(command) => {
             command.statement.is_admin == Some(true) || identifies_admin(read, command.identities())?
         }
+        Command::SignInWithLogin(command) => {
+            command.sign_in.statement.is_admin == Some(true) || identifies_admin(read, command.sign_in.identities())?
+        }
         Command::OpenSession(command) => by_admin()? && names_admin(read, &command.user)?,
         Command::AllowPassword(_) => by_admin()?,
         // The policy may give an admin no rights until they have a second factor.

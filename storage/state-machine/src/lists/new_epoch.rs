@@ -146,6 +146,7 @@ impl NewEpoch {
             KeyGroup::all::<at::UserSession>(),
             KeyGroup::all::<at::GrantedSession>(),
             KeyGroup::all::<at::ServiceSession>(),
+            KeyGroup::all::<at::LoginSession>(),
             KeyGroup::all::<at::PasswordToken>(),
             KeyGroup::all::<at::SignInKey>(),
             KeyGroup::all::<at::Used>(),

@@ -116,6 +116,7 @@ pub(crate) fn begin<V: View>(
         grantor,
         terms: Since(terms),
         service: Since(service),
+        logins: Since::default(),
     };
     if let Some(admin) = session.grantor.0 {
         context.put(at::GrantedSession { admin, began }, &GrantedSessionRow { user });
@@ -334,6 +335,9 @@ pub(super) fn end<V: View>(
     }
     if let Some(service) = session.service.0 {
         context.delete(at::ServiceSession { service, began });
+    }
+    for &login in &session.logins.0 {
+        context.delete_invisible(at::LoginSession { login, began });
     }
     context.announce(Change::SessionEnded(at::UserSession { user, began }, token, &session))?;
     private_events::record(context, user, PrivateEvent::SessionEnded { session: began })?;

@@ -17,6 +17,8 @@ pub(crate) struct SessionRow {
     pub(crate) terms: Since<5, SessionTerms>,
     /// The token of the application service that opened the session.
     pub(crate) service: Since<6, Option<TokenHash>>,
+    /// See [`crate::accounts::issuers::logout`].
+    pub(crate) logins: Since<6, Vec<TokenHash>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]

@@ -989,6 +989,7 @@ fn sessions() {
             grantor: Since::default(),
             terms: Since::default(),
             service: Since::default(),
+            logins: Since::default(),
         },
         "210101fb2c010101640203",
     );

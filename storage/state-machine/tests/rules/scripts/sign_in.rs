@@ -3,6 +3,8 @@
 use quorate_state_machine::accounts::bot_keys::{AddKey, ListKeys, NoteKeyUse, RevokeKey};
 use quorate_state_machine::accounts::confirmation::{ChangePassword, ConfirmSession};
 use quorate_state_machine::accounts::factors::{AddFactor, Factor, GetFactors, NewFactor, Passkey, RemoveFactor, Totp};
+use quorate_state_machine::accounts::issuers::login::SignInWithLogin;
+use quorate_state_machine::accounts::issuers::logout::EndLogins;
 use quorate_state_machine::accounts::issuers::{ConfirmWithIssuer, SignInWithIssuer, Statement};
 use quorate_state_machine::accounts::one_time::{GetSignInKey, KeepSignInKey};
 use quorate_state_machine::accounts::proofs::{CountGuess, Proof, SignInWithFactor};
@@ -56,6 +58,19 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
         "revoke-key" => RevokeKey::new(word(part), Revision(number(part))).into(),
         "use-key" => NoteKeyUse::default().into(),
         "issuer" => with_issuer(part).into(),
+        "login" => {
+            let rooms = [("gives", true), ("takes", false)].map(|(name, is_given)| Some((part.take(name)?, is_given)));
+            Command::from(SignInWithLogin {
+                rooms: rooms.into_iter().flatten().collect(),
+                address: part.take("address"),
+                logins: part.take("login").iter().map(|login| token_hash(login)).collect(),
+                sign_in: Box::new(with_issuer(part)),
+            })
+        }
+        "end-login" => Command::from(EndLogins {
+            token: token_hash(&word(part)),
+            logins: vec![token_hash(&word(part))],
+        }),
         "confirm-with-issuer" => {
             ConfirmWithIssuer::new(identity(part), Revision(number(part)), token_hash(&word(part))).into()
         }
