@@ -96,10 +96,11 @@ pub(super) fn split<'a>(typed: &'a str, credentials: Option<&Credentials>) -> (&
         length => length == 2 * RECOVERY_BYTES && code.bytes().all(|byte| byte.is_ascii_hexdigit()),
     };
     let has_factor = credentials.is_some_and(|credentials| credentials.factors.is_some());
-    match typed.rsplit_once(' ') {
-        Some((password, code)) if has_factor && is_code(normalize(code)) => (password, Some(code)),
-        _ => (typed, None),
-    }
+    // Apps show a code in groups, so it may have spaces too.
+    let spaces = typed.rmatch_indices(' ').take(2 * RECOVERY_BYTES);
+    let mut splits = spaces.map(|(at, _)| (&typed[..at], &typed[at + 1..]));
+    let found = splits.find(|(_, code)| has_factor && is_code(normalize(code)));
+    found.map_or((typed, None), |(password, code)| (password, Some(code)))
 }
 
 /// Turns a typed code into a proof, which the state machine still has to accept. The caller has shown the user's password

@@ -6,6 +6,8 @@
 //!
 //! A cookie ties the second step to the browser of the first. The app's verifier ties the third step to the app.
 
+mod exchange;
+
 use std::collections::HashMap;
 use std::time::{Duration, SystemTime};
 
@@ -13,15 +15,9 @@ use aws_lc_rs::digest::{SHA256, digest};
 use aws_lc_rs::hmac;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use futures::future::BoxFuture;
-use oauth2::basic::{
-    BasicErrorResponse, BasicRevocationErrorResponse, BasicTokenIntrospectionResponse, BasicTokenType,
-};
-use oauth2::{
-    AsyncHttpClient, AuthType, AuthUrl, AuthorizationCode, ClientId, ClientSecret, CsrfToken, EndpointNotSet,
-    EndpointSet, ExtraTokenFields, HttpRequest, HttpResponse, PkceCodeChallenge, PkceCodeVerifier, RedirectUrl,
-    RequestTokenError, Scope, StandardRevocableToken, StandardTokenResponse, TokenResponse, TokenUrl,
-};
+use oauth2::basic::BasicClient;
+use oauth2::url::form_urlencoded;
+use oauth2::{AuthUrl, ClientId, CsrfToken, PkceCodeChallenge, PkceCodeVerifier, RedirectUrl, Scope};
 use quorate_state_machine::accounts::issuers::{ConfirmWithIssuer, SignInWithIssuer};
 use quorate_state_machine::feeds::audit::AuditAction;
 use quorate_state_machine::{Code, Revision};
@@ -29,9 +25,9 @@ use reqwest::Url;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::issuers::discovery::Provider;
 use super::issuers::{
-    Claims, Issuers, KnownIssuer, OpenIdClient, VerifiedToken, check_audience, fetch, quote, unauthenticated,
+    Claims, Issuers, JWT_BYTES_MAX, KnownIssuer, OpenIdClient, VerifiedToken, check_audience, fetch, quote,
+    unauthenticated,
 };
 use super::sealed::{Opened, Sealed, Sealer};
 use super::sign_in::{self, SignedIn};
@@ -45,8 +41,8 @@ use crate::service::Service;
 pub const FLOW_LIFETIME: Duration = Duration::from_mins(25);
 /// It travels in `state`, and issuers limit the length of URLs.
 pub const RETURN_TO_BYTES_MAX: usize = 512;
-/// The lifetime of a session if the issuer has no `session_ttl`. The nodes do not hear from the issuer again, so a person
-/// whom it dismisses keeps access for this long.
+/// The lifetime of a session if the issuer has no `session_ttl`. Many issuers report no sign-outs, so a person
+/// whom they dismiss keeps access for this long.
 const SESSION_TTL_MS: u64 = 24 * 60 * 60 * 1000;
 
 /// A sign-in that has begun.
@@ -101,7 +97,7 @@ impl SignedPerson {
         );
         hmac::verify(&Self::key(client), signed.as_bytes(), &signature).ok()?;
         let person: VerifiedToken = serde_json::from_str(&self.json).ok()?;
-        (person.issuer == issuer.settings.issuer).then_some(person)
+        (person.issuer == issuer.settings.issuer && issuer.has_rooms_of(&person)).then_some(person)
     }
 
     fn key(client: &OpenIdClient) -> hmac::Key {
@@ -148,7 +144,10 @@ pub async fn begin(service: &Service, context: &Context<'_>, start: Start<'_>) -
     let state = sealer.seal(&flow, SystemTime::now());
     let challenge = PkceCodeChallenge::from_code_verifier_sha256(&PkceCodeVerifier::new(flow.verifier));
     let scopes = ["openid".to_owned()].into_iter().chain(client.scopes.clone());
-    let (url, _) = oauth_client(client, &provider, start.callback)?
+    let callback = RedirectUrl::new(start.callback).map_err(|error| Error::internal(error.to_string(), false))?;
+    let (url, _) = BasicClient::new(ClientId::new(client.id.clone()))
+        .set_auth_uri(AuthUrl::from_url(provider.authorization_endpoint))
+        .set_redirect_uri(callback)
         .authorize_url(|| CsrfToken::new(state))
         .add_scopes(scopes.map(Scope::new))
         .add_extra_param("nonce", flow.nonce)
@@ -213,11 +212,44 @@ pub async fn with_ticket(
 ) -> Result<SignedIn, Error> {
     let opened = Sealer::of(service, context).await?.open(ticket, SystemTime::now());
     let (nonce, person) = accept(&service.issuers, opened, verifier).map_err(Error::unauthenticated)?;
-    let token = token::new();
+    let (token, lacks_address) = (token::new(), person.lacks_address);
     let mut command = sign_in::command_for(service, context, person, token::hash(&token))?;
-    (command.device, command.flow) = (device, Some(token::hash(&nonce)));
-    let committed = service.write(context, terms, command.into()).await?;
+    (command.sign_in.device, command.sign_in.flow) = (device, Some(token::hash(&nonce)));
+    let command = sign_in::fit_to_cluster(service, context, command).await?;
+    let committed = service.write(context, terms, command).await.map_err(|mut error| {
+        if lacks_address {
+            error
+                .detail
+                .push_str("; the issuer failed to send your e-mail address, so try again later");
+        }
+        error
+    })?;
     Ok((token, committed.into_typed::<SignInWithIssuer>()?))
+}
+
+/// Ends the sessions that an issuer's logout token names. `form` is the body of the issuer's request.
+#[doc(hidden)]
+pub async fn log_out(service: &Service, context: &Context<'_>, name: &str, form: &[u8]) -> Result<(), Error> {
+    let (issuer, client) = find(service, name)?;
+    if form.len() > JWT_BYTES_MAX {
+        return Err(Error::too_large(format!(
+            "the form may have at most {JWT_BYTES_MAX} bytes"
+        )));
+    }
+    let jwt = form_urlencoded::parse(form).find(|(name, _)| name == "logout_token");
+    let (_, jwt) = jwt.ok_or_else(|| Error::bad_request("the form has no logout_token"))?;
+    let ended = async {
+        let command = issuer.read_logout(client, &jwt, context.deadline).await?;
+        service.write_as_root(context, command.into()).await
+    };
+    ended.await.map_err(|error| {
+        sign_in::note_refused(service, context, AuditAction::SignOut, None, &error);
+        match error.refusal_code() {
+            // Back-Channel Logout, section 2.8.
+            Some(Code::Unauthenticated) => Error::bad_request(error.detail),
+            _ => error,
+        }
+    })
 }
 
 /// Confirms the session with this number, if it belongs to the ticket's person.
@@ -292,35 +324,29 @@ async fn redeem(
     callback: String,
 ) -> Result<VerifiedToken, Error> {
     let provider = issuer.provider(context.deadline).await?;
-    let oauth = oauth_client(client, &provider, callback)?;
-    let request = oauth.exchange_code(AuthorizationCode::new(code));
-    let request = request.set_pkce_verifier(PkceCodeVerifier::new(flow.verifier.clone()));
-    let tokens = request.request_async(&Http).await.map_err(|error| {
-        let why = match error {
-            RequestTokenError::ServerResponse(refusal) => refusal.to_string(),
-            RequestTokenError::Request(error) => error.to_string(),
-            // The parser's message may quote a token.
-            RequestTokenError::Parse(error, _) => {
-                format!("its answer has no ID token, or is invalid at `{}`", error.path())
-            }
-            RequestTokenError::Other(why) => why,
-        };
-        Error::unauthenticated(format!("the issuer did not accept the code: {why}"))
-    })?;
-    let mut claims = issuer.decode(&tokens.extra_fields().id_token, context.deadline).await?;
+    let fields = [
+        ("grant_type", "authorization_code"),
+        ("code", code.as_str()),
+        ("code_verifier", flow.verifier.as_str()),
+        ("redirect_uri", callback.as_str()),
+    ];
+    let tokens = exchange::tokens(&provider, client, &fields).await;
+    let tokens = tokens.map_err(|why| Error::unauthenticated(format!("the issuer did not accept the code: {why}")))?;
+    let mut claims = issuer.decode(&tokens.id_token, context.deadline).await?;
     check_id_token(&claims, &client.id, &flow.nonce)?;
+    let mut is_complete = true;
     // Some issuers put the profile and the groups only into this answer.
     if let Some(url) = &provider.userinfo_endpoint {
-        match user_info(url, tokens.access_token().secret(), &claims).await {
-            Ok(mut more) => {
-                more.append(&mut claims);
-                claims = more;
+        let info = user_info(context, issuer, url, &tokens.access_token).await;
+        if let Err(why) = info.and_then(|info| merge(&mut claims, info)) {
+            if issuer.lacks_decisive_claim(&claims) {
+                return Err(Error::unauthenticated(why));
             }
-            Err(why) if issuer.lacks_decisive_claim(&claims) => return Err(Error::unauthenticated(why)),
-            Err(why) => tracing::debug!(why, "failed to get a user's profile from an issuer"),
+            tracing::warn!(why, "failed to get a user's profile from an issuer");
+            is_complete = false;
         }
     }
-    let mut person = issuer.read(&claims, SystemTime::now())?;
+    let mut person = issuer.read_part(&claims, is_complete, SystemTime::now())?;
     person.ttl_ms = issuer.settings.session_ttl_ms.unwrap_or(SESSION_TTL_MS);
     Ok(person)
 }
@@ -337,13 +363,40 @@ fn check_id_token(claims: &Claims, client_id: &String, nonce: &str) -> Result<()
     }
 }
 
-async fn user_info(url: &Url, access_token: &str, claims: &Claims) -> Result<Claims, String> {
+/// Returns the issuer's answer, which is a JSON object or a signed token (OpenID Connect Core, section 5.3.2).
+async fn user_info(
+    context: &Context<'_>,
+    issuer: &KnownIssuer,
+    url: &Url,
+    access_token: &str,
+) -> Result<Claims, String> {
     let bytes = fetch::get_with(url.as_str(), Some(access_token)).await?;
-    let info: Claims = serde_json::from_slice(&bytes).map_err(|_| format!("{url}: the answer is not a JSON object"))?;
-    match info.get("sub") == claims.get("sub") {
-        true => Ok(info),
-        false => Err(format!("{url}: the answer is about another person")),
+    if let Ok(info) = serde_json::from_slice::<Claims>(&bytes) {
+        return Ok(info);
     }
+    let jwt = String::from_utf8_lossy(bytes.trim_ascii());
+    let info = issuer.decode_with(&jwt, &[], context.deadline).await;
+    info.map_err(|error| format!("{url}: the answer is not a JSON object; {}", error.detail))
+}
+
+/// Adds the claims of the user info that the ID token lacks.
+fn merge(claims: &mut Claims, mut info: Claims) -> Result<(), String> {
+    if info.get("sub") != claims.get("sub") {
+        return Err("the issuer's user info is about another person".to_owned());
+    }
+    // That one address is verified says nothing about another.
+    if info.get("email") != claims.get("email") {
+        let other = if claims.contains_key("email") {
+            &mut info
+        } else {
+            &mut *claims
+        };
+        other.retain(|name, _| name != "email_verified" && name != "xms_edov");
+    }
+    for (name, value) in info {
+        claims.entry(name).or_insert(value);
+    }
+    Ok(())
 }
 
 fn find<'a>(service: &'a Service, name: &str) -> Result<(&'a KnownIssuer, &'a OpenIdClient), Error> {
@@ -373,54 +426,6 @@ fn check_return_to(service: &Service, address: &str) -> Result<Url, Error> {
 /// Returns 256 random bits in base64url.
 pub fn random_text() -> String {
     URL_SAFE_NO_PAD.encode(rand::random::<[u8; 32]>())
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-struct IdToken {
-    id_token: String,
-}
-
-impl ExtraTokenFields for IdToken {}
-
-type OAuthClient = oauth2::Client<
-    BasicErrorResponse,
-    StandardTokenResponse<IdToken, BasicTokenType>,
-    BasicTokenIntrospectionResponse,
-    StandardRevocableToken,
-    BasicRevocationErrorResponse,
-    EndpointSet,
-    EndpointNotSet,
-    EndpointNotSet,
-    EndpointNotSet,
-    EndpointSet,
->;
-
-fn oauth_client(client: &OpenIdClient, provider: &Provider, callback: String) -> Result<OAuthClient, Error> {
-    let callback = RedirectUrl::new(callback).map_err(|error| Error::internal(error.to_string(), false))?;
-    Ok(oauth2::Client::new(ClientId::new(client.id.clone()))
-        .set_client_secret(ClientSecret::new(client.secret.clone()))
-        .set_auth_uri(AuthUrl::from_url(provider.authorization_endpoint.clone()))
-        .set_token_uri(TokenUrl::from_url(provider.token_endpoint.clone()))
-        .set_redirect_uri(callback)
-        .set_auth_type(match provider.wants_secret_in_body {
-            true => AuthType::RequestBody,
-            false => AuthType::BasicAuth,
-        }))
-}
-
-/// Sends the requests of `oauth2` with the limits of [`fetch`].
-struct Http;
-
-impl<'c> AsyncHttpClient<'c> for Http {
-    type Error = std::io::Error;
-    type Future = BoxFuture<'c, std::io::Result<HttpResponse>>;
-
-    fn call(&'c self, request: HttpRequest) -> Self::Future {
-        Box::pin(async move {
-            let request = request.try_into().map_err(std::io::Error::other)?;
-            fetch::send(request).await.map_err(std::io::Error::other)
-        })
-    }
 }
 
 #[cfg(test)]

@@ -4,7 +4,8 @@
 //! The client has no session yet, so each function takes an anonymous context in which the node acts as root. The
 //! protocol's handler validates the arguments first.
 
-use quorate_state_machine::accounts::issuers::SignInWithIssuer;
+use quorate_state_machine::accounts::issuers::login::SignInWithLogin;
+use quorate_state_machine::accounts::issuers::{COMPANY_LOGIN, SignInWithIssuer};
 use quorate_state_machine::accounts::proofs::{Credentials, GetCredentials, SignInWithFactor};
 use quorate_state_machine::engine::apply::SessionCreated;
 use quorate_state_machine::engine::version::{GetVersion, SIGN_IN_METHODS};
@@ -119,12 +120,8 @@ pub async fn with_jwt(
     let person = verified.inspect_err(|error| note_refused(service, context, AuditAction::SignIn, None, error))?;
     let token = token::new();
     let mut command = command_for(service, context, person, session.unwrap_or_else(|| token::hash(&token)))?;
-    (command.device, command.prolongs) = (device, session.is_some());
-    let version = service.query_as_root(context, GetVersion::default(), Level::Present);
-    let command = match version.await? < SIGN_IN_METHODS {
-        true => older_command(command),
-        false => command.into(),
-    };
+    (command.sign_in.device, command.sign_in.prolongs) = (device, session.is_some());
+    let command = fit_to_cluster(service, context, command).await?;
     let committed = service.write(context, terms, command).await?;
     Ok((session.is_none().then_some(token), committed.into_typed::<SignInAs>()?))
 }
@@ -135,7 +132,7 @@ pub(super) fn command_for(
     context: &Context<'_>,
     person: VerifiedToken,
     token: TokenHash,
-) -> Result<SignInWithIssuer, Error> {
+) -> Result<SignInWithLogin, Error> {
     let identity = person.identity();
     if let Err(error) = service.sign_ins.check_proven(&[&identity.issuer, &identity.subject]) {
         let about = Some(AuditDetail::Identity(identity));
@@ -145,8 +142,27 @@ pub(super) fn command_for(
     Ok(service.issuers.named(&identity.issuer.into())?.command(person, token))
 }
 
-/// Returns the command for a cluster that is still being upgraded. A sign-in whose settings it cannot express keeps its
-/// command, which that cluster refuses.
+/// Returns an older command if the cluster is still being upgraded. A sign-in whose settings that cannot express keeps
+/// its command, which the cluster refuses.
+pub(super) async fn fit_to_cluster(
+    service: &Service,
+    context: &Context<'_>,
+    command: SignInWithLogin,
+) -> Result<Command, Error> {
+    let version = service
+        .query_as_root(context, GetVersion::default(), Level::Present)
+        .await?;
+    Ok(
+        if version >= COMPANY_LOGIN || command.address.is_some() || !command.rooms.is_empty() {
+            command.into()
+        } else if version >= SIGN_IN_METHODS || command.sign_in.flow.is_some() {
+            (*command.sign_in).into()
+        } else {
+            older_command(*command.sign_in)
+        },
+    )
+}
+
 fn older_command(command: SignInWithIssuer) -> Command {
     let said = &command.statement;
     let decides =

@@ -6,6 +6,7 @@ use quorate_client::wire;
 use quorate_service::auth::issuers::JWT_BYTES_MAX;
 use quorate_service::auth::sign_in;
 use quorate_service::error::Kind;
+use quorate_state_machine::accounts::issuers::imported::MarkImported;
 use quorate_state_machine::engine::apply::SessionCreated;
 use quorate_state_machine::{Caller, Code, Identity, LinkIdentity, ListIdentities, UnlinkIdentity, fields};
 use serde_json::json;
@@ -56,6 +57,16 @@ pub(super) fn routes(table: Table) -> Table {
                 .errors(&[Code::Forbidden, Code::Conflict])
                 .also_in_transactions(),
             remove,
+        )
+        .add(
+            Operation::new(wire::MARK_IMPORTED, "Mark an account as made by an import")
+                .description(
+                    "For admins and root. An issuer with `link_imported` then gives the account to the first person \
+                     with this verified address, if the account has that address and no way to sign in.",
+                )
+                .errors(&[Code::Forbidden, Code::Conflict])
+                .also_in_transactions(),
+            mark_imported,
         )
 }
 
@@ -128,6 +139,14 @@ pub(super) async fn remove(call: Call) -> Result<Response, Problem> {
     };
     identity.check().map_err(Problem::refused)?;
     call.write_no_content(intent, UnlinkIdentity { user, identity }).await
+}
+
+async fn mark_imported(call: Call) -> Result<Response, Problem> {
+    let wire::ImportMark { email, .. } = call.json()?;
+    let intent = call.write_intent()?;
+    let user = call.name("user")?;
+    fields::email(&email).map_err(Problem::refused)?;
+    call.write_no_content(intent, MarkImported { user, email }).await
 }
 
 fn check_size(jwt: &str) -> Result<(), Problem> {

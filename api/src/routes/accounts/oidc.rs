@@ -1,15 +1,17 @@
-//! Routes that list the ways to sign in, and that lead a browser through OpenID Connect.
+//! Routes that list the ways to sign in, that lead a browser through OpenID Connect, and that take its logouts.
 
 use axum::response::Response;
 use http::{HeaderValue, StatusCode, header};
 use quorate_client::wire;
 use quorate_service::auth::oidc::{self, Callback, FLOW_LIFETIME, RETURN_TO_BYTES_MAX, Start};
 use quorate_service::auth::passkeys;
+use quorate_service::error::Kind;
+use quorate_state_machine::Code;
 use reqwest::Url;
 use serde_json::json;
 
 use crate::http::json::Object;
-use crate::http::operation::{Operation, Parameter};
+use crate::http::operation::{Operation, Parameter, RatePolicy};
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
@@ -30,6 +32,7 @@ const ISSUER: &str = "The issuer's name, as `GET /v1/sign-in` lists it.";
 quorate_client::endpoints! {
     BEGIN_SIGN_IN: GET "/v1/sign-in/{issuer}";
     FINISH_SIGN_IN: GET "/v1/sign-in/{issuer}/callback";
+    LOG_OUT_BY_ISSUER: POST "/v1/sign-in/{issuer}/logout";
 }
 
 pub(super) fn routes(table: Table) -> Table {
@@ -55,6 +58,21 @@ pub(super) fn routes(table: Table) -> Table {
                 )
                 .segment::<String>("issuer", ISSUER),
             callback,
+        )
+        .add(
+            Operation::ephemeral(
+                LOG_OUT_BY_ISSUER,
+                "End the sessions of a person who has signed out at a provider",
+            )
+            .description(
+                "The back-channel logout URI to register at the provider. The body is a form with the field \
+                     `logout_token`. An invalid or repeated token gets 400.",
+            )
+            .segment::<String>("issuer", ISSUER)
+            .rate(RatePolicy::SignIn)
+            .errors(&[Kind::from(Code::Conflict), Kind::CommitUnknown, Kind::DiskFull])
+            .any_json(),
+            log_out,
         )
 }
 
@@ -112,6 +130,13 @@ async fn callback(call: Call) -> Result<Response, Problem> {
         browser: cookie(&call, public_url),
     };
     Ok(see_other(&oidc::finish(&call.app, &call.anonymous()?, callback).await?))
+}
+
+async fn log_out(call: Call) -> Result<Response, Problem> {
+    call.params()?;
+    let name = call.text("issuer")?;
+    oidc::log_out(&call.app, &call.anonymous()?, &name, &call.body).await?;
+    Ok(reply::json(StatusCode::OK, &json!({}))?.uncached())
 }
 
 fn begin_url(public_url: &str, name: &str) -> String {

@@ -140,6 +140,7 @@ fn one_of_each() -> Vec<Value> {
             json!({"issuer": "idp", "subject": "eve"}),
         ),
         op("DELETE", "/v1/users/eve/identities?issuer=idp&subject=eve", none()),
+        op("PUT", "/v1/users/eve/imported", json!({"email": "eve@example.org"})),
     ];
     for (path, body) in [
         ("/v1/rooms/new/members/bob", none()),

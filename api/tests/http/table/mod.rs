@@ -127,6 +127,7 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
         ("PUT", "/v1/undo" | "/v1/cluster/auth", "conflict") | ("DELETE", "/v1/cluster/backups", "conflict") => {
             Some("only below cluster version 6")
         }
+        ("PUT", "/v1/users/{user}/imported", "conflict") => Some("only below cluster version 6"),
         ("GET", "/", "bad_request") => Some("the page ignores its query string"),
         ("PUT", "/v1/me/data/{name}", "not_found") => Some("a missing value is created"),
         ("PUT", "/v1/locks/{lock}", "not_found") => Some("a missing lock is created"),

@@ -11,7 +11,7 @@ use crate::conventions::openapi::operations;
 
 /// The operations whose valid request needs a fresh code, an authenticator or a provider. `accounts::factors` and the
 /// page's tests in Chromium have them.
-const NEED_A_DEVICE: [(&str, &str); 8] = [
+const NEED_A_DEVICE: [(&str, &str); 9] = [
     ("PUT", "/v1/me/totp"),
     ("POST", "/v1/me/passkeys/begin"),
     ("POST", "/v1/me/passkeys/finish"),
@@ -20,6 +20,7 @@ const NEED_A_DEVICE: [(&str, &str); 8] = [
     ("POST", "/v1/sessions/passkey/finish"),
     ("GET", "/v1/sign-in/{issuer}"),
     ("GET", "/v1/sign-in/{issuer}/callback"),
+    ("POST", "/v1/sign-in/{issuer}/logout"),
 ];
 
 pub(super) struct Route {

@@ -2,7 +2,7 @@
 
 mod options;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use quorate_api::{Issuer, JwtAlgorithm, KeySource, check_keys_url};
@@ -47,6 +47,10 @@ pub(super) struct IssuerSettings {
     scopes: Option<OneOrMore>,
     name: Option<String>,
     label: Option<String>,
+    link_imported: Option<OneOrMore>,
+    drop_domain: Option<bool>,
+    #[serde(default)]
+    rooms: BTreeMap<String, ClaimTest>,
 }
 
 #[derive(Debug, Clone, PartialEq, Deserialize)]
@@ -262,6 +266,8 @@ mod tests {
                 "must not be empty",
             ),
             (format!("{URL}aliases = \"idp\""), "twice"),
+            (format!("{URL}link_imported = \"*.example.org\""), "not a domain"),
+            (format!("{URL}rooms.\"a b\" = \"is_staff\""), "rooms"),
             (format!("{URL}push_ttl = \"0s\""), "push_ttl"),
             (format!("{URL}audiences = \"x\""), "unknown field"),
             (

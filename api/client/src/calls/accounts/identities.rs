@@ -112,7 +112,18 @@ impl TryFrom<AnyIdentity> for NewIdentity {
     }
 }
 
+/// Says for whom an import has made an account.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct ImportMark {
+    /// The person's address in the other system.
+    #[schemars(with = "schema::Email")]
+    pub email: String,
+}
+
 crate::endpoints! {
+    pub MARK_IMPORTED: PUT "/v1/users/{user}/imported" (ImportMark);
     pub LIST_IDENTITIES: GET "/v1/users/{user}/identities" -> IdentityList;
     pub ADD_IDENTITY: POST "/v1/users/{user}/identities" (NewIdentity);
     pub REMOVE_IDENTITY: DELETE "/v1/users/{user}/identities";
@@ -135,6 +146,12 @@ impl Client {
     /// Links an external identity to the user, so that the user can sign in with it.
     pub async fn add_identity(&self, user: &str, identity: &NewIdentity) -> Result<(), Error> {
         self.call(ADD_IDENTITY, [&user])?.json(identity).await
+    }
+
+    /// Records that an import has made the user for the person with this address, so that an issuer can link the two.
+    pub async fn mark_imported(&self, user: &str, email: &str) -> Result<(), Error> {
+        let email = email.to_owned();
+        self.call(MARK_IMPORTED, [&user])?.json(&ImportMark { email }).await
     }
 
     /// Unlinks an external identity from the user. Existing sessions stay valid.

@@ -2,6 +2,7 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use quorate_state_machine::accounts::issuers::login::SignInWithLogin;
 use quorate_state_machine::accounts::issuers::{SignInWithIssuer, Statement};
 use quorate_state_machine::limits::{DISPLAY_NAME_BYTES_MAX, NAME_BYTES_MAX, SESSION_TTL_MS_MAX, SESSION_TTL_MS_MIN};
 use quorate_state_machine::{Identity, NewUser, TokenHash, fields, names};
@@ -9,7 +10,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use unicode_normalization::UnicodeNormalization;
 
-use super::{Condition, Guests, KnownIssuer};
+use super::{Condition, Guests, KnownIssuer, address};
+use crate::auth::token::hex_digest;
 use crate::error::Error;
 use crate::names::refusal;
 
@@ -36,6 +38,23 @@ pub struct VerifiedToken {
     is_admin: Option<bool>,
     is_guest: Option<bool>,
     pub(crate) ttl_ms: u64,
+    /// The issuer's own session.
+    sid: Option<String>,
+    /// The address that may link to an imported account.
+    address: Option<String>,
+    /// Whether the issuer failed to tell the address. A new account might then be the person's second one.
+    #[serde(default)]
+    pub(crate) lacks_address: bool,
+    rooms: Option<Rooms>,
+}
+
+/// The results of the conditions of an issuer's rooms. The rooms' names would make the URL with a ticket too long.
+#[derive(Debug, Serialize, Deserialize)]
+struct Rooms {
+    /// The digest of the names.
+    digest: String,
+    /// For each room `y`, `n`, or `?` if the issuer has not told.
+    results: String,
 }
 
 impl VerifiedToken {
@@ -49,6 +68,16 @@ impl VerifiedToken {
 
 impl KnownIssuer {
     pub(crate) fn read(&self, claims: &Claims, now: SystemTime) -> Result<VerifiedToken, Error> {
+        self.read_part(claims, true, now)
+    }
+
+    /// Like [`Self::read`]. Unless `is_complete`, the issuer may have further claims that it failed to send.
+    pub(crate) fn read_part(
+        &self,
+        claims: &Claims,
+        is_complete: bool,
+        now: SystemTime,
+    ) -> Result<VerifiedToken, Error> {
         let (settings, options) = (&self.settings, &self.options);
         if let Some(required) = options.require.as_ref().filter(|required| !required.holds(claims)) {
             let came = quote(find(claims, &required.claim).unwrap_or(&Value::Null));
@@ -67,7 +96,10 @@ impl KnownIssuer {
             claim => format!("{claim}:{id}"),
         };
         fields::subject(&subject).map_err(|refused| unauthenticated(&refused.detail))?;
-        let wanted = text(settings.user_claim.as_deref().unwrap_or(USERNAME_CLAIM));
+        let wanted = text(settings.user_claim.as_deref().unwrap_or(USERNAME_CLAIM)).unwrap_or(&id);
+        let parts = wanted
+            .split_once('@')
+            .filter(|(local, _)| options.drop_domain && !local.is_empty());
         let ttl_ms = settings.session_ttl_ms.unwrap_or_else(|| {
             // Validation has ensured that `exp` is a number.
             let ends_s = claims.get("exp").and_then(Value::as_f64).unwrap_or_default();
@@ -78,7 +110,7 @@ impl KnownIssuer {
             issuer: settings.issuer.clone(),
             sub: subject_of(claims, "sub").ok(),
             iss: text("iss").unwrap_or(&settings.issuer).to_owned(),
-            user: derive_user_name(wanted.unwrap_or(&id)),
+            user: derive_user_name(parts.map_or(wanted, |(local, _)| local)),
             subject,
             display_name: text(&settings.display_name_claim).and_then(display_name_of),
             avatar: text(&settings.picture_claim)
@@ -87,20 +119,63 @@ impl KnownIssuer {
             is_admin: options.admin.as_ref().map(|admin| admin.holds(claims)),
             is_guest: options.guests.condition().map(|guest| guest.holds(claims)),
             ttl_ms: ttl_ms.clamp(SESSION_TTL_MS_MIN, SESSION_TTL_MS_MAX),
+            sid: subject_of(claims, "sid").ok(),
+            address: address::linkable(claims, &options.link_imported),
+            lacks_address: !is_complete && !options.link_imported.is_empty() && address::stated(claims).is_none(),
+            rooms: (!options.rooms.is_empty()).then(|| self.read_rooms(claims, is_complete)),
         })
     }
 
-    /// Returns whether a claim is absent that decides who the person is, or what they may do.
+    fn read_rooms(&self, claims: &Claims, is_complete: bool) -> Rooms {
+        // Entra only refers to the groups of a person who has too many for a token.
+        let is_elsewhere = |claim: &str| {
+            claims
+                .get("_claim_names")
+                .is_some_and(|names| names.get(claim).is_some())
+                || (claim == "groups" && claims.contains_key("hasgroups"))
+        };
+        let results = self
+            .options
+            .rooms
+            .iter()
+            .map(|(_, condition)| match find(claims, &condition.claim) {
+                None if !is_complete || is_elsewhere(&condition.claim) => '?',
+                _ if condition.holds(claims) => 'y',
+                _ => 'n',
+            });
+        let (digest, results) = (self.digest_of_rooms(), results.collect::<String>());
+        if results.contains('?') {
+            tracing::warn!(
+                issuer = self.settings.issuer,
+                "an issuer did not send a person's groups, so their rooms stay"
+            );
+        }
+        Rooms { digest, results }
+    }
+
+    fn digest_of_rooms(&self) -> String {
+        let names: Vec<&str> = self.options.rooms.iter().map(|(room, _)| room.as_str()).collect();
+        hex_digest(&names)
+    }
+
+    /// Returns whether the node that read the token has the same rooms in its settings.
+    pub(crate) fn has_rooms_of(&self, person: &VerifiedToken) -> bool {
+        person
+            .rooms
+            .as_ref()
+            .is_none_or(|rooms| rooms.digest == self.digest_of_rooms())
+    }
+
+    /// Returns whether a claim is absent that decides who the person is, or that may restrict them.
     pub(crate) fn lacks_decisive_claim(&self, claims: &Claims) -> bool {
         let options = &self.options;
-        let conditions = options.require.iter().chain(&options.admin);
-        let conditions = conditions.chain(options.guests.condition());
+        let conditions = options.require.iter().chain(options.guests.condition());
         let mut wanted = conditions.map(|one| &one.claim).chain(&options.subject_claim);
         wanted.any(|claim| find(claims, claim).is_none())
     }
 
     /// Returns the command that signs the person in.
-    pub(crate) fn command(&self, person: VerifiedToken, token: TokenHash) -> SignInWithIssuer {
+    pub(crate) fn command(&self, person: VerifiedToken, token: TokenHash) -> SignInWithLogin {
         let identity = person.identity();
         // The token's own identity comes first, because that is the account which the person had without these settings.
         let mut earlier = Vec::new();
@@ -120,7 +195,7 @@ impl KnownIssuer {
             display_name: person.display_name,
             avatar: person.avatar,
         };
-        statement.creates_user = self.settings.create_users;
+        statement.creates_user = self.settings.create_users && !person.lacks_address;
         statement.creates_guest = self.options.guests == Guests::AllNew;
         statement.syncs_profile = self.options.sync_profile;
         statement.passwords = self.options.passwords;
@@ -128,7 +203,22 @@ impl KnownIssuer {
         let mut command = SignInWithIssuer::new(identity, statement, token, person.ttl_ms);
         command.earlier = earlier;
         command.push_ttl_ms = self.options.push_ttl_ms;
-        command
+        let results = person.rooms.map(|rooms| rooms.results).unwrap_or_default();
+        let told = self
+            .options
+            .rooms
+            .iter()
+            .zip(results.chars())
+            .filter(|(_, result)| *result != '?');
+        SignInWithLogin {
+            sign_in: Box::new(command),
+            address: person.address,
+            rooms: told.map(|((room, _), result)| (room.clone(), result == 'y')).collect(),
+            logins: match self.options.client {
+                Some(_) => self.logins(person.sub.as_deref(), person.sid.as_deref()),
+                None => Vec::new(),
+            },
+        }
     }
 }
 
@@ -169,7 +259,7 @@ fn has_any(value: &Value, wanted: &[String]) -> bool {
 }
 
 /// Returns a person's id. Some back ends send it as a number, which counts as its digits.
-fn subject_of(claims: &Claims, claim: &str) -> Result<String, Error> {
+pub(super) fn subject_of(claims: &Claims, claim: &str) -> Result<String, Error> {
     let subject = match find(claims, claim).ok_or_else(|| missing(claim))? {
         Value::String(text) => text.clone(),
         Value::Number(number) if !number.is_f64() => number.to_string(),

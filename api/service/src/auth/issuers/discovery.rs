@@ -30,6 +30,20 @@ pub fn discovery_url(issuer: &str) -> Result<String, String> {
     Ok(format!("{}{PATH}", issuer.trim_end_matches('/')))
 }
 
+/// Returns an addition to an error, if the document says that the issuer signs only with the client's secret.
+pub(super) fn signing_hint(bytes: &[u8]) -> Option<String> {
+    let document: Value = serde_json::from_slice(bytes).ok()?;
+    let algorithms = &document["id_token_signing_alg_values_supported"];
+    let is_hmac = |name: &Value| name.as_str().is_some_and(|name| name.starts_with("HS"));
+    let has_no_key = algorithms.as_array()?.iter().all(is_hmac);
+    has_no_key.then(|| {
+        format!(
+            "; the issuer signs only with {}: give it a signing key",
+            quote(algorithms)
+        )
+    })
+}
+
 impl Provider {
     pub(super) fn parse(bytes: &[u8], issuer: &str) -> Result<Self, String> {
         let document: Value = serde_json::from_slice(bytes).map_err(|_| "the discovery document is not JSON")?;

@@ -13,7 +13,7 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use super::KeySource;
-use super::discovery::Provider;
+use super::discovery::{Provider, signing_hint};
 use super::fetch::{self, BYTES_MAX as SET_BYTES_MAX, too_large};
 
 /// The maximum number of keys to try for a token that does not name its key.
@@ -168,11 +168,14 @@ impl CachedSet {
     }
 
     async fn fetch(&self) -> Result<Fetched, String> {
-        let mut provider = None;
+        let (mut provider, mut hint) = (None, String::new());
         let bytes = match (&self.source, &self.discovers) {
             (KeySource::Url(url), Some(issuer)) => {
-                let found = provider.insert(Provider::parse(&fetch::get(url).await?, issuer)?);
-                fetch::get(found.jwks_uri.as_str()).await?
+                let document = fetch::get(url).await?;
+                hint = signing_hint(&document).unwrap_or_default();
+                let explain = |why: String| format!("{why}{hint}");
+                let found = provider.insert(Provider::parse(&document, issuer).map_err(explain)?);
+                fetch::get(found.jwks_uri.as_str()).await.map_err(explain)?
             }
             (KeySource::Url(url), None) => fetch::get(url).await?,
             (KeySource::File(path), _) => read(path).await?,
@@ -181,8 +184,12 @@ impl CachedSet {
             }
         };
         // Omit the parser's message: it would quote the file, which may be a secret that was configured by mistake.
-        let keys = serde_json::from_slice(&secret::decoded(&bytes))
-            .map_err(|error| format!("the content is not a JSON Web Key Set (error at line {})", error.line()))?;
+        let keys = serde_json::from_slice(&secret::decoded(&bytes)).map_err(|error| {
+            format!(
+                "the content is not a JSON Web Key Set (error at line {}){hint}",
+                error.line()
+            )
+        })?;
         Ok(Fetched { keys, provider })
     }
 }

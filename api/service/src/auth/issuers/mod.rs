@@ -4,10 +4,12 @@
 //! signature, and `claims` reads who the person is. The state machine maps the identity to a user
 //! ([`quorate_state_machine::accounts::issuers`]).
 
+mod address;
 mod claims;
 pub(super) mod discovery;
 pub(super) mod fetch;
 mod keys;
+pub(super) mod logout;
 mod options;
 
 use std::collections::BTreeMap;
@@ -120,6 +122,9 @@ impl Issuers {
             ));
         }
         let claims = issuer.decode(jwt, deadline).await?;
+        if logout::is_logout(&claims) {
+            return Err(unauthenticated("a logout token signs nobody in"));
+        }
         let audience_claim = issuer.options.audience_claim.as_deref().unwrap_or("aud");
         check_audience(&claims, audience_claim, &issuer.settings.audience)?;
         issuer.read(&claims, SystemTime::now())
@@ -149,6 +154,11 @@ impl KnownIssuer {
 
     /// Returns the claims of a token, if this issuer has signed it and it is valid now. It does not check the audience.
     pub(super) async fn decode(&self, jwt: &str, deadline: Instant) -> Result<Claims, Error> {
+        self.decode_with(jwt, &["exp", "iss"], deadline).await
+    }
+
+    /// Like [`Self::decode`], with other claims that the token must have.
+    pub(super) async fn decode_with(&self, jwt: &str, required: &[&str], deadline: Instant) -> Result<Claims, Error> {
         let header = decode_header(jwt).map_err(|error| invalid_token(&error))?;
         if !self.settings.algorithms.contains(&header.alg) {
             let why = format!(
@@ -162,7 +172,7 @@ impl KnownIssuer {
         validation.validate_nbf = true;
         validation.validate_aud = false;
         validation.set_issuer(&self.names().collect::<Vec<_>>());
-        validation.set_required_spec_claims(&["exp", "iss"]);
+        validation.set_required_spec_claims(required);
 
         let fitting = self.keys.matching(&header, deadline).await;
         let kid = quote(&header.kid.into());

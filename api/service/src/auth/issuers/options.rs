@@ -24,6 +24,15 @@ pub struct IssuerOptions {
     pub push_ttl_ms: u64,
     /// If set, the issuer's key source must be its [`super::discovery_url`].
     pub client: Option<OpenIdClient>,
+    /// The domains whose verified addresses link to imported accounts.
+    #[doc(hidden)]
+    pub link_imported: Vec<String>,
+    /// Whether a new user's name ends before its `@`.
+    #[doc(hidden)]
+    pub drop_domain: bool,
+    /// Rooms, each with the condition for being a member.
+    #[doc(hidden)]
+    pub rooms: Vec<(String, Condition)>,
 }
 
 impl Default for IssuerOptions {
@@ -39,6 +48,9 @@ impl Default for IssuerOptions {
             passwords: true,
             push_ttl_ms: 0,
             client: None,
+            link_imported: Vec::new(),
+            drop_domain: false,
+            rooms: Vec::new(),
         }
     }
 }

@@ -5,7 +5,8 @@ use std::path::Path;
 use quorate_client::secret;
 use quorate_service::auth::issuers::{Condition, Guests, IssuerOptions, OpenIdClient};
 use quorate_state_machine::accounts::issuers::EARLIER_IDENTITIES_MAX;
-use quorate_state_machine::fields;
+use quorate_state_machine::accounts::issuers::login::ROOMS_MAX;
+use quorate_state_machine::{fields, names};
 use serde::Deserialize;
 
 use super::{IssuerSettings, OneOrMore, ttl};
@@ -63,6 +64,27 @@ pub(super) fn parse(settings: &IssuerSettings) -> Result<IssuerOptions, String> 
     options.passwords = settings.passwords.unwrap_or(options.passwords);
     options.push_ttl_ms = settings.push_ttl.as_ref().map_or(Ok(0), |text| ttl("push_ttl", text))?;
     options.client = client(settings)?;
+    options.drop_domain = settings.drop_domain.unwrap_or_default();
+    options.link_imported = settings
+        .link_imported
+        .as_ref()
+        .map(OneOrMore::to_vec)
+        .unwrap_or_default();
+    let is_label = |label: &str| !label.is_empty() && label.chars().all(|c| c.is_alphanumeric() || c == '-');
+    if let Some(other) = options
+        .link_imported
+        .iter()
+        .find(|domain| !domain.split('.').all(is_label))
+    {
+        return Err(format!("link_imported: {other:?} is not a domain, such as example.org"));
+    }
+    if settings.rooms.len() > ROOMS_MAX {
+        return Err(format!("rooms: an issuer may have at most {ROOMS_MAX}"));
+    }
+    for (room, test) in &settings.rooms {
+        names::check("room", room).map_err(|refused| format!("rooms: {room:?}: {}", refused.detail))?;
+        options.rooms.push((room.clone(), condition("rooms", test)?));
+    }
     Ok(options)
 }
 
@@ -106,6 +128,9 @@ fn client(settings: &IssuerSettings) -> Result<Option<OpenIdClient>, String> {
         .map_or_else(|| vec!["profile".to_owned()], OneOrMore::to_vec);
     let scopes = scopes.iter().flat_map(|text| text.split_whitespace());
     client.scopes = scopes.filter(|scope| *scope != "openid").map(str::to_owned).collect();
+    if settings.link_imported.is_some() && !client.scopes.iter().any(|scope| scope == "email") {
+        client.scopes.push("email".to_owned());
+    }
     let missing = "client_id needs client_secret_file: register the cluster as a confidential web application";
     let path = settings.client_secret_file.as_ref().ok_or(missing)?;
     client.secret = read_secret(path).map_err(|why| format!("client_secret_file: {why}"))?;

@@ -1,0 +1,89 @@
+//! Exchanges an issuer's code for its tokens. It reads only the fields that the nodes need, because issuers differ in
+//! the types of the others.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use http::{StatusCode, header};
+use oauth2::url::form_urlencoded::{Serializer, byte_serialize};
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::auth::issuers::discovery::Provider;
+use crate::auth::issuers::{OpenIdClient, fetch, quote};
+
+#[derive(Deserialize)]
+pub(super) struct Tokens {
+    pub(super) access_token: String,
+    pub(super) id_token: String,
+}
+
+/// A way to send the client's secret.
+#[derive(PartialEq)]
+enum Secret {
+    Basic(String),
+    InBody,
+}
+
+/// Tries each way to send the secret, because issuers announce ways that they do not accept of every client.
+pub(super) async fn tokens(
+    provider: &Provider,
+    client: &OpenIdClient,
+    fields: &[(&str, &str)],
+) -> Result<Tokens, String> {
+    let mut refusal = None;
+    for way in ways(provider, client) {
+        let answer = fetch::send(request(provider, client, fields, way)?).await?;
+        let status = answer.status();
+        let body: Value = serde_json::from_slice(answer.body()).unwrap_or_default();
+        if status.is_success() && body["error"].is_null() {
+            // The parser's message may quote a token.
+            return serde_json::from_value(body)
+                .map_err(|_| "its answer has no ID token or no access token".to_owned());
+        }
+        let why = format!(
+            "{status}: {} {}",
+            quote(&body["error"]),
+            quote(&body["error_description"])
+        );
+        if body["error"] == "invalid_grant" || status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS {
+            return Err(refusal.unwrap_or(why));
+        }
+        refusal = refusal.or(Some(why));
+    }
+    Err(refusal.unwrap_or_default())
+}
+
+fn ways(provider: &Provider, client: &OpenIdClient) -> Vec<Secret> {
+    // RFC 6749, section 2.3.1, asks for this encoding, but some issuers do not decode it.
+    let encode = |text: &str| byte_serialize(text.as_bytes()).collect::<String>();
+    let encoded = Secret::Basic(format!("{}:{}", encode(&client.id), encode(&client.secret)));
+    let plain = Secret::Basic(format!("{}:{}", client.id, client.secret));
+    let mut ways = vec![encoded, plain];
+    ways.dedup();
+    ways.insert(usize::from(!provider.wants_secret_in_body), Secret::InBody);
+    ways
+}
+
+fn request(
+    provider: &Provider,
+    client: &OpenIdClient,
+    fields: &[(&str, &str)],
+    way: Secret,
+) -> Result<reqwest::Request, String> {
+    let mut request = http::Request::post(provider.token_endpoint.as_str())
+        .header(header::ACCEPT, "application/json")
+        .header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
+    let mut form = Serializer::new(String::new());
+    form.extend_pairs(fields);
+    match way {
+        Secret::Basic(pair) => {
+            request = request.header(header::AUTHORIZATION, format!("Basic {}", STANDARD.encode(pair)))
+        }
+        Secret::InBody => {
+            form.append_pair("client_id", &client.id)
+                .append_pair("client_secret", &client.secret);
+        }
+    }
+    let request = request.body(form.finish()).map_err(|error| error.to_string())?;
+    reqwest::Request::try_from(request).map_err(|error| error.to_string())
+}
