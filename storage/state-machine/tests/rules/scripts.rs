@@ -90,6 +90,7 @@ scripts! {
     identities
     incoming
     issuers
+    issuer_logins
     journal
     keeping
     lock_replays
