@@ -7,8 +7,8 @@ use clap::Subcommand;
 use crate::accounts::{factors, keys, login, notify, policy, sessions, user};
 use crate::bus::{changes, consumer, elect, hook, lock, record, service, txn};
 use crate::chat::{
-    check, edit, export, file, history, inbox, moderation, pins, reactions, receipts, redact, revisions, room, search,
-    send, tail, threads,
+    check, edit, export, file, history, inbox, mentions, moderation, pins, reactions, receipts, redact, revisions,
+    room, search, send, tail, threads,
 };
 use crate::cluster::{doctor, enforcement, matrix, status};
 use crate::global::{DEFAULT_TIMEOUT, Global, UNATTENDED_TIMEOUT, block_on};
@@ -27,6 +27,8 @@ pub enum ClientCommand {
     Tail(tail::Tail),
     /// List your rooms with their unread counts, most recently active first
     Inbox(inbox::Inbox),
+    /// List your mentions or threads in all rooms
+    Mentions(mentions::Mentions),
     /// Search messages for words
     Search(search::Search),
     /// Upload and download files, and create download links
@@ -83,6 +85,9 @@ pub enum ClientCommand {
     /// Create, show, list, update and delete users
     #[command(subcommand)]
     User(user::User),
+    /// Manage groups of users, which one name mentions together
+    #[command(subcommand)]
+    Group(mentions::Group),
     /// Invite and ban users, redact all of a user's messages, and file and handle reports
     #[command(subcommand)]
     Moderate(moderation::Moderate),
@@ -198,6 +203,8 @@ impl ClientCommand {
             Self::Receipts(receipts) => block_on(receipts.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::History(history) => block_on(history.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Search(search) => block_on(search.run(global.client(DEFAULT_TIMEOUT)?, output)),
+            Self::Mentions(mentions) => block_on(mentions.run(global.client(DEFAULT_TIMEOUT)?, output)),
+            Self::Group(group) => block_on(group.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Inbox(inbox) => block_on(inbox.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Tail(tail) => block_on(tail.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Lock(lock) => {

@@ -73,6 +73,13 @@ pub(crate) fn user_role(role: UserRole) -> wire::UserRole {
     }
 }
 
+pub(crate) fn room_level(wants_all: bool) -> wire::NotificationLevel {
+    match wants_all {
+        true => wire::NotificationLevel::All,
+        false => wire::NotificationLevel::Mentions,
+    }
+}
+
 pub(crate) fn summary(summary: Summary) -> Object {
     room(summary.room)
         .field("role", &json::role(summary.role))
@@ -83,6 +90,8 @@ pub(crate) fn summary(summary: Summary) -> Object {
         .field("mentions", &summary.unread.mentions)
         .field("thread_unread", &summary.unread.thread_unread)
         .field("thread_mentions", &summary.unread.thread_mentions)
+        .optional("edit_mentions", std::num::NonZero::new(summary.unread.edit_mentions))
+        .optional("level", summary.unread.wants_all.map(room_level))
         .optional("muted", summary.unread.muted.then_some(true))
 }
 

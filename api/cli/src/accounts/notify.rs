@@ -79,6 +79,14 @@ pub enum Notify {
         #[arg(long, conflicts_with_all = ["quiet", "time_zone"])]
         no_quiet: bool,
     },
+    /// Choose which messages of one room notify you
+    Room {
+        /// Name of the room
+        room: String,
+        /// With `default`, the level of `notify settings` applies
+        #[arg(value_parser = ["all", "mentions", "nothing", "default"])]
+        level: String,
+    },
     /// Print the public key that browsers need to create a Web Push subscription
     Key,
     /// Store and test the credentials for Firebase and Apple (for admins)
@@ -141,6 +149,14 @@ impl Notify {
                     client.put_notification_settings(&settings).await?;
                 }
                 output.value(&settings, || describe_settings(&settings))
+            }
+            Notify::Room { room, level } => {
+                client
+                    .put_room_level(&room, NotificationLevel::try_from(level.clone()).ok())
+                    .await?;
+                output.value(&json!({ "room": room, "level": level }), || {
+                    format!("the level of {room} is {level}")
+                })
             }
             Notify::App(apps) => Box::pin(apps.run(client, output)).await,
             Notify::Key => {

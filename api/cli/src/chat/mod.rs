@@ -6,6 +6,8 @@ pub mod export;
 pub mod file;
 pub mod history;
 pub mod inbox;
+#[doc(hidden)]
+pub mod mentions;
 pub mod moderation;
 pub mod pins;
 pub mod reactions;

@@ -59,13 +59,28 @@ pub struct Send {
     /// Mention everybody in the room (owners and moderators only)
     #[arg(long, conflicts_with = "mention")]
     mention_room: bool,
+    /// Mention a member in any letter case, a group, or `here` for those who are online; may be repeated. Warns of those
+    /// whom it does not reach
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["mention", "mention_room"])]
+    notify: Vec<String>,
     /// Kind of message, such as text, action or notice [default: text]
     #[arg(long)]
     kind: Option<String>,
 }
 
 impl Send {
-    pub async fn run(self, client: Client, key: Option<String>, output: &Output) -> Result<(), Failure> {
+    pub async fn run(mut self, client: Client, key: Option<String>, output: &Output) -> Result<(), Failure> {
+        if !self.notify.is_empty() {
+            let found = client.look_up_mentions(&self.room, &self.notify).await?;
+            let mut missed = [found.unknown, found.absent].concat();
+            missed.extend((found.omitted > 0).then(|| format!("{} members over the limit", found.omitted)));
+            if !missed.is_empty() {
+                output.warn("not_notified", &format!("not notified: {}", missed.join(", ")));
+            } else if found.mentions.is_empty() {
+                output.warn("not_notified", "the names mean nobody else in the room");
+            }
+            self.mention = found.mentions;
+        }
         let text = self.text.clone().unwrap_or_default();
         if !self.file.is_empty() || !self.file_id.is_empty() {
             return show(&self.with_files(&client, text, key).await?, output);

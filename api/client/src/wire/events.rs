@@ -168,6 +168,12 @@ pub struct ReadEvent {
     pub mentions: u64,
     pub thread_unread: u64,
     pub thread_mentions: u64,
+    /// The number of read messages in which an edit has since mentioned the caller. A read receipt clears it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub edit_mentions: Option<u64>,
+    /// The caller's notification level for this room, if one is set. `muted` overrides it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub level: Option<crate::wire::NotificationLevel>,
     /// The seq up to which `unread` and `mentions` are counted.
     #[schemars(with = "schema::Seq")]
     pub last_seq: u64,

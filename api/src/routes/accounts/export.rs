@@ -18,6 +18,7 @@ use quorate_state_machine::accounts::bot_keys::ListKeys;
 use quorate_state_machine::accounts::export::{AsUser, ListMade, Made, MadeItem, MadePage};
 use quorate_state_machine::accounts::factors::GetFactors;
 use quorate_state_machine::chat::files::File;
+use quorate_state_machine::chat::mentions::groups::ListUserGroups;
 use quorate_state_machine::chat::push::{GetNotifications, ListDevices};
 use quorate_state_machine::feeds::audit::{AuditAction, AuditDetail};
 use quorate_state_machine::matrix::{GetMatrix, ListMatrixData, MatrixData};
@@ -224,6 +225,11 @@ impl Export {
         let blocked = blocked.map(|(user, at_ms)| json!({"user": user, "at": format_ms(at_ms)}));
         let invitations = self.ask(ListInvitations)?.into_iter();
         let invitations = invitations.map(|it| json!({"room": it.room, "at": format_ms(it.at_ms)}));
+        let groups = self.ask(ListUserGroups)?.into_iter();
+        let groups: Vec<_> = groups
+            .filter(|it| it.members.contains(&name))
+            .map(|it| it.group)
+            .collect();
         let devices: Vec<_> = self
             .ask(ListDevices)?
             .into_iter()
@@ -237,6 +243,7 @@ impl Export {
             .list("keys", self.ask(ListKeys::new(name))?.iter().map(keys::render))
             .field("blocked", &blocked.collect::<Value>())
             .field("invitations", &invitations.collect::<Value>())
+            .field("groups", &groups)
             .field("devices", &devices)
             .field(
                 "notifications",

@@ -5,6 +5,7 @@ mod checks;
 mod edits;
 mod files;
 mod members;
+mod mentions;
 mod messages;
 mod moderation;
 pub(super) mod name_search;
@@ -37,6 +38,7 @@ pub(super) fn routes(mut table: Table) -> Table {
     table = reactions::routes(table);
     table = pins::routes(table);
     table = threads::routes(table);
+    table = mentions::routes(table);
     table = moderation::routes(table);
     table = reports::routes(table);
     table = checks::routes(table);

@@ -130,7 +130,7 @@ async fn set_following(call: Call, following: bool) -> Result<Response, Problem>
 }
 
 /// Renders a thread as the JSON of a [`wire::Thread`].
-fn render(thread: Thread) -> Object {
+pub(super) fn render(thread: Thread) -> Object {
     Object::default()
         .object("message", message::message(thread.message))
         .field("replies", &thread.replies)

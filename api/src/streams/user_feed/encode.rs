@@ -109,11 +109,19 @@ pub(crate) fn encode(feed_event: FeedEvent) -> Option<EncodedEvent> {
                 muted,
                 thread_unread,
                 thread_mentions,
+                edit_mentions,
+                wants_all,
             } = unread;
-            let counted = serde_json::json!({
+            let mut counted = serde_json::json!({
                 "room": room, "rev": rev, "read": read.0, "unread": unread, "mentions": mentions, "last_seq": last_seq.0,
                 "muted": muted, "thread_unread": thread_unread, "thread_mentions": thread_mentions
             });
+            if edit_mentions > 0 {
+                counted["edit_mentions"] = edit_mentions.into();
+            }
+            if let Some(wants_all) = wants_all {
+                counted["level"] = serde_json::json!(crate::render::views::room_level(wants_all));
+            }
             ("read", sse::json(&counted))
         }
         FeedEventBody::Own(PrivateEvent::Left { room }) => return Some(left(&room, position.revision, position)),

@@ -2,6 +2,7 @@
 
 mod edits;
 mod entities;
+mod mentions;
 mod message_cache;
 mod messages;
 mod names;

@@ -173,6 +173,7 @@ impl Fixture {
         }
         send_ok(&node, "ann", "GET", "/v1/push/key", Value::Null).await;
         node.replica.apply_as_root(["ios", "keyless"].map(app_without_key));
+        send_ok(&node, "", "PUT", "/v1/user-groups/design", json!({"members": ["bob"]})).await;
 
         for user in ["ann", "chief"] {
             let identity = json!({"issuer": identities::ISSUER, "subject": user});

@@ -135,6 +135,9 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
         ("POST", "/v1/users/{user}/sessions" | "/v1/users/{user}/password-reset", "conflict") => {
             Some("only below cluster version 4")
         }
+        (_, "/v1/user-groups/{group}" | "/v1/rooms/{room}/notifications", "conflict") => {
+            Some("only below cluster version 6, or at a limit")
+        }
         ("PUT", "/v1/push/apps/{app}", "not_found") => Some("a missing app is created"),
         (_, "/v1/push/apps/{app}", "conflict") => Some("only below cluster version 6, or at a limit"),
         (_, "/v1/push/key" | "/v1/me/notifications", "conflict")

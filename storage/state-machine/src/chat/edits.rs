@@ -307,8 +307,7 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: UpdateMessage) -> Result
     if let Some(called) = called {
         let thread = row.thread.0;
         let site = MessageLocation { room, thread, seq };
-        mentions::remove_all(context, site, row.mentions.0.as_deref())?;
-        mentions::add_to_existing(context, site, row.sender, &called);
+        mentions::edited::replace(context, site, &row, &called)?;
         threads::follow_on_edit(context, (room, seq), &row, &called.users)?;
         row.mentions = Since(called.text);
     }

@@ -415,6 +415,9 @@ pub(crate) fn new_member_row<V: View>(
         receipt_rev: Since(Revision(0)),
         is_hidden: Since(false),
         first_joined_rev: Since(None),
+        wants_all: Since(None),
+        level_rev: Since(Revision(0)),
+        has_edit_mentions: Since(false),
     }
 }
 
@@ -495,16 +498,21 @@ pub(crate) fn end_membership<V: View>(
 }
 
 pub(crate) fn delete_mentions<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
+    context.delete_if_any(&KeyGroup::of::<at::EditMention>((room, user)))?;
+    context.delete_if_any(&KeyGroup::of::<at::ReadMention>((room, user)))?;
     context.delete_if_any(&KeyGroup::of::<at::Mention>((room, user)))?;
     context.delete_if_any(&KeyGroup::of::<at::ThreadMention>((room, user)))
 }
 
-/// Deletes which threads a former member follows, and how far the member has read them.
+/// Deletes what a former member follows in a room, and how far the member has read its threads.
 pub(crate) fn delete_thread_positions<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
     user: UserId,
 ) -> Result<(), Fatal> {
+    if context.read().row(at::Listener { room, user })?.is_some() {
+        context.delete(at::Listener { room, user });
+    }
     context.delete_if_any(&KeyGroup::of::<at::Follow>((room, user)))?;
     context.delete_if_any(&KeyGroup::of::<at::ThreadRead>((room, user)))
 }

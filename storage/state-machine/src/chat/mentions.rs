@@ -1,6 +1,14 @@
 //! Mentions of users in messages. Each mention has a row, so unread mentions can be counted without reading the
 //! messages. A mention of the whole room is a single row.
 
+pub(crate) mod edited;
+#[doc(hidden)]
+pub mod groups;
+#[doc(hidden)]
+pub mod inbox;
+#[doc(hidden)]
+pub mod lookup;
+
 use crate::access::roles::RoomAccess;
 use crate::accounts::{self, blocks};
 use crate::engine::prelude::*;
@@ -11,6 +19,9 @@ use crate::names;
 pub const MENTIONS_MAX: usize = 50;
 /// A user's unread mentions in a room are counted up to this limit.
 pub const MENTIONS_COUNTED_MAX: usize = 100;
+
+/// The cluster version that brings groups, levels of rooms, notifying edits, and read mentions of threads.
+pub(crate) const INBOX: u32 = 6;
 
 /// The stored marker for a mention of the whole room. No name can contain this character.
 const WHOLE_ROOM: &str = "/";
@@ -116,6 +127,10 @@ pub struct MentionRow {}
 /// Like `MentionRow`, but keyed by thread. Only replies in a thread have one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ThreadMentionRow {}
+
+/// Replaces both rows once the reply is read. It is listed, but not counted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct ReadMentionRow {}
 
 /// The location of a message.
 #[derive(Debug, Clone, Copy)]
@@ -236,7 +251,7 @@ pub(crate) fn put<V: View>(
 
 /// Like `put`, for an existing message. Also records in the journal of changes that the users' unread counts have
 /// changed.
-pub(crate) fn add_to_existing<V: View>(
+fn add_to_existing<V: View>(
     context: &mut Context<'_, V>,
     site: MessageLocation,
     sender: UserId,
@@ -259,6 +274,8 @@ pub(crate) fn remove_all<V: View>(
         if context.read().row(at::Mention { room, user, seq })?.is_some() {
             delete(context, site, user);
             touch_unread(context, site, user);
+        } else if context.version >= INBOX && site.thread.is_some() {
+            context.delete(at::ReadMention { room, user, seq });
         }
     }
     delete_retained(context, site, kept)
@@ -286,6 +303,19 @@ pub(crate) fn delete<V: View>(context: &mut Context<'_, V>, site: MessageLocatio
     context.delete(at::Mention { room, user, seq });
     if let Some(key) = site.thread_key(user, context.version) {
         context.delete(key);
+    }
+    if context.version >= INBOX {
+        context.delete(at::EditMention { room, user, seq });
+        context.delete(at::ReadMention { room, user, seq });
+    }
+}
+
+/// Stops counting the mention in a reply that the user has read.
+pub(crate) fn mark_read<V: View>(context: &mut Context<'_, V>, site: MessageLocation, user: UserId) {
+    let MessageLocation { room, seq, .. } = site;
+    delete(context, site, user);
+    if context.version >= INBOX {
+        context.put(at::ReadMention { room, user, seq }, &ReadMentionRow {});
     }
 }
 

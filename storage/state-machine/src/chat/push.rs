@@ -17,6 +17,8 @@ mod claims;
 mod devices;
 mod due;
 mod key;
+#[doc(hidden)]
+pub mod levels;
 mod outbox;
 mod settings;
 

@@ -77,6 +77,12 @@ pub struct Unread {
     pub thread_unread: u64,
     /// The number of replies that mention the member and are unread in their thread, with the limit of `mentions`.
     pub thread_mentions: u64,
+    /// The number of messages in which an edit has mentioned the member after the member read them.
+    #[doc(hidden)]
+    pub edit_mentions: u64,
+    /// The member's level for the room: all messages, or mentions.
+    #[doc(hidden)]
+    pub wants_all: Option<bool>,
 }
 
 /// A query that calls [`unread`] more often than this may take long. One call reads up to about 2,000 rows for a member
@@ -109,6 +115,8 @@ pub(crate) fn unread<V: View + ?Sized>(
         mentions,
         last_seq: tail.last_seq,
         muted: member.muted.0,
+        edit_mentions: mentions::edited::unseen(read, room, member)?.len() as u64,
+        wants_all: member.wants_all.0,
         thread_unread,
         thread_mentions,
     })
@@ -264,7 +272,10 @@ fn put<V: View>(context: &mut Context<'_, V>, receipt: Receipt, where_possible: 
     }
     let now = ReadState::of(&tail, &member);
     let (to, delivered) = (receipt.read.unwrap_or_default(), receipt.delivered.unwrap_or_default());
-    if to <= now.read && delivered <= now.delivered {
+    if member.has_edit_mentions.0 && to >= now.read {
+        member.has_edit_mentions = Since(false);
+        context.delete_if_any(&KeyGroup::of::<at::EditMention>((room, member.user)))?;
+    } else if to <= now.read && delivered <= now.delivered {
         return Ok(());
     }
     if to > now.read {

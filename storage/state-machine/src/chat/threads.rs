@@ -19,7 +19,7 @@ use self::trimming::RemovedRoot;
 pub(crate) use self::trimming::trim;
 pub use self::unread::ListUnreadThreads;
 use self::unread::{Progress, unread_mentions_in};
-pub(crate) use self::unread::{unread_mentions, unread_replies};
+pub(crate) use self::unread::{followed, unread_mentions, unread_replies};
 use crate::access::content::ContentReader;
 use crate::access::stays::History;
 use crate::chat::history::StoredPage;
@@ -240,7 +240,7 @@ pub(crate) fn readable_replies<V: View + ?Sized>(
     Ok((count, last_seq))
 }
 
-fn render<V: View + ?Sized>(
+pub(crate) fn render<V: View + ?Sized>(
     content @ ContentReader { read, history }: &ContentReader<'_, V>,
     room: RoomId,
     name: &str,

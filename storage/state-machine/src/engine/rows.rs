@@ -314,6 +314,12 @@ pub(crate) struct MemberRow {
     pub(crate) is_hidden: Since<5, bool>,
     /// The original `joined_rev` of a membership that has come back after a deletion.
     pub(crate) first_joined_rev: Since<6, Option<Revision>>,
+    /// The member's level for the room: all messages, or mentions. `None` leaves it to the user's settings.
+    pub(crate) wants_all: Since<6, Option<bool>>,
+    /// The revision in which the member chose that level.
+    pub(crate) level_rev: Since<6, Revision>,
+    /// Whether the member may have `EditMention` rows.
+    pub(crate) has_edit_mentions: Since<6, bool>,
 }
 
 impl MemberRow {

@@ -116,6 +116,10 @@ actions! {
     DeletePushApp = "push_app.delete";
     #[doc(hidden)]
     MarkImported = "user.import";
+    #[doc(hidden)]
+    PutUserGroup = "user_group.put";
+    #[doc(hidden)]
+    DeleteUserGroup = "user_group.delete";
 }
 
 impl AuditAction {

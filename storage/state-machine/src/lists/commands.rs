@@ -39,12 +39,14 @@ use crate::chat::files::{AddFile, DeleteFile, File, SweepFiles};
 use crate::chat::history::hidden::HideHistory;
 use crate::chat::invitations::Invite;
 use crate::chat::members::{MuteRoom, PutMember, RemoveMember};
+use crate::chat::mentions::groups::PutUserGroup;
 use crate::chat::messages::SendMessages;
 use crate::chat::pins::PinMessage;
 use crate::chat::posting::UpdatePosting;
 use crate::chat::push::apps::PutPushApp;
 use crate::chat::push::calls::ClaimCalls;
 use crate::chat::push::channels::RegisterChannel;
+use crate::chat::push::levels::PutRoomLevel;
 use crate::chat::push::{
     ClaimDue, ClaimIntoOutbox, ForgetDevice, KeepPushKey, PutDevice, PutNotifications, RegisterDevice, SettleOutbox,
 };
@@ -395,6 +397,10 @@ commands! {
     SignInWithLogin -> SessionCreated, once;
     #[doc(hidden)]
     EndLogins -> Changed, once;
+    #[doc(hidden)]
+    PutRoomLevel -> Changed, keyed;
+    #[doc(hidden)]
+    PutUserGroup -> Changed, keyed;
 }
 
 impl Command {

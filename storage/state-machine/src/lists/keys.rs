@@ -56,10 +56,13 @@ use crate::chat::files::{
     UsageRow,
 };
 use crate::chat::invitations::{InvitationRow, UserInvitationRow};
-use crate::chat::mentions::{MentionRow, ThreadMentionRow};
+use crate::chat::mentions::edited::{EditMentionRow, EverMentionedRow};
+use crate::chat::mentions::groups::UserGroupRow;
+use crate::chat::mentions::{MentionRow, ReadMentionRow, ThreadMentionRow};
 use crate::chat::pins::PinRow;
 use crate::chat::posting::LastSentRow;
 use crate::chat::push::apps::PushAppRow;
+use crate::chat::push::levels::ListenerRow;
 use crate::chat::push::{
     AddressBackfillRow, AddressRow, DevicesRow, ImportedReplyRow, NotifierRow, NotifyAllRow, OutboxRow, OutboxSizeRow,
     PushKeyRow, PushSettingsRow,
@@ -494,6 +497,21 @@ keys! {
     Follow { room: RoomId, user: UserId, thread: Seq } = 0x3e, FollowRow = 230, Room;
     /// The reverse index of `Follow`. It outlives the membership until the thread is removed.
     Follower { room: RoomId, thread: Seq, user: UserId } = 0x3f, FollowerRow = 231, Room;
+    /// A reply that mentions the member, who has read it.
+    #[doc(hidden)]
+    ReadMention { room: RoomId, user: UserId, seq: Seq } = 0xa5, ReadMentionRow = 15, Room;
+    /// A mention that an edit added to a message that the member had read. The next read receipt deletes it.
+    #[doc(hidden)]
+    EditMention { room: RoomId, user: UserId, seq: Seq } = 0xa6, EditMentionRow = 15, Room;
+    /// All whom a message has mentioned, once an edit has changed its mentions.
+    #[doc(hidden)]
+    EverMentioned { room: RoomId, seq: Seq } = 0xa7, EverMentionedRow = 15, Message;
+    /// A member who has chosen to be notified of all messages of the room.
+    #[doc(hidden)]
+    Listener { room: RoomId, user: UserId } = 0xa8, ListenerRow = 15, Room;
+    /// A group of users.
+    #[doc(hidden)]
+    UserGroup<'a> { name: &'a str } = 0xa9, UserGroupRow = 15, Nothing;
     /// A block of messages of a thread that are not unread for anybody. Thread 0 stands for the room's conversation.
     Uncounted { room: RoomId, thread: Seq, block: u64 } = 0x2f, UncountedRow = 232, Room;
 

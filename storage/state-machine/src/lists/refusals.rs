@@ -443,6 +443,8 @@ pub enum PrivilegedAction {
     Enforcement,
     #[doc(hidden)]
     PushApps,
+    #[doc(hidden)]
+    UserGroups,
 }
 
 impl Refusal {
@@ -871,6 +873,7 @@ impl PrivilegedAction {
             }
             PrivilegedAction::Backups => "only root may schedule backups, and only admins and root see the schedule",
             PrivilegedAction::Enforcement => "only admins and root may see and change whether accounts are required",
+            PrivilegedAction::UserGroups => "only admins and root may change groups of users",
             PrivilegedAction::PushApps => "only admins and root may see, change or test the apps for phones",
             PrivilegedAction::Undo => "only admins and root may see and undo deletions",
             PrivilegedAction::EraseDisks => "only admins and root may erase deleted data from the disks",

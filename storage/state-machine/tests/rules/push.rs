@@ -117,6 +117,38 @@ fn a_count_that_may_have_fallen_is_found_only_for_users_with_a_phone() {
     }
 }
 
+#[test]
+fn an_edit_notifies_once_and_the_level_of_a_room_replaces_that_of_the_user() {
+    for (lines, expected) in [
+        ("send tea a; edit tea 1 b mentions=u0", 1),
+        ("send tea a; @u0 receipts tea read=1; edit tea 1 b mentions=u0", 1),
+        ("send tea a; edit tea 1 b mentions=u0; @u0 receipts tea read=1", 0),
+        (
+            "send tea a; send tea b thread=1; @u0 receipts tea read=2; edit tea 2 c mentions=u0",
+            1,
+        ),
+        ("send tea a mentions=u0; edit tea 1 b mentions=u0,u1", 1),
+        (
+            "send tea a; edit tea 1 b mentions=u0; edit tea 1 c mentions=u1; edit tea 1 d mentions=u0",
+            1,
+        ),
+        ("send tea a; @u0 PutRoomLevel tea Some true; send tea b", 1),
+        ("@u0 PutRoomLevel tea Some true; @u0 mute tea; send tea a", 0),
+        (
+            "@u0 PutRoomLevel tea Some true; remove-member tea u0; put-member tea u0; send tea a",
+            0,
+        ),
+        (
+            "@u0 push-level all; @u0 PutRoomLevel tea Some false; send tea a; send tea b mentions=u0",
+            1,
+        ),
+    ] {
+        let script = format!("raise-version 6; @u0 push-level mentions; @u1 mute tea; {lines}");
+        let world = listening(2, &script.replace("; ", "\n"));
+        assert_eq!(find(&world).unwrap().due.len(), expected, "{lines}");
+    }
+}
+
 /// Returns the whole outbox.
 fn outbox(world: &World) -> Vec<OutboxEntry> {
     let mut all: Vec<OutboxEntry> = Vec::new();

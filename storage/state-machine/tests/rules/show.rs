@@ -197,6 +197,7 @@ fn unread(unread: &Unread) -> String {
         muted,
         thread_unread,
         thread_mentions,
+        ..
     } = unread;
     let muted = if *muted { " muted" } else { "" };
     let threads = match thread_unread + thread_mentions {

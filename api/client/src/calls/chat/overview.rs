@@ -42,6 +42,12 @@ pub struct Summary {
     /// The number of replies that mention the caller and are unread in their thread, counted up to 100.
     #[serde(default)]
     pub thread_mentions: u64,
+    /// The number of read messages in which an edit has since mentioned the caller. A read receipt clears it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub edit_mentions: Option<u64>,
+    /// The caller's notification level for this room, if one is set. `muted` overrides it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub level: Option<crate::wire::NotificationLevel>,
     /// Whether the caller has turned off notifications for this room.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub muted: bool,

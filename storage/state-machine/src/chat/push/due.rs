@@ -6,11 +6,12 @@ use std::collections::btree_map::Entry;
 
 use super::calls::LatestCalls;
 use super::devices::Endpoints;
-use super::{NotifyLevel, PushCursor, QuietHours, Target, check_root, has_devices};
+use super::{NotifyLevel, PushCursor, QuietHours, Target, check_root, has_devices, levels};
 use crate::access::stays::History;
 use crate::accounts::blocks;
 use crate::accounts::devices::Channel;
 use crate::chat::calls::{self, CallRow, KIND_CALL};
+use crate::chat::mentions::edited::EverMentionedRow;
 use crate::chat::messages::KIND_SYSTEM;
 use crate::chat::receipts::{ReadState, is_counted};
 use crate::chat::{files, mentions, threads};
@@ -236,7 +237,7 @@ fn messages_of(change: &journal::Change) -> impl Iterator<Item = (Batch, PushCur
     let rev = change.rev;
     let batches = change.touched.iter().filter_map(|touched| match *touched {
         Touched::Messages { room, first, last } => Some(Batch { room, first, last }),
-        // An edit may end a streaming message or a call.
+        // An edit may add a mention, or end a streaming message or a call.
         Touched::Edited { room, seq } => Some(Batch {
             room,
             first: seq,
@@ -279,7 +280,9 @@ impl Search {
             }
         };
         let said = LiveMessage::find(read, id, message.seq)?;
-        let Some(said) = said.filter(|said| said.completed_rev() == Some(message.rev)) else {
+        let Some(said) =
+            said.filter(|said| said.completed_rev() == Some(message.rev) || said.edits.has_edit(message.rev))
+        else {
             return Ok(());
         };
         let mut listeners = listeners.clone();
@@ -346,7 +349,8 @@ impl Room {
         let members = usize::try_from(self.tail.members).unwrap_or(usize::MAX);
         let eager = read.pairs(&KeyGroup::all::<at::Eager>(), members)?;
         *looks += eager.len();
-        let mut listeners = Vec::new();
+        let mut listeners = levels::listeners(read, self.id)?;
+        *looks += listeners.len();
         if eager.len() < members {
             for (key, _) in eager {
                 let at::Eager { user } = RowKey::decode(&key)?;
@@ -366,6 +370,7 @@ struct LiveMessage {
     seq: Seq,
     row: MessageRow,
     mentioned: Vec<UserId>,
+    edits: EverMentionedRow,
     /// The call, if the message is the room's latest call, and that call rings or has rung.
     call: Option<CallRow>,
 }
@@ -378,6 +383,10 @@ impl LiveMessage {
             return Ok(None);
         };
         let called = mentions::mentioned_users(read, row.mentions.0.as_deref())?;
+        let edits = match row.edited_at_ms {
+            Some(_) => read.row(at::EverMentioned { room, seq })?.unwrap_or_default(),
+            None => EverMentionedRow::default(),
+        };
         let call = match row.kind == KIND_CALL {
             true => read
                 .row(at::Call { room })?
@@ -389,6 +398,7 @@ impl LiveMessage {
             row,
             call,
             mentioned: called,
+            edits,
         }))
     }
 
@@ -440,9 +450,15 @@ fn notice(read: &Read<'_>, room: &Room, said: &LiveMessage, due: Due) -> Result<
             return Ok(None);
         }
     }
+    let is_mentioned = said.mentions_room() || said.mentioned.contains(&user);
+    // An edit notifies only those whom it adds. The send no longer notifies them, or a quick edit would notify twice.
+    let edit = said.edits.added_rev(user).filter(|_| is_mentioned);
+    if edit != said.edits.has_edit(rev).then_some(rev) {
+        return Ok(None);
+    }
     let reason = match room.row.kind {
         RoomKind::Direct => Reason::Direct,
-        _ if said.mentions_room() || said.mentioned.contains(&user) => Reason::Mention,
+        _ if is_mentioned => Reason::Mention,
         _ => Reason::Message,
     };
     let follows = match said.row.thread.0 {
@@ -450,44 +466,49 @@ fn notice(read: &Read<'_>, room: &Room, said: &LiveMessage, due: Due) -> Result<
         None => false,
     };
     let settings = read.row(at::Wishes { user })?.unwrap_or_default();
-    let is_wanted = match settings.settings.level {
+    let account = read.user(user)?;
+    let Some(member) = read.member(room.id, user, &account.name)? else {
+        return Ok(None);
+    };
+    let is_wanted = match levels::effective(read, &member)? {
         NotifyLevel::All => true,
         NotifyLevel::Mentions => reason != Reason::Message || follows || call.is_some(),
         NotifyLevel::Nothing => false,
     };
     // Also skip a message that was sent before the user last changed the push settings. Otherwise new settings could
     // trigger notifications that the old ones suppressed.
-    if !is_wanted || settings.rev > rev || blocks::is_blocked(read, said.row.sender, user)? {
+    if !is_wanted || settings.rev.max(member.level_rev.0) > rev || blocks::is_blocked(read, said.row.sender, user)? {
         return Ok(None);
     }
-    let account = read.user(user)?;
     if !account.may_act() || !History::of_user(read, user, room.id)?.has_message(said.seq) {
         return Ok(None);
     }
-    let name = account.name;
-    match read.member(room.id, user, &name)? {
-        Some(member) if !member.muted.0 && (call.is_some() || is_unread(read, room, said, &member, follows)?) => {
-            Ok(Some(Notification {
-                due,
-                user: name,
-                room: room.row.name.clone(),
-                title: room.row.title.as_deref().map(truncate),
-                thread: said.row.thread.0,
-                sender: said.row.sender_name.clone(),
-                text: truncate(said.row.text.as_deref().unwrap_or_default()),
-                file: files::first_name(&said.row.files.0)?,
-                reason,
-                is_ringing,
-                is_missed: call.is_some_and(|call| call.missed_rev().is_some()),
-                sent_at_ms: said.row.sent_at_ms,
-                quiet_hours: settings.settings.quiet_hours,
-                targets,
-                at_least_once,
-                channels,
-            }))
-        }
-        _ => Ok(None),
+    let (seq, id) = (said.seq, room.id);
+    // A mention of the whole room has no row for each member.
+    let is_unseen_edit =
+        edit.is_some() && (said.mentions_room() || read.row(at::EditMention { room: id, user, seq })?.is_some());
+    let is_read_in_thread = follows || (edit.is_some() && said.row.thread.0.is_some());
+    if call.is_none() && !is_unseen_edit && !is_unread(read, room, said, &member, is_read_in_thread)? {
+        return Ok(None);
     }
+    Ok(Some(Notification {
+        due,
+        user: account.name,
+        room: room.row.name.clone(),
+        title: room.row.title.as_deref().map(truncate),
+        thread: said.row.thread.0,
+        sender: said.row.sender_name.clone(),
+        text: truncate(said.row.text.as_deref().unwrap_or_default()),
+        file: files::first_name(&said.row.files.0)?,
+        reason,
+        is_ringing,
+        is_missed: call.is_some_and(|call| call.missed_rev().is_some()),
+        sent_at_ms: said.row.sent_at_ms,
+        quiet_hours: settings.settings.quiet_hours,
+        targets,
+        at_least_once,
+        channels,
+    }))
 }
 
 /// Returns whether the member has not read the message. A reply in a followed thread must be read in that thread.

@@ -62,12 +62,12 @@ pub(super) fn put_read<V: View>(
     if further || is_called {
         for seq in calls {
             let thread = Some(thread);
-            mentions::delete(context, MessageLocation { room, thread, seq }, user);
+            mentions::mark_read(context, MessageLocation { room, thread, seq }, user);
         }
     }
     Ok(ReadEffects {
         further,
-        cleared_mentions: is_called,
+        cleared_mentions: is_called || (further && member.has_edit_mentions.0),
     })
 }
 

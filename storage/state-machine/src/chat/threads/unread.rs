@@ -49,13 +49,12 @@ impl Progress {
     }
 }
 
-/// Returns the threads of a room that the member follows and has not read, with the number of unread replies in each.
-pub(crate) fn unread_replies<V: View + ?Sized>(
+/// Returns the threads of a room that the user follows, within the limit of [`THREADS_COUNTED_MAX`].
+pub(crate) fn followed<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
-    member: &MemberRow,
-) -> Result<BTreeMap<Seq, u64>, Fatal> {
-    let user = member.user;
+    user: UserId,
+) -> Result<BTreeSet<Seq>, Fatal> {
     let newest = |group: KeyGroup| {
         let range = group.range(read.space);
         read.view.scan(&range.start, &range.end, true, THREADS_COUNTED_MAX)
@@ -72,8 +71,18 @@ pub(crate) fn unread_replies<V: View + ?Sized>(
             }
         }
     }
+    Ok(threads)
+}
+
+/// Returns the threads of a room that the member follows and has not read, with the number of unread replies in each.
+pub(crate) fn unread_replies<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    member: &MemberRow,
+) -> Result<BTreeMap<Seq, u64>, Fatal> {
+    let user = member.user;
     let mut counts = BTreeMap::new();
-    for thread in threads {
+    for thread in followed(read, room, user)? {
         // The thread may have no reply yet, or retention may have removed it.
         if let Some(row) = read.row(at::Thread { room, seq: thread })? {
             let unread = Progress::of(read, (room, thread, &row), user, member.joined_seq)?.unread;

@@ -97,6 +97,9 @@ fn member(muted: bool) -> MemberRow {
         receipt_rev: Since(Revision(0)),
         is_hidden: Since::default(),
         first_joined_rev: Since(None),
+        wants_all: Since(None),
+        level_rev: Since(Revision(0)),
+        has_edit_mentions: Since(false),
     }
 }
 

@@ -62,6 +62,12 @@ pub enum ModerationRefusal {
     },
     #[doc(hidden)]
     TokenOfOtherService,
+    #[doc(hidden)]
+    NoUserGroup,
+    #[doc(hidden)]
+    TooManyUserGroups {
+        groups_max: u64,
+    },
 }
 
 impl ModerationRefusal {
@@ -72,12 +78,14 @@ impl ModerationRefusal {
             | Self::NoCheck { .. }
             | Self::NoUserWithId { .. }
             | Self::NoPushApp { .. }
+            | Self::NoUserGroup
             | Self::NoDeletion => Code::NotFound,
             Self::SuspendedAdmin
             | Self::ErasureRunning
             | Self::PostingInDirectRoom
             | Self::TooManyChecks { .. }
             | Self::TooManyPushApps { .. }
+            | Self::TooManyUserGroups { .. }
             | Self::DeletionRunning
             | Self::BackfillRunning => Code::Conflict,
             Self::SuspensionEndsInPast
@@ -137,6 +145,8 @@ impl ModerationRefusal {
             Self::UndoTooLong { ms_max } => {
                 format!("within_ms: must be at most {ms_max}, which is half of the nodes' --erase-within")
             }
+            Self::NoUserGroup => "there is no such group of users".to_owned(),
+            Self::TooManyUserGroups { groups_max } => format!("the store has reached the limit of {groups_max} groups"),
             Self::NoPushApp { app } => format!("there is no app \"{app}\": an admin adds it with `quorate notify app put`"),
             Self::TooManyPushApps { apps_max } => format!("the store has reached the limit of {apps_max} apps"),
             Self::TokenOfOtherService => {

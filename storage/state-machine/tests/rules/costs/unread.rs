@@ -1,5 +1,6 @@
 //! Tests the costs and the limits of unread counts with many members, threads and redactions.
 
+use quorate_state_machine::chat::mentions::inbox::{ListMentions, Selection};
 use quorate_state_machine::engine::keys::Key;
 use quorate_state_machine::{
     Caller, Epoch, FeedEventBody, GetFeedByRooms, GetSummary, Position, Query, SpaceId, Unread, query,
@@ -171,4 +172,24 @@ fn mentions_in_threads_are_counted_up_to_100() {
     let world = world_with_threads(&[VERSION_5, (super::MENTION_IN_1, 70), (super::MENTION_IN_2, 70)]);
     let counts = unread(&world).0;
     assert_eq!((counts.thread_unread, counts.thread_mentions), (140, 100));
+}
+
+#[test]
+fn a_page_of_mentions_costs_the_same_however_long_the_history_is() {
+    let [short, long] = [1, 5].map(|batches| {
+        let world = world_with_threads(&[VERSION_5, ("batch r x mentions=max times=200", batches)]);
+        let counting = Counting::new(&world);
+        let mut asked = Query {
+            space: SpaceId::MAIN,
+            caller: max(),
+            question: ListMentions(Selection {
+                only_unread: false,
+                before: None,
+                limit: 10,
+            }),
+        };
+        assert_eq!(query(&counting, &mut asked).unwrap().answer.unwrap().items.len(), 10);
+        counting.gets.get() + counting.pairs.get()
+    });
+    assert_eq!(short, long);
 }

@@ -1,0 +1,114 @@
+//! `quorate mentions` and `quorate group`: lists the caller's mentions and threads, and manages groups of users.
+
+use quorate_client::Client;
+use quorate_client::wire::Message;
+use serde_json::json;
+
+use crate::pagination;
+use crate::terminal::exit::Failure;
+use crate::terminal::output::{Output, escape_text};
+
+const EXAMPLES: &str = "Examples:
+  quorate group put design alice bob
+  quorate send lobby 'Ready, @design?' --notify design --as carol
+  quorate mentions --unread --as alice";
+
+const HEADER: [&str; 5] = ["room", "seq", "unread", "by", "text"];
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub struct Mentions {
+    /// List the threads that you follow instead
+    #[arg(long)]
+    threads: bool,
+    /// List only what you have not read
+    #[arg(long)]
+    unread: bool,
+    /// Maximum number to list
+    #[arg(long, default_value_t = 50)]
+    limit: u32,
+}
+
+impl Mentions {
+    pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        if self.threads {
+            let page = async |limit, cursor: Option<String>| {
+                let page = client.followed_threads(self.unread, limit, cursor.as_deref()).await?;
+                Ok((page.threads, page.next_cursor))
+            };
+            let threads = pagination::all(Some(self.limit), page).await?;
+            return output.table(&json!({ "threads": threads }), &HEADER, || {
+                threads.iter().map(|it| row(&it.message, it.unread)).collect()
+            });
+        }
+        let page = async |limit, cursor: Option<String>| {
+            let page = client.mentions(self.unread, limit, cursor.as_deref()).await?;
+            Ok((page.mentions, page.next_cursor))
+        };
+        let mentions = pagination::all(Some(self.limit), page).await?;
+        output.table(&json!({ "mentions": mentions }), &HEADER, || {
+            mentions
+                .iter()
+                .map(|it| row(&it.message, u64::from(it.unread)))
+                .collect()
+        })
+    }
+}
+
+fn row(message: &Message, unread: u64) -> Vec<String> {
+    vec![
+        message.room.clone(),
+        message.seq.to_string(),
+        unread.to_string(),
+        message.sender.clone(),
+        escape_text(message.text.as_deref().unwrap_or("(redacted)")),
+    ]
+}
+
+#[derive(Debug, clap::Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub enum Group {
+    /// List the groups and their members
+    List,
+    /// Create a group, or replace its members (admins only)
+    Put {
+        /// Name of the group
+        group: String,
+        /// Up to 50 users
+        #[arg(required = true)]
+        members: Vec<String>,
+    },
+    /// Delete a group (admins only)
+    Delete {
+        /// Name of the group
+        group: String,
+    },
+}
+
+impl Group {
+    pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        match self {
+            Self::List => {
+                let list = client.user_groups().await?;
+                output.table(&list, &["group", "members"], || {
+                    list.groups
+                        .iter()
+                        .map(|it| vec![it.group.clone(), it.members.join(" ")])
+                        .collect()
+                })
+            }
+            Self::Put { group, members } => {
+                client.put_user_group(&group, &members).await?;
+                output.value(&json!({ "group": group, "members": members }), || {
+                    format!("@{group} mentions {}", members.join(", "))
+                })
+            }
+            Self::Delete { group } => {
+                client.delete_user_group(&group).await?;
+                output.value(&json!({ "group": group, "deleted": true }), || {
+                    format!("deleted the group {group}")
+                })
+            }
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! Tests the lists of mentions and threads, mentions by edits, and the names that mean several users.
+
+use serde_json::{Value, json};
+
+use super::notifications::{mention_both, notifying_node};
+use crate::harness::{Node, ask};
+
+async fn get(node: &Node, path: &str) -> Value {
+    node.send_empty("GET", path, &[("x-quorate-user", "ann")]).await.json()
+}
+
+/// Reads one of ann's lists in pages of one item, and returns the texts.
+async fn texts(node: &Node, list: &str, only_unread: bool) -> Vec<Value> {
+    let (mut texts, mut cursor) = (Vec::new(), String::new());
+    loop {
+        let page = get(node, &format!("/v1/me/{list}?limit=1&unread={only_unread}{cursor}")).await;
+        let items = page[list].as_array().unwrap();
+        texts.extend(items.iter().map(|item| item["message"]["text"].clone()));
+        match page["next_cursor"].as_str() {
+            Some(next) => cursor = format!("&cursor={next}"),
+            None => return texts,
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_lists_merge_all_rooms_and_keep_what_is_read() {
+    let node = notifying_node().await;
+    let room = json!({"room": "cake", "kind": "group", "members": ["ann"]});
+    node.post("/v1/rooms", room).await.expect(201);
+    mention_both(&node, "a").await;
+    for (room, message) in [
+        ("cake", json!({"text": "b", "mentions": "room"})),
+        ("cake", json!({"text": "c", "mentions": ["ann"], "thread": 1})),
+        ("tea", json!({"text": "d", "mentions": ["ann"], "thread": 1})),
+        ("tea", json!({"text": "e", "mentions": ["bob"]})),
+    ] {
+        node.post(&format!("/v1/rooms/{room}/messages"), message)
+            .await
+            .expect(201);
+    }
+    ask(&node, "ann", "PUT", "/v1/rooms/tea/threads/1/read", json!({"seq": 2}))
+        .await
+        .expect(204);
+    assert_eq!(texts(&node, "mentions", false).await, ["d", "c", "b", "a"]);
+    assert_eq!(texts(&node, "mentions", true).await, ["c", "b", "a"]);
+    assert_eq!(texts(&node, "threads", false).await, ["a", "b"]);
+    assert_eq!(texts(&node, "threads", true).await, ["b"]);
+    for path in ["/v1/rooms/tea/messages/2", "/v1/rooms/cake/members/ann"] {
+        node.send_empty("DELETE", path, &[]).await.expect(204);
+    }
+    assert_eq!(texts(&node, "mentions", false).await, ["a"]);
+}
+
+#[tokio::test]
+async fn a_mention_by_an_edit_of_a_read_message_is_unread_once() {
+    let node = notifying_node().await;
+    node.post("/v1/rooms/tea/messages", json!({"text": "a"}))
+        .await
+        .expect(201);
+    for expected in [1, 0] {
+        ask(&node, "ann", "PUT", "/v1/rooms/tea/receipts", json!({"read": 1}))
+            .await
+            .expect(204);
+        for mentions in [json!([]), json!(["ann"]), json!(["ann", "bob"])] {
+            let edit = json!({"text": "b", "mentions": mentions});
+            ask(&node, "root", "PATCH", "/v1/rooms/tea/messages/1", edit)
+                .await
+                .expect(200);
+        }
+        assert_eq!(texts(&node, "mentions", true).await.len(), expected);
+    }
+}
+
+#[tokio::test]
+async fn names_mean_members_groups_and_those_who_are_online() {
+    let node = notifying_node().await;
+    node.post("/v1/users", json!({"user": "zoe"})).await.expect(201);
+    let group = json!({"members": ["ann", "bob", "zoe"]});
+    ask(&node, "root", "PUT", "/v1/user-groups/Design", group)
+        .await
+        .expect(204);
+    assert_eq!(
+        get(&node, "/v1/rooms/tea/mentions?name=DESIGN&name=Bob&name=x").await,
+        json!({"mentions": ["bob"], "omitted": 0, "absent": ["zoe"], "unknown": ["x"]})
+    );
+    for (state, expected) in [("away", json!([])), ("online", json!(["bob"]))] {
+        ask(&node, "bob", "PUT", "/v1/presence", json!({"state": state}))
+            .await
+            .expect(204);
+        assert_eq!(
+            get(&node, "/v1/rooms/tea/mentions?name=here").await["mentions"],
+            expected
+        );
+    }
+    node.send_empty("DELETE", "/v1/users/zoe", &[]).await.expect(204);
+    assert_eq!(
+        get(&node, "/v1/user-groups").await["groups"][0]["members"],
+        json!(["ann", "bob"])
+    );
+}
