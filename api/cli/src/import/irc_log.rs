@@ -15,6 +15,7 @@ use super::key::FileKey;
 use super::lines::TextLine;
 use super::log_line::{self, LineKind};
 use super::marks::Mark;
+use super::markup::irc;
 use super::nick::user_name;
 use super::raw_line;
 use super::timestamp::{Day, LineTimestamp};
@@ -195,9 +196,9 @@ impl Format for IrcLog {
         self.imported.seq(number)
     }
 
-    /// Accepts the stored message if it matches any of three ways of parsing the line, because an earlier version of
-    /// the importer may have stored it. Earlier versions kept prefixes such as `@` in the nick, and attributed
-    /// unrecognised lines to root.
+    /// Accepts the stored message if it matches any of four ways of parsing the line, because an earlier version of
+    /// the importer may have stored it. Earlier versions kept control codes and prefixes such as `@` in the nick,
+    /// and attributed unrecognised lines to root.
     fn compare(&mut self, number: u64, line: &TextLine) -> Result<(), String> {
         if !self.imported.has(number) {
             if !self.skips(line) {
@@ -206,7 +207,13 @@ impl Format for IrcLog {
             return Ok(());
         }
         let (log, raw) = (read_log(&line.text), read_raw(&line.text));
-        let readings = [(&*log.sender, log.text), (&*raw.sender, raw.text), (ROOT, &*line.text)];
+        let (converted, _) = irc::convert(log.text);
+        let readings = [
+            (&*log.sender, &*converted),
+            (&*log.sender, log.text),
+            (&*raw.sender, raw.text),
+            (ROOT, &*line.text),
+        ];
         let readings = readings.map(|(sender, text)| ParsedLine { sender, text });
         self.imported.compare(number, &readings).map_err(|seq| {
             format!(
@@ -223,8 +230,13 @@ impl Format for IrcLog {
     /// Converts a line to a message, and advances the clock.
     fn message(&mut self, number: u64, line: &TextLine) -> Result<BatchPost, String> {
         let read = self.read(&line.text);
+        let (text, attributes) = match self.raw {
+            true => (read.text.to_owned(), None),
+            false => irc::convert(read.text),
+        };
         Ok(BatchPost::from(BatchMessage {
-            text: read.text.to_owned(),
+            text,
+            attributes,
             client_id: Some(self.key.client_id(number)),
             kind: read.kind.map(str::to_owned),
             sender: Some(read.sender),

@@ -14,6 +14,7 @@ mod key;
 mod lines;
 mod log_line;
 mod marks;
+mod markup;
 mod nick;
 mod raw_line;
 mod requests;

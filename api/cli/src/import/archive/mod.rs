@@ -33,6 +33,7 @@ const GUESTS_VERSION: u32 = 5;
 pub(super) const HELP: &str = "\
 Imports people, channels, direct messages, threads, reactions, pins, mentions, and the files that the
 export contains. Nothing is downloaded. Private channels stay private. Only root and admins can import.
+Formatting becomes Markdown, archived channels become archived rooms, and deactivated people are suspended.
 
 All messages are read before anything is sent. They wait in a temporary file in TMPDIR.
 Standard error lists what is left out or changed, and standard output the totals.

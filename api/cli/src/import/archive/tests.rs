@@ -1,6 +1,8 @@
 //! Tests what the readers make of an export: who may read its channels, and what its messages say. These tests need no
 //! cluster.
 
+mod formatting;
+
 use serde_json::{Value, json};
 
 use super::{Access, Export, Files, Input, Report, System, make_public};

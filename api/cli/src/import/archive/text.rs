@@ -4,12 +4,19 @@ use emojis::{Emoji, SkinTone};
 use serde::{Deserialize, Serialize};
 
 use super::model::PersonId;
+use crate::import::markup::{self, Piece, Style, markdown};
 
 /// The longest word that is looked up as the name of an emoji.
 const SHORTCODE_BYTES_MAX: usize = 100;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(super) struct Text(Vec<Span>);
+pub(super) struct Text {
+    /// The text for a message that is stored as plain text. It keeps the other system's signs.
+    spans: Vec<Span>,
+    /// The same text with its formatting, if it has markup.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pieces: Option<Vec<Piece>>,
+}
 
 #[derive(Debug, Serialize, Deserialize)]
 enum Span {
@@ -19,7 +26,10 @@ enum Span {
 
 impl From<&str> for Text {
     fn from(text: &str) -> Self {
-        Self(vec![Span::Plain(text.to_owned())])
+        Self {
+            spans: vec![Span::Plain(text.to_owned())],
+            pieces: None,
+        }
     }
 }
 
@@ -28,7 +38,7 @@ impl Text {
     pub(super) fn join(parts: impl IntoIterator<Item = Text>, between: &str) -> Text {
         let mut text = Text::default();
         for part in parts.into_iter().filter(|part| !part.is_blank()) {
-            if !text.0.is_empty() {
+            if !text.spans.is_empty() {
                 text.push(between);
             }
             text.append(part);
@@ -36,25 +46,65 @@ impl Text {
         text
     }
 
-    fn is_blank(&self) -> bool {
-        self.0
+    pub(super) fn is_blank(&self) -> bool {
+        self.spans
             .iter()
             .all(|span| matches!(span, Span::Plain(plain) if plain.trim().is_empty()))
     }
 
     pub(super) fn append(&mut self, other: Text) {
-        self.0.extend(other.0);
+        if self.pieces.is_some() || other.pieces.is_some() {
+            let mut pieces = self.pieces.take().unwrap_or_else(|| self.pieces());
+            pieces.extend(other.pieces());
+            self.pieces = Some(pieces);
+        }
+        self.spans.extend(other.spans);
     }
 
     pub(super) fn push(&mut self, text: &str) {
-        match self.0.last_mut() {
+        if let Some(pieces) = &mut self.pieces {
+            pieces.push(Piece::words(text));
+        }
+        match self.spans.last_mut() {
             Some(Span::Plain(last)) => last.push_str(text),
-            _ => self.0.push(Span::Plain(text.to_owned())),
+            _ => self.spans.push(Span::Plain(text.to_owned())),
         }
     }
 
     pub(super) fn mention(&mut self, person: PersonId) {
-        self.0.push(Span::Mention(person));
+        if let Some(pieces) = &mut self.pieces {
+            pieces.push(Piece::mention(person));
+        }
+        self.spans.push(Span::Mention(person));
+    }
+
+    pub(super) fn pieces(&self) -> Vec<Piece> {
+        let plain = self.spans.iter().map(|span| match span {
+            Span::Plain(plain) => Piece::words(plain),
+            Span::Mention(person) => Piece::mention(*person),
+        });
+        self.pieces.clone().unwrap_or_else(|| plain.collect())
+    }
+
+    /// Sets the formatted text.
+    pub(super) fn with_pieces(self, pieces: Vec<Piece>) -> Text {
+        Text {
+            pieces: Some(markup::merged(pieces)),
+            ..self
+        }
+    }
+
+    /// Changes the style of the whole text.
+    pub(super) fn styled(self, change: impl Fn(&mut Style)) -> Text {
+        let mut pieces = self.pieces();
+        for piece in &mut pieces {
+            change(&mut piece.style);
+        }
+        self.with_pieces(pieces)
+    }
+
+    pub(super) fn has_markup(&self) -> bool {
+        self.pieces.is_some()
     }
 
     /// Appends `text`. At each `@` or `<` that starts a word, `mention_at` gets the rest of the text. It returns the
@@ -64,6 +114,7 @@ impl Text {
         for (at, _) in text.match_indices(['@', '<']) {
             if at >= end
                 && (text[at..].starts_with('<') || !text[..at].ends_with(|c: char| c.is_ascii_alphanumeric()))
+                && !ends_in_url(&text[end..at])
                 && let Some((bytes, person)) = mention_at(&text[at..])
             {
                 self.push(&text[end..at]);
@@ -75,16 +126,25 @@ impl Text {
     }
 
     pub(super) fn mentions(&self) -> impl Iterator<Item = PersonId> {
-        self.0.iter().filter_map(|span| match span {
-            Span::Plain(_) => None,
-            Span::Mention(person) => Some(*person),
-        })
+        self.pieces().into_iter().filter_map(|piece| piece.person)
+    }
+
+    /// Like `render`, in Markdown. The plain text `after` follows.
+    pub(super) fn markdown<'a>(&self, name_of: impl Fn(PersonId) -> &'a str, after: &str) -> String {
+        let mut pieces = self.pieces();
+        for piece in &mut pieces {
+            if let Some(person) = piece.person.take() {
+                piece.text = format!("@{}", name_of(person));
+            }
+        }
+        pieces.extend([Piece::words("\n"), Piece::words(after)]);
+        markdown::write(pieces)
     }
 
     /// Returns the text with `@` and the user's name for each mention.
     pub(super) fn render<'a>(&self, name_of: impl Fn(PersonId) -> &'a str) -> String {
         let mut text = String::new();
-        for span in &self.0 {
+        for span in &self.spans {
             match span {
                 Span::Plain(plain) => text.push_str(plain),
                 Span::Mention(person) => text.extend(["@", name_of(*person)]),
@@ -92,6 +152,15 @@ impl Text {
         }
         text
     }
+}
+
+/// Returns whether an `@` after this text would be part of a URL's path, as in `https://a.test/@ada`.
+fn ends_in_url(text: &str) -> bool {
+    text.ends_with('/')
+        && text
+            .rsplit([' ', '\n', '@'])
+            .next()
+            .is_some_and(|word| word.contains("://"))
 }
 
 /// Joins the parts that are not blank.
@@ -116,16 +185,34 @@ pub(super) fn reaction_key(name: &str) -> String {
     emoji(name).map_or_else(|| format!(":{name}:"), |emoji| emoji.as_str().to_owned())
 }
 
-/// Replaces names such as `:tea:` with their emoji, except between backticks.
+/// Replaces names such as `:tea:` with their emoji, except between backticks and in addresses, paths and times.
 pub(super) fn with_emoji(text: &str) -> String {
-    let mut done = String::with_capacity(text.len());
-    let (mut rest, mut is_code) = (text, false);
-    while let Some(at) = rest.find([':', '`']) {
+    let (mut done, mut is_code) = (String::with_capacity(text.len()), false);
+    for part in text.split_inclusive(|c: char| !c.is_ascii_graphic() || "`<>|".contains(c)) {
+        let (before, after) = (
+            part.split(':').next().unwrap_or_default(),
+            part.rsplit(':').next().unwrap_or_default(),
+        );
+        let is_technical = before.ends_with(|c: char| c.is_ascii_alphanumeric() || "[/=$".contains(c))
+            || part[before.len()..].starts_with("::")
+            || after.starts_with(|c: char| c.is_ascii_digit() || c == '/');
+        match is_code || is_technical {
+            true => done.push_str(part),
+            false => done.push_str(&with_all_emoji(part)),
+        }
+        is_code ^= part.ends_with('`');
+    }
+    done
+}
+
+/// Replaces the names of emoji also in code and addresses.
+pub(super) fn with_all_emoji(text: &str) -> String {
+    let (mut done, mut rest) = (String::with_capacity(text.len()), text);
+    while let Some(at) = rest.find(':') {
         done.push_str(&rest[..at]);
         rest = &rest[at..];
-        is_code ^= rest.starts_with('`');
-        let may_start = rest.starts_with(':') && !is_code && !done.ends_with(|c: char| c.is_ascii_alphanumeric());
-        let (replacement, bytes) = may_start.then(|| emoji_at(rest)).flatten().unwrap_or((&rest[..1], 1));
+        let may_start = !done.ends_with(|c: char| c.is_ascii_alphanumeric());
+        let (replacement, bytes) = may_start.then(|| emoji_at(rest)).flatten().unwrap_or((":", 1));
         done.push_str(replacement);
         rest = &rest[bytes..];
     }
@@ -185,6 +272,7 @@ mod tests {
         }
         for text in [
             "10:100:3",
+            "2001:db8::100:1 ::a:b std::link::x a[:100:] https://a.test/:x:/r",
             ":our-logo:",
             "a::b ::",
             ":tea",

@@ -80,7 +80,7 @@ async fn start(serve_args: &[&str]) -> Site {
 }
 
 #[tokio::test]
-async fn deactivated_people_and_archived_channels_are_reported() {
+async fn people_who_left_are_suspended_and_channels_are_archived_once() {
     let site = Site::start("slack", &[]).await;
     let users = json!([{"id": "U1", "name": "ines", "deleted": false}, {"id": "U2", "name": "jon", "deleted": true}]);
     site.write("users.json", users);
@@ -90,11 +90,67 @@ async fn deactivated_people_and_archived_channels_are_reported() {
         "channels.json",
         json!([old, {"id": "C2", "name": "live", "is_archived": false}]),
     );
-    let (_, lines) = site.import(&[]).await;
-    assert_mentions(&lines, &["user jon is deactivated", "channel old is archived"]);
-    assert!(!lines.contains("ines is deactivated") && !lines.contains("live is archived"));
+    // The history comes in two exports.
+    for day in [1, 2] {
+        site.write(
+            &format!("old/1970-01-0{day}.json"),
+            json!([message(day, "U2", "bye", json!({}))]),
+        );
+        assert_mentions(&site.import(&[]).await.0, &["messages 1/"]);
+        assert_eq!(site.get("/v1/rooms/old").await["archived"], true);
+        assert_eq!(site.get("/v1/suspensions").await["suspensions"][0]["user"], "jon");
+    }
+
+    // Ines and the room `live` are in use here when Slack closes them.
+    site.call(Call::delete("/v1/rooms/old/archive"), 204).await;
+    site.call(Call::delete("/v1/users/jon/suspension"), 204).await;
+    site.cluster.sign_in(1, "ines").await.unwrap();
+    site.call(Call::post("/v1/rooms/live/messages", &json!({"text": "hi"})), 201)
+        .await;
+    site.write(
+        "users.json",
+        json!([{"id": "U1", "deleted": true}, {"id": "U2", "deleted": true}]),
+    );
+    site.write(
+        "channels.json",
+        json!([old, {"id": "C2", "name": "live", "is_archived": true}]),
+    );
+    assert_mentions(
+        &site.import(&[]).await.1,
+        &["but is signed in here", "but its room live is not"],
+    );
+    assert_eq!(site.get("/v1/suspensions").await["suspensions"], json!([]));
+    assert_ne!(site.get("/v1/rooms/old").await["archived"], true);
+
     let topic = &site.get("/v1/rooms/old").await["attributes"]["topic"];
     assert_eq!(topic, "tides & maps (https://a.test) by @ines");
+}
+
+#[tokio::test]
+async fn a_repeated_import_keeps_the_format_of_each_message() {
+    let site = Site::start("slack", &[]).await;
+    site.write("channels.json", json!([{"id": "C1", "name": "quay"}]));
+    site.write("quay/1970-01-01.json", json!([message(1, "U1", "*new*", json!({}))]));
+    site.import(&[]).await;
+    // An earlier version stored this.
+    let old = json!({"text": "*old* db8:💯1", "client_id": "slack:2.000100", "sender": "u1",
+                     "sent_at": "1970-01-01T00:00:02.000Z"});
+    site.call(
+        Call::post("/v1/rooms/quay/messages/batch", &json!({"messages": [old]})),
+        201,
+    )
+    .await;
+
+    let edited = |second, text| message(second, "U1", text, json!({"edited": {"ts": "9.0"}}));
+    site.write(
+        "quay/1970-01-01.json",
+        json!([edited(1, "2*3*4"), edited(2, "*old* db8::100:1")]),
+    );
+    assert_mentions(&site.import(&[]).await.0, &["edits 1/1/0"]);
+    assert_mentions(
+        &site.transcript().await,
+        &["u1: 2\\*3\\*4 attributes={format:markdown}\n", "u1: *old* db8:💯1\n"],
+    );
 }
 
 #[tokio::test]

@@ -74,7 +74,7 @@ sea-choir (group) ines sam sam-2
   00:00:01 sam: bass
   00:00:02 sam-2: alto reply_to=1 sam+🍵
   00:00:03 ines: topic created: Songs kind=system
-  00:00:04 ines: @sam-2 see this (https://quay.test) thread=3 mentions=[sam-2] 1.jpg=picture
+  00:00:04 ines: @sam-2 see [this](https://quay.test) thread=3 mentions=[sam-2] attributes={format:markdown} 1.jpg=picture
   00:00:05 sam-2: When? | - now (2) thread=3 reply_to=4
   00:00:06 sam: [Play https://quay.test] | [file: song.ogg]
 tides (public) ines

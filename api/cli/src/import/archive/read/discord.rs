@@ -14,6 +14,8 @@ use crate::import::archive::json::Fields;
 use crate::import::archive::model::{Access, Attachment, Export, Kind, Message, PersonId};
 use crate::import::archive::report::{Report, What};
 use crate::import::archive::text::{Text, first, forwarded, join};
+use crate::import::markup::signs::{self, Dialect};
+use crate::import::markup::{Piece, has_formatting};
 
 /// The id that Discord gives to every deleted account.
 const DELETED_USER: &str = "456226577798135808";
@@ -146,7 +148,7 @@ fn add_message(
         sent_ms: time_ms(&value["timestamp"]),
         edited_ms: time_ms(&value["timestampEdited"]),
         kind: if is_text { Kind::Text } else { Kind::System },
-        text: with_mentions(export, header, &join(&lines, "\n"), value["mentions"].list()),
+        text: convert(export, header, &join(&lines, "\n"), value["mentions"].list()),
         thread: thread.filter(|_| !is_first),
         reply_to: value["reference"]["messageId"].id().filter(|_| !is_forward),
         files,
@@ -224,8 +226,8 @@ fn content(message: &Value, folder: &str, files: &mut Vec<Attachment>) -> String
     join(&lines, "\n")
 }
 
-/// Finds the mentioned users in the text. The exporter writes their nicknames, or with `--markdown false` their ids.
-fn with_mentions(export: &mut Export, header: &Value, plain: &str, mentioned: &[Value]) -> Text {
+/// Reads the markup and the mentions. The exporter writes nicknames, or with `--markdown false` ids.
+fn convert(export: &mut Export, header: &Value, plain: &str, mentioned: &[Value]) -> Text {
     let mut forms = Vec::new();
     for user in mentioned {
         let (person, id) = (person(export, header, user), user["id"].text());
@@ -238,14 +240,25 @@ fn with_mentions(export: &mut Export, header: &Value, plain: &str, mentioned: &[
         forms.extend([(format!("<@{id}>"), person), (format!("<@!{id}>"), person)]);
     }
     forms.sort_by_key(|(form, _)| Reverse(form.len()));
-    let mut text = Text::default();
-    text.push_with_mentions(plain, |rest| {
+    let mention_at = |rest: &str| {
         forms.iter().find_map(|(form, person)| {
             let is_longer = rest
                 .strip_prefix(form)?
                 .starts_with(|c: char| c.is_ascii_alphanumeric());
             (form.ends_with('>') || !is_longer).then_some((form.len(), *person))
         })
+    };
+    let mut text = Text::default();
+    text.push_with_mentions(plain, mention_at);
+    let pieces = signs::read(plain, Dialect::Discord, &mut |rest, is_code| {
+        let (bytes, person) = mention_at(rest).filter(|_| !is_code)?;
+        Some((bytes, Piece::mention(person)))
     });
-    text
+    let has_escapes = pieces.iter().map(|piece| piece.text.as_str()).collect::<String>()
+        != text.pieces().into_iter().map(|piece| piece.text).collect::<String>();
+    if has_formatting(&pieces) || has_escapes {
+        text.with_pieces(pieces)
+    } else {
+        text
+    }
 }

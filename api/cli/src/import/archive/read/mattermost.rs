@@ -7,15 +7,13 @@ use std::ops::Range;
 use anyhow::{Result, ensure};
 use serde_json::Value;
 
-use super::Input;
 use super::slack_text::attachment_text;
+use super::{Input, mattermost_text};
 use crate::import::archive::files::split;
 use crate::import::archive::json::Fields;
 use crate::import::archive::model::{Access, Attachment, Export, Kind, Message};
-use crate::import::archive::text::{Text, first, join, reaction_key, with_emoji};
+use crate::import::archive::text::{first, join, reaction_key};
 
-/// The longest user name in Mattermost.
-const NAME_BYTES_MAX: usize = 64;
 /// The years 2001 to 2286 in seconds. As milliseconds, they are in 1970.
 const TIMES_IN_SECONDS: Range<i64> = 1_000_000_000..10_000_000_000;
 
@@ -208,7 +206,7 @@ impl Reader<'_> {
                 kind if kind.starts_with("system_") => Kind::System,
                 _ => Kind::Text,
             },
-            text: self.text(&with_emoji(&join(&lines, "\n"))),
+            text: mattermost_text::convert(self.export, &join(&lines, "\n")),
             thread: None,
             reply_to: None,
             files: post["attachments"]
@@ -219,22 +217,6 @@ impl Reader<'_> {
             reactions,
             is_pinned: post["is_pinned"] == true,
         }
-    }
-
-    fn text(&self, plain: &str) -> Text {
-        let mut text = Text::default();
-        text.push_with_mentions(plain, |rest| {
-            let is_name = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
-            let word = rest.strip_prefix('@')?.split(|c| !is_name(c)).next()?;
-            let word = Some(word)
-                .filter(|word| word.len() <= NAME_BYTES_MAX)?
-                .to_ascii_lowercase();
-            // A name may end with punctuation, and so may the sentence.
-            let shortest = word.trim_end_matches(['.', '_', '-']).len().max(1);
-            let mut lengths = (shortest..=word.len()).rev();
-            lengths.find_map(|bytes| Some((1 + bytes, self.export.find_person(&word[..bytes])?)))
-        });
-        text
     }
 
     fn file(&self, path: &str) -> Attachment {

@@ -2,7 +2,9 @@
 
 mod discord;
 mod mattermost;
+mod mattermost_text;
 mod slack;
+mod slack_markup;
 mod slack_text;
 mod telegram;
 mod telegram_text;

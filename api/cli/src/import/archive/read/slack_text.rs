@@ -1,10 +1,12 @@
-//! Converts the text, blocks and attachments of a Slack message to plain text.
+//! Converts the text, blocks and attachments of a Slack message to lines of text. `slack_markup` adds their formatting.
 
 use serde_json::Value;
 
+use super::slack_markup;
 use crate::import::archive::json::Fields;
 use crate::import::archive::model::Export;
 use crate::import::archive::text::{Text, first, forwarded, join, with_emoji};
+use crate::import::markup::{Piece, has_formatting};
 
 /// The fields of a block that hold text for the reader, in the order in which they are shown.
 const TEXTS: [&str; 12] = [
@@ -30,7 +32,21 @@ pub(super) fn convert(export: &mut Export, message: &Value) -> Text {
     if !lines.iter().any(|line| line == summary) {
         lines.insert(0, summary.to_owned());
     }
-    without_markup(export, &join(&lines, "\n"))
+    let markup = join(&lines, "\n");
+    let text = without_markup(export, &markup);
+    let pieces = match slack_markup::from_rich_text(export, message["blocks"].list()) {
+        Some(mut pieces) => {
+            let attached = Vec::from_iter(attachments(message).map(attachment_text));
+            pieces.extend(slack_markup::from_signs(export, &join(&attached, "\n")));
+            pieces
+        }
+        None => slack_markup::from_signs(export, &markup),
+    };
+    if has_formatting(&pieces) {
+        text.with_pieces(pieces)
+    } else {
+        text
+    }
 }
 
 fn summary(message: &Value) -> &str {
@@ -130,7 +146,7 @@ fn one_line(block: &Value) -> String {
 }
 
 /// Converts an element of rich text to markup.
-fn rich_text(element: &Value) -> String {
+pub(super) fn rich_text(element: &Value) -> String {
     let field = |name: &str| {
         let text = element[name].id().unwrap_or_default();
         text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
@@ -153,7 +169,6 @@ fn rich_text(element: &Value) -> String {
 
 /// Resolves the mentions and links, which Slack writes as `<target|label>`.
 pub(super) fn without_markup(export: &mut Export, markup: &str) -> Text {
-    let unescape = |text: &str| text.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&");
     let markup = with_emoji(markup);
     let mut parts = markup.split('<');
     let mut text = Text::default();
@@ -163,24 +178,39 @@ pub(super) fn without_markup(export: &mut Export, markup: &str) -> Text {
             text.push(&unescape(&format!("<{part}")));
             continue;
         };
-        let (target, label) = inner.split_once('|').unwrap_or((inner, ""));
-        let plain = match target.split_at_checked(1).unwrap_or_default() {
-            ("@", id) if !id.is_empty() && id.bytes().all(|byte| byte.is_ascii_alphanumeric()) => {
-                text.mention(export.person(id, label, ""));
-                String::new()
-            }
-            ("#", id) => format!("#{}", first(&[label, export.channel_name(id), id])),
-            ("!", word @ ("here" | "channel" | "everyone")) => format!("@{word}"),
-            // An export does not list the names of user groups.
-            ("!", command) => first(&[label, &command.replace("subteam^", "@group-")]).to_owned(),
-            _ if !target.contains(':') => format!("<{inner}>"),
-            _ if label.is_empty() || label == target => target.to_owned(),
-            _ if target.strip_prefix("mailto:") == Some(label) => label.to_owned(),
-            _ => format!("{label} ({target})"),
-        };
-        text.push(&unescape(&(plain + rest)));
+        let piece = resolve(export, inner);
+        match (piece.person, piece.style.link) {
+            (Some(person), _) => text.mention(person),
+            (None, Some(url)) => text.push(&format!("{} ({url})", piece.text)),
+            (None, None) => text.push(&piece.text),
+        }
+        text.push(&unescape(rest));
     }
     text
+}
+
+/// Returns the meaning of the text between a pair of angle brackets.
+pub(super) fn resolve(export: &mut Export, inner: &str) -> Piece {
+    let inner = unescape(inner);
+    let (target, label) = inner.split_once('|').unwrap_or((inner.as_str(), ""));
+    let words = match target.split_at_checked(1).unwrap_or_default() {
+        ("@", id) if !id.is_empty() && id.bytes().all(|byte| byte.is_ascii_alphanumeric()) => {
+            return Piece::mention(export.person(id, label, ""));
+        }
+        ("#", id) => format!("#{}", first(&[label, export.channel_name(id), id])),
+        ("!", word @ ("here" | "channel" | "everyone")) => format!("@{word}"),
+        // An export does not list the names of user groups.
+        ("!", command) => first(&[label, &command.replace("subteam^", "@group-")]).to_owned(),
+        _ if !target.contains(':') => format!("<{inner}>"),
+        _ if label.is_empty() || label == target => target.to_owned(),
+        _ if target.strip_prefix("mailto:") == Some(label) => label.to_owned(),
+        _ => return Piece::link(label, target),
+    };
+    Piece::words(&words)
+}
+
+pub(super) fn unescape(text: &str) -> String {
+    text.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
 }
 
 #[cfg(test)]

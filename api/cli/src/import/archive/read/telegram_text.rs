@@ -1,11 +1,12 @@
-//! Converts the text of a Telegram message, and what it holds besides text and files, to plain text. Each recursion is
-//! bounded, because the JSON parser limits the nesting.
+//! Converts the text of a Telegram message, and what it holds besides text and files. Each recursion is bounded,
+//! because the JSON parser limits the nesting.
 
 use serde_json::Value;
 
 use crate::import::archive::json::Fields;
 use crate::import::archive::model::Export;
 use crate::import::archive::text::{Text, forwarded, join};
+use crate::import::markup::{Form, can_link};
 
 /// The fields of a block that hold text for the reader, in the order in which they are shown.
 const TEXTS: [&str; 9] = [
@@ -56,13 +57,34 @@ fn inline(export: &mut Export, value: &Value) -> Text {
         match (value["user_id"].id(), urls.into_iter().find_map(Value::as_str)) {
             (Some(id), _) => text.mention(export.person(&format!("user{id}"), &words(), &words())),
             (_, Some(url)) if url != words() => {
-                text.append(inner);
-                text.push(&format!(" ({url})"));
+                text.append(linked(inner, url));
             }
-            _ => text.append(inner),
+            _ => text.append(styled(inner, value)),
         }
     }
     text
+}
+
+fn linked(mut label: Text, url: &str) -> Text {
+    let is_link = can_link(url) && !label.is_blank();
+    let mut pieces = label.pieces();
+    for piece in &mut pieces {
+        piece.style.link = Some(url.to_owned());
+    }
+    label.push(&format!(" ({url})"));
+    if is_link { label.with_pieces(pieces) } else { label }
+}
+
+fn styled(text: Text, entity: &Value) -> Text {
+    match entity["type"].text() {
+        "bold" => text.styled(|style| style.is_bold = true),
+        "italic" | "underline" => text.styled(|style| style.is_italic = true),
+        "strikethrough" => text.styled(|style| style.is_struck = true),
+        "blockquote" => text.styled(|style| style.is_quoted = true),
+        "code" => text.styled(|style| style.form = Form::Code),
+        "pre" => text.styled(|style| style.form = Form::Block(entity["language"].text().to_owned())),
+        _ => text,
+    }
 }
 
 /// Adds the texts and URLs of a block of any type, and of all that it contains.

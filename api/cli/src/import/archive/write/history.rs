@@ -25,6 +25,7 @@ pub(super) struct Stored {
     pub(super) has_reactions: bool,
     pub(super) files: u8,
     pub(super) is_redacted: bool,
+    pub(super) is_markdown: bool,
     /// Whether this run has met the message in the export.
     pub(super) is_seen: bool,
 }
@@ -36,6 +37,8 @@ pub(super) struct History {
     /// The other redacted messages, by the [`key`] of their `client_id`, which `strict_deletion` replaces with a hash.
     redacted: HashMap<u64, Stored>,
     pub(super) pins: HashSet<u64>,
+    /// Whether somebody has written in the room outside of an import.
+    pub(super) is_used: bool,
     /// If the room's retention has removed messages, the time of the oldest remaining one or of the newest one that was
     /// imported, whichever is later. The oldest alone would not do, because a room need not be in the order of the times.
     pub(super) removed_through_ms: Option<i64>,
@@ -58,6 +61,8 @@ impl History {
             for ReactedMessage { message, reactions } in page.messages.iter().rev() {
                 let sent_ms = time_ms(&message.sent_at);
                 oldest_ms = Some(sent_ms);
+                let is_imported = message.client_id.as_ref().is_some_and(|id| id.starts_with(prefix));
+                history.is_used |= !is_imported && message.text.is_some() && message.kind != "system";
                 let Some(client_id) = &message.client_id else {
                     continue;
                 };
@@ -70,6 +75,10 @@ impl History {
                     has_reactions: !reactions.is_empty(),
                     files: message.files.len() as u8,
                     is_redacted: message.text.is_none(),
+                    is_markdown: message
+                        .attributes
+                        .as_ref()
+                        .is_some_and(|all| all.contains_key("format")),
                     is_seen: false,
                 };
                 if let Some(id) = client_id.strip_prefix(prefix) {

@@ -23,6 +23,12 @@ pub(super) const MEMBERS: &str = "members:";
 pub(super) const FORMER_MEMBERS: &str = "former:";
 /// A room's set of the hashes of imported reactions and pins.
 pub(super) const ADDITIONS: &str = "additions:";
+/// The set of the users whom an import has suspended.
+pub(super) const SUSPENDED: &str = "suspended:";
+/// The set of the users who existed before `--merge-users` gave them a person's history.
+pub(super) const MERGED: &str = "merged:";
+/// Takes the place of a room's id for the sets of the whole import.
+pub(super) const ALL_ROOMS: u64 = 0;
 /// The number of a set's items that one record notes. It keeps the record within its limit.
 pub(super) const ITEMS_AT_ONCE: usize = 1000;
 
@@ -144,6 +150,16 @@ impl<'a> Ledger<'a> {
 
     pub(super) async fn set_compared_ms(&self, room: u64, time_ms: i64) -> Result<(), Error> {
         self.put(&format!("compared:{room}:ms"), json!(time_ms)).await
+    }
+
+    /// Returns `None` if no import has archived the room, and `false` if one has opened it and must archive it again.
+    pub(super) async fn archived(&self, room: u64) -> Result<Option<bool>, Error> {
+        let records = self.list(&format!("archived:{room}:")).await?;
+        Ok(records.first().and_then(|record| record.value.as_bool()))
+    }
+
+    pub(super) async fn set_archived(&self, room: u64, is_done: bool) -> Result<(), Error> {
+        self.put(&format!("archived:{room}:done"), json!(is_done)).await
     }
 
     async fn list(&self, prefix: &str) -> Result<Vec<Record>, Error> {

@@ -9,6 +9,7 @@ use quorate_state_machine::chat::mentions::MENTIONS_MAX;
 use quorate_state_machine::fields;
 use quorate_state_machine::limits::TEXT_BYTES_MAX;
 
+use super::archiving::Archiving;
 use super::history::{EDITED_AT, History, Stored, key};
 use super::ledger::{ADDITIONS, Ledger};
 use super::people::Users;
@@ -19,7 +20,8 @@ use super::{Job, or_refusal, uploads};
 use crate::import::archive::files::Files;
 use crate::import::archive::model::{Attachment, Channel, Kind, Message};
 use crate::import::archive::report::What;
-use crate::import::archive::text::join;
+use crate::import::archive::text::{join, with_all_emoji};
+use crate::import::markup::markdown;
 use crate::import::run::BATCH_BYTES_MAX;
 use crate::pagination;
 use crate::terminal::exit::Failure;
@@ -40,6 +42,7 @@ pub(super) struct RoomWriter<'a> {
     /// The start of each `client_id`.
     prefix: String,
     history: History,
+    archiving: Archiving<'a>,
     /// For each thread whose first message is missing, the key of the reply that takes its place.
     stand_ins: HashMap<u64, u64>,
     /// The keys of the first messages of the threads that were counted.
@@ -75,6 +78,7 @@ impl<'a> RoomWriter<'a> {
                 Some(_) => History::read(job.client, &room.name, &prefix, noted_ms).await?,
                 None => History::default(),
             },
+            archiving: Archiving::load(job, ledger, room).await?,
             added: ledger.set(ADDITIONS, room.id).await?,
             job,
             ledger,
@@ -99,6 +103,7 @@ impl<'a> RoomWriter<'a> {
             job.report.advance(1);
         }
         writer.finish_batch().await?;
+        writer.archiving.finish(channel, writer.history.is_used).await?;
         if writer.shifted > 0 {
             job.report.changed(&format!(
                 "the messages of {1} keep the time zone of their first import ({0} differ); to change it, delete \
@@ -161,6 +166,7 @@ impl<'a> RoomWriter<'a> {
             Some(stored) if (stored.sent_ms - sent_ms) % ZONE_STEP_MS != 0 => "another message has the same id",
             Some(stored) if stored.is_seen => "the export has it twice",
             Some(_) => return None,
+            None if self.archiving.refuses_messages() => "its room was archived here",
             None if message.id.is_empty() || fields::client_id(&self.client_id(message)).is_err() => {
                 "it has no valid id"
             }
@@ -210,8 +216,17 @@ impl<'a> RoomWriter<'a> {
             }
         }
         self.job.report.add_new(What::Edits, usize::from(edited_at.is_some()));
+        let is_markdown = message.text.has_markup();
+        let mut attributes = if is_markdown {
+            markdown::attributes()
+        } else {
+            Attributes::new()
+        };
+        if let Some(time) = edited_at {
+            attributes.insert(EDITED_AT.to_owned(), time.into());
+        }
         let mut post = BatchPost::from(BatchMessage {
-            text: self.text(message, &missing, subject),
+            text: self.text(message, is_markdown, &missing, subject),
             client_id: Some(self.client_id(message)),
             kind: match message.kind {
                 Kind::Text => None,
@@ -222,7 +237,7 @@ impl<'a> RoomWriter<'a> {
                 .sent(message.reply_to.as_deref().map(key))
                 .await?
                 .map(|replied| replied.seq),
-            attributes: edited_at.map(|time| Attributes::from_iter([(EDITED_AT.to_owned(), time.into())])),
+            attributes: (!attributes.is_empty()).then_some(attributes),
             sender: Some(self.users.name(message.sender).to_owned()),
             sent_at: message.sent_ms.and_then(format_time),
         });
@@ -253,10 +268,15 @@ impl<'a> RoomWriter<'a> {
     }
 
     /// Returns the text to store, with a line for each missing file.
-    fn text(&self, message: &Message, missing: &[&Attachment], subject: &str) -> String {
-        let mut lines = vec![message.text.render(|person| self.users.name(person))];
-        lines.extend(missing.iter().map(|file| format!("[file: {}]", file.name)));
-        let mut text = join(&lines, "\n").trim_start_matches('\n').to_owned();
+    fn text(&self, message: &Message, is_markdown: bool, missing: &[&Attachment], subject: &str) -> String {
+        let files = Vec::from_iter(missing.iter().map(|file| format!("[file: {}]", file.name))).join("\n");
+        let name_of = |person| self.users.name(person);
+        let mut text = match is_markdown {
+            true => message.text.markdown(name_of, &files),
+            false => join(&[message.text.render(name_of), files], "\n")
+                .trim_start_matches('\n')
+                .to_owned(),
+        };
         if text.len() > TEXT_BYTES_MAX {
             let bytes = text.len();
             self.job
@@ -303,13 +323,20 @@ impl<'a> RoomWriter<'a> {
             return Ok(());
         }
         missing.extend(unattached);
-        let (room, text) = (&self.room.name, self.text(message, &missing, subject));
+        // An edit cannot change the format of a message.
+        let (room, text) = (
+            &self.room.name,
+            self.text(message, stored.is_markdown, &missing, subject),
+        );
+        // Earlier versions also made emoji of parts of addresses.
+        let is_same = |other: &str| with_all_emoji(other) == with_all_emoji(&text);
         let earlier = pagination::all(None, async |limit, cursor| {
             let page = client.revisions(room, stored.seq, limit, cursor.as_deref()).await?;
             Ok((page.revisions, page.next_cursor))
         });
         let current = client.message(room, stored.seq, Level::Linearizable).await?;
-        if current.text.as_ref() == Some(&text) || earlier.await?.iter().any(|revision| revision.text == text) {
+        if current.text.as_deref().is_some_and(is_same) || earlier.await?.iter().any(|revision| is_same(&revision.text))
+        {
             report.add_existing(What::Edits, 1);
             return Ok(());
         }
@@ -364,7 +391,10 @@ impl<'a> RoomWriter<'a> {
         self.batch_bytes = 0;
         let seqs = match self.job.options.dry_run || posts.is_empty() {
             true => vec![u64::MAX; posts.len()],
-            false => self.job.client.post_batch(&self.room.name, posts).await?.seqs,
+            false => {
+                self.archiving.open().await?;
+                self.job.client.post_batch(&self.room.name, posts).await?.seqs
+            }
         };
         for (key, seq) in keys.into_iter().zip(seqs) {
             self.history.messages.entry(key).or_default().seq = seq;

@@ -3,6 +3,7 @@
 //! The state of an import is in the cluster, so it can be repeated from any machine. `ledger` records the users, rooms,
 //! members, reactions and pins that it has made. Messages are recognised by their `client_id`.
 
+mod archiving;
 mod history;
 mod ledger;
 mod messages;
@@ -11,6 +12,7 @@ mod people;
 mod reactions;
 mod rooms;
 mod sessions;
+mod sign_in;
 mod uploads;
 
 use quorate_client::wire::{AcquireLock, Me};
@@ -81,6 +83,7 @@ impl Job<'_> {
 
     async fn write(&self, ledger: Ledger<'_>, files: &mut Files, sessions: &mut Sessions) -> Result<(), Failure> {
         let users = Users::import(self, &ledger).await?;
+        sign_in::allow_logins(self, &ledger, &users).await?;
         let mut rooms = Rooms::load(self, &ledger, &users).await?;
         let channels = &self.export.channels;
         let total = channels.iter().map(|channel| channel.messages.len() as u64).sum();
@@ -91,6 +94,7 @@ impl Job<'_> {
                 None => self.report.advance(channel.messages.len() as u64),
             }
         }
+        sign_in::suspend_former(self, &ledger, &users).await?;
         Ok(())
     }
 }

@@ -11,7 +11,7 @@ use quorate_state_machine::limits::{DISPLAY_NAME_BYTES_MAX, USER_LOOKUP_MAX};
 use quorate_state_machine::names::ROOT;
 use serde_json::json;
 
-use super::ledger::{self, Ledger, Link, USER};
+use super::ledger::{self, ALL_ROOMS, Ledger, Link, MERGED, USER};
 use super::names::{Names, label, name_for};
 use super::{Job, concurrently, found};
 use crate::import::archive::model::{Person, PersonId};
@@ -80,20 +80,7 @@ impl Users {
             }
             Ok(Ok(account))
         });
-        let users = Self(accounts.await?);
-        for (person, account) in people.iter().zip(&users.0) {
-            if let Some(Account { name, .. }) = account
-                .as_ref()
-                .ok()
-                .filter(|_| person.is_deactivated && !person.is_bot)
-            {
-                job.report.changed(&format!(
-                    "user {name} is deactivated in the export, but the import locks nobody out; give them no password or \
-                     login, or suspend them after the last import"
-                ));
-            }
-        }
-        Ok(users)
+        Ok(Self(accounts.await?))
     }
 
     pub(super) fn get(&self, person: PersonId) -> Option<&Account> {
@@ -182,6 +169,9 @@ async fn plan(job: &Job<'_>, ledger: &Ledger<'_>) -> Result<Vec<Step>, Error> {
             && let Some(user) = found(client.user(name).await)?
             && !linked.contains_key(&user.id)
         {
+            if link.is_none_or(|link| link.name.is_none()) && !job.options.dry_run {
+                ledger.add(MERGED, ALL_ROOMS, &[user.id]).await?;
+            }
             report.add_existing(What::People, 1);
             linked.insert(user.id, Account::from(&user));
             steps.push(Step::Link(Account::from(&user)));

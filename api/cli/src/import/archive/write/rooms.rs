@@ -26,6 +26,7 @@ pub(super) struct Target {
     pub(super) kind: RoomKind,
     /// The room's id, or `None` if a dry run has not created the room.
     pub(super) id: Option<u64>,
+    pub(super) is_archived: bool,
 }
 
 impl From<Room> for Target {
@@ -34,6 +35,7 @@ impl From<Room> for Target {
             name: room.room,
             kind: room.kind,
             id: Some(room.id),
+            is_archived: room.archived,
         }
     }
 }
@@ -162,8 +164,14 @@ impl<'a> Rooms<'a> {
                 name: format!("the direct room of {one} and {other}"),
                 kind: RoomKind::Direct,
                 id: None,
+                is_archived: false,
             }));
         }
+        // An earlier import may have suspended one of the two.
+        let (one, other) = match or_refusal(sessions.of(one).await)? {
+            Ok(_) => (one, other),
+            Err(_) => (other, one),
+        };
         or_refusal(async { sessions.of(one).await?.direct(other).await.map(Target::from) }.await)
     }
 
@@ -191,12 +199,6 @@ impl<'a> Rooms<'a> {
                 channel.name, channel.id
             ));
         }
-        if channel.is_archived {
-            report.changed(&format!(
-                "channel {} is archived, but members can write in its room {name}",
-                channel.name
-            ));
-        }
         let topic = label(&channel.topic.render(|person| self.users.name(person)), TOPIC_BYTES_MAX);
         let room = NewRoom {
             room: name.clone(),
@@ -218,6 +220,7 @@ impl<'a> Rooms<'a> {
             name,
             kind: room.kind,
             id,
+            is_archived: false,
         })
     }
 

@@ -8,6 +8,7 @@ use quorate_client::{Client, Error};
 
 use super::concurrently;
 
+pub(super) const DEVICE: &str = "quorate import";
 /// The lifetime of a session. The sessions of an interrupted import end by themselves after it.
 const TTL: Duration = Duration::from_hours(1);
 /// The time to wait for a sign-out, so that an import whose cluster is gone still ends soon.
@@ -33,7 +34,7 @@ impl Sessions {
             return Ok(client.clone());
         }
         let settings = OpenSession {
-            device: Some("quorate import".to_owned()),
+            device: Some(DEVICE.to_owned()),
             ttl_ms: Some(TTL.as_millis() as u64),
         };
         let opened = Instant::now();
