@@ -1,0 +1,167 @@
+//! The leader finds new links in the journal, and stores their previews. A send does nothing for that.
+
+use super::{LinkPreview, PREVIEWS, set_attribute, wanted_link};
+use crate::access::event_kinds::ENCRYPTION;
+use crate::access::room_state::state_event;
+use crate::chat::{edits, posting, push};
+use crate::engine::journal;
+use crate::engine::prelude::*;
+use crate::engine::streaming::Streaming;
+use crate::ids::Position;
+use crate::limits::MESSAGE_ATTRIBUTES_BYTES_MAX;
+
+/// One search reads at most this many of the latest revisions, and as many messages. The others get no preview.
+const READS_MAX: usize = 4096;
+/// How far a new leader looks back.
+const AGE_MS_MAX: u64 = 60_000;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NewLink {
+    pub room: RoomId,
+    pub seq: Seq,
+    pub writer: UserId,
+    pub url: String,
+}
+
+/// Finds the links that were written after a revision and need a preview. Also answers with the revision that it has
+/// reached. Root only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct FindNewLinks {
+    pub after: Revision,
+}
+
+impl TypedQuery for FindNewLinks {
+    type Answer = (Vec<NewLink>, Revision);
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        PrivilegedAction::Sweep.only_if(who.is_root())?;
+        let mut links = Vec::new();
+        let (Some(on), Some(start)) = (read.row(at::PreviewsOn {})?, journal::start(read.view, read.space)?) else {
+            return Ok((links, system.revision));
+        };
+        let oldest = Revision(system.revision.0.saturating_sub(READS_MAX as u64));
+        let from = Position::after(
+            system.epoch,
+            read.space,
+            self.after.max(on.since).max(start).max(oldest),
+        );
+        let changes = journal::after(read.view, read.space, from, READS_MAX)?.unwrap_or_default();
+        let fresh = changes
+            .iter()
+            .filter(|change| system.elapsed_ms.saturating_sub(change.at_ms) <= AGE_MS_MAX);
+        for (room, seq, rev) in fresh.flat_map(written_in).take(READS_MAX) {
+            if let Some(row) = read.unrestricted().row(at::Message { room, seq })?
+                && row.rev == rev
+                && (row.head.created_rev == rev
+                    || row.edited_at_ms.is_some()
+                    || row.streaming.0.ended_rev() == Some(rev))
+                && let Some(url) = link_to_fetch(read, (room, seq), &row)?
+                && push::is_notifiable(read, room, seq)?
+            {
+                let writer = row.sender;
+                links.push(NewLink { room, seq, writer, url });
+            }
+        }
+        Ok((links, system.revision))
+    }
+}
+
+/// Adds a preview to its message. Does nothing if the message no longer needs it. Root only.
+///
+/// ```script
+/// raise-version 6
+/// create-user alice
+/// @alice create-room lobby group
+/// @alice send lobby https://a.example/
+/// StoreLinkPreview 1 1 https://a.example/ WhileOff None None None
+/// SetLinkPreviews true
+/// StoreLinkPreview 1 1 https://b.example/ OtherLink None None None
+/// @alice StoreLinkPreview 1 1 https://a.example/ Forged None None None
+/// StoreLinkPreview 1 1 https://a.example/ Stored None None None
+/// StoreLinkPreview 1 1 https://a.example/ Repeated None None None
+/// ---
+/// ```
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct StoreLinkPreview {
+    pub room: RoomId,
+    pub seq: Seq,
+    pub preview: LinkPreview,
+}
+
+impl Rules for StoreLinkPreview {
+    const PROPERTIES: Properties = Properties::new(PREVIEWS, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        context.check_sweep()?;
+        let Self { room, seq, preview } = self;
+        let read = context.read();
+        if read.row(at::PreviewsOn {})?.is_some()
+            && let Some(mut row) = read.unrestricted().row(at::Message { room, seq })?
+            && link_to_fetch(&read, (room, seq), &row)?.is_some_and(|url| url == preview.url)
+        {
+            set_attribute(&mut row, &serde_json::Value::from(context.rev.0))?;
+            if row.attributes.as_ref().map_or(0, String::len) <= MESSAGE_ATTRIBUTES_BYTES_MAX {
+                edits::store_amended(context, room, seq, row)?;
+                context.put(at::LinkPreview { room, seq }, &preview);
+            }
+        }
+        Ok(Applied::new(Changed))
+    }
+}
+
+fn written_in(change: &journal::Change) -> impl Iterator<Item = (RoomId, Seq, Revision)> {
+    let rev = change.rev;
+    let runs = change.touched.iter().filter_map(|touched| match *touched {
+        Touched::Messages { room, first, last } => Some((room, first.0..=last.0)),
+        Touched::Edited { room, seq } => Some((room, seq.0..=seq.0)),
+        _ => None,
+    });
+    runs.flat_map(move |(room, seqs)| seqs.map(move |seq| (room, Seq(seq), rev)))
+}
+
+fn link_to_fetch<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    (room, seq): (RoomId, Seq),
+    row: &MessageRow,
+) -> Result<Option<String>, Fatal> {
+    let Some(url) = wanted_link(row) else {
+        return Ok(None);
+    };
+    let is_needed = row.streaming.0 != Streaming::Running
+        && read.unrestricted().row(at::LinkPreview { room, seq })?.is_none()
+        && may_write(read, room, row.sender)?
+        && state_event(read, room, ENCRYPTION, "")?.is_none();
+    Ok(is_needed.then(|| url.to_owned()))
+}
+
+/// The writer may control the site, so a preview passes the gate for writing.
+fn may_write<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, writer: UserId) -> Result<bool, Fatal> {
+    let Some(room) = read.row(at::Room { room })? else {
+        return Ok(false);
+    };
+    let Some(who) = read.caller_by_id(writer, read.system()?.elapsed_ms)? else {
+        return Ok(writer == UserId::ROOT);
+    };
+    let found = read.accessible_room(&who, &room.name);
+    match found.and_then(|found| posting::check_message(read, &who, &found)) {
+        Err(Stop::Fatal(fatal)) => Err(fatal),
+        result => Ok(result.is_ok()),
+    }
+}

@@ -1,0 +1,141 @@
+//! Previews of links (docs/api/previews.md). A preview is a part of its message, and is deleted with it.
+//!
+//! The message's attribute `link_preview` tells clients that there is one. The content has a row of its own, so that a
+//! writer cannot forge it and pages of messages stay small.
+
+pub mod fetching;
+mod link;
+pub mod switch;
+
+use serde_json::{Value, json};
+
+use crate::access::roles::RoomAccess;
+use crate::access::stays::History;
+use crate::chat::edits;
+use crate::engine::prelude::*;
+use crate::{attributes, names};
+
+const PREVIEWS: u32 = 6;
+/// Its value is the revision of the message's preview, or `false` if the message must get none.
+const ATTRIBUTE: &str = "link_preview";
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct LinkPreview {
+    /// The link as the message has it.
+    pub url: String,
+    pub title: String,
+    pub description: Option<String>,
+    pub site: Option<String>,
+    pub jpeg: Option<Vec<u8>>,
+}
+
+/// Reads a message's preview. For anyone who may read the message.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetLinkPreview {
+    pub room: String,
+    pub seq: Seq,
+}
+
+impl TypedQuery for GetLinkPreview {
+    type Answer = Option<LinkPreview>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("room", &self.room)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        let found = read.require_room(who, &self.room)?;
+        read.require_message(who, &found, &self.room, self.seq)?;
+        read.check_room_access(who, &self.room, &found)?;
+        let (room, seq, history) = (found.room, self.seq, History::of(read, who, &found)?);
+        Ok(read.within(&history).row(at::LinkPreview { room, seq })?)
+    }
+}
+
+/// Removes a message's preview, and prevents later ones. For those who may redact the message.
+///
+/// ```script
+/// raise-version 6
+/// create-user alice
+/// create-user bob
+/// @alice create-room lobby public
+/// @alice send lobby https://a.example/
+/// @bob RemoveLinkPreview lobby 1
+/// @alice RemoveLinkPreview lobby 1
+/// ---
+/// ```
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct RemoveLinkPreview {
+    pub room: String,
+    pub seq: Seq,
+}
+
+impl Rules for RemoveLinkPreview {
+    const PROPERTIES: Properties = Properties::new(PREVIEWS, Guests::Allowed).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::RemoveLinkPreview)
+            .room(&self.room)
+            .message(self.seq)
+    }
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let (read, who, seq) = (context.read(), &context.caller, self.seq);
+        let found = read.require_room(who, &self.room)?;
+        let mut row = read.require_message(who, &found, &self.room, seq)?;
+        RoomAccess::of(&read, who, &self.room, &found)?.check_redact(row.sender == who.id)?;
+        context.check_conditions(Some(row.rev))?;
+        if wanted_link(&row).is_some() {
+            set_attribute(&mut row, &Value::Bool(false))?;
+            edits::store_amended(context, found.room, seq, row)?;
+            context.delete(at::LinkPreview { room: found.room, seq });
+        }
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Removes the preview if an edit has changed the link or the attribute. `row` is the message after the edit.
+pub(crate) fn follow_edit<V: View>(
+    context: &mut Context<'_, V>,
+    (room, seq): (RoomId, Seq),
+    row: &mut MessageRow,
+) -> Result<(), Fatal> {
+    let key = at::LinkPreview { room, seq };
+    let Some(preview) = context.read().unrestricted().row(key)? else {
+        return Ok(());
+    };
+    if attribute(row).is_number() {
+        if wanted_link(row) == Some(preview.url.as_str()) {
+            return Ok(());
+        }
+        set_attribute(row, &Value::Null)?;
+    }
+    context.delete(key);
+    Ok(())
+}
+
+fn wanted_link(row: &MessageRow) -> Option<&str> {
+    link::first(row.text.as_deref()?).filter(|_| attribute(row) != Value::Bool(false))
+}
+
+fn attribute(row: &MessageRow) -> Value {
+    let all: Value = serde_json::from_str(row.attributes.as_deref().unwrap_or("{}")).unwrap_or_default();
+    all[ATTRIBUTE].clone()
+}
+
+fn set_attribute(row: &mut MessageRow, value: &Value) -> Result<(), Fatal> {
+    let patch = json!({ ATTRIBUTE: value }).to_string();
+    let merged = attributes::merge(row.attributes.as_deref(), &patch).map_err(Fatal::Corrupt)?;
+    row.attributes = (merged != "{}").then_some(merged);
+    row.has_edited_extras.0 = true;
+    Ok(())
+}
