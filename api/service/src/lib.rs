@@ -26,6 +26,8 @@ pub mod markdown;
 pub mod metrics;
 pub mod name_search;
 pub mod outgoing;
+#[doc(hidden)]
+pub mod previews;
 pub mod push;
 pub mod replica;
 mod service;

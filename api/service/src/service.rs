@@ -25,6 +25,7 @@ use crate::files::Files;
 use crate::metrics::Metrics;
 use crate::name_search::NameIndexes;
 use crate::outgoing::Outgoing;
+use crate::previews::Fetcher;
 use crate::push::sender::Subject;
 use crate::push::{self, Push};
 use crate::replica::SharedReplica;
@@ -57,6 +58,8 @@ pub struct Service {
     pub presence: Arc<Presence>,
     pub push: Arc<Push>,
     pub outgoing: Arc<Outgoing>,
+    #[doc(hidden)]
+    pub previews: Fetcher,
     pub audit: Arc<Audit>,
     /// Cancelled when the server begins to shut down, which ends all streams.
     pub closing: CancellationToken,
@@ -92,6 +95,7 @@ impl Service {
             registry,
         } = config;
         let closing = CancellationToken::new();
+        let previews = Fetcher::new(&options.preview_allowed, options.outgoing_proxy.clone());
         let outgoing = Arc::new(Outgoing::new(
             &accounts.outgoing_allowed,
             options.outgoing_proxy,
@@ -137,6 +141,7 @@ impl Service {
             accounts,
             metrics,
             outgoing,
+            previews,
             closing,
         });
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {

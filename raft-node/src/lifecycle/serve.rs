@@ -370,6 +370,7 @@ async fn run_as(
     };
     let drain_timeout = api.limits.shutdown_grace + DRAIN_MARGIN;
     let service = Service::start_with(core.clone(), api, options.service);
+    tokio::spawn(quorate_service::previews::leader::run(Arc::downgrade(&service)));
     let mut http = spawn_http(client_port.listen()?, encryption.client, service, &stop_http);
     tracing::info!(
         node = config.id, client_addr = %config.client_addr, peer_addr = %config.peer_addr,

@@ -154,7 +154,7 @@ pub(crate) fn size_of(head: &[u8], media_type: &str) -> Option<Size> {
 }
 
 /// Creates a thumbnail, from the first frame if the picture is animated. Metadata is not copied.
-fn shrink(original: Vec<u8>, format: ImageFormat, frame: Size) -> ThumbnailResult {
+pub(crate) fn shrink(original: Vec<u8>, format: ImageFormat, frame: Size) -> ThumbnailResult {
     let opening_bytes_max = match format {
         ImageFormat::Png => PNG_EXTRA_BYTES_MAX,
         _ => DECODED_BYTES_MAX,

@@ -70,6 +70,10 @@ enum Read {
     Refusal,
     /// The beginning, whatever the status.
     Beginning,
+    /// At most this many bytes, and only if the status is 2xx.
+    Success {
+        bytes_max: usize,
+    },
     All {
         bytes_max: usize,
     },
@@ -176,6 +180,17 @@ impl Outgoing {
             .await
     }
 
+    /// Sends a `GET` request once. If the status is 2xx, also returns the first `bytes_max` bytes of the body.
+    pub(crate) async fn get_beginning(
+        &self,
+        url: &str,
+        headers: HeaderMap,
+        bytes_max: usize,
+    ) -> Result<(ResponseHead, Vec<u8>), SendError> {
+        let (reserved, read) = (self.reserve(url).await?, Read::Success { bytes_max });
+        self.exchange(reserved, Method::GET, headers, Vec::new(), read).await
+    }
+
     /// Sends a `POST` request once, and also returns the beginning of the body. Use one connection for one origin only.
     pub(crate) async fn post_on(
         &self,
@@ -242,7 +257,13 @@ impl Outgoing {
                 let reading = read_body(&mut answer, &mut body, REFUSAL_BYTES_MAX);
                 let _ = tokio::time::timeout(REFUSAL_TIMEOUT, reading).await;
             }
-            Read::Nothing => {}
+            Read::Success { bytes_max } if answer.status().is_success() => {
+                let result = read_body(&mut answer, &mut body, bytes_max).await;
+                if body.len() < bytes_max {
+                    result?;
+                }
+            }
+            Read::Nothing | Read::Success { .. } => {}
         }
         let retry_after = answer.headers().get(header::RETRY_AFTER);
         let head = ResponseHead {

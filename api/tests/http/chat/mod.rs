@@ -8,5 +8,6 @@ mod messages;
 mod names;
 mod notifications;
 pub(crate) mod phones;
+mod previews;
 pub(crate) mod search;
 mod threads;

@@ -64,6 +64,7 @@ impl Settings {
         options.files_cache_bytes = self.storage.files_cache_bytes.unwrap_or(options.files_cache_bytes);
         options.backup_key_file.clone_from(&self.storage.backup_key_file);
         options.service.outgoing_proxy = self.web.proxy()?;
+        options.service.preview_allowed = parse_networks("preview-allow", self.web.preview_allow.clone())?;
         options.service.turn = self.calls.servers()?;
         self.accounts.fill(&mut options.service)?;
         options.keys = self.key_options()?;

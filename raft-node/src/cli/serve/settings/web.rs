@@ -18,6 +18,10 @@ pub(crate) struct WebSettings {
     /// send requests there. By default, the node sends only to public addresses. May be repeated [example: 10.1.0.0/16]
     #[arg(long, env = "QUORATE_OUTGOING_ALLOW", value_name = "CIDR", value_delimiter = ',')]
     pub(crate) outgoing_allow: Option<Vec<String>>,
+    /// Private network from which the node may fetch previews of links. Any user can then read the titles, descriptions
+    /// and pictures of its pages. May be repeated [example: 10.2.0.0/16]
+    #[arg(long, env = "QUORATE_PREVIEW_ALLOW", value_name = "CIDR", value_delimiter = ',')]
+    pub(crate) preview_allow: Option<Vec<String>>,
     /// HTTP proxy for notifications, hooks, checks and bridges, with `USER:PASSWORD@` before the host if it needs them.
     /// The node resolves each name, checks the address, and asks the proxy for that address. By default, the node
     /// connects directly [example: `http://proxy.example.org:3128`]
