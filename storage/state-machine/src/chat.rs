@@ -19,6 +19,8 @@ pub mod mentions;
 pub mod messages;
 pub mod pins;
 pub mod posting;
+#[doc(hidden)]
+pub mod previews;
 pub mod push;
 pub mod reactions;
 pub mod receipts;

@@ -14,7 +14,7 @@ use crate::chat::mentions::{self, Mentions, MessageLocation};
 use crate::chat::messages::formatting::{html_in, without_forged_html};
 use crate::chat::messages::{KIND_DEFAULT, KIND_SYSTEM, client_ids};
 use crate::chat::refusal::ChatRefusal;
-use crate::chat::{calls, files, posting, receipts, streaming, threads};
+use crate::chat::{calls, files, posting, previews, receipts, streaming, threads};
 use crate::engine::command::Patch;
 use crate::engine::file_id::FileId;
 use crate::engine::prelude::*;
@@ -311,6 +311,7 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: UpdateMessage) -> Result
         threads::follow_on_edit(context, (room, seq), &row, &called.users)?;
         row.mentions = Since(called.text);
     }
+    previews::follow_edit(context, (room, seq), &mut row)?;
     if was_streaming {
         streaming::store(context, room, seq, row.clone())?;
         row.rev = context.rev;

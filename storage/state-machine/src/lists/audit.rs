@@ -120,6 +120,10 @@ actions! {
     PutUserGroup = "user_group.put";
     #[doc(hidden)]
     DeleteUserGroup = "user_group.delete";
+    #[doc(hidden)]
+    SetLinkPreviews = "previews.update";
+    #[doc(hidden)]
+    RemoveLinkPreview = "preview.remove";
 }
 
 impl AuditAction {

@@ -43,6 +43,9 @@ use crate::chat::mentions::groups::PutUserGroup;
 use crate::chat::messages::SendMessages;
 use crate::chat::pins::PinMessage;
 use crate::chat::posting::UpdatePosting;
+use crate::chat::previews::RemoveLinkPreview;
+use crate::chat::previews::fetching::StoreLinkPreview;
+use crate::chat::previews::switch::SetLinkPreviews;
 use crate::chat::push::apps::PutPushApp;
 use crate::chat::push::calls::ClaimCalls;
 use crate::chat::push::channels::RegisterChannel;
@@ -391,6 +394,12 @@ commands! {
     RegisterChannel -> Changed, keyed;
     #[doc(hidden)]
     ClaimCalls -> Changed, once;
+    #[doc(hidden)]
+    SetLinkPreviews -> Changed, keyed;
+    #[doc(hidden)]
+    StoreLinkPreview -> Changed, once;
+    #[doc(hidden)]
+    RemoveLinkPreview -> Changed, keyed;
     #[doc(hidden)]
     MarkImported -> Changed, keyed;
     #[doc(hidden)]

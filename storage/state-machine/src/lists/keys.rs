@@ -61,6 +61,8 @@ use crate::chat::mentions::groups::UserGroupRow;
 use crate::chat::mentions::{MentionRow, ReadMentionRow, ThreadMentionRow};
 use crate::chat::pins::PinRow;
 use crate::chat::posting::LastSentRow;
+use crate::chat::previews::LinkPreview as LinkPreviewRow;
+use crate::chat::previews::switch::PreviewsOnRow;
 use crate::chat::push::apps::PushAppRow;
 use crate::chat::push::levels::ListenerRow;
 use crate::chat::push::{
@@ -473,6 +475,12 @@ keys! {
     Streaming { room: RoomId, seq: Seq } = 0xc9, StreamingRow = 250, Message;
     /// The room's latest call.
     Call { room: RoomId } = 0xca, CallRow = 251, Room;
+    /// The preview of a message's link.
+    #[doc(hidden)]
+    LinkPreview { room: RoomId, seq: Seq } = 0xcb, LinkPreviewRow = 15, Message, content;
+    /// Exists while links get previews.
+    #[doc(hidden)]
+    PreviewsOn {} = 0xcc, PreviewsOnRow = 15, Nothing;
 
     /// The reactions to a message, each with its count.
     Reactions { room: RoomId, seq: Seq } = 0x34, ReactionsRow = 42, Message, content;
