@@ -7,8 +7,8 @@ use clap::Subcommand;
 use crate::accounts::{factors, keys, login, notify, policy, sessions, user};
 use crate::bus::{changes, consumer, elect, hook, lock, record, service, txn};
 use crate::chat::{
-    check, edit, export, file, history, inbox, mentions, moderation, pins, reactions, receipts, redact, revisions,
-    room, search, send, tail, threads,
+    check, edit, export, file, history, inbox, mentions, moderation, pins, previews, reactions, receipts, redact,
+    revisions, room, search, send, tail, threads,
 };
 use crate::cluster::{doctor, enforcement, matrix, status};
 use crate::global::{DEFAULT_TIMEOUT, Global, UNATTENDED_TIMEOUT, block_on};
@@ -50,6 +50,9 @@ pub enum ClientCommand {
     Unpin(pins::Pin),
     /// Show a room's pinned messages
     Pins(pins::Pins),
+    /// Turn previews of links on or off, or remove one
+    #[command(subcommand)]
+    Previews(previews::Previews),
     /// List the threads of a room
     Threads(threads::Threads),
     /// Show a message and the replies in its thread
@@ -194,6 +197,7 @@ impl ClientCommand {
             Self::Reactions(reactions) => block_on(reactions.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Pin(pin) => block_on(pin.run(global.client(DEFAULT_TIMEOUT)?, true, output)),
             Self::Unpin(pin) => block_on(pin.run(global.client(DEFAULT_TIMEOUT)?, false, output)),
+            Self::Previews(previews) => block_on(previews.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Pins(pins) => block_on(pins.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Threads(threads) => block_on(threads.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Thread(thread) => block_on(thread.run(global.client(DEFAULT_TIMEOUT)?, output)),

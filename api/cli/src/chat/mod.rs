@@ -10,6 +10,8 @@ pub mod inbox;
 pub mod mentions;
 pub mod moderation;
 pub mod pins;
+#[doc(hidden)]
+pub mod previews;
 pub mod reactions;
 pub mod receipts;
 pub mod redact;

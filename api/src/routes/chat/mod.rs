@@ -14,6 +14,7 @@ mod people;
 mod phones;
 mod pins;
 mod presence;
+mod previews;
 mod reactions;
 mod receipts;
 pub(super) mod reports;
@@ -37,6 +38,7 @@ pub(super) fn routes(mut table: Table) -> Table {
     table = files::routes(table);
     table = reactions::routes(table);
     table = pins::routes(table);
+    table = previews::routes(table);
     table = threads::routes(table);
     table = mentions::routes(table);
     table = moderation::routes(table);
