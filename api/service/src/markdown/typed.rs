@@ -20,6 +20,8 @@ static FENCE: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?m)^ {0,3}`{3,9}[^`\
 static OUTPUT: LazyLock<Regex> = LazyLock::new(|| {
     pattern(concat!(
         r"^(?:(?-u:\[?(?:[\d/-]{10}[T ]|\w{3} [ \d]\d )?\d\d:\d\d:\d\d|\[ *\d+\.\d+\]",
+        r#"|\{"\w+":|(?:time|ts|level)=|[IWEF]\d{4} \d\d:|[\d.]{7,15} - "#,
+        r"|(?:error|warning|fatal): |[\w./-]+\.\w+:\d+:\d+: |[\w.-]+@[\w.-]+:[~/]",
         r"|\[?(?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL)\b|npm (?:ERR!|error|warn)|error\[|make(?:\[\d+\])?: )",
         r"|[$<+] |>>> |#!|> \S+@[0-9]|@@ |(?:---|\+\+\+) \S",
         r#"|Traceback \(|[ \t]+(?:at \S+(?: ?\(|:[0-9])|File ")).*"#,

@@ -15,6 +15,8 @@ const OUTPUT = new RegExp(
     /\[?(?:[\d/-]{10}[T ]|\w{3} [ \d]\d )?\d\d:\d\d:\d\d|\[ *\d+\.\d+\]/u,
     /\[?(?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL)\b|npm (?:ERR!|error|warn)|error\[|make(?:\[\d+\])?: /u,
     /[$<+] |>>> |#!|> \S+@\d|@@ |(?:---|\+\+\+) \S/u,
+    /\{"\w+":|(?:time|ts|level)=|[IWEF]\d{4} \d\d:|[\d.]{7,15} - /u,
+    /(?:error|warning|fatal): |[\w./-]+\.\w+:\d+:\d+: |[\w.-]+@[\w.-]+:[~/]/u,
     /Traceback \(|[ \t]+(?:at \S+(?: ?\(|:\d)|File ")/u,
   )}).*`,
   "mu",
