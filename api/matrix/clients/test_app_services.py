@@ -381,3 +381,11 @@ def test_the_next_leader_repeats_a_transaction_with_the_same_id_and_events(nodes
     copies = [ids(request.json["events"]) for request in service.transactions() if request.path == unacknowledged.path]
     assert len(copies) >= 2
     assert all(copy == copies[0] for copy in copies)
+
+
+def test_a_service_gets_markdown_as_html(ada, service):
+    room = ada.matrix.create_room()
+    service.join(ada, room)
+    ok(ada.request("POST", f"{room.v1}/messages", {"text": "*Tea*", "attributes": {"format": "markdown"}}))
+    events = service.events_through(ada.last_event(room)["event_id"])
+    assert events[-1]["content"]["formatted_body"] == "<em>Tea</em>"

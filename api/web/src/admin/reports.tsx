@@ -7,6 +7,7 @@ import { hrefOf } from "../routing/route.js";
 import { ActionDialog, TermsFields, termsOf } from "./action-dialog.js";
 import { More, PAGE, useList } from "./load.js";
 import { Suspend } from "./person.js";
+import { htmlOf } from "../../../sdk/react/src/markdown/html.js";
 import { t } from "./texts.js";
 
 type Report = components["schemas"]["Report"];
@@ -116,12 +117,16 @@ function Card({ report, onChange }: { report: Report; onChange: () => void }): V
 }
 
 /** Shows a message as plain text. Its links and files are not opened, because they may be what was reported. */
-function Quote({ message: { text, files = [] }, caption }: { message: Message; caption: string }): VNode {
+function Quote({ message: { text, files = [], attributes }, caption }: { message: Message; caption: string }): VNode {
   return (
     <figure>
       <figcaption>{caption}</figcaption>
       <blockquote dir="auto" tabIndex={0}>
-        {[text ?? "", ...files.map(({ name = t.file }) => `📎 ${name.replace(/\p{Bidi_Control}/gu, "")}`)]
+        {[
+          text ?? "",
+          htmlOf({ attributes }) ?? "",
+          ...files.map(({ name = t.file }) => `📎 ${name.replace(/\p{Bidi_Control}/gu, "")}`),
+        ]
           .join("\n")
           .trim()}
       </blockquote>

@@ -55,7 +55,9 @@ export function MessageField(properties: Properties): ReactNode {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
     // On a Mac, Ctrl with a letter moves the caret.
     const isCommand = (navigator.userAgent.includes("Mac") ? event.metaKey : event.ctrlKey) && !event.altKey;
-    const key = `${event.shiftKey ? "Shift " : ""}${event.key.toLowerCase()}`;
+    // On a keyboard with another alphabet, the position of the key counts.
+    const letter = event.key > "\u036f" ? event.code.replace("Key", "") : event.key;
+    const key = `${event.shiftKey ? "Shift " : ""}${letter.toLowerCase()}`;
     const replacement = isMarkdown && isCommand && formatting(key, text, selectionStart, selectionEnd);
     if (option && step !== undefined) {
       setChosen((chosen + step + options.length) % options.length);

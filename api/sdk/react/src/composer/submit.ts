@@ -3,6 +3,7 @@
 import type { Draft, Room, StoredMessage } from "@quorate/client";
 import type { Ui } from "../context/ui.js";
 import { hasCodes, loadCodes, replaceCodes } from "../emoji/codes.js";
+import { htmlOf } from "../markdown/html.js";
 import { TYPED, dialectOf, hasFormatting, proseOf } from "../markdown/parse.js";
 import { draftIdOf, draftKey } from "./drafts.js";
 import { type Audience, type Resolved, resolveEdit, resolveMentions } from "./mentions.js";
@@ -54,7 +55,9 @@ export async function sendTyped(ui: Ui, target: Target, draft: Draft, isMarkdown
 /** Whether the editor takes Markdown. A plain message whose signs would turn into formatting stays plain. */
 export function editsMarkdown(ui: Ui, message: StoredMessage): boolean {
   const isPlain = message.attributes?.format === undefined;
-  return dialectOf(message) === "typed" || (ui.markdown && isPlain && !hasFormatting(message.text ?? ""));
+  // The body of a formatted Matrix message is usually the Markdown that its writer typed.
+  const keepsLook = htmlOf(message) !== undefined || !hasFormatting(message.text ?? "");
+  return dialectOf(message) === "typed" || (ui.markdown && isPlain && keepsLook);
 }
 
 export async function editTyped(ui: Ui, room: Room, message: StoredMessage, typed: string): Promise<void> {

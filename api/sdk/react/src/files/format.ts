@@ -2,6 +2,7 @@
 
 import { type FileInfo, QuorateError } from "@quorate/client";
 import type { Locale } from "../context/ui.js";
+import { htmlOf, parseHtml, textOfHtml } from "../markdown/html.js";
 import { dialectOf, withoutMarks } from "../markdown/parse.js";
 import { isEncrypted } from "../messages/encrypted.js";
 import { excerptOf } from "../messages/excerpt.js";
@@ -53,8 +54,8 @@ export function fileFormats(locale: Locale) {
         return locale.t.encrypted;
       }
       if (text !== "" || files.length === 0) {
-        const excerpt = excerptOf(text, max);
-        return dialectOf({ attributes }) === "typed" ? withoutMarks(excerpt, "typed") : excerpt;
+        const ofHtml = textOfHtml(parseHtml(htmlOf({ attributes }) ?? "", max)).trim();
+        return ofHtml || withoutMarks(excerptOf(text, max), dialectOf({ attributes }));
       }
       const kept = files.filter(({ removed }) => !removed);
       return kept.length > 0 ? kept.map(fileName).join(", ") : locale.t.fileRemoved;

@@ -7,7 +7,7 @@ import { CodeBlock } from "./code-block.js";
 import { DEPTH_MAX, type Dialect, decode, parse } from "./parse.js";
 
 /** Other URLs, such as `javascript:` and relative ones, do not become links. */
-const SAFE_URL = /^(?:https?:\/\/|mailto:)/iu;
+export const SAFE_URL = /^(?:https?:\/\/|mailto:)/iu;
 
 interface Properties extends TextProperties {
   dialect: Dialect;

@@ -82,6 +82,10 @@ function flatten(tokens: readonly Token[], withCode: boolean, depth = 0): string
         return withCode ? `${token.text}\n` : "\n";
       case "codespan":
         return withCode ? token.text : " ";
+      case "escape":
+        return token.text;
+      case "text":
+        return token.tokens ? inner(token.tokens) : decode(token.text);
       case "list":
         return `\n${inner(token.items)}`;
       case "table":

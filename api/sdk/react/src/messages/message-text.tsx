@@ -1,6 +1,8 @@
 import type { Message, RoomMessage } from "@quorate/client";
-import { type ReactNode, useState } from "react";
+import { type ReactNode, useMemo, useState } from "react";
 import { useUi } from "../context/ui.js";
+import { Html } from "../markdown/html-view.js";
+import { extentOf, htmlOf } from "../markdown/html.js";
 import { Markdown } from "../markdown/markdown.js";
 import { dialectOf } from "../markdown/parse.js";
 import { excerptOf } from "./excerpt.js";
@@ -17,16 +19,18 @@ export interface MessageTextProps {
   message: Message | RoomMessage;
 }
 
-/** The text of a message. It is Markdown if the message has the attribute `format: "markdown"`, and otherwise plain. */
+/** The text of a message. It is plain unless the message has the attribute `format: "markdown"` or `matrix_html`. */
 export function MessageText({ message }: MessageTextProps): ReactNode {
   const { chat, t, fullTimeOf } = useUi();
   const { text = "", mentions, streaming = false } = message;
   const [size, setSize] = useState<"folded" | "streamed" | "all">(streaming ? "streamed" : "folded");
+  const html = htmlOf(message);
+  const extent = useMemo(() => (html ? extentOf(html) : text), [html, text]);
   if (text === "") {
     const isEmpty = !streaming && !message.files?.length && (message.kind ?? "text") === "text";
     return isEmpty && <p className="qr-text is-redacted">{t.empty}</p>;
   }
-  const isLong = text.length > FOLD_CHARACTERS || text.split("\n").length > FOLD_LINES;
+  const isLong = extent.length > FOLD_CHARACTERS || extent.split("\n").length > FOLD_LINES;
   const isFolded = isLong && size === "folded";
   const max = { folded: FOLD_CHARACTERS, streamed: STREAMED_CHARACTERS, all: Infinity }[size];
   const isExpanded = !isFolded && text.length <= max;
@@ -34,7 +38,7 @@ export function MessageText({ message }: MessageTextProps): ReactNode {
   const dialect = dialectOf(message);
   const classes = [
     "qr-text",
-    isOnlyEmoji(text) && "is-large",
+    isOnlyEmoji(extent) && "is-large",
     isFolded && "is-folded",
     mentionsUser(message, chat.me?.user) && "mentions-me",
   ];
@@ -51,7 +55,9 @@ export function MessageText({ message }: MessageTextProps): ReactNode {
           }
         }}
       >
-        {dialect ? (
+        {html ? (
+          <Html html={html} max={max} text={shown} mentions={mentions} />
+        ) : dialect ? (
           <Markdown dialect={dialect} text={shown} mentions={mentions} />
         ) : (
           <PlainText text={shown} mentions={mentions} />

@@ -1,6 +1,7 @@
 // The texts for mentions, reactions, saved messages and shared screens.
 
 export const en = {
+  spoiler: "Spoiler",
   unknownMention: (name: string) => `@${name} notified nobody. Type @ and choose a member from the list.`,
   absentMention: (name: string) => `${name} is not in this room, and was not notified.`,
   inviteMentioned: (name: string) => `Invite ${name}`,
@@ -32,6 +33,7 @@ export const en = {
 };
 
 export const zh: typeof en = {
+  spoiler: "剧透",
   unknownMention: (name) => `@${name} 没有通知任何人。请输入 @ 并从列表中选择成员。`,
   absentMention: (name) => `${name} 不在这个聊天室，没有收到通知。`,
   inviteMentioned: (name) => `邀请 ${name}`,
