@@ -14,12 +14,20 @@ from Crypto.PublicKey import ECC
 from Crypto.Signature import eddsa
 
 from integrations import PASSWORD, URLS, Nodes, Recorder, add_second_factor, refusal, token
-from people import CLIENT, User, ok
+from people import CLIENT, HTTP, User, ok
 
 from support import TLS, WAIT_S, unique, until
 
 APP = "https://app.example/?tab=1&theme=dark#/home"
 REDIRECT = f"{CLIENT}/login/sso/redirect"
+SECRET = "needs+encoding/=="
+LOGOUT = {"http://schemas.openid.net/event/backchannel-logout": {}}
+SETTINGS = """
+link_imported = "corp.example"
+drop_domain = true
+admin = { claim = "roles", value = "admin" }
+rooms.payroll = { claim = "groups", value = "hr" }
+"""
 FORBIDDEN = (403, "M_FORBIDDEN")
 ANYBODY = User("", None, URLS[1])
 
@@ -33,6 +41,7 @@ class Issuer:
 
     def __init__(self, url):
         self.url, self.key, self.codes, self.person = url, ECC.generate(curve="Ed25519"), {}, None
+        self.claims, self.info, self.takes_basic, self.is_throttled = {}, {}, False, False
 
     def respond(self, request):
         path, _, query = request.target.partition("?")
@@ -42,19 +51,31 @@ class Issuer:
             self.codes[code] = fields | {"person": self.person}
             result = {"state": fields["state"]} | ({"code": code} if self.person else {"error": "access_denied"})
             return 302, {}, ("location", f"{fields['redirect_uri']}?{urlencode(result)}")
+        if path == "/info":
+            return (429, {}) if self.is_throttled else (200, {"sub": self.person} | self.info)
         if path == "/token":
+            basic = base64.b64decode(request.headers.get("authorization", "")[6:]).decode().removeprefix("chat:")
+            if (basic if self.takes_basic else fields.get("client_secret")) != SECRET:
+                return 401, {"error": "invalid_client"}
             asked = self.codes.pop(fields["code"])
             assert encode(hashlib.sha256(fields["code_verifier"].encode()).digest()) == asked["code_challenge"]
-            return 200, {"access_token": token(), "token_type": "Bearer", "id_token": self.id_token(asked)}
+            return 200, {"access_token": token(), "expires_in": "3599", "id_token": self.id_token(asked)}
         if path == "/keys":
             public = encode(self.key.public_key().export_key(format="raw"))
             return 200, {"keys": [{"kty": "OKP", "crv": "Ed25519", "kid": "1", "x": public}]}
         endpoints = {"authorization_endpoint": "/authorize", "token_endpoint": "/token", "jwks_uri": "/keys"}
+        endpoints["userinfo_endpoint"] = "/info"
         return 200, {"issuer": self.url} | {name: self.url + path for name, path in endpoints.items()}
 
     def id_token(self, asked):
-        claims = {"iss": self.url, "aud": "chat", "sub": asked["person"], "nonce": asked["nonce"]}
-        claims |= {"iat": int(time.time()), "exp": int(time.time()) + 600}
+        return self.sign({"sub": asked["person"], "nonce": asked["nonce"]} | self.claims)
+
+    def log_out(self, **claims):
+        form = {"logout_token": self.sign({"jti": token(), "events": LOGOUT} | claims)}
+        return HTTP.post(f"{URLS[1]}/v1/sign-in/corp/logout", data=form).status_code
+
+    def sign(self, claims):
+        claims = {"iss": self.url, "aud": "chat", "iat": int(time.time()), "exp": int(time.time()) + 600} | claims
         signed = ".".join(encode(json.dumps(part).encode()) for part in ({"alg": "EdDSA", "kid": "1"}, claims))
         return f"{signed}.{encode(eddsa.new(self.key, 'rfc8032').sign(signed.encode()))}"
 
@@ -64,11 +85,12 @@ class Issuer:
         with httpx.Client(verify=TLS, timeout=WAIT_S, trust_env=False, follow_redirects=True) as browser:
             return browser.get(URLS[2] + path, params=params).raise_for_status()
 
-    def login_token(self, person):
+    def login_token(self, person, info=None, **claims):
+        self.claims, self.info = claims, info or {}
         return ticket(self.browse(person, REDIRECT, redirectUrl=APP))
 
-    def sign_in(self, person):
-        session = ok(log_in(self.login_token(person)))
+    def sign_in(self, person, **claims):
+        session = ok(log_in(self.login_token(person, **claims)))
         return User(person, session["access_token"], URLS[2])
 
     def confirm(self, person, session):
@@ -107,10 +129,11 @@ def folder(tmp_path_factory):
 
 @pytest.fixture(scope="module", autouse=True)
 def nodes(folder, issuer):
-    (folder / "secret").write_text(token())
+    (folder / "secret").write_text(SECRET)
     settings = {"issuer": issuer.url, "client_id": "chat", "client_secret_file": folder / "secret"}
     settings |= {"name": "corp", "label": "Example Corp"}
-    (folder / "node.toml").write_text("[[issuer]]\n" + "".join(f'{key} = "{it}"\n' for key, it in settings.items()))
+    lines = "".join(f'{key} = "{it}"\n' for key, it in settings.items())
+    (folder / "node.toml").write_text(f"[[issuer]]\n{lines}{SETTINGS}")
     with Nodes(folder, config=folder / "node.toml", public_url=URLS[0], audit="-") as nodes:
         yield nodes
 
@@ -241,7 +264,7 @@ def test_a_password_alone_neither_signs_in_nor_confirms_a_user_with_a_second_fac
         return ANYBODY.request("POST", f"{CLIENT}/login", login)
 
     assert refusal(sign_in(PASSWORD)) == FORBIDDEN
-    ok(sign_in(f"{PASSWORD} {first}"))
+    ok(sign_in(f"{PASSWORD} {first.replace('-', ' ')}"))
     assert refusal(sign_in(f"{PASSWORD} {first}")) == FORBIDDEN
     session = delete_devices(ada).json()["session"]
     for auth in (
@@ -251,3 +274,74 @@ def test_a_password_alone_neither_signs_in_nor_confirms_a_user_with_a_second_fac
     ):
         assert delete_devices(ada, session=session, **auth).status_code == 401
     ok(delete_devices(ada, session=session, type="m.login.password", password=f"{PASSWORD} {second}"))
+
+
+def name_of(user):
+    """Returns None if the session has ended."""
+    return user.request("GET", "/v1/me").json().get("user")
+
+
+def test_an_issuer_need_not_decode_the_secret(issuer, monkeypatch):
+    monkeypatch.setattr(issuer, "takes_basic", True)
+    assert name_of(issuer.sign_in(unique("ada")))
+
+
+def imported(nodes, **fields):
+    """Returns the name of a marked account, and the claims of its person."""
+    email = f"{unique('ada')}@corp.example"
+    name = nodes.user("ada", email=email).name
+    ok(nodes.root.request("PUT", f"/v1/users/{name}/imported", {"email": email}))
+    ok(nodes.root.request("PATCH", f"/v1/users/{name}", fields))
+    return name, {"email": email, "email_verified": True}
+
+
+def test_a_verified_address_links_once_and_a_name_never(nodes, issuer, monkeypatch):
+    name, claims = imported(nodes)
+    assert name_of(issuer.sign_in(token(), preferred_username=f"{name}@corp.example")).startswith(f"{name}-")
+    assert name_of(issuer.sign_in(token(), email=claims["email"], info=claims | {"email": "eve@corp.example"})) != name
+    person = token()
+    with monkeypatch.context() as patch:
+        patch.setattr(issuer, "is_throttled", True)
+        assert "try again" in log_in(issuer.login_token(person)).json()["error"]
+    assert name_of(issuer.sign_in(person, email=claims["email"], info=claims)) == name
+    assert name_of(issuer.sign_in(token(), **claims)) != name
+
+
+@pytest.mark.parametrize("fields", [{"bot": True}, {"role": "service"}, {"password": PASSWORD}, {"password": None}])
+def test_only_an_unused_account_of_a_person_links(nodes, issuer, fields):
+    name, claims = imported(nodes, **fields)
+    assert name_of(issuer.sign_in(token(), **claims)) != name
+
+
+def test_a_group_gives_a_room_and_takes_it_away(nodes, issuer, monkeypatch):
+    ok(nodes.root.request("POST", "/v1/rooms", {"room": "payroll", "kind": "group"}))
+    person = unique("ada")
+
+    def has_room(**claims):
+        return bool(issuer.sign_in(person, **claims).get(f"{CLIENT}/joined_rooms")["joined_rooms"])
+
+    assert not has_room(groups=["staff"])
+    assert has_room(info={"groups": ["staff", "hr"]})
+    assert has_room(_claim_names={"groups": "src1"})
+    with monkeypatch.context() as patch:
+        patch.setattr(issuer, "is_throttled", True)
+        assert has_room()
+    assert not has_room()
+
+
+def test_signing_out_at_the_issuer_ends_the_named_sessions(issuer):
+    person, first, second, jti = unique("ada"), token(), token(), token()
+    sessions = [issuer.sign_in(person, sid=sid) for sid in (first, second, None, token())]
+    sessions.append(issuer.sign_in(unique("ben")))
+    for claims, ended in [({"sid": first}, 1), ({"sub": person, "sid": second}, 3), ({"sub": person, "jti": jti}, 4)]:
+        assert issuer.log_out(**claims) == 200
+        assert [name_of(session) is None for session in sessions] == [index < ended for index in range(5)]
+    assert refusal(sessions[0].request("GET", f"{CLIENT}/sync")) == (401, "M_UNKNOWN_TOKEN")
+    assert issuer.log_out(sub="unknown") == 200
+
+    later = issuer.sign_in(person)
+    wrong = {"jti": jti, "aud": "other", "iss": "other", "nonce": "n", "events": {}, "iat": 1, "exp": 1, "sub": None}
+    for claim, value in wrong.items():
+        assert issuer.log_out(**{"sub": person, claim: value}) == 400, claim
+    assert Issuer(issuer.url).log_out(sub=person) == 400
+    assert name_of(later) == person

@@ -24,8 +24,15 @@ before(async () => {
   issuer = `http://localhost:${server.address().port}`;
   const provider = new Provider(issuer, {
     clients: [
-      { client_id: "chat", client_secret: CLIENT_SECRET, redirect_uris: [`${proxy.url}/v1/sign-in/corp/callback`] },
+      {
+        client_id: "chat",
+        client_secret: CLIENT_SECRET,
+        redirect_uris: [`${proxy.url}/v1/sign-in/corp/callback`],
+        backchannel_logout_uri: `${proxy.url}/v1/sign-in/corp/logout`,
+        backchannel_logout_session_required: true,
+      },
     ],
+    features: { backchannelLogout: { enabled: true } },
     pkce: { required: () => true },
     ttl: {
       AuthorizationCode: () => codeLifeS,
@@ -200,6 +207,16 @@ test("a code, a state, a nonce and a ticket work once, and only in their own bro
     secrets.filter((secret) => logs.includes(secret)),
     [],
   );
+});
+
+test("signing out at the provider signs out the page of that browser", { skip: !IS_LONG }, async (t) => {
+  const [page, elsewhere] = [await knownAtProvider(t, "dot"), await knownAtProvider(t, "dot")];
+  const tab = await page.context().newPage();
+  await tab.goto(`${issuer}/session/end`);
+  await tab.getByRole("button", { name: "Yes, sign me out" }).click();
+  await page.getByRole("button", { name: "Sign in with Example Corp" }).waitFor();
+  await elsewhere.reload();
+  await elsewhere.locator(".app").waitFor();
 });
 
 test("a late code is refused", async (t) => {
