@@ -4,6 +4,7 @@ export { NavigationContext, type Navigation } from "./context/navigation.js";
 export { UiState } from "./context/state.js";
 export { UiContext, createUi } from "./context/ui.js";
 export { hasFiles } from "./files/attach.js";
+export { htmlOf } from "./markdown/html.js";
 export { Announcer } from "./messages/announcer.js";
 export { excerptOf } from "./messages/excerpt.js";
 export { MessageCard, ShowMessage } from "./messages/message-card.js";

@@ -203,7 +203,7 @@ test("a streaming message grows, is stopped by its reader, and is announced once
   await button(page, "Stop").click();
   await written;
   await button(page, "Stop").waitFor({ state: "detached" });
-  assert.equal(await page.getByRole("log").textContent(), "agent-eva: Green **tea** is best.");
+  assert.equal(await page.getByRole("log").textContent(), "agent-eva: Green tea is best.");
   assert.equal(await message.textContent().then((text) => /edited|interrupted/.test(text)), false);
 
   // Nodes interrupt a message only after a minute, so the test marks this one in the node's response.

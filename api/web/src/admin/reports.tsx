@@ -1,5 +1,5 @@
 import type { Message, components } from "@quorate/client";
-import { LoadStatus, useStore } from "@quorate/react/internal";
+import { LoadStatus, htmlOf, useStore } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { chat, dayOf, fullTimeOf, open, runAction, showNotice, timeOf } from "../chat.js";
@@ -7,7 +7,6 @@ import { hrefOf } from "../routing/route.js";
 import { ActionDialog, TermsFields, termsOf } from "./action-dialog.js";
 import { More, PAGE, useList } from "./load.js";
 import { Suspend } from "./person.js";
-import { htmlOf } from "../../../sdk/react/src/markdown/html.js";
 import { t } from "./texts.js";
 
 type Report = components["schemas"]["Report"];
@@ -127,6 +126,7 @@ function Quote({ message: { text, files = [], attributes }, caption }: { message
           htmlOf({ attributes }) ?? "",
           ...files.map(({ name = t.file }) => `📎 ${name.replace(/\p{Bidi_Control}/gu, "")}`),
         ]
+          .filter(Boolean)
           .join("\n")
           .trim()}
       </blockquote>

@@ -1,0 +1,49 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { LONG } from "../../../sdk/typescript/test/until.js";
+
+describe("Matrix formatting in the page", LONG, async () => {
+  const { until } = await import("../browser.js");
+  const { PHONE, checkAppearance, useFixture } = await import("../fixture.js");
+  const fixture = useFixture();
+
+  test("a Matrix message shows its formatting, and its spoiler after a click", async (t) => {
+    await fixture.cluster.root.put("/v1/matrix", { body: { server_name: "localhost" } });
+    const ann = await fixture.newUser(t, "ann");
+    await ann.create({ room: "films", kind: "group" });
+    const matrix = async (method, path, body) => {
+      const headers = { authorization: `Bearer ${ann.quorate.session.token}` };
+      const url = `${fixture.cluster.urls[0]}/_matrix/client/v3/${path}`;
+      return (await fetch(url, { method, headers, body: JSON.stringify(body) })).json();
+    };
+    let room;
+    await until(async () => (room = (await matrix("GET", "joined_rooms")).joined_rooms?.[0]));
+    await matrix("PUT", `rooms/${room}/send/m.room.message/1`, {
+      msgtype: "m.text",
+      body: "It was **the cook**",
+      format: "org.matrix.custom.html",
+      formatted_body: `<p>It was <span data-mx-spoiler="ending">the cook</span>,
+        <a href="https://matrix.to/#/@ann:localhost">Ann</a>. <b>Really</b> <img src="/x" alt=":cat:"></p>
+        <blockquote>See <a href="https://example.org">example.com</a></blockquote>
+        <ul><li><u>one</u></li><li><code>two</code></li></ul>
+        <pre><code class="language-sh">make &lt;all&gt;\n</code></pre>
+        <table><tbody><tr><th>Film</th><td>2<sup>nd</sup></td></tr></tbody></table>`,
+    });
+
+    const page = await fixture.open(t, ann, "#/room/films");
+    const text = page.locator(".qr-text");
+    assert.equal(await text.locator("pre").textContent(), "make <all>");
+    assert.deepEqual(await text.locator("mark, b, img, bdi").allTextContents(), ["Ann", "Really", "(example.org)"]);
+    assert.doesNotMatch(await page.content(), /the cook/);
+    await checkAppearance(page, "matrix-html");
+    await text.getByRole("button", { name: "Spoiler (ending)" }).click();
+    await text.getByText("the cook").waitFor();
+    await page.setViewportSize(PHONE.viewport);
+    await checkAppearance(page, "matrix-html-phone");
+
+    await page.locator(".qr-composer textarea").press("ArrowUp");
+    await page.getByLabel("Edit the message").fill("It was **the maid**");
+    await page.keyboard.press("Enter");
+    await text.locator("strong", { hasText: "the maid" }).waitFor();
+  });
+});
