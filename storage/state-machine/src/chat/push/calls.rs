@@ -32,7 +32,18 @@ impl TypedQuery for FindDueCalls {
     }
 }
 
-/// Like [`ClaimIntoOutbox`], for the cursor of calls.
+/// Like [`ClaimIntoOutbox`], for the cursor of calls. A retry succeeds, and another node's claim of the same range fails.
+///
+/// ```script
+/// raise-version 6
+/// create-user ben
+/// @ben push-device phone url=b
+/// create-user ada
+/// ClaimCalls 2 18446744073709551615 18446744073709551615 3 1 1 7 0
+/// ClaimCalls 2 18446744073709551615 18446744073709551615 3 1 1 7 0
+/// ClaimCalls 2 18446744073709551615 18446744073709551615 3 1 1 8 0
+/// ---
+/// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct ClaimCalls(pub ClaimIntoOutbox);
 

@@ -242,6 +242,7 @@ impl Runner {
                 Command::RaiseVersion(RaiseVersion { .. })
                     | Command::Tick(Tick)
                     | Command::ClaimDue(_)
+                    | Command::ClaimCalls(_)
                     | Command::ClaimIntoOutbox(_)
                     | Command::SettleOutbox(_)
                     | Command::KeepPushKey(_)
