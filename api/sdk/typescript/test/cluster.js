@@ -148,7 +148,7 @@ async function start({ nodes = 3, settings = [], files = {} } = {}) {
   return cluster;
 }
 
-async function freePorts(count) {
+export async function freePorts(count) {
   const servers = await Promise.all(
     Array.from({ length: count }, async () => {
       const server = createServer();
