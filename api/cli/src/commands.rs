@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Subcommand;
 
-use crate::accounts::{factors, keys, login, notify, policy, sessions, user};
+use crate::accounts::{factors, invite_links, keys, login, notify, policy, sessions, user};
 use crate::bus::{changes, consumer, elect, hook, lock, record, service, txn};
 use crate::chat::{
     check, edit, export, file, history, inbox, mentions, moderation, pins, previews, reactions, receipts, redact,
@@ -88,6 +88,10 @@ pub enum ClientCommand {
     /// Create, show, list, update and delete users
     #[command(subcommand)]
     User(user::User),
+    /// Invite new people with a link or by e-mail, and set the rooms in which they start
+    #[command(subcommand)]
+    #[doc(hidden)]
+    Invite(invite_links::Invite),
     /// Manage groups of users, which one name mentions together
     #[command(subcommand)]
     Group(mentions::Group),
@@ -165,6 +169,7 @@ impl ClientCommand {
             }
             Self::Session(session) => block_on(session.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Factor(factor) => block_on(factor.run(global.client(DEFAULT_TIMEOUT)?, output)),
+            Self::Invite(invite) => block_on(invite.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Key(key) => block_on(key.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Notify(notify) => block_on(notify.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Logout => {

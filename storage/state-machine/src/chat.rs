@@ -14,6 +14,8 @@ pub mod files;
 mod hiding;
 pub mod history;
 pub mod invitations;
+#[doc(hidden)]
+pub mod invite_links;
 pub mod members;
 pub mod mentions;
 pub mod messages;

@@ -5,6 +5,8 @@
 //! every command and query sees it. `enforce` decides what the rights allow, and `quota` counts what they limit.
 
 pub(crate) mod enforce;
+#[doc(hidden)]
+pub mod invites;
 pub mod look_alikes;
 pub mod quota;
 #[doc(hidden)]

@@ -2,6 +2,8 @@
 
 mod erasures;
 pub mod factors;
+#[doc(hidden)]
+pub mod invite_links;
 pub mod keys;
 pub mod login;
 pub mod notify;

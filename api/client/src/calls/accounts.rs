@@ -5,6 +5,7 @@
 mod erasures;
 mod factors;
 mod identities;
+mod invite_links;
 mod keys;
 mod notifications;
 mod passwords;
@@ -20,6 +21,7 @@ mod users;
 pub use self::erasures::*;
 pub use self::factors::*;
 pub use self::identities::*;
+pub use self::invite_links::*;
 pub use self::keys::*;
 pub use self::notifications::*;
 pub use self::passwords::*;

@@ -50,6 +50,8 @@ struct NewDevice {
 #[derive(Deserialize)]
 struct Identifier {
     user: Option<String>,
+    /// The e-mail address of `m.id.thirdparty`.
+    address: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -78,7 +80,10 @@ pub(super) async fn login_flows(call: &Call<'_>) -> Reply {
 
 pub(super) async fn login(call: &Call<'_>) -> Reply {
     let body: Login = call.json()?;
-    let typed = body.identifier.and_then(|identifier| identifier.user).or(body.user);
+    let typed = body
+        .identifier
+        .and_then(|identifier| identifier.user.or(identifier.address))
+        .or(body.user);
     let device_id = body.device.id()?;
     let label = session_label(&device_id);
     let signed_in = match (body.kind.as_str(), typed, body.password, body.token) {
@@ -116,7 +121,9 @@ async fn with_password(
         return Err(wrong());
     }
     let user = native_name(call, typed).await?;
-    names::valid_name(&user).map_err(|_| wrong())?;
+    names::valid_name(&user)
+        .or_else(|_| fields::email(&user))
+        .map_err(|_| wrong())?;
     let attempt = |context| {
         let (user, password, label) = (user.clone(), password.clone(), Some(label.clone()));
         async move {

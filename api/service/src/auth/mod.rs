@@ -4,6 +4,8 @@ pub mod accounts;
 mod authenticate;
 pub mod codes;
 pub mod confirmation;
+#[doc(hidden)]
+pub mod invite_links;
 pub mod issuers;
 pub(crate) mod key_use;
 pub mod namespaces;

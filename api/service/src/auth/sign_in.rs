@@ -6,7 +6,8 @@
 
 use quorate_state_machine::accounts::issuers::login::SignInWithLogin;
 use quorate_state_machine::accounts::issuers::{COMPANY_LOGIN, SignInWithIssuer};
-use quorate_state_machine::accounts::proofs::{Credentials, GetCredentials, SignInWithFactor};
+use quorate_state_machine::accounts::proofs::{Credentials, SignInWithFactor};
+use quorate_state_machine::accounts::sessions::typed_name::FindCredentials;
 use quorate_state_machine::engine::apply::SessionCreated;
 use quorate_state_machine::engine::version::{GetVersion, SIGN_IN_METHODS};
 use quorate_state_machine::feeds::audit::{AuditAction, AuditDetail};
@@ -37,7 +38,7 @@ pub struct Typed {
 pub async fn split_code(service: &Service, context: &Context<'_>, user: String, typed: String) -> Result<Typed, Error> {
     // If this node has not learnt of a new factor yet, the sign-in is refused.
     let credentials = service
-        .query_as_root(context, GetCredentials::Name(user.clone()), Level::Present)
+        .query_as_root(context, FindCredentials(user.clone()), Level::Present)
         .await?;
     let (password, code) = codes::split(&typed, credentials.as_ref());
     let (password, code) = (password.to_owned(), code.map(str::to_owned));
@@ -53,6 +54,7 @@ pub async fn with_password(
     device: Option<String>,
 ) -> Result<SignedIn, Error> {
     let (credentials, password_hash) = check_password(service, context, AuditAction::SignIn, &user, password).await?;
+    let user = credentials.user.clone();
     let (token, ttl_ms) = (token::new(), service.accounts.session_ttl_ms);
     // Both commands are refused if the password has changed by the time they are applied.
     let command = match code.filter(|_| credentials.factors.is_some()) {
@@ -93,16 +95,21 @@ pub(super) async fn check_password(
     let from = service.sign_ins.check(context.request.address(), counted);
     let from = from.inspect_err(|error| refused(None, error))?;
 
-    let asked = GetCredentials::Name(user.to_owned());
+    let asked = FindCredentials(user.to_owned());
     let credentials = service.query_as_root(context, asked, Level::Linearizable).await?;
+    let credentials =
+        credentials.filter(|found| !context.is_anonymous || service.sign_ins.allows_guess(from, found.id));
     let hash = credentials.as_ref().and_then(|found| found.password_hash.clone());
     let hasher = &service.hasher;
     let verified = hasher.verify(password, hash.clone(), from, context.deadline).await?;
-    let has_password = hash.is_some();
+    let known = credentials
+        .as_ref()
+        .filter(|_| hash.is_some())
+        .map(|found| found.user.clone());
     credentials.zip(hash).filter(|_| verified).ok_or_else(|| {
         let error = Error::unauthenticated("the user or the password is wrong");
         // Users sometimes type their password into the name field, so audit the name only if it is a known user's.
-        refused(has_password.then(|| AuditDetail::User(user.to_owned())), &error);
+        refused(known.map(AuditDetail::User), &error);
         error
     })
 }

@@ -4,7 +4,7 @@
 use std::net::IpAddr;
 use std::num::NonZeroU32;
 
-use quorate_state_machine::Code;
+use quorate_state_machine::{Code, UserId};
 
 use crate::admission::client_address;
 use crate::admission::rate_limit::{Rate, RateLimiter, with_jitter_s};
@@ -14,6 +14,9 @@ use crate::error::{Error, Kind};
 /// The limit per address and user: one attempt a second, with a burst of ten for typos. The address is part of the key,
 /// so that an attacker elsewhere cannot lock a user out.
 const PER_USER: (u32, u32) = (1, 10);
+/// The limit per address and account, which its name and its e-mail address share. The burst is a little larger, so that
+/// somebody who keeps to one of them meets `PER_USER` first, and is told to wait.
+const PER_ACCOUNT: (u32, u32) = (1, 12);
 /// The default limit per address: five attempts a second, which is a sixth of what one core can verify.
 const PER_ADDRESS_PER_S: u32 = 5;
 /// An address may use up the attempts of this many seconds at once, because many users may share it.
@@ -42,6 +45,7 @@ impl Default for SignInRate {
 
 pub struct SignInLimiter {
     by_user: RateLimiter<(IpAddr, Box<str>)>,
+    by_account: RateLimiter<(IpAddr, u64)>,
     by_address: RateLimiter<IpAddr>,
     by_identity: RateLimiter<Box<str>>,
 }
@@ -50,6 +54,7 @@ impl SignInLimiter {
     pub(crate) fn new(SignInRate(per_s): SignInRate) -> Self {
         Self {
             by_user: RateLimiter::new(rate(PER_USER)),
+            by_account: RateLimiter::new(rate(PER_ACCOUNT)),
             by_address: RateLimiter::new(rate((per_s, per_s * BURST_S))),
             by_identity: RateLimiter::new(rate(PER_IDENTITY)),
         }
@@ -72,20 +77,32 @@ impl SignInLimiter {
 
     /// Counts a sign-in attempt and returns the address that it was counted for. Fails if a limit is exceeded.
     pub fn check(&self, address: Option<IpAddr>, user: &str) -> Result<IpAddr, Error> {
-        let address = client_address::network(address);
         // Check the address first, so that a blocked address cannot fill `by_user` with invented user names.
-        let by_address = self.by_address.check(&address).retry_after_s().map(with_jitter_s);
-        let (seconds, detail) = match by_address {
-            Some(seconds) => (seconds, "too many attempts to sign in or sign up from this address"),
-            None => match self.by_user.check(&(address, user.into())).retry_after_s() {
-                Some(seconds) => (
-                    seconds,
-                    "too many attempts to sign in or sign up as this user from this address",
-                ),
-                None => return Ok(address),
-            },
-        };
-        Err(Error::new(Kind::Refused(Code::RateLimited), detail).with_retry_after_s(seconds))
+        let address = self.check_address(address)?;
+        let wait_s = self
+            .by_user
+            .check(&(address, user.to_lowercase().into()))
+            .retry_after_s();
+        wait_s.map_or(Ok(address), |seconds| {
+            let detail = "too many attempts to sign in or sign up as this user from this address";
+            Err(Error::new(Kind::Refused(Code::RateLimited), detail).with_retry_after_s(seconds))
+        })
+    }
+
+    /// Like [`Self::check`], for an attempt that names no user.
+    pub(crate) fn check_address(&self, address: Option<IpAddr>) -> Result<IpAddr, Error> {
+        let address = client_address::network(address);
+        let wait_s = self.by_address.check(&address).retry_after_s().map(with_jitter_s);
+        wait_s.map_or(Ok(address), |seconds| {
+            let detail = "too many attempts to sign in or sign up from this address";
+            Err(Error::new(Kind::Refused(Code::RateLimited), detail).with_retry_after_s(seconds))
+        })
+    }
+
+    /// Counts a guess at an account's password, and returns whether it may be verified. Answer a refused guess like a
+    /// wrong one, because a 429 would reveal that two spellings name one account.
+    pub(crate) fn allows_guess(&self, address: IpAddr, user: UserId) -> bool {
+        self.by_account.check(&(address, user.0)).retry_after_s().is_none()
     }
 }
 
@@ -115,11 +132,19 @@ mod tests {
             sign_ins.check(from("10.0.0.1"), "ann").unwrap();
         }
         assert_eq!(
-            sign_ins.check(from("10.0.0.1"), "ann").unwrap_err().refusal_code(),
+            sign_ins.check(from("10.0.0.1"), "ANN").unwrap_err().refusal_code(),
             Some(Code::RateLimited)
         );
         sign_ins.check(from("10.0.0.1"), "bob").unwrap();
         sign_ins.check(from("10.0.0.2"), "ann").unwrap();
+    }
+
+    #[test]
+    fn guesses_at_one_account_are_limited() {
+        let (sign_ins, address) = (SignInLimiter::new(SignInRate::default()), from("10.0.0.1").unwrap());
+        assert!((0..PER_ACCOUNT.1).all(|_| sign_ins.allows_guess(address, UserId(1))));
+        assert!((0..100).any(|_| !sign_ins.allows_guess(address, UserId(1))));
+        assert!(sign_ins.allows_guess(address, UserId(2)));
     }
 
     #[test]

@@ -12,6 +12,7 @@ use tokio::sync::watch;
 const PREFIX: &str = "qst_";
 const KEY_PREFIX: &str = "qsk_";
 const PASSWORD_PREFIX: &str = "qpt_";
+const INVITE_PREFIX: &str = "qil_";
 const INCOMING_PREFIX: &str = "qih_";
 const BYTES: usize = 32;
 
@@ -32,6 +33,11 @@ pub fn is_key(token: &str) -> bool {
 /// Generates a password reset token.
 pub fn for_password() -> String {
     with_prefix(PASSWORD_PREFIX)
+}
+
+#[doc(hidden)]
+pub fn for_invite() -> String {
+    with_prefix(INVITE_PREFIX)
 }
 
 /// Generates the token for the URL of an incoming hook.

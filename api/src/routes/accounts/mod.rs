@@ -4,6 +4,7 @@ mod erasures;
 mod export;
 mod factors;
 mod identities;
+mod invite_links;
 mod keys;
 mod oidc;
 mod passkeys;
@@ -29,5 +30,6 @@ pub(super) fn routes(mut table: Table) -> Table {
     table = passkeys::routes(table);
     table = factors::routes(table);
     table = user_data::routes(table);
-    policy::routes(table)
+    table = policy::routes(table);
+    invite_links::routes(table)
 }

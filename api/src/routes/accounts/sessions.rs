@@ -156,12 +156,14 @@ async fn with_ticket(call: &Call, session: wire::TicketSession) -> Result<Respon
     signed_in(oidc::with_ticket(&call.app, &context, terms, ticket, session.device).await?)
 }
 
-/// Checks a name and a password as a user has typed them, and returns the name as it is stored.
+/// Checks a password and a name or e-mail address as a user has typed them. Returns the latter without blanks around it.
 pub(super) fn check_typed(user: &str, password: &str) -> Result<String, Problem> {
     // Names are stored in NFC, but a keyboard may send é as two characters. Cutting the input first is safe, because
     // NFC cannot shrink a longer input to the length of a valid name.
-    let user: String = user.chars().take(4 * NAME_BYTES_MAX).nfc().collect();
-    checks::name("user", &user)?;
+    let user: String = user.trim().chars().take(4 * NAME_BYTES_MAX).nfc().collect();
+    if fields::email(&user).is_err() {
+        checks::name("user", &user)?;
+    }
     checks::password(password)?;
     Ok(user)
 }

@@ -5,6 +5,7 @@ mod export;
 mod factors;
 mod grants;
 pub(crate) mod identities;
+mod invite_links;
 mod policy;
 mod renewal;
 mod sessions;

@@ -231,6 +231,7 @@ fn filled(text: &str, world: &Fixture) -> String {
     let mut text = text
         .replace("TOKEN", &world.held_token.to_string())
         .replace("SESSION", &world.session_number.to_string())
+        .replace("INVITE", &world.invite.to_string())
         .replace("BOTKEY", &world.key.to_string())
         .replace("PASSKEY", &world.passkey.to_string())
         .replace("FILE", &world.file)

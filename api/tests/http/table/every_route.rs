@@ -381,6 +381,8 @@ fn conditions(route: &Route, world: &Fixture) -> Vec<Case> {
         "/v1/cluster/erase",
         "/v1/deletions/{deletion}/undelete",
         "/v1/undo",
+        "/v1/invite-links",
+        "/v1/policy/invites",
         "/v1/previews",
         "/v1/matrix",
         "/v1/files/{file}",

@@ -32,6 +32,8 @@ pub(super) struct Fixture {
     pub(super) key: u64,
     /// The number of a passkey of bob, who also has an authenticator app.
     pub(super) passkey: u64,
+    /// The number of root's invite link.
+    pub(super) invite: u64,
     /// A password reset token for ann.
     pub(super) password_token: String,
     /// The token of an expired session.
@@ -182,6 +184,9 @@ impl Fixture {
         let reset = send_ok(&node, "", "POST", "/v1/users/ann/password-reset", Value::Null).await;
         let password_token = reset["token"].as_str().unwrap().to_owned();
         let key = send_ok(&node, "", "POST", "/v1/users/ann/keys", json!({"name": "builds"})).await;
+        let inviters = json!({"all_users": false, "inviters": ["mallory"], "default_rooms": []});
+        send_ok(&node, "", "PUT", "/v1/policy/invites", inviters).await;
+        let invite = send_ok(&node, "", "POST", "/v1/invite-links", json!({})).await;
         let passkey = add_factors(&node, "bob").await;
         let (session, session_number) = sign_in(&node).await;
         let accounts = Accounts {
@@ -211,6 +216,7 @@ impl Fixture {
             session_number,
             key: key["key"].as_u64().unwrap(),
             passkey,
+            invite: invite["id"].as_u64().unwrap(),
             password_token,
             expired_session: ended,
             held_token: held,

@@ -47,6 +47,8 @@ pub(super) async fn routes(world: &Fixture) -> Vec<Route> {
     // Incoming hooks have no caller and accept any body, so most of the table does not apply. `incoming` tests them.
     operations.retain(|(_, pattern, _)| *pattern != "/in/{token}");
     operations.retain(|(method, pattern, _)| !NEED_A_DEVICE.contains(&(method.as_str(), *pattern)));
+    // These need a mail server, or count as sign-ins. `accounts::invite_links` and the page's tests have them.
+    operations.retain(|(method, pattern, _)| method != "POST" || !pattern.starts_with("/v1/invite-links/"));
     let routes = operations.into_iter().map(|(method, pattern, operation)| {
         let of_this = |case: &&super::case::Case| {
             case.request.method == method

@@ -181,6 +181,7 @@ impl SignInWithIssuer {
         let user = self.find_or_create(context)?;
         suspensions::check(&context.read(), &user, context.now_ms())?;
         follow(context, &user, self.statement)?;
+        context.submit(PendingChange::Arrived(user.id))?;
         // The session begins last, because its id is the command's last revision.
         for room in rooms {
             context.submit(PendingChange::RoomIssued(&self.identity.issuer, &user, room))?;

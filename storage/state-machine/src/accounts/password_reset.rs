@@ -8,6 +8,7 @@ use crate::accounts::{confirmation, factors, suspensions};
 use crate::engine::apply::SessionCreated;
 use crate::engine::prelude::*;
 use crate::engine::version::PASSWORD_TOKENS;
+use crate::lists::changes::PendingChange;
 use crate::policy::enforce;
 use crate::{fields, names};
 
@@ -76,7 +77,7 @@ pub struct SetPassword {
 
 impl Rules for SetPassword {
     const PROPERTIES: Properties = Properties::new(PASSWORD_TOKENS, Guests::Refused);
-    const IN_MATRIX: InMatrix = InMatrix::Nothing;
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::SetPassword).user(&self.user)
@@ -103,6 +104,7 @@ impl Rules for SetPassword {
         dismissal::record(context, user, Grant::Password, false)?;
         factors::after_new_password(context, user, false)?;
         sessions::end_all(context, user, KeepSession::None)?;
+        context.submit(PendingChange::Arrived(user))?;
         Ok(Applied::new(Deleted))
     }
 }

@@ -1,4 +1,4 @@
-//! The refusals of second factors, confirmations and keys.
+//! The refusals of second factors, confirmations, keys and invite links.
 
 use crate::engine::prelude::*;
 use crate::engine::rejection::Cause;
@@ -9,9 +9,13 @@ use crate::engine::rejection::Cause;
 pub enum AccountRefusal {
     SecondFactorNeeded,
     WrongProof,
-    TooManyGuesses { wait_s: u64 },
+    TooManyGuesses {
+        wait_s: u64,
+    },
     AlreadyUsed,
-    ConfirmationNeeded { has_factor: bool },
+    ConfirmationNeeded {
+        has_factor: bool,
+    },
     PasswordIsNoFactor,
     AdminNeedsFactor,
     PasskeyNeedsPassword,
@@ -21,9 +25,25 @@ pub enum AccountRefusal {
     RootHasToken,
     NoFactor,
     PasskeyExists,
-    TooManyPasskeys { passkeys_max: u64 },
-    NoKey { key: Revision },
-    TooManyKeys { keys_max: u64 },
+    TooManyPasskeys {
+        passkeys_max: u64,
+    },
+    NoKey {
+        key: Revision,
+    },
+    TooManyKeys {
+        keys_max: u64,
+    },
+    #[doc(hidden)]
+    MayNotInvite,
+    #[doc(hidden)]
+    NoInviteLink,
+    #[doc(hidden)]
+    InviteToDirectRoom,
+    #[doc(hidden)]
+    TooManyInviteLinks,
+    #[doc(hidden)]
+    InviteeHasAccount,
 }
 
 impl AccountRefusal {
@@ -33,6 +53,10 @@ impl AccountRefusal {
                 Code::Unauthenticated
             }
             Self::TooManyGuesses { .. } => Code::RateLimited,
+            Self::MayNotInvite => Code::Forbidden,
+            Self::NoInviteLink => Code::NotFound,
+            Self::InviteToDirectRoom | Self::TooManyInviteLinks => Code::Conflict,
+            Self::InviteeHasAccount => Code::AlreadyExists,
             Self::ConfirmationNeeded { .. }
             | Self::PasswordIsNoFactor
             | Self::AdminNeedsFactor
@@ -84,6 +108,11 @@ impl AccountRefusal {
             Self::OnlyThroughIssuer => "you sign in through another system, and may not change how you sign in",
             Self::AskedWithKey => "a key cannot change how its own user signs in",
             Self::RootHasToken => "root signs in only with its token: make this request as a user",
+            Self::MayNotInvite => "the policy does not let you invite people: ask an admin",
+            Self::NoInviteLink => "the invite link is unknown, used, expired or revoked",
+            Self::InviteToDirectRoom => "new people cannot join a direct room",
+            Self::TooManyInviteLinks => "there are too many open invite links: revoke one first",
+            Self::InviteeHasAccount => "this address belongs to an account already",
             Self::NoFactor => "the user has no such second factor",
             Self::PasskeyExists => "this passkey is already registered",
             Self::TooManyPasskeys { passkeys_max } => {

@@ -10,6 +10,8 @@
 
 mod lifecycle;
 pub(crate) mod row;
+#[doc(hidden)]
+pub mod typed_name;
 
 use self::lifecycle::end;
 pub(crate) use self::lifecycle::{

@@ -22,7 +22,7 @@ use crate::lists::changes::PendingChange;
 use crate::lists::refusals::EntityKind;
 use crate::lists::refusals::moderation::ModerationRefusal;
 use crate::lists::refusals::restrictions::Restriction;
-use crate::policy::{UserSearch, enforce, look_alikes, quota};
+use crate::policy::{UserSearch, enforce, invites, look_alikes, quota};
 pub use crate::released::users_names::*;
 use crate::{attributes, fields, names};
 
@@ -42,7 +42,7 @@ pub struct CreateUser {
 
 impl Rules for CreateUser {
     const PROPERTIES: Properties = Properties::new(VERSION_FIRST, Guests::Refused);
-    const IN_MATRIX: InMatrix = InMatrix::Nothing;
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
         Audit::of(AuditAction::CreateUser).user(&self.user)
@@ -460,6 +460,9 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateUser) -> Result<
     let id = add(context, &row)?;
     dismissal::record(context, id, Grant::Password, row.password_hash.is_some())?;
     former_accounts::inherit(context, id, &row.name)?;
+    if row.password_hash.is_some() {
+        context.submit(PendingChange::Arrived(id))?;
+    }
     Ok(Applied::new(row.entity(id)))
 }
 
@@ -470,6 +473,7 @@ fn add<V: View>(context: &mut Context<'_, V>, row: &UserRow) -> Result<UserId, F
     look_alikes::add(context, id, &row.name);
     context.put(at::User { user: id }, row);
     context.touch(Touched::User { user: id });
+    invites::note_newcomer(context, id)?;
     context.announce(Change::UserCreated(id))?;
     Ok(id)
 }
@@ -629,6 +633,9 @@ pub(super) fn update<V: View>(
         factors::after_new_password(context, id, locked_out)?;
         imported::close(context, id)?;
         sessions::end_all(context, id, KeepSession::Own)?;
+    }
+    if sets_password {
+        context.submit(PendingChange::Arrived(id))?;
     }
     Ok(Applied::new(row.entity(id)))
 }

@@ -124,6 +124,14 @@ actions! {
     SetLinkPreviews = "previews.update";
     #[doc(hidden)]
     RemoveLinkPreview = "preview.remove";
+    #[doc(hidden)]
+    CreateInviteLink = "invite_link.create";
+    #[doc(hidden)]
+    RevokeInviteLink = "invite_link.revoke";
+    #[doc(hidden)]
+    SignUpWithLink = "invite_link.sign_up";
+    #[doc(hidden)]
+    AcceptInviteLink = "invite_link.accept";
 }
 
 impl AuditAction {

@@ -9,6 +9,7 @@ use crate::accounts::blocks::BlockChange;
 use crate::accounts::sessions::row::SessionRow;
 use crate::bus::consumers::bots;
 use crate::bus::{eviction, hooks};
+use crate::chat::invite_links::arrival;
 use crate::chat::rooms::issued;
 use crate::chat::{files, invitations, members, push};
 use crate::deletion::steps;
@@ -116,6 +117,8 @@ pub(crate) enum PendingChange<'a> {
     },
     /// A room is about to be created with this name.
     NewRoomName(&'a str),
+    /// The user has got a password, or signs in through an issuer.
+    Arrived(UserId),
     /// The user is no longer an admin.
     Demoted(UserId),
     Suspended(UserId),
@@ -156,6 +159,7 @@ impl<V: View> Context<'_, V> {
             PendingChange::Avatar { from, to } => files::change_avatar(self, from, to),
             PendingChange::MemberRenamed { room, from, to } => members::rename(self, room, from, to),
             PendingChange::NewRoomName(name) => matrix::create::check_native_name(self, name),
+            PendingChange::Arrived(user) => Ok(arrival::join_default_rooms(self, user)?),
             PendingChange::Demoted(user) => steps::after_demotion(self, user),
             PendingChange::Suspended(user) => eviction::begin(self, user),
             PendingChange::RoomReturned(room, listing, before) => {

@@ -38,6 +38,8 @@ use crate::chat::files::deleted::FreeFileSpace;
 use crate::chat::files::{AddFile, DeleteFile, File, SweepFiles};
 use crate::chat::history::hidden::HideHistory;
 use crate::chat::invitations::Invite;
+use crate::chat::invite_links::redeem::{self, AcceptInviteLink, SignUpWithLink};
+use crate::chat::invite_links::{CreateInviteLink, RevokeInviteLink};
 use crate::chat::members::{MuteRoom, PutMember, RemoveMember};
 use crate::chat::mentions::groups::PutUserGroup;
 use crate::chat::messages::SendMessages;
@@ -87,6 +89,7 @@ use crate::moderation::bans::BanUser;
 use crate::moderation::bulk_redactions::{AdvanceRedactions, RedactAllOf};
 use crate::moderation::reports::{CloseReport, DismissReport, ReportMessage};
 use crate::moderation::retention::TrimRoom;
+use crate::policy::invites::SetInvitePolicy;
 use crate::policy::strict::UpdateStrictPolicy;
 use crate::policy::{Policy, UpdatePolicy};
 use crate::undo::{self, ExpireDeletions, SetUndo, Undelete};
@@ -410,6 +413,16 @@ commands! {
     PutRoomLevel -> Changed, keyed;
     #[doc(hidden)]
     PutUserGroup -> Changed, keyed;
+    #[doc(hidden)]
+    SetInvitePolicy -> Changed, keyed;
+    #[doc(hidden)]
+    CreateInviteLink -> Changed, keyed;
+    #[doc(hidden)]
+    RevokeInviteLink -> Deleted, keyed;
+    #[doc(hidden)]
+    SignUpWithLink -> Changed, once;
+    #[doc(hidden)]
+    AcceptInviteLink -> Changed, keyed;
 }
 
 impl Command {
@@ -417,6 +430,8 @@ impl Command {
     pub(crate) fn audit_subject<V: View>(&self, read: &Reader<'_, V>) -> Result<Option<AuditDetail>, Fatal> {
         match self {
             Command::Undelete(it) => undo::audit_subject(read, it.deletion),
+            Command::SignUpWithLink(it) => redeem::audit_subject(read, it.token),
+            Command::AcceptInviteLink(it) => redeem::audit_subject(read, it.token),
             _ => Ok(None),
         }
     }

@@ -56,6 +56,7 @@ use crate::chat::files::{
     UsageRow,
 };
 use crate::chat::invitations::{InvitationRow, UserInvitationRow};
+use crate::chat::invite_links::InviteLinkRow;
 use crate::chat::mentions::edited::{EditMentionRow, EverMentionedRow};
 use crate::chat::mentions::groups::UserGroupRow;
 use crate::chat::mentions::{MentionRow, ReadMentionRow, ThreadMentionRow};
@@ -108,6 +109,7 @@ use crate::moderation::bulk_redactions::{PendingPurgeRow, PurgeRow};
 use crate::moderation::reports::{ReportRow, ReportedRow, RoomReportRow};
 use crate::moderation::retention::HourRow;
 use crate::policy::Policy as PolicyRow;
+use crate::policy::invites::{InvitePolicyRow, NewcomerRow};
 use crate::policy::look_alikes::{LookAlikeBackfillRow, LookAlikeRow};
 use crate::policy::quota::QuotaRow;
 use crate::undo::members::{RoomTaskRow, UserTaskRow};
@@ -294,6 +296,15 @@ keys! {
     FormerName<'a> { user: UserId, name: &'a str } = 0x17, FormerNameRow = 48, User;
     /// The token with which the user may set a new password.
     PasswordToken { user: UserId } = 0x18, PasswordTokenRow = 49, User;
+    /// An invite link, keyed by the revision that created it.
+    #[doc(hidden)]
+    InviteLink { maker: UserId, link: Revision } = 0x66, InviteLinkRow = 15, User;
+    /// Who may invite, and the default rooms.
+    #[doc(hidden)]
+    InvitePolicy {} = 0x67, InvitePolicyRow = 15, Nothing;
+    /// Marks a user who has yet to join the default rooms.
+    #[doc(hidden)]
+    Newcomer { user: UserId } = 0x68, NewcomerRow = 15, User;
     /// A private event of the user, by revision. See [`crate::engine::private_events`].
     Own { user: UserId, rev: Revision, index: u32 } = 0x19, PrivateEventRow = 50, User => private_event / 8;
     /// A room that the user is invited to.

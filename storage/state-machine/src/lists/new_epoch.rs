@@ -148,6 +148,7 @@ impl NewEpoch {
             KeyGroup::all::<at::ServiceSession>(),
             KeyGroup::all::<at::LoginSession>(),
             KeyGroup::all::<at::PasswordToken>(),
+            KeyGroup::all::<at::InviteLink>(),
             KeyGroup::all::<at::SignInKey>(),
             KeyGroup::all::<at::Used>(),
             KeyGroup::all::<at::UsedExpiry>(),

@@ -107,7 +107,10 @@ pub(super) fn link<V: View>(
 }
 
 /// Returns the only account with this mark and the mark's revision, unless that account must not be linked.
-fn waiting_for<V: View + ?Sized>(read: &Reader<'_, V>, address: &str) -> Result<Option<(UserId, Revision)>, Fatal> {
+pub(crate) fn waiting_for<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    address: &str,
+) -> Result<Option<(UserId, Revision)>, Fatal> {
     let hash = hash_of(address);
     let [from, to] = [UserId(0), UserId(u64::MAX)].map(|user| at::ImportedAddress { hash, user });
     let marked = read.rows(from..to, false, 2)?;
@@ -122,7 +125,11 @@ fn waiting_for<V: View + ?Sized>(read: &Reader<'_, V>, address: &str) -> Result<
     Ok(waits.then_some((user, mark.since)))
 }
 
-fn can_sign_in<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, account: &UserRow) -> Result<bool, Fatal> {
+pub(crate) fn can_sign_in<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    user: UserId,
+    account: &UserRow,
+) -> Result<bool, Fatal> {
     Ok(account.password_hash.is_some()
         || factors::of_user(read, user)?.is_some()
         || read.row(at::Issued { user })?.is_some()

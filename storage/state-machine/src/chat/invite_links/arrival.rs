@@ -1,0 +1,56 @@
+//! Puts a new person into rooms.
+
+use crate::chat::members::PutMember;
+use crate::engine::prelude::*;
+use crate::entity::UserRole;
+use crate::names;
+use crate::policy::invites::{self, INVITE_LINKS};
+
+/// Adds a new account to the default rooms when it gets its first way to sign in. Its creation would be too early,
+/// because bots, guests and imported people are marked afterwards.
+pub(crate) fn join_default_rooms<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    if context.version < INVITE_LINKS || context.read().row(at::Newcomer { user })?.is_none() {
+        return Ok(());
+    }
+    context.delete_invisible(at::Newcomer { user });
+    let read = context.read();
+    let account = read.user(user)?;
+    let is_program = account.is_bot.0 || account.role.0 == UserRole::Service;
+    if is_program || account.is_guest.0 || read.row(at::Imported { user })?.is_some() {
+        return Ok(());
+    }
+    let rooms = invites::room_names(&read, &invites::current(&read)?.default_rooms)?;
+    rooms.into_iter().try_for_each(|room| join(context, room, user))
+}
+
+/// Makes the user a member in a revision of its own, whoever the caller is. Does nothing if the room has banned the user.
+pub(super) fn join<V: View>(context: &mut Context<'_, V>, room: String, user: UserId) -> Result<(), Fatal> {
+    let user = context.read().user(user)?.name;
+    let root = root(context.now_ms());
+    // For root, the command refuses before it writes.
+    let _ = split_fatal(apply_as(context, root, PutMember { room, user, role: None }))?;
+    Ok(())
+}
+
+/// Applies a command for another caller, in a revision of its own.
+pub(super) fn apply_as<V: View>(
+    context: &mut Context<'_, V>,
+    who: AuthenticatedCaller,
+    command: impl Rules,
+) -> Result<(), Stop> {
+    context.next_revision();
+    context.drop_conditions();
+    let caller = std::mem::replace(&mut context.caller, who);
+    let applied = command.apply(context);
+    context.caller = caller;
+    applied?;
+    context.next_revision();
+    Ok(())
+}
+
+pub(super) fn root(now_ms: u64) -> AuthenticatedCaller {
+    AuthenticatedCaller {
+        now_ms,
+        ..AuthenticatedCaller::new(UserId::ROOT, names::ROOT.to_owned())
+    }
+}

@@ -1,0 +1,268 @@
+//! Opening and using an invite link. It works only while its maker may give its role. Of its rooms, it gives those that
+//! the maker may still give.
+
+use super::waiting::{self, Addressee};
+use super::{InviteLinkRow, InviteRole, Recipient, arrival};
+use crate::access::bans;
+use crate::accounts::mail::{addresses, links};
+use crate::accounts::refusal::AccountRefusal;
+use crate::accounts::users::{CreateUser, UpdateUser, UpdateUserFlags};
+use crate::engine::command::Patch;
+use crate::engine::prelude::*;
+use crate::entity::UserRole;
+use crate::policy::invites::{self, INVITE_LINKS};
+use crate::policy::look_alikes;
+use crate::{fields, names, policy};
+
+/// Shows what a link gives, without using it. Root only: the node asks for whoever has the token.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PreviewInviteLink {
+    pub token: TokenHash,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct InvitePreview {
+    /// The maker's display name. `None` for root.
+    pub by: Option<String>,
+    pub role: InviteRole,
+    pub rooms: Vec<String>,
+    pub email: Option<String>,
+    /// The imported account that the link opens.
+    pub user: Option<String>,
+    /// Whether the address belongs to an account that the link does not open.
+    pub has_account: bool,
+    pub password_chars_min: u32,
+}
+
+impl TypedQuery for PreviewInviteLink {
+    type Answer = InvitePreview;
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<InvitePreview, Stop> {
+        PrivilegedAction::ReadCredentials.only_if(who.is_root())?;
+        let link = ValidLink::find(read, self.token, system.elapsed_ms)?;
+        let addressee = waiting::addressee(read, &link.maker, link.row.address())?;
+        Ok(InvitePreview {
+            by: read
+                .row(at::User { user: link.maker.id })?
+                .map(|maker| maker.display_name),
+            role: link.row.role,
+            rooms: link.rooms(read, link.row.role == InviteRole::Guest)?,
+            email: link.row.address().map(str::to_owned),
+            user: match addressee {
+                Addressee::Waiting(user) => read.name_of(user)?,
+                Addressee::New | Addressee::Taken => None,
+            },
+            has_account: addressee == Addressee::Taken,
+            password_chars_min: policy::current(read)?.password_chars_min,
+        })
+    }
+}
+
+/// Makes an account with a link, or gives an imported one its first password. Root only: the node proposes it with the
+/// token from the request.
+///
+/// ```script
+/// raise-version 6
+/// create-user ada
+/// create-user eve
+/// @ada create-room lobby group
+/// SetInvitePolicy true 0 0
+/// @ada CreateInviteLink 0 this-stands-for-the-tokens-hash 0 1 lobby 60000 Some 2
+/// SignUpWithLink this-stands-for-the-tokens-hash ada None secret
+/// SignUpWithLink this-stands-for-the-tokens-hash ben None secret
+/// @ben send lobby hello
+/// @ben AcceptInviteLink this-stands-for-the-tokens-hash
+/// @eve AcceptInviteLink this-stands-for-the-tokens-hash
+/// @eve send lobby hello
+/// SignUpWithLink this-stands-for-the-tokens-hash cy None secret
+/// ---
+/// ```
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct SignUpWithLink {
+    pub token: TokenHash,
+    /// The name of the new account, or of the imported one.
+    pub user: String,
+    /// Only for a new account.
+    pub display_name: Option<String>,
+    pub password_hash: String,
+}
+
+impl Rules for SignUpWithLink {
+    const PROPERTIES: Properties = Properties::new(INVITE_LINKS, Guests::Refused).long();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::SignUpWithLink).user(&self.user)
+    }
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("user", &self.user)?;
+        fields::optional(&self.display_name, fields::display_name)?;
+        fields::password_hash(&self.password_hash)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        PrivilegedAction::SignIn.only_if(context.caller.is_root())?;
+        let link = ValidLink::find(&context.read(), self.token, context.now_ms())?;
+        context.check_conditions(None)?;
+        context.drop_conditions();
+        let makes_guest = link.row.role == InviteRole::Guest;
+        let addressee = waiting::addressee(&context.read(), &link.maker, link.row.address())?;
+        let user = match addressee {
+            Addressee::New => self.create(context, makes_guest)?,
+            Addressee::Waiting(user) if context.read().user(user)?.name == self.user => user,
+            Addressee::Waiting(_) | Addressee::Taken => return Err(AccountRefusal::InviteeHasAccount.into()),
+        };
+        // An imported account does not become a guest, and does not stop being one.
+        let is_guest = context.read().user(user)?.is_guest.0 || (makes_guest && addressee == Addressee::New);
+        let password = UpdateUser {
+            user: self.user.clone(),
+            password_hash: Patch::Set(self.password_hash),
+            ..UpdateUser::default()
+        };
+        UpdateUserFlags::new(password, Some(is_guest), None).apply(context)?;
+        if let Some(address) = link.row.address() {
+            addresses::confirm(context, user, address)?;
+        }
+        if link.row.role == InviteRole::Admin && !is_guest {
+            let promotion = UpdateUser {
+                user: self.user,
+                role: Since(Some(UserRole::Admin)),
+                ..UpdateUser::default()
+            };
+            // The role counts as the maker's grant, which `strict_grants` ends with the maker's own role.
+            arrival::apply_as(context, link.maker.clone(), promotion)?;
+        }
+        let rooms = link.rooms(&context.read(), is_guest)?;
+        link.spend(context, user, rooms)
+    }
+}
+
+impl SignUpWithLink {
+    fn create<V: View>(&self, context: &mut Context<'_, V>, is_guest: bool) -> Result<UserId, Stop> {
+        let read = context.read();
+        // A name that is taken gets the clearer refusal of `CreateUser`.
+        if !policy::rights_of(&read, UserRole::User, is_guest)?.look_alike_names
+            && read.user_named(&self.user)?.is_none()
+        {
+            look_alikes::check(&read, None, Some(self.user.as_str()), self.display_name.as_deref())?;
+        }
+        let account = CreateUser {
+            user: self.user.clone(),
+            display_name: self.display_name.clone(),
+            email: None,
+            password_hash: None,
+            attributes: None,
+        };
+        Ok(account.apply(context)?.answer.id)
+    }
+}
+
+/// Adds the caller to the rooms of a link, and leaves the caller's role as it is. It counts as a use only if the caller
+/// joins a room.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct AcceptInviteLink {
+    pub token: TokenHash,
+}
+
+impl Rules for AcceptInviteLink {
+    const PROPERTIES: Properties = Properties::new(INVITE_LINKS, Guests::Allowed).long();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::AcceptInviteLink)
+    }
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let (read, who) = (context.read(), context.caller.clone());
+        if who.is_root() {
+            return Err(AccountRefusal::RootHasToken.into());
+        }
+        let link = ValidLink::find(&read, self.token, context.now_ms())?;
+        context.check_conditions(None)?;
+        let mut rooms = Vec::new();
+        for name in link.rooms(&read, who.is_guest)? {
+            if let Some(found) = read.room_named(&name)?
+                && read.member(found.room, who.id, &who.name)?.is_none()
+                && split_fatal(bans::check(&read, &who, &name, &found))?.is_ok()
+            {
+                rooms.push(name);
+            }
+        }
+        match rooms.is_empty() {
+            true => Ok(Applied::new(Changed)),
+            false => link.spend(context, who.id, rooms),
+        }
+    }
+}
+
+/// Returns the number of the link, for the audit.
+pub(crate) fn audit_subject<V: View>(read: &Reader<'_, V>, token: TokenHash) -> Result<Option<AuditDetail>, Fatal> {
+    let link = split_fatal(ValidLink::find(read, token, read.system()?.elapsed_ms))?;
+    Ok(link.ok().map(|link| AuditDetail::Name(link.key.link.0.to_string())))
+}
+
+/// A link that works now, with its maker's present rights.
+struct ValidLink {
+    key: at::InviteLink,
+    row: InviteLinkRow,
+    maker: AuthenticatedCaller,
+}
+
+impl ValidLink {
+    /// Gives the same refusal whatever is wrong with the link.
+    fn find<V: View + ?Sized>(read: &Reader<'_, V>, token: TokenHash, now_ms: u64) -> Result<Self, Stop> {
+        let mailed = links::invitation(read, token, now_ms)?.map(|(link, _)| Revision(link));
+        let found = super::all(read)?.into_iter().find(|(key, row)| {
+            (Some(key.link) == mailed || row.recipient == Recipient::Token(token)) && row.expires_ms > now_ms
+        });
+        let (key, row) = found.ok_or(AccountRefusal::NoInviteLink)?;
+        let maker = match key.maker {
+            UserId::ROOT => arrival::root(now_ms),
+            user => read.caller_by_id(user, now_ms)?.ok_or(AccountRefusal::NoInviteLink)?,
+        };
+        split_fatal(super::check_role(read, &maker, row.role))?.map_err(|_| AccountRefusal::NoInviteLink)?;
+        Ok(Self { key, row, maker })
+    }
+
+    /// Returns the names of the rooms that the maker may still give.
+    fn rooms<V: View + ?Sized>(&self, read: &Reader<'_, V>, for_guest: bool) -> Result<Vec<String>, Fatal> {
+        let mut rooms = Vec::new();
+        for name in invites::room_names(read, &self.row.rooms)? {
+            if split_fatal(super::check_room(read, &self.maker, &name, for_guest))?.is_ok() {
+                rooms.push(name);
+            }
+        }
+        Ok(rooms)
+    }
+
+    /// Adds the user to the rooms, and counts one use.
+    fn spend<V: View>(
+        mut self,
+        context: &mut Context<'_, V>,
+        user: UserId,
+        rooms: Vec<String>,
+    ) -> Result<Applied<Changed>, Stop> {
+        self.row.uses = self.row.uses.saturating_add(1);
+        match Some(self.row.uses) == self.row.uses_max {
+            true => context.delete_invisible(self.key),
+            false => context.put_invisible(self.key, &self.row),
+        }
+        for room in rooms {
+            arrival::join(context, room, user)?;
+        }
+        Ok(Applied::new(Changed))
+    }
+}

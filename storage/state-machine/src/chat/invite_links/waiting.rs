@@ -1,0 +1,94 @@
+//! Imported people who cannot sign in yet. An admin's invitation to the address of one opens that account.
+
+use std::collections::BTreeSet;
+
+use crate::accounts::issuers::imported;
+use crate::accounts::mail::addresses;
+use crate::engine::prelude::*;
+use crate::entity::User;
+use crate::policy::enforce;
+
+/// The maximum number of people in one answer. The next ones follow when these have been invited.
+const LISTED_MAX: usize = 500;
+/// The number of accounts that are searched for them.
+const SEARCHED_MAX: usize = 100_000;
+
+/// Whom an invitation reaches.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Addressee {
+    New,
+    Waiting(UserId),
+    /// The person has an account that this invitation does not open, and must not get a second one.
+    Taken,
+}
+
+pub(super) fn addressee<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    maker: &AuthenticatedCaller,
+    address: Option<&str>,
+) -> Result<Addressee, Fatal> {
+    let Some(address) = address else {
+        return Ok(Addressee::New);
+    };
+    if addresses::confirmed_by(read, addresses::hash(address))?.is_some() {
+        return Ok(Addressee::Taken);
+    }
+    if let Some((user, _)) = imported::waiting_for(read, address)? {
+        let opens = maker.is_admin() && split_fatal(enforce::check_password(read, &read.user(user)?))?.is_ok();
+        return Ok(if opens {
+            Addressee::Waiting(user)
+        } else {
+            Addressee::Taken
+        });
+    }
+    // Other users who can sign in do not count, because they may have typed a stranger's address.
+    for user in addresses::users_of(read, address)? {
+        if read.row(at::Imported { user })?.is_some() || !imported::can_sign_in(read, user, &read.user(user)?)? {
+            return Ok(Addressee::Taken);
+        }
+    }
+    Ok(Addressee::New)
+}
+
+/// Lists the imported people who cannot sign in yet and have no open invitation. Admins only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ListWaitingPeople;
+
+impl TypedQuery for ListWaitingPeople {
+    type Answer = Vec<User>;
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<Vec<User>, Stop> {
+        PrivilegedAction::AllowPassword.only_if(who.is_admin())?;
+        let mut invited = BTreeSet::new();
+        for (at::InviteLink { maker: user, .. }, row) in super::all(read)? {
+            if row.expires_ms > system.elapsed_ms && (user == UserId::ROOT || read.row(at::Admin { user })?.is_some()) {
+                invited.extend(row.address().map(str::to_lowercase));
+            }
+        }
+        let candidates = read.map_group(&KeyGroup::all::<at::User>(), SEARCHED_MAX, |key, row: UserRow| {
+            let is_uninvited = row
+                .email
+                .is_some_and(|address| !invited.contains(&address.to_lowercase()));
+            Ok((is_uninvited && row.password_hash.is_none()).then_some(at::User::decode(key)?.user))
+        })?;
+        let mut people = Vec::new();
+        for user in candidates.into_iter().flatten() {
+            let account = read.user(user)?;
+            if addressee(read, who, account.email.as_deref())? == Addressee::Waiting(user) {
+                people.push(account.entity(user));
+            }
+            if people.len() == LISTED_MAX {
+                break;
+            }
+        }
+        Ok(people)
+    }
+}

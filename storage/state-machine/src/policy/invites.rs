@@ -1,0 +1,151 @@
+//! The policy for new people: who besides admins may invite them, and the rooms in which they start.
+
+use crate::accounts::refusal::AccountRefusal;
+use crate::engine::prelude::*;
+use crate::{fields, names};
+
+/// The cluster version that brings invite links and default rooms.
+pub(crate) const INVITE_LINKS: u32 = 6;
+/// The maximum number of default rooms, and of the rooms of a link. One command joins them all.
+pub const ROOMS_MAX: usize = 50;
+pub const INVITERS_MAX: usize = 100;
+
+/// It holds ids, so that a new user or room of the same name inherits nothing. Readers skip the deleted ones.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+pub(crate) struct InvitePolicyRow {
+    all_users: bool,
+    inviters: Vec<UserId>,
+    pub(crate) default_rooms: Vec<RoomId>,
+}
+
+/// Marks an account that was made while there were default rooms, and has had no way to sign in yet.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct NewcomerRow {}
+
+/// Replaces the policy for new people. Admins only.
+///
+/// ```script
+/// raise-version 6
+/// create-user ada
+/// @ada create-room lobby group
+/// @ada SetInvitePolicy true 0 0
+/// SetInvitePolicy false 1 ada 1 lobby
+/// create-user ben password_hash=secret
+/// @ben send lobby hello
+/// create-user cy
+/// @cy send lobby hello
+/// update-user cy password_hash=secret
+/// @cy send lobby hello
+/// ---
+/// ```
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct SetInvitePolicy {
+    /// Whether everybody but guests may invite.
+    pub all_users: bool,
+    pub inviters: Vec<String>,
+    pub default_rooms: Vec<String>,
+}
+
+impl Rules for SetInvitePolicy {
+    const PROPERTIES: Properties = Properties::new(INVITE_LINKS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::UpdatePolicy)
+    }
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        check_names("inviters", &mut self.inviters, INVITERS_MAX)?;
+        check_names("default_rooms", &mut self.default_rooms, ROOMS_MAX)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let (read, who) = (context.read(), &context.caller);
+        PrivilegedAction::Policy.only_if(who.is_admin())?;
+        context.check_conditions(None)?;
+        let (mut inviters, mut default_rooms) = (Vec::new(), Vec::new());
+        for name in &self.inviters {
+            inviters.push(read.require_user(who, name)?.id);
+        }
+        for name in &self.default_rooms {
+            let found = read.require_room(who, name)?;
+            if found.is_direct() {
+                return Err(AccountRefusal::InviteToDirectRoom.into());
+            }
+            default_rooms.push(found.room);
+        }
+        let row = InvitePolicyRow {
+            all_users: self.all_users,
+            inviters,
+            default_rooms,
+        };
+        if row != current(&read)? {
+            context.put(at::InvitePolicy {}, &row);
+            context.touch(Touched::Policy);
+        }
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Reads the policy for new people, as the command that would set it. Admins only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct GetInvitePolicy;
+
+impl TypedQuery for GetInvitePolicy {
+    type Answer = SetInvitePolicy;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<SetInvitePolicy, Stop> {
+        PrivilegedAction::Policy.only_if(who.is_admin())?;
+        let (row, mut inviters) = (current(read)?, Vec::new());
+        for user in row.inviters {
+            inviters.extend(read.name_of(user)?);
+        }
+        Ok(SetInvitePolicy {
+            all_users: row.all_users,
+            inviters,
+            default_rooms: room_names(read, &row.default_rooms)?,
+        })
+    }
+}
+
+pub(crate) fn current<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<InvitePolicyRow, Fatal> {
+    Ok(read.row(at::InvitePolicy {})?.unwrap_or_default())
+}
+
+pub(crate) fn may_invite<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<bool, Fatal> {
+    let policy = current(read)?;
+    Ok(who.is_admin() || (!who.is_guest && (policy.all_users || policy.inviters.contains(&who.id))))
+}
+
+/// Notes that a new account is to join the default rooms, if there are any.
+pub(crate) fn note_newcomer<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    if context.version >= INVITE_LINKS && !current(&context.read())?.default_rooms.is_empty() {
+        context.put_invisible(at::Newcomer { user }, &NewcomerRow {});
+    }
+    Ok(())
+}
+
+/// Returns the names of those rooms that still exist.
+pub(crate) fn room_names<V: View + ?Sized>(read: &Reader<'_, V>, rooms: &[RoomId]) -> Result<Vec<String>, Fatal> {
+    let mut found = Vec::new();
+    for &room in rooms {
+        found.extend(read.row(at::Room { room })?.map(|row| row.name));
+    }
+    Ok(found)
+}
+
+/// Checks a list of names, sorts it and removes duplicates.
+pub(crate) fn check_names(field: &str, list: &mut Vec<String>, max: usize) -> Result<(), Rejection> {
+    fields::range(&format!("the number of {field}"), list.len() as u64, 0, max as u64)?;
+    list.sort();
+    list.dedup();
+    list.iter().try_for_each(|name| names::check(field, name))
+}
