@@ -23,6 +23,7 @@ use quorate_service::replica::{
 };
 use quorate_state_machine::backups::{Plan, ScheduleBackups};
 use quorate_state_machine::bus::hooks;
+use quorate_state_machine::chat::messages::due;
 use quorate_state_machine::chat::push;
 use quorate_state_machine::engine::version;
 use quorate_state_machine::feeds::audit;
@@ -615,6 +616,12 @@ impl<S: StateStore> Replica for NodeCore<S> {
 
     fn has_hooks(&self) -> bool {
         let any = self.state.read(|view| hooks::has_hooks(view, SpaceId::MAIN));
+        any.unwrap_or_default()
+    }
+
+    fn has_due_messages(&self) -> bool {
+        let now_ms = self.time.now_ms();
+        let any = self.state.read(|view| due::is_any_due(view, SpaceId::MAIN, now_ms));
         any.unwrap_or_default()
     }
 

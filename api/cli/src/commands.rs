@@ -7,8 +7,8 @@ use clap::Subcommand;
 use crate::accounts::{factors, invite_links, keys, login, notify, policy, sessions, user};
 use crate::bus::{changes, consumer, elect, hook, lock, record, service, txn};
 use crate::chat::{
-    check, edit, export, file, history, inbox, mentions, moderation, pins, previews, reactions, receipts, redact,
-    revisions, room, search, send, tail, threads,
+    check, edit, export, file, history, inbox, later, mentions, moderation, pins, previews, reactions, receipts,
+    redact, revisions, room, search, send, tail, threads,
 };
 use crate::cluster::{doctor, enforcement, matrix, status};
 use crate::global::{DEFAULT_TIMEOUT, Global, UNATTENDED_TIMEOUT, block_on};
@@ -21,6 +21,10 @@ use crate::{bench, import, undo};
 pub enum ClientCommand {
     /// Send a message, or send each line of standard input as a message
     Send(send::Send),
+    /// Send a message later, and list or cancel such messages
+    #[doc(hidden)]
+    #[command(subcommand)]
+    Later(later::Later),
     /// Show a room's messages, one page at a time
     History(history::History),
     /// Print new messages of one room or of all your rooms as they arrive, until ctrl-c
@@ -63,6 +67,9 @@ pub enum ClientCommand {
     Unfollow(threads::Follow),
     /// Mark a room's messages as read
     Read(receipts::Read),
+    /// Mark a room as unread
+    #[doc(hidden)]
+    Unread(receipts::Unread),
     /// Show how far the members of a room have read
     Receipts(receipts::Receipts),
     /// Sign in with a password, and print a session token for use with --token
@@ -208,6 +215,8 @@ impl ClientCommand {
             Self::Thread(thread) => block_on(thread.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Follow(follow) => block_on(follow.run(global.client(DEFAULT_TIMEOUT)?, true, output)),
             Self::Unfollow(follow) => block_on(follow.run(global.client(DEFAULT_TIMEOUT)?, false, output)),
+            Self::Later(later) => block_on(later.run(global.client(DEFAULT_TIMEOUT)?, output)),
+            Self::Unread(unread) => block_on(unread.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Read(read) => block_on(read.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Receipts(receipts) => block_on(receipts.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::History(history) => block_on(history.run(global.client(DEFAULT_TIMEOUT)?, output)),

@@ -30,6 +30,7 @@ pub mod outgoing;
 pub mod previews;
 pub mod push;
 pub mod replica;
+mod scheduled;
 mod service;
 pub mod sync;
 pub mod turn;

@@ -56,6 +56,12 @@ pub trait Replica: Send + Sync + 'static {
         false
     }
 
+    /// Returns whether a scheduled message is due. The default is false, so none is sent.
+    #[doc(hidden)]
+    fn has_due_messages(&self) -> bool {
+        false
+    }
+
     /// Returns whether any check of messages may exist. The default is false, so no message is checked.
     fn has_checks(&self) -> bool {
         false

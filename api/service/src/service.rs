@@ -146,6 +146,7 @@ impl Service {
         });
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn(presence::run(Arc::downgrade(&service)));
+            runtime.spawn(crate::scheduled::run(Arc::downgrade(&service)));
             runtime.spawn(cut_off::run(Arc::downgrade(&service)));
             for subject in [Subject::Messages, Subject::Calls] {
                 runtime.spawn(push::sender::run(Arc::downgrade(&service.push), subject));

@@ -40,6 +40,7 @@ pub(crate) fn room(room: Room) -> Object {
         .optional("send", send)
         .optional("slow_ms", Some(room.posting.0.slow_ms).filter(|ms| *ms > 0))
         .optional("hide_history", room.hides_history.0.then_some(true))
+        .optional("archived", room.is_archived.0.then_some(true))
 }
 
 pub(crate) fn kind(kind: RoomKind) -> wire::RoomKind {
@@ -92,6 +93,7 @@ pub(crate) fn summary(summary: Summary) -> Object {
         .field("thread_mentions", &summary.unread.thread_mentions)
         .optional("edit_mentions", std::num::NonZero::new(summary.unread.edit_mentions))
         .optional("level", summary.unread.wants_all.map(room_level))
+        .optional("marked_unread", summary.unread.marked_unread.map(|seq| seq.0))
         .optional("muted", summary.unread.muted.then_some(true))
 }
 

@@ -17,6 +17,7 @@ use quorate_service::replica::{
 };
 use quorate_state_machine::backups::{Plan, ScheduleBackups};
 use quorate_state_machine::bus::hooks;
+use quorate_state_machine::chat::messages::due;
 use quorate_state_machine::chat::push;
 use quorate_state_machine::engine::query::progress;
 use quorate_state_machine::engine::rejection::Fatal;
@@ -387,6 +388,11 @@ impl Replica for MemoryReplica {
 
     fn has_hooks(&self) -> bool {
         self.notifies.load(Ordering::Relaxed) && hooks::has_hooks(&self.state(), SpaceId::MAIN).unwrap()
+    }
+
+    fn has_due_messages(&self) -> bool {
+        let now_ms = self.now().as_millisecond().unsigned_abs();
+        self.notifies.load(Ordering::Relaxed) && due::is_any_due(&self.state(), SpaceId::MAIN, now_ms).unwrap()
     }
 
     fn has_checks(&self) -> bool {

@@ -79,6 +79,8 @@ pub struct Room {
     /// Whether this is a native group whose members read only what was sent while they were members.
     #[doc(hidden)]
     pub hides_history: Since<6, bool>,
+    #[doc(hidden)]
+    pub is_archived: Since<6, bool>,
 }
 
 /// Who may write in a room, and how often.

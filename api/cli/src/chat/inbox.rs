@@ -104,7 +104,10 @@ fn row(summary: &Summary) -> Vec<String> {
     let mut row = vec![
         room.room.clone(),
         room.title.clone().unwrap_or_default(),
-        count(unread),
+        match summary.marked_unread {
+            Some(_) if *unread == 0 => "marked".to_owned(),
+            _ => count(unread),
+        },
         count(mentions),
         match thread_mentions {
             0 => count(thread_unread),

@@ -7,6 +7,8 @@ pub mod file;
 pub mod history;
 pub mod inbox;
 #[doc(hidden)]
+pub mod later;
+#[doc(hidden)]
 pub mod mentions;
 pub mod moderation;
 pub mod pins;

@@ -13,9 +13,10 @@ const EXAMPLES: &str = "Examples:
   quorate read lobby --as alice     mark all messages as read
   quorate read lobby 17 --as alice  mark messages up to 17 as read
   quorate read lobby --thread 17    mark the replies in the thread of message 17 as read
+  quorate unread lobby 17           mark the room as unread from message 17 on
   quorate receipts lobby            show how far each member has read
 
-Messages cannot be marked as unread again. Sending a message also marks the room as read up to that message.";
+Sending a message also marks the room as read up to that message.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -79,6 +80,29 @@ impl Receipts {
             let rows = list.receipts.iter();
             rows.map(|one| vec![one.user.clone(), one.delivered.to_string(), one.read.to_string()])
                 .collect()
+        })
+    }
+}
+
+#[doc(hidden)]
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub struct Unread {
+    room: String,
+    /// Sequence number of the first message to read again
+    #[arg(required_unless_present = "off", conflicts_with = "off")]
+    seq: Option<u64>,
+    /// Remove the mark
+    #[arg(long)]
+    off: bool,
+}
+
+impl Unread {
+    pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        let Self { room, seq, off } = self;
+        client.mark_unread(&room, seq).await?;
+        output.value(&json!({ "room": room, "marked_unread": seq }), || {
+            format!("{room} is {}marked as unread", if off { "not " } else { "" })
         })
     }
 }

@@ -108,6 +108,17 @@ pub enum Room {
         #[arg(long, value_name = "BOOL")]
         hide_history: Option<bool>,
     },
+    /// Archive a room: it can still be read and searched, but nobody can write in it
+    #[doc(hidden)]
+    Archive {
+        room: String,
+        /// Unarchive the room
+        #[arg(long)]
+        off: bool,
+    },
+    /// Print the name of the room for your notes, and create it if there is none
+    #[doc(hidden)]
+    Notes,
     /// Delete a room and its messages; for a while, an admin can undo that
     Delete { room: String },
     /// Bring a deleted room back, with its members and messages (admins only)
@@ -260,6 +271,16 @@ impl Room {
                 ])?;
                 show(&client.update_room(&room, &patch).await?, output)
             }
+            Room::Archive { room, off } => {
+                client.set_archived(&room, !off).await?;
+                output.value(&serde_json::json!({ "room": room, "archived": !off }), || {
+                    format!("room {room} {}", if off { "unarchived" } else { "archived" })
+                })
+            }
+            Room::Notes => {
+                let notes = client.notes().await?;
+                output.value(&notes, || notes.room.clone())
+            }
             Room::Undelete(undelete) => undelete.run("room", &client, output).await,
             Room::Delete { room } => {
                 client.delete_room(&room).await?;
@@ -379,6 +400,7 @@ fn show(room: &wire::Room, output: &Output) -> Result<(), Failure> {
             room.hide_history
                 .map(|_| vec!["history".into(), "hidden from new members".into()]),
         );
+        rows.extend(room.archived.then(|| vec!["archived".into(), "yes".into()]));
         rows.extend([
             vec!["created".into(), format!("{} by {}", room.created_at, room.created_by)],
             vec!["members".into(), room.member_count.to_string()],

@@ -31,6 +31,9 @@ pub struct Search {
     /// Search only this room [default: your rooms; for root, all rooms]
     #[arg(long)]
     room: Option<String>,
+    /// Also search the public rooms that you have not joined
+    #[arg(long, conflicts_with = "room")]
+    public: bool,
     /// Only messages sent by this user
     #[arg(long, value_name = "USER")]
     sender: Option<String>,
@@ -63,7 +66,7 @@ enum Order {
 impl Search {
     pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         let mut query = SearchQuery::new(self.words.join(" "));
-        (query.room, query.sender) = (self.room, self.sender);
+        (query.room, query.public, query.sender) = (self.room, self.public, self.sender);
         (query.before, query.after) = (self.before, self.after);
         (query.has_file, query.attribute) = (self.has_file, self.attribute);
         query.order = match self.order {

@@ -46,6 +46,7 @@ pub struct FeedEvents {
     /// Only with `with=signals`.
     pub signal: Signal,
     pub data: DataEvent,
+    pub scheduled: ScheduledEvent,
     pub session: SessionEvent,
     pub bookmark: FeedPlace,
     pub slow_consumer: FeedPlace,
@@ -179,6 +180,10 @@ pub struct ReadEvent {
     pub last_seq: u64,
     /// Whether the caller has turned off notifications for this room.
     pub muted: bool,
+    /// The message from which the caller has marked the room as unread.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::MessageSeq")]
+    pub marked_unread: Option<u64>,
 }
 
 /// The seqs up to which a member has received and read the room's messages.
@@ -247,6 +252,16 @@ pub struct TypingEvent {
 #[derive(Debug, JsonSchema)]
 pub struct DataEvent {
     pub key: String,
+    #[schemars(with = "schema::Rev")]
+    pub rev: u64,
+}
+
+/// The list of `/v1/me/scheduled` has changed.
+#[derive(Debug, JsonSchema)]
+#[non_exhaustive]
+pub struct ScheduledEvent {
+    /// Whether a message could not be sent.
+    pub failed: bool,
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
 }

@@ -19,6 +19,7 @@ use quorate_state_machine::accounts::export::{AsUser, ListMade, Made, MadeItem, 
 use quorate_state_machine::accounts::factors::GetFactors;
 use quorate_state_machine::chat::files::File;
 use quorate_state_machine::chat::mentions::groups::ListUserGroups;
+use quorate_state_machine::chat::messages::scheduled::ListScheduled;
 use quorate_state_machine::chat::push::{GetNotifications, ListDevices};
 use quorate_state_machine::feeds::audit::{AuditAction, AuditDetail};
 use quorate_state_machine::matrix::{GetMatrix, ListMatrixData, MatrixData};
@@ -41,6 +42,7 @@ use crate::http::request::Call;
 use crate::render::time::format_ms;
 use crate::render::{files, message, views};
 use crate::routes::Table;
+use crate::routes::chat::messages::scheduled;
 use crate::routes::chat::{notifications, reports};
 
 /// The size of the pieces of the body, and how many of them wait for the client. The export then waits too.
@@ -249,6 +251,7 @@ impl Export {
                 "notifications",
                 &notifications::render_settings(self.ask(GetNotifications)?.0),
             )
+            .list("scheduled", self.ask(ListScheduled)?.into_iter().map(scheduled::render))
             .list("data", data.into_iter()))
     }
 

@@ -1,5 +1,7 @@
 //! Routes to send one message or a batch, and to read one message or a page of history.
 
+pub(crate) mod scheduled;
+
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;

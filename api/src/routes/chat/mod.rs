@@ -6,7 +6,7 @@ mod edits;
 mod files;
 mod members;
 mod mentions;
-mod messages;
+pub(super) mod messages;
 mod moderation;
 pub(super) mod name_search;
 pub(super) mod notifications;
@@ -34,6 +34,7 @@ pub(super) fn routes(mut table: Table) -> Table {
     table = messages::routes(table);
     table = edits::routes(table);
     table = streaming::routes(table);
+    table = messages::scheduled::routes(table);
     table = calls::routes(table);
     table = files::routes(table);
     table = reactions::routes(table);

@@ -3,6 +3,8 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
+use quorate_service::dispatch::Committed;
+use quorate_state_machine::chat::direct::notes::OpenNotes;
 use quorate_state_machine::engine::apply::DirectRoom;
 use quorate_state_machine::{BlockUser, Code, ListBlocked, MuteRoom, OpenDirect};
 
@@ -25,6 +27,14 @@ pub(super) fn routes(table: Table) -> Table {
                 .errors(&[Code::Forbidden, Code::Conflict, Code::Invalid])
                 .also_in_transactions(),
             direct,
+        )
+        .add(
+            Operation::new(wire::OPEN_NOTES, "Open the caller's notes")
+                .description("A direct room without a second member. Returns 201 if it is new.")
+                .entity()
+                .created()
+                .errors(&[Code::Conflict]),
+            notes,
         )
         .add(
             Operation::new(wire::BLOCK, "Block a user")
@@ -57,7 +67,15 @@ pub(super) fn routes(table: Table) -> Table {
 pub(super) async fn direct(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let user = call.name("user")?;
-    let committed = call.write(intent, OpenDirect { user }).await?;
+    Ok(opened(&call.write(intent, OpenDirect { user }).await?))
+}
+
+async fn notes(call: Call) -> Result<Response, Problem> {
+    let intent = call.write_intent()?;
+    Ok(opened(&call.write(intent, OpenNotes).await?))
+}
+
+fn opened(committed: &Committed<DirectRoom>) -> Response {
     let DirectRoom { room, created } = committed.result.clone();
     let rev = room.rev.0;
     let response = match created {
@@ -67,7 +85,7 @@ pub(super) async fn direct(call: Call) -> Result<Response, Problem> {
         }
         false => reply::object(StatusCode::OK, views::room(room)),
     };
-    Ok(response.with_etag(rev).with_commit(&committed))
+    response.with_etag(rev).with_commit(committed)
 }
 
 pub(super) async fn block(call: Call) -> Result<Response, Problem> {

@@ -3,6 +3,7 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
+use quorate_state_machine::chat::receipts::marks::MarkUnread;
 use quorate_state_machine::chat::receipts::{MemberReceipts, MessageStatus, UnreadTotals, check};
 use quorate_state_machine::{Code, GetStatus, GetUnread, ListPage, ListReceipts, PutReceipts, Receipt, Seq};
 
@@ -51,6 +52,31 @@ pub(super) fn routes(table: Table) -> Table {
                 .errors(&[Code::Forbidden, Code::Conflict]),
             unread,
         )
+        .add(
+            Operation::new(wire::MARK_UNREAD, "Mark a room as unread")
+                .description("Sets the caller's `marked_unread`. Receipts and counts do not change.")
+                .errors(&[Code::Conflict, Code::Invalid]),
+            mark,
+        )
+        .add(
+            Operation::new(wire::UNMARK_UNREAD, "Remove the caller's mark as unread").errors(&[Code::Conflict]),
+            unmark,
+        )
+}
+
+async fn mark(call: Call) -> Result<Response, Problem> {
+    let body: wire::UnreadMark = call.json()?;
+    set_mark(call, Some(Seq(body.seq))).await
+}
+
+async fn unmark(call: Call) -> Result<Response, Problem> {
+    set_mark(call, None).await
+}
+
+async fn set_mark(call: Call, from: Option<Seq>) -> Result<Response, Problem> {
+    let (intent, room) = (call.write_intent()?, call.name("room")?);
+    let committed = call.write_checked(intent, MarkUnread { room, from }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 
 fn receipt(room: String, receipt: wire::Receipt) -> Receipt {

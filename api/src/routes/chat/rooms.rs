@@ -5,6 +5,7 @@ use http::StatusCode;
 use quorate_client::wire;
 use quorate_state_machine::chat::history::hidden::HideHistory;
 use quorate_state_machine::chat::posting::UpdatePosting;
+use quorate_state_machine::chat::rooms::archive::ArchiveRoom;
 use quorate_state_machine::chat::search::FilterRooms;
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::engine::command::Patch;
@@ -86,6 +87,29 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::new(wire::DELETE_ROOM, "Delete a room with its messages"),
             delete,
         )
+        .add(
+            Operation::new(wire::ARCHIVE_ROOM, "Archive a room")
+                .description("For its owners. Nobody can write in an archived room.")
+                .errors(&[Code::Conflict]),
+            archive,
+        )
+        .add(
+            Operation::new(wire::UNARCHIVE_ROOM, "Unarchive a room").errors(&[Code::Conflict]),
+            unarchive,
+        )
+}
+
+async fn archive(call: Call) -> Result<Response, Problem> {
+    set_archived(call, true).await
+}
+
+async fn unarchive(call: Call) -> Result<Response, Problem> {
+    set_archived(call, false).await
+}
+
+async fn set_archived(call: Call, archived: bool) -> Result<Response, Problem> {
+    let (intent, room) = (call.write_intent()?, call.name("room")?);
+    call.write_no_content(intent, ArchiveRoom { room, archived }).await
 }
 
 pub(super) async fn create(call: Call) -> Result<Response, Problem> {

@@ -10,6 +10,7 @@ use quorate_service::replica::Level;
 use quorate_state_machine::chat::search::{
     GetFilteredHits, GetHits, GetReadableSeqs, GetScope, Hit, Hits, MessageFilter,
 };
+use quorate_state_machine::feeds::search::public::GetWideScope;
 use quorate_state_machine::{Code, RoomId, Seq};
 use serde_json::{Value, json};
 
@@ -32,7 +33,7 @@ pub(super) const QUERY_CHARS_MAX: usize = 256;
 /// removed since they were indexed.
 const EXTRA_SUGGESTIONS: usize = 100;
 
-const PARAMETERS: [Parameter; 8] = [
+const PARAMETERS: [Parameter; 9] = [
     // The route also accepts a missing `q`. The released types of the clients have it as required.
     Parameter::required(
         "q",
@@ -45,6 +46,11 @@ const PARAMETERS: [Parameter; 8] = [
         "room",
         name,
         "Search only this room. It can be any room that the caller may read.",
+    ),
+    Parameter::optional(
+        "public",
+        || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
+        "Without `room`, also search the public rooms that the caller may read and has not joined.",
     ),
     Parameter::optional("sender", name, "Only messages sent by this user."),
     Parameter::optional("before", time, "Only messages sent before this time."),
@@ -96,11 +102,13 @@ async fn search(call: Call) -> Result<Response, Problem> {
     let (below, limit) = (below.map(|text| rank_of(&text, order)).transpose()?, limit as usize);
     let sent_at_ms = time_of(&params, "after")?.unwrap_or(0)..time_of(&params, "before")?.unwrap_or(u64::MAX);
     let (room, sender) = (name_of(&params, "room")?, name_of(&params, "sender")?);
+    let with_public = params.flag("public")?;
     let mut intent = call.read_intent(&params)?;
 
-    let question = GetReadableSeqs(GetScope { room, sender });
+    let own = GetReadableSeqs(GetScope { room, sender });
+    let question = GetWideScope { own, with_public };
     let first_read = call.read(intent.clone(), question).await?;
-    let (scope, readable) = first_read.answer;
+    let (scope, readable, has_all_rooms) = first_read.answer;
     let off = || {
         Problem::new(
             Code::Conflict.into(),
@@ -141,7 +149,7 @@ async fn search(call: Call) -> Result<Response, Problem> {
     // of a redacted message could reveal what it contained.
     let more = more || ranks.len() == limit + EXTRA_SUGGESTIONS;
     let next_cursor = hits.last().filter(|_| more).map(|hit| cursor_of(ranks[hit.place]));
-    let complete = complete && !(more && hits.is_empty());
+    let complete = complete && has_all_rooms && !(more && hits.is_empty());
     let page = Object::default()
         .list("results", hits.into_iter().map(render))
         .field("complete", &complete)

@@ -109,6 +109,7 @@ pub(crate) fn encode(feed_event: FeedEvent) -> Option<EncodedEvent> {
                 muted,
                 thread_unread,
                 thread_mentions,
+                marked_unread,
                 edit_mentions,
                 wants_all,
             } = unread;
@@ -121,6 +122,9 @@ pub(crate) fn encode(feed_event: FeedEvent) -> Option<EncodedEvent> {
             }
             if let Some(wants_all) = wants_all {
                 counted["level"] = serde_json::json!(crate::render::views::room_level(wants_all));
+            }
+            if let Some(seq) = marked_unread {
+                counted["marked_unread"] = seq.0.into();
             }
             ("read", sse::json(&counted))
         }
@@ -136,6 +140,10 @@ pub(crate) fn encode(feed_event: FeedEvent) -> Option<EncodedEvent> {
             let block = serde_json::json!({ "user": user, "rev": rev, "blocked": blocked });
             ("blocked", sse::json(&block))
         }
+        FeedEventBody::Own(PrivateEvent::Scheduled { failed }) => (
+            "scheduled",
+            sse::json(&serde_json::json!({ "failed": failed, "rev": rev })),
+        ),
         FeedEventBody::Profile(user) => ("user", views::user(Arc::unwrap_or_clone(user)).finish()),
         FeedEventBody::AllProfiles => ("user", sse::json(&serde_json::json!({ "all": true, "rev": rev }))),
         FeedEventBody::Own(PrivateEvent::SessionEnded { session }) => {

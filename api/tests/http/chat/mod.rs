@@ -9,5 +9,6 @@ mod names;
 mod notifications;
 pub(crate) mod phones;
 mod previews;
+pub(crate) mod scheduled;
 pub(crate) mod search;
 mod threads;

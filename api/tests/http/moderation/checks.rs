@@ -15,6 +15,7 @@ use tokio::net::TcpListener;
 
 use super::{incoming_hook, refused, say};
 use crate::bus::changes::{has_metric, pluck, put};
+use crate::chat::scheduled::{schedule, send_due};
 use crate::harness::{Node, ask};
 use crate::server::sockets::TestServer;
 use crate::streams::websocket::Socket;
@@ -261,4 +262,15 @@ async fn a_repeated_send_gets_its_first_answer_without_a_second_request() {
     let other = node.send("POST", MESSAGES, by_key.0, r#"{"text":"spam"}"#).await;
     other.problem(422, "idempotency_mismatch");
     assert_eq!(stored(&node, "hall").await, ["**** one", "**** two", "**** three"]);
+}
+
+#[tokio::test]
+async fn a_check_sees_a_scheduled_message_when_it_is_due() {
+    let (node, filter) = start().await;
+    for text in ["spam", "darn"] {
+        schedule(&node, text, "hall", json!({"text": text})).await;
+    }
+    assert!(filter.take().is_empty());
+    assert_eq!(pluck(&send_due(&node).await, "/failure"), ["check"]);
+    assert_eq!(stored(&node, "hall").await, ["****"]);
 }

@@ -370,6 +370,7 @@ fn conditions(route: &Route, world: &Fixture) -> Vec<Case> {
         "/v1/users/{user}/sessions",
         "/v1/users/{user}/password",
         "/v1/rooms",
+        "/v1/me/notes",
         // These routes address no entity with a revision that a condition could check.
         "/v1/txn",
         "/v1/users/{user}/keys",

@@ -152,6 +152,10 @@ impl Fixture {
 
         let delivery = set_up_bus(&node).await;
 
+        // These nodes send no scheduled messages.
+        let later = json!({"room": "den", "message": {"text": "later"}});
+        send_ok(&node, "ann", "PUT", "/v1/me/scheduled/s1", later).await;
+
         let theme = json!({"value": {"dark": true}});
         send_ok(&node, "ann", "PUT", "/v1/me/data/theme", theme).await;
         // Fill the quota of the user `full`: 16 values of 64 KiB, including the quotation marks.

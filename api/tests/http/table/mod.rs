@@ -132,6 +132,8 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
             Some("only below cluster version 6")
         }
         ("DELETE", "/v1/invite-links/{id}", "conflict") => Some("only below cluster version 6"),
+        (_, "/v1/rooms/{room}/unread" | "/v1/me/notes", "conflict")
+        | ("DELETE", "/v1/me/scheduled/{name}", "conflict") => Some("only below cluster version 6"),
         ("GET", "/", "bad_request") => Some("the page ignores its query string"),
         ("PUT", "/v1/me/data/{name}", "not_found") => Some("a missing value is created"),
         ("PUT", "/v1/locks/{lock}", "not_found") => Some("a missing lock is created"),

@@ -54,13 +54,14 @@ pub(crate) fn role_of(entry: &Value) -> Role {
 /// Returns the power levels that a native room shows.
 pub(crate) fn of_native_room(room: &RoomRow, users: &Value) -> Value {
     let unless_direct = |level| if room.kind == RoomKind::Direct { NOBODY } else { level };
+    let unless_archived = |level: i64| if room.is_archived.0 { NOBODY } else { level };
     let (moderator, owner) = (unless_direct(MODERATOR), unless_direct(OWNER));
     json!({
         "ban": moderator,
         "invite": moderator,
         "kick": moderator,
         "redact": moderator,
-        "events_default": if room.posting.0.send == Senders::Moderators { MODERATOR } else { 0 },
+        "events_default": unless_archived(if room.posting.0.send == Senders::Moderators { MODERATOR } else { 0 }),
         "state_default": MODERATOR,
         "users_default": 0,
         "notifications": { "room": MODERATOR },
@@ -73,7 +74,7 @@ pub(crate) fn of_native_room(room: &RoomRow, users: &Value) -> Value {
             TOMBSTONE: NOBODY,
             JOIN_RULES: owner,
             POWER_LEVELS: owner,
-            REACTION: 0,
+            REACTION: unless_archived(0),
             REDACTION: 0,
         },
     })

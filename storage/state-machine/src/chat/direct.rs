@@ -1,5 +1,8 @@
 //! Finds or creates the direct room of two users.
 
+#[doc(hidden)]
+pub mod notes;
+
 use std::ops::Range;
 
 use crate::access::rooms::DIRECT_NAME_PREFIX;
@@ -31,7 +34,7 @@ pub struct OpenDirect {
 }
 
 /// The range in which those names sort: the prefix, followed by a digit.
-pub(super) const GENERATED_NAMES: Range<&str> = "direct:0".."direct::";
+pub(crate) const GENERATED_NAMES: Range<&str> = "direct:0".."direct::";
 
 impl Rules for OpenDirect {
     const PROPERTIES: Properties = Properties::new(MODERATION, Guests::Allowed).long().in_transactions();
@@ -79,13 +82,7 @@ impl Rules for OpenDirect {
             hiding::set_hidden(context, &room.room, &name, false)?;
             return Ok(Applied::new(DirectRoom { room, created: false }));
         }
-        let mut name = format!("{DIRECT_NAME_PREFIX}{one}:{two}");
-        for n in 2.. {
-            if context.read().room_named(&name)?.is_none() {
-                break;
-            }
-            name = format!("{DIRECT_NAME_PREFIX}{one}:{two}:{n}");
-        }
+        let name = free_name(&read, key)?;
         quota::charge(context, Quota::DirectRooms, 1)?;
         let role = |is_guest| if is_guest { Role::Member } else { Role::Owner };
         let members = [
@@ -102,6 +99,17 @@ impl Rules for OpenDirect {
         context.put(key, &DirectRow { room: room.id });
         Ok(Applied::new(DirectRoom { room, created: true }))
     }
+}
+
+fn free_name<V: View + ?Sized>(read: &Reader<'_, V>, at::Direct { one, two }: at::Direct) -> Result<String, Fatal> {
+    let mut name = format!("{DIRECT_NAME_PREFIX}{one}:{two}");
+    for n in 2.. {
+        if read.room_named(&name)?.is_none() {
+            break;
+        }
+        name = format!("{DIRECT_NAME_PREFIX}{one}:{two}:{n}");
+    }
+    Ok(name)
 }
 
 /// Returns the room if these users are members of it.

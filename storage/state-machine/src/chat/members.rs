@@ -415,6 +415,7 @@ pub(crate) fn new_member_row<V: View>(
         receipt_rev: Since(Revision(0)),
         is_hidden: Since(false),
         first_joined_rev: Since(None),
+        marked_unread: Since(None),
         wants_all: Since(None),
         level_rev: Since(Revision(0)),
         has_edit_mentions: Since(false),

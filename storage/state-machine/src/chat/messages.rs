@@ -5,7 +5,11 @@
 //! `If-None-Match: *` never sends, because the room exists.
 
 pub(crate) mod client_ids;
+#[doc(hidden)]
+pub mod due;
 pub(crate) mod formatting;
+#[doc(hidden)]
+pub mod scheduled;
 pub(crate) mod sender;
 
 use std::collections::BTreeSet;

@@ -1,6 +1,7 @@
 //! Pinned messages of a room. Redacting a message unpins it.
 
 use crate::access::roles::RoomAccess;
+use crate::chat::posting;
 use crate::engine::prelude::*;
 use crate::engine::version::PINS_REACTIONS;
 use crate::entity::Message;
@@ -59,6 +60,7 @@ impl Rules for PinMessage {
         let found = read.require_room(&context.caller, &self.room)?;
         let message = read.require_message(&context.caller, &found, &self.room, self.seq)?;
         RoomAccess::of(&read, &context.caller, &self.room, &found)?.check_pin()?;
+        posting::check_not_archived(&found)?;
         context.check_conditions(Some(message.rev))?;
         let (room, seq) = (found.room, self.seq);
         if message.text.is_none() {

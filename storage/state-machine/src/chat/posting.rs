@@ -3,6 +3,7 @@
 
 use crate::access::{event_kinds, levels};
 use crate::accounts::blocks;
+use crate::chat::refusal::ChatRefusal;
 use crate::chat::rooms::{self, UpdateRoom};
 use crate::engine::prelude::*;
 use crate::engine::version::MODERATION_TOOLS;
@@ -95,11 +96,20 @@ pub(crate) fn check_sender<V: View + ?Sized>(
     check_read_only(read, who, room)
 }
 
+/// Refuses everybody if the room is archived. It also holds for reactions and pins, which a read-only room allows.
+pub(crate) fn check_not_archived(room: &RoomNameRow) -> Result<(), Stop> {
+    match room.is_archived.0 {
+        true => Err(ChatRefusal::Archived.into()),
+        false => Ok(()),
+    }
+}
+
 fn check_read_only<V: View + ?Sized>(
     read: &Reader<'_, V>,
     who: &AuthenticatedCaller,
     room: &RoomNameRow,
 ) -> Result<(), Stop> {
+    check_not_archived(room)?;
     let senders = room.posting.0.send;
     let needed = match senders {
         Senders::All => return Ok(()),

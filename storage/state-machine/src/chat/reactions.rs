@@ -11,6 +11,7 @@ use crate::access::{event_kinds, levels};
 use crate::accounts::blocks;
 use crate::accounts::erased::{ERASED_NAME, is_erased};
 use crate::chat::history::StoredPage;
+use crate::chat::posting;
 use crate::engine::prelude::*;
 use crate::engine::version::{DIRECT_ROOM_RIGHTS, PINS_REACTIONS, REACTION_REMOVAL};
 use crate::names;
@@ -75,6 +76,7 @@ impl Rules for React {
         let message = read.require_message(&context.caller, &found, &self.room, self.seq)?;
         read.check_room_access(&context.caller, &self.room, &found)?;
         let kind = if self.there {
+            posting::check_not_archived(&found)?;
             event_kinds::REACTION
         } else {
             event_kinds::REDACTION

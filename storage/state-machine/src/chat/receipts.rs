@@ -4,6 +4,9 @@
 //! difference of two numbers, however many messages there are, less the redacted messages between them. The read
 //! receipt is part of the membership row and is deleted with it.
 
+#[doc(hidden)]
+pub mod marks;
+
 use crate::access::bans;
 use crate::accounts::authentication::check_has_feed;
 use crate::chat::uncounted::Uncounted;
@@ -83,6 +86,9 @@ pub struct Unread {
     /// The member's level for the room: all messages, or mentions.
     #[doc(hidden)]
     pub wants_all: Option<bool>,
+    /// See [`marks::MarkUnread`].
+    #[doc(hidden)]
+    pub marked_unread: Option<Seq>,
 }
 
 /// A query that calls [`unread`] more often than this may take long. One call reads up to about 2,000 rows for a member
@@ -110,6 +116,7 @@ pub(crate) fn unread<V: View + ?Sized>(
         false => (0, 0),
     };
     Ok(Unread {
+        marked_unread: member.marked_unread.0,
         read: reading.read,
         unread: reading.unread.saturating_sub(redacted),
         mentions,
@@ -189,6 +196,42 @@ pub(crate) fn read_by_sender<V: View>(
         };
         context.put(at::Member { room, user: &name }, &member);
     }
+    Ok(())
+}
+
+/// Runs a send that the caller is not present for. The caller's unread messages stay unread.
+pub(crate) fn keeping_unread<'a, V: View>(
+    context: &mut Context<'a, V>,
+    room: RoomId,
+    send: impl FnOnce(&mut Context<'a, V>) -> Result<(), Stop>,
+) -> Result<(), Stop> {
+    let before = context.read().tail(room)?;
+    send(context)?;
+    context.next_revision();
+    let (read, who) = (context.read(), &context.caller);
+    let Some(mut member) = read.member(room, who.id, &who.name)? else {
+        return Ok(());
+    };
+    let (state, mut tail) = (ReadState::of(&before, &member), read.tail(room)?);
+    if state.unread > 0 && tail.count.0 > before.count.0 {
+        // The send has made the caller the first of the recent senders.
+        tail.recent_senders.0[0] = None;
+        tail.recent_senders.0.rotate_left(1);
+        context.put(at::RoomTail { room }, &tail);
+        (member.read.0, member.read_count.0) = (state.read, before.count.0 - state.unread);
+        store_own(context, room, &member)?;
+    }
+    Ok(())
+}
+
+/// Stores the caller's membership, and sends their devices the unread counts.
+fn store_own<V: View>(context: &mut Context<'_, V>, room: RoomId, member: &MemberRow) -> Result<(), Fatal> {
+    let (user, name) = (context.caller.id, context.caller.name.clone());
+    let mut tail = context.read().tail(room)?;
+    tail.feed_rev = Since(context.rev);
+    context.put(at::Member { room, user: &name }, member);
+    context.put(at::RoomTail { room }, &tail);
+    context.touch(Touched::Receipt { room, user });
     Ok(())
 }
 

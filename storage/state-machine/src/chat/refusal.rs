@@ -39,6 +39,20 @@ pub enum ChatRefusal {
     FixedHistory,
     #[doc(hidden)]
     HistoryForbidden,
+    #[doc(hidden)]
+    Archived,
+    #[doc(hidden)]
+    ArchiveForbidden,
+    #[doc(hidden)]
+    ScheduleForbidden,
+    #[doc(hidden)]
+    NotScheduled,
+    #[doc(hidden)]
+    AlreadySent,
+    #[doc(hidden)]
+    TooManyScheduled,
+    #[doc(hidden)]
+    SendTimeOutOfRange,
 }
 
 impl ChatRefusal {
@@ -57,6 +71,10 @@ impl ChatRefusal {
                 Code::Forbidden
             }
             Self::UnknownRecipient { .. } => Code::Invalid,
+            Self::Archived | Self::ArchiveForbidden | Self::ScheduleForbidden => Code::Forbidden,
+            Self::NotScheduled => Code::NotFound,
+            Self::AlreadySent | Self::TooManyScheduled => Code::Conflict,
+            Self::SendTimeOutOfRange => Code::Invalid,
             Self::TooManyCalls { .. } => Code::RateLimited,
         }
     }
@@ -65,6 +83,7 @@ impl ChatRefusal {
         match self {
             Self::CallEnded { .. } => Some(Cause::CallEnded),
             Self::TooManyCalls { .. } => Some(Cause::Quota),
+            Self::Archived => Some(Cause::ReadOnly),
             Self::CallFull => Some(Cause::CallFull),
             Self::NotInCall => Some(Cause::NotInCall),
             _ => None,
@@ -94,6 +113,13 @@ impl ChatRefusal {
             Self::FixedHistory => {
                 "hide_history is only for groups, and not for those that a Matrix client has created".to_owned()
             }
+            Self::Archived => "the room is archived: an owner can unarchive it".to_owned(),
+            Self::ArchiveForbidden => "only owners may archive or unarchive a room".to_owned(),
+            Self::ScheduleForbidden => "an admin needs a second factor to schedule a message".to_owned(),
+            Self::NotScheduled => "there is no such scheduled message: it may have been sent".to_owned(),
+            Self::AlreadySent => "a message with this name was already sent to the room".to_owned(),
+            Self::TooManyScheduled => "a user may have 100 scheduled messages with 512 KiB in all".to_owned(),
+            Self::SendTimeOutOfRange => "send_at: must be in the future, by at most 366 days".to_owned(),
             Self::CallFull => format!("the call is full: it takes {PARTICIPANTS_MAX} people"),
             Self::NotInCall => {
                 "this peer is not in the call: it has left, was silent for too long, or was replaced by another device"

@@ -1,5 +1,7 @@
 //! Creating, changing and listing rooms. The creator of a room becomes its owner, unless the creator is root.
 
+#[doc(hidden)]
+pub mod archive;
 pub(crate) mod authors;
 pub(crate) mod issued;
 pub(crate) mod retained;
@@ -105,6 +107,7 @@ impl Idempotent for CreateRoom {
             retention: Since(None),
             posting: Since::default(),
             hides_history: Since(false),
+            is_archived: Since(false),
         })
     }
 }
@@ -365,6 +368,7 @@ pub(crate) fn insert<V: View>(
         posting: Since::default(),
         absences: Since::default(),
         hides_history: Since(false),
+        is_archived: Since(false),
     };
     let tail = RoomTailRow {
         first_seq: Seq(1),
@@ -397,6 +401,7 @@ pub(crate) fn insert<V: View>(
             undeleted_rev: Since::default(),
             is_direct_chat: Since(false),
             hides_history: Since(false),
+            is_archived: Since(false),
         },
     );
     context.put(at::Room { room }, &row);
@@ -497,6 +502,9 @@ pub(super) fn update<V: View>(
     row.posting.0.slow_ms = slow_ms.unwrap_or(row.posting.0.slow_ms);
     if found.kind == RoomKind::Direct && row.posting != before.posting {
         return Err(ModerationRefusal::PostingInDirectRoom.into());
+    }
+    if row.attributes != before.attributes && !context.writes_own_events() {
+        posting::check_not_archived(&found)?;
     }
     // The levels of a Matrix room may let plain members set its title. A Matrix event has passed the gate already.
     if row.title != before.title && context.version >= WRITE_GATE && !context.writes_own_events() {

@@ -36,6 +36,11 @@ pub enum PrivateEvent {
         user: String,
         blocked: bool,
     },
+    /// One of the user's scheduled messages has changed.
+    #[doc(hidden)]
+    Scheduled {
+        failed: bool,
+    },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

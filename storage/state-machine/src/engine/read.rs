@@ -288,6 +288,7 @@ mod tests {
             receipt_rev: Since(Revision(0)),
             is_hidden: Since(false),
             first_joined_rev: Since(None),
+            marked_unread: Since(None),
             wants_all: Since(None),
             level_rev: Since(Revision(0)),
             has_edit_mentions: Since(false),

@@ -156,6 +156,7 @@ pub(crate) struct RoomRow {
     pub(crate) absences: Since<6, Vec<Range<Revision>>>,
     /// Whether this is a native group whose members read only their stays.
     pub(crate) hides_history: Since<6, bool>,
+    pub(crate) is_archived: Since<6, bool>,
 }
 
 impl RoomRow {
@@ -181,6 +182,7 @@ impl RoomRow {
             retention: self.retention,
             posting: self.posting,
             hides_history: self.hides_history,
+            is_archived: self.is_archived,
         }
     }
 }
@@ -216,6 +218,8 @@ pub(crate) struct RoomNameRow {
     pub(crate) hides_history: Since<6, bool>,
     /// True if a Matrix client began the room as a direct chat, and no third member has joined it.
     pub(crate) is_direct_chat: Since<6, bool>,
+    /// A copy of the field in `RoomRow`.
+    pub(crate) is_archived: Since<6, bool>,
 }
 
 impl RoomNameRow {
@@ -320,6 +324,8 @@ pub(crate) struct MemberRow {
     pub(crate) level_rev: Since<6, Revision>,
     /// Whether the member may have `EditMention` rows.
     pub(crate) has_edit_mentions: Since<6, bool>,
+    /// The message from which the member has marked the room as unread.
+    pub(crate) marked_unread: Since<6, Option<Seq>>,
 }
 
 impl MemberRow {

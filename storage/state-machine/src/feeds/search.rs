@@ -2,6 +2,8 @@
 //! may read them, and match their current text. `users` and `rooms` do the same for searches of names.
 
 mod name_changes;
+#[doc(hidden)]
+pub mod public;
 mod rooms;
 mod texts;
 mod users;

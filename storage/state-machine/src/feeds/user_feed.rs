@@ -784,7 +784,9 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
             {
                 let mine = |own: &PrivateEvent| match own {
                     PrivateEvent::Left { .. } => matches!(touched, Touched::Left { .. }),
-                    PrivateEvent::Data { .. } | PrivateEvent::Blocked { .. } => matches!(touched, Touched::Data { .. }),
+                    PrivateEvent::Data { .. } | PrivateEvent::Blocked { .. } | PrivateEvent::Scheduled { .. } => {
+                        matches!(touched, Touched::Data { .. })
+                    }
                     PrivateEvent::Invitation { .. } => matches!(touched, Touched::Invitation { .. }),
                     PrivateEvent::SessionEnded { .. } => matches!(touched, Touched::Session { .. }),
                 };

@@ -132,6 +132,10 @@ actions! {
     SignUpWithLink = "invite_link.sign_up";
     #[doc(hidden)]
     AcceptInviteLink = "invite_link.accept";
+    #[doc(hidden)]
+    ArchiveRoom = "room.archive";
+    #[doc(hidden)]
+    UnarchiveRoom = "room.unarchive";
 }
 
 impl AuditAction {

@@ -64,6 +64,8 @@ pub(crate) enum Change<'a> {
     PinsChanged(RoomId),
     /// The caller has read the room, or this thread of it, up to the message.
     Read(RoomId, Option<Seq>, Seq),
+    /// The caller has marked the room as unread, or has removed the mark.
+    MarkedUnread(RoomId, bool),
     /// Retention has removed the messages before the revision.
     Trimmed(RoomId, Revision),
     /// A bulk redaction has reached this Matrix event of its sender.

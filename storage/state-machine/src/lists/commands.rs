@@ -33,6 +33,7 @@ use crate::bus::txn::{Transact, Transacted};
 use crate::chat::calls::{Call, JoinCall, LeaveCall, StartCall};
 use crate::chat::checks::{Check, DeleteCheck, PutCheck};
 use crate::chat::direct::OpenDirect;
+use crate::chat::direct::notes::OpenNotes;
 use crate::chat::edits::{EditMessage, RedactMessage, UpdateMessage};
 use crate::chat::files::deleted::FreeFileSpace;
 use crate::chat::files::{AddFile, DeleteFile, File, SweepFiles};
@@ -43,6 +44,8 @@ use crate::chat::invite_links::{CreateInviteLink, RevokeInviteLink};
 use crate::chat::members::{MuteRoom, PutMember, RemoveMember};
 use crate::chat::mentions::groups::PutUserGroup;
 use crate::chat::messages::SendMessages;
+use crate::chat::messages::due::SendScheduled;
+use crate::chat::messages::scheduled::{CancelScheduled, PutScheduled};
 use crate::chat::pins::PinMessage;
 use crate::chat::posting::UpdatePosting;
 use crate::chat::previews::RemoveLinkPreview;
@@ -57,7 +60,9 @@ use crate::chat::push::{
 };
 use crate::chat::reactions::{React, RemoveReaction};
 use crate::chat::receipts::PutReceipts;
+use crate::chat::receipts::marks::MarkUnread;
 use crate::chat::removed_reactions::EraseReactionKeys;
+use crate::chat::rooms::archive::ArchiveRoom;
 use crate::chat::rooms::{CreateRoom, UpdateRoom};
 use crate::chat::streaming::{Checkpoint, RequestStop, StartStreaming};
 use crate::chat::threads::{FollowThread, ReadThread};
@@ -423,6 +428,18 @@ commands! {
     SignUpWithLink -> Changed, once;
     #[doc(hidden)]
     AcceptInviteLink -> Changed, keyed;
+    #[doc(hidden)]
+    ArchiveRoom -> Changed, keyed;
+    #[doc(hidden)]
+    MarkUnread -> Changed, keyed;
+    #[doc(hidden)]
+    OpenNotes -> DirectRoom, keyed;
+    #[doc(hidden)]
+    PutScheduled -> Changed, keyed;
+    #[doc(hidden)]
+    CancelScheduled -> Deleted, keyed;
+    #[doc(hidden)]
+    SendScheduled -> Changed, once;
 }
 
 impl Command {

@@ -60,6 +60,7 @@ use crate::chat::invite_links::InviteLinkRow;
 use crate::chat::mentions::edited::{EditMentionRow, EverMentionedRow};
 use crate::chat::mentions::groups::UserGroupRow;
 use crate::chat::mentions::{MentionRow, ReadMentionRow, ThreadMentionRow};
+use crate::chat::messages::scheduled::{ScheduledDueRow, ScheduledRow};
 use crate::chat::pins::PinRow;
 use crate::chat::posting::LastSentRow;
 use crate::chat::previews::LinkPreview as LinkPreviewRow;
@@ -323,6 +324,12 @@ keys! {
     DataKeys { user: UserId } = 0x14, DataKeysRow = 45, User;
     /// One value in the user's private data.
     Data<'a> { user: UserId, key: &'a str } = 0x15, DataRow = 46, User;
+    /// A message that the user wants to be sent later.
+    #[doc(hidden)]
+    Scheduled<'a> { user: UserId, name: &'a str } = 0xac, ScheduledRow = 15, User;
+    /// The queue of scheduled messages, by the wall clock.
+    #[doc(hidden)]
+    ScheduledDue { at_ms: u64, rev: Revision, user: UserId } = 0xad, ScheduledDueRow = 15, Nothing;
 
     /// A session that an admin opened for another user, keyed by the revision that created the session.
     GrantedSession { admin: UserId, began: Revision } = 0xb0, GrantedSessionRow = 208, Nothing;

@@ -6,6 +6,7 @@ use crate::access::event_kinds::TAG;
 use crate::access::history::{MatrixMemberRow, Membership};
 use crate::access::room_state;
 use crate::accounts::blocks;
+use crate::chat::receipts::marks::{self, UNREAD_MARKS};
 use crate::engine::prelude::*;
 use crate::engine::version::{MATRIX, WRITE_GATE};
 use crate::lists::refusals::matrix::MatrixRefusal;
@@ -16,6 +17,8 @@ pub(crate) const ITEM_BYTES_MAX: usize = 256 << 10;
 pub(crate) const USER_DATA_BYTES_MAX: u64 = 4 << 20;
 /// What an item counts for beside its type and content.
 const ITEM_OVERHEAD_BYTES: usize = 64;
+/// This item and the mark of `/v1` follow each other.
+const MARKED_UNREAD: &str = "m.marked_unread";
 
 /// Sets an item of the caller's account data, or one tag of a room.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -83,6 +86,14 @@ impl Rules for PutAccountData {
                     return Err(blocks::too_many());
                 }
             }
+            Edit::Item { kind, content } if kind == MARKED_UNREAD && context.version >= UNREAD_MARKS => {
+                marks::set_at_end(
+                    context,
+                    room,
+                    room_state::parse(&content)["unread"].as_bool().unwrap_or(false),
+                )?;
+                put(context, room, &kind, content)?;
+            }
             Edit::Item { kind, content } => put(context, room, &kind, content)?,
             Edit::Tag { tag, content } => {
                 let before = context.read().row(at::AccountData { user, room, kind: TAG })?;
@@ -97,6 +108,16 @@ impl Rules for PutAccountData {
         }
         Ok(Applied::new(Changed))
     }
+}
+
+/// Shows the caller's Matrix clients that a room is marked as unread, unless their account data is full.
+pub(super) fn follow_mark<V: View>(context: &mut Context<'_, V>, room: RoomId, is_marked: bool) -> Result<(), Fatal> {
+    let user = context.caller.id;
+    if context.read().row(at::MatrixUser { user })?.is_none() {
+        return Ok(());
+    }
+    let content = serde_json::json!({ "unread": is_marked }).to_string();
+    split_fatal(put(context, room, MARKED_UNREAD, content)).map(drop)
 }
 
 pub(super) fn put<V: View>(

@@ -58,6 +58,7 @@ pub(crate) fn follow<V: View>(context: &mut Context<'_, V>, change: Change<'_>) 
         Change::BulkRedaction(key, event) => {
             Timeline::require(context, key.room)?.redact_in_bulk(key.point, event.clone())
         }
+        Change::MarkedUnread(room, is_marked) => super::account_data::follow_mark(context, room, is_marked),
         Change::Trimmed(room, before) => trim(context, room, before),
         Change::RoomRetained(room) => undo::retain_room(context, room),
         Change::MemberReturned(room, user, retained) => undo::rejoin(context, room, user, retained),
@@ -122,7 +123,7 @@ pub(super) fn room_changed<V: View>(
     if before.hides_history != after.hides_history {
         timeline.put_state(HISTORY_VISIBILITY, "", &history_visibility(after))?;
     }
-    if is_native && before.posting != after.posting {
+    if is_native && (before.posting, before.is_archived) != (after.posting, after.is_archived) {
         let users = state_content(&timeline.context.read(), room, POWER_LEVELS)?["users"].take();
         timeline.put_state(POWER_LEVELS, "", &levels::of_native_room(after, &users))?;
     }

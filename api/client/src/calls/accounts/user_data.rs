@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::client::Client;
 use crate::error::Error;
-use crate::wire::schema;
+use crate::wire::{WriteIf, schema};
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -57,7 +57,15 @@ impl Client {
 
     /// Stores a value that only the caller can read.
     pub async fn put_data(&self, key: &str, value: Value) -> Result<(), Error> {
-        self.call(PUT_DATA, [&key])?.json(&NewData { value }).await
+        self.put_data_if(key, value, WriteIf::Always).await
+    }
+
+    /// Like `put_data`, but fails with `precondition_failed` if another device has written first.
+    pub async fn put_data_if(&self, key: &str, value: Value, condition: WriteIf) -> Result<(), Error> {
+        self.call(PUT_DATA, [&key])?
+            .json(&NewData { value })
+            .map(|request| condition.guard(request))
+            .await
     }
 
     pub async fn delete_data(&self, key: &str) -> Result<(), Error> {

@@ -57,7 +57,7 @@ pub enum WriteIf {
 }
 
 impl WriteIf {
-    fn guard(self, request: Request) -> Request {
+    pub(crate) fn guard(self, request: Request) -> Request {
         match self {
             Self::Always => request,
             Self::Rev(rev) => {

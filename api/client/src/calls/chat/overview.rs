@@ -51,6 +51,10 @@ pub struct Summary {
     /// Whether the caller has turned off notifications for this room.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub muted: bool,
+    /// The message from which the caller has marked the room as unread.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::MessageSeq")]
+    pub marked_unread: Option<u64>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]

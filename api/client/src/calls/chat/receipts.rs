@@ -77,12 +77,23 @@ pub struct AllUnread {
     pub thread_mentions: u64,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct UnreadMark {
+    /// The first message to read again.
+    #[schemars(with = "schema::MessageSeq")]
+    pub seq: u64,
+}
+
 crate::endpoints! {
     pub PUT_RECEIPT: PUT "/v1/rooms/{room}/receipts" (Receipt);
     pub LIST_RECEIPTS: GET "/v1/rooms/{room}/receipts" -> ReceiptList;
     pub PUT_RECEIPTS: PUT "/v1/receipts" (Receipts);
     pub GET_MESSAGE_STATUS: GET "/v1/rooms/{room}/messages/{seq}/status" -> MessageStatus;
     pub GET_UNREAD: GET "/v1/unread" -> AllUnread;
+    pub MARK_UNREAD: PUT "/v1/rooms/{room}/unread" (UnreadMark);
+    pub UNMARK_UNREAD: DELETE "/v1/rooms/{room}/unread";
 }
 
 impl Client {
@@ -110,5 +121,13 @@ impl Client {
     /// Returns the caller's unread counts over all rooms, for example for a badge on an app icon.
     pub async fn unread(&self) -> Result<AllUnread, Error> {
         self.call(GET_UNREAD, [])?.await
+    }
+
+    /// Marks the room as unread from a message on, for all the caller's devices. `None` removes the mark.
+    pub async fn mark_unread(&self, room: &str, from: Option<u64>) -> Result<(), Error> {
+        match from {
+            Some(seq) => self.call(MARK_UNREAD, [&room])?.json(&UnreadMark { seq }).await,
+            None => self.call(UNMARK_UNREAD, [&room])?.await,
+        }
     }
 }

@@ -55,6 +55,9 @@ pub struct Room {
     /// has created.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hide_history: Option<bool>,
+    /// Whether the room is archived, so that nobody can write in it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub archived: bool,
 }
 
 /// Who may write in a room: all who may read it, its members, or only its owners and moderators.
@@ -140,6 +143,9 @@ crate::endpoints! {
     pub GET_ROOM: GET "/v1/rooms/{room}" -> Room;
     pub UPDATE_ROOM: PATCH "/v1/rooms/{room}" (serde_json::Value) -> Room;
     pub DELETE_ROOM: DELETE "/v1/rooms/{room}";
+    pub ARCHIVE_ROOM: PUT "/v1/rooms/{room}/archive";
+    pub UNARCHIVE_ROOM: DELETE "/v1/rooms/{room}/archive";
+    pub OPEN_NOTES: PUT "/v1/me/notes" -> Room;
 }
 
 impl Client {
@@ -189,5 +195,16 @@ impl Client {
 
     pub async fn delete_room(&self, room: &str) -> Result<(), Error> {
         self.call(DELETE_ROOM, [&room])?.await
+    }
+
+    /// Archives or unarchives a room. For its owners.
+    pub async fn set_archived(&self, room: &str, archived: bool) -> Result<(), Error> {
+        let endpoint = if archived { ARCHIVE_ROOM } else { UNARCHIVE_ROOM };
+        self.call(endpoint, [&room])?.await
+    }
+
+    /// Returns the room of the caller's notes, and creates it if there is none.
+    pub async fn notes(&self) -> Result<Room, Error> {
+        self.call(OPEN_NOTES, [])?.await
     }
 }

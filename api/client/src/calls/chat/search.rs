@@ -17,6 +17,8 @@ pub struct SearchQuery {
     pub text: String,
     /// The room to search. `None` searches all rooms of which the caller is a member.
     pub room: Option<String>,
+    /// Without `room`, whether to also search the public rooms that the caller has not joined.
+    pub public: bool,
     pub sender: Option<String>,
     /// If set, only messages sent before this time (RFC 3339) match.
     pub before: Option<String>,
@@ -86,6 +88,7 @@ impl Client {
         self.call(SEARCH, [])?
             .query("q", [&query.text])
             .query("room", &query.room)
+            .query("public", query.public.then_some(true))
             .query("sender", &query.sender)
             .query("before", &query.before)
             .query("after", &query.after)

@@ -95,3 +95,17 @@ async fn removed_files_and_attributes_are_not_found_even_before_the_index_catche
     index.allow_steps(u64::MAX);
     assert_eq!(seqs(&page(&node, "root", "&attribute=state:done").await), [1]);
 }
+
+#[tokio::test]
+async fn public_rooms_are_searched_on_request_by_those_who_may_read_them() {
+    let node = Node::with_fixtures().await;
+    node.send_messages("hall", &["public tea"]).await;
+    node.send_messages("den", &["private tea"]).await;
+    assert_eq!(found(&node, "bob", "tea").await, NOTHING);
+    assert_eq!(found(&node, "bob", "tea&public=true").await, ["public [tea]"]);
+    assert_eq!(found(&node, "ann", "tea&public=true").await.len(), 2);
+    change(&node, "PUT", "rooms/hall/bans/bob", json!({})).await;
+    assert_eq!(found(&node, "bob", "tea&public=true").await, NOTHING);
+    change(&node, "PATCH", "users/ann", json!({"guest": true})).await;
+    assert_eq!(found(&node, "ann", "tea&public=true").await, ["private [tea]"]);
+}

@@ -128,6 +128,24 @@ pub(super) fn put<V: View>(context: &mut Context<'_, V>, mut row: FileRow) {
     context.put(at::File { file }, &row);
 }
 
+/// Makes the time for which a file without references is kept begin in `wait_ms`.
+pub(crate) fn delay_removal<V: View>(context: &mut Context<'_, V>, file: FileId, wait_ms: u64) -> Result<(), Fatal> {
+    if let Some(mut row) = context.read().row(at::File { file })?
+        && let Some(goes_ms) = row.remove_at_ms
+    {
+        // Keep a `Released` row, so that an erasure of the disks still finds the file of a redacted message.
+        context.delete(at::Unnamed { goes_ms, file });
+        let goes_ms = context
+            .now_ms()
+            .saturating_add(wait_ms)
+            .saturating_add(UNREFERENCED_TTL_MS);
+        context.put(at::Unnamed { goes_ms, file }, &UnreferencedRow {});
+        row.remove_at_ms = Some(goes_ms);
+        context.put(at::File { file }, &row);
+    }
+    Ok(())
+}
+
 /// Like [`put`], for a file that has just lost a reference.
 pub(super) fn put_released<V: View>(context: &mut Context<'_, V>, row: FileRow) {
     if row.is_unreferenced() && context.version >= DISK_ERASURE {

@@ -97,6 +97,7 @@ fn member(muted: bool) -> MemberRow {
         receipt_rev: Since(Revision(0)),
         is_hidden: Since::default(),
         first_joined_rev: Since(None),
+        marked_unread: Since(None),
         wants_all: Since(None),
         level_rev: Since(Revision(0)),
         has_edit_mentions: Since(false),
@@ -265,6 +266,7 @@ fn rows() {
             retention: Since(None),
             absences: Since::default(),
             hides_history: Since(false),
+            is_archived: Since(false),
         },
         "13010172010101540005060161",
     );
@@ -281,6 +283,7 @@ fn rows() {
             is_matrix: Since::default(),
             undeleted_rev: Since::default(),
             hides_history: Since(false),
+            is_archived: Since(false),
         },
         "1401030204",
     );
@@ -896,6 +899,7 @@ fn outcomes() {
         retention: Since(None),
         absences: Since::default(),
         hides_history: Since(false),
+        is_archived: Since(false),
     };
     for (response, bytes) in [
         (

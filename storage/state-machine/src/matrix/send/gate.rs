@@ -18,6 +18,14 @@ use crate::matrix::{NativeRoom, messages, users};
 /// Refuses the event, or removes from its content what the caller may not say. Returns whether the event begins the
 /// caller's wait of slow mode.
 pub(super) fn admit<V: View>(context: &Context<'_, V>, event: &SendEvent, content: &mut Value) -> Result<bool, Stop> {
+    if event.kind == REACTION
+        && context
+            .read()
+            .row(at::Room { room: event.room })?
+            .is_some_and(|row| row.is_archived.0)
+    {
+        posting::check_not_archived(&NativeRoom::joined(&context.read(), &context.caller, event.room)?.found)?;
+    }
     let wordless = wordless(event, content);
     if context.version < WRITE_GATE || wordless.as_ref() == Some(content) {
         return Ok(false);

@@ -1,0 +1,60 @@
+//! `quorate later`: schedules, lists and cancels messages.
+
+use quorate_client::Client;
+use quorate_client::wire::{Post, Scheduled};
+use serde_json::json;
+
+use crate::terminal::exit::Failure;
+use crate::terminal::output::Output;
+
+const EXAMPLES: &str = "Examples:
+  quorate later send lobby 'Good morning' --at 2030-01-31T09:00:00+01:00 --name greeting --as ada
+  quorate later list --as ada
+  quorate later cancel greeting --as ada";
+
+#[derive(Debug, clap::Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub enum Later {
+    /// Schedule a message
+    Send {
+        room: String,
+        text: String,
+        /// When to send it (RFC 3339), at most 366 days ahead
+        #[arg(long, value_name = "TIME")]
+        at: String,
+        /// Name of the message; it replaces a scheduled one with this name [default: a new name]
+        #[arg(long)]
+        name: Option<String>,
+    },
+    /// List your scheduled messages, with those that could not be sent
+    List,
+    /// Cancel a scheduled message
+    Cancel { name: String },
+}
+
+impl Later {
+    pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        match self {
+            Self::Send { room, text, at, name } => {
+                let name = name.unwrap_or_else(|| uuid::Uuid::new_v4().to_string());
+                client.schedule(&name, &room, Some(&at), Post::new(text)).await?;
+                output.value(&json!({ "name": name }), || format!("{name} is scheduled for {at}"))
+            }
+            Self::List => {
+                let list = client.scheduled().await?;
+                output.table(&list, &["name", "room", "time", "failure", "text"], || {
+                    list.scheduled.iter().cloned().map(row).collect()
+                })
+            }
+            Self::Cancel { name } => {
+                client.cancel_scheduled(&name).await?;
+                output.value(&json!({ "cancelled": name }), || format!("{name} is cancelled"))
+            }
+        }
+    }
+}
+
+fn row(one: Scheduled) -> Vec<String> {
+    let (room, failure) = (one.room.unwrap_or_default(), one.failure.unwrap_or_default());
+    vec![one.name, room, one.send_at, failure, one.message.text]
+}

@@ -1,0 +1,77 @@
+//! Archived rooms. Nobody adds anything to them. People can still read them, join, leave, and remove things.
+
+use crate::chat::refusal::ChatRefusal;
+use crate::engine::prelude::*;
+use crate::entity::Role;
+use crate::lists::refusals::moderation::ModerationRefusal;
+use crate::names;
+use crate::policy::quota;
+
+/// The cluster version that brought archived rooms.
+const ARCHIVE: u32 = 6;
+
+/// Archives a room, or opens it again. For its owners.
+///
+/// ```script
+/// raise-version 6
+/// create-user ada
+/// create-user ben
+/// @ada create-room den group members=ben
+/// @ben send den hello
+/// @ben ArchiveRoom den true
+/// @ada ArchiveRoom den true
+/// send den more
+/// @ben React den 1 tea true
+/// @ada PinMessage den 1 true
+/// @ada update-room den title=Den
+/// @ben redact den 1
+/// @ada ArchiveRoom den false
+/// @ben send den again
+/// ---
+/// ```
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct ArchiveRoom {
+    pub room: String,
+    pub archived: bool,
+}
+
+impl Rules for ArchiveRoom {
+    const PROPERTIES: Properties = Properties::new(ARCHIVE, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
+
+    fn audit(&self) -> Audit {
+        let action = match self.archived {
+            true => AuditAction::ArchiveRoom,
+            false => AuditAction::UnarchiveRoom,
+        };
+        Audit::of(action).room(&self.room)
+    }
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let read = context.read();
+        let found = read.accessible_room(&context.caller, &self.room)?;
+        if read.role(&context.caller, found.room)? != Some(Role::Owner) {
+            return Err(ChatRefusal::ArchiveForbidden.into());
+        }
+        let (before, mut tail) = (read.room(found.room)?, read.tail(found.room)?);
+        context.check_conditions(Some(tail.rev))?;
+        if found.is_direct() {
+            return Err(ModerationRefusal::PostingInDirectRoom.into());
+        }
+        let is_archived = Since(self.archived);
+        if found.is_archived != is_archived {
+            quota::charge_messages(context, 1, 0)?;
+            context.put(at::RoomName { name: &self.room }, &RoomNameRow { is_archived, ..found });
+            let after = RoomRow {
+                is_archived,
+                ..before.clone()
+            };
+            super::store_changed(context, found.room, &mut tail, &before, &after)?;
+        }
+        Ok(Applied::new(Changed))
+    }
+}
