@@ -208,6 +208,12 @@ test("a device shows an incoming call once, in the page's language, for as long 
   await push({ ...ring, id: "missed", seq: 9, call: undefined, text: "Missed video call" });
   await until(async () => (await shown()).map(([, body]) => body).join() === "未接来电", "the call is replaced");
 
+  // A browser whose page is closed learns from the node that the call was declined.
+  await push(ring);
+  await push(await endpoint.next());
+  const bodies = async () => (await shown()).map(([, body]) => body).sort();
+  await until(async () => (await bodies()).join() === "未接来电,来电已停止响铃", "the ringing stops");
+
   // Without push, the page shows the call itself.
   await page.getByRole("button", { name: "设置" }).click();
   await page.getByRole("button", { name: "通知" }).click();

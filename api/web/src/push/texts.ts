@@ -23,6 +23,7 @@ export const en = {
   incomingVoiceCall: "Incoming voice call",
   incomingVideoCall: "Incoming video call",
   missedCall: "Missed call",
+  stoppedRinging: "The call is no longer ringing",
 };
 
 export const zh: typeof en = {
@@ -50,4 +51,5 @@ export const zh: typeof en = {
   incomingVoiceCall: "邀请你语音通话",
   incomingVideoCall: "邀请你视频通话",
   missedCall: "未接来电",
+  stoppedRinging: "来电已停止响铃",
 };

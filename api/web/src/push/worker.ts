@@ -28,7 +28,8 @@ self.addEventListener("install", (event) => {
 
 self.addEventListener("push", (event) => {
   if (event.data) {
-    event.waitUntil(show(event.data.json() as PushMessage));
+    const message = event.data.json() as PushMessage;
+    event.waitUntil(message.stop_ringing ? stopRinging(message) : show(message));
   }
 });
 
@@ -69,6 +70,19 @@ async function show(message: PushMessage): Promise<void> {
     ids: [...ids, id].slice(-IDS_MAX),
   };
   const options = { ...common, ...content, ...(isRinging ? { silent: true } : { renotify: true }), data };
+  return self.registration.showNotification(reason === "direct" ? sender : `${sender} (${title})`, options);
+}
+
+/** Browsers require a notification for every push, so a silent one takes the place of the call. */
+async function stopRinging({ room, title = room, seq, sender, reason }: PushMessage): Promise<void> {
+  await closeCall(room, seq);
+  if ((await pages()).some(({ focused }) => focused) && !(await mustAlwaysNotify())) {
+    return;
+  }
+  const { stoppedRinging: body } = (await loadLanguage()).startsWith("zh") ? zh : en;
+  // The tag is not that of the call, because the room's next call may already ring.
+  const tag = `${callTagOf(room)}/stopped`;
+  const options = { icon: "icon.svg", tag, body, silent: true, data: { href: hrefOf({ page: "room", room }) } };
   return self.registration.showNotification(reason === "direct" ? sender : `${sender} (${title})`, options);
 }
 

@@ -23,6 +23,8 @@ export interface PushMessage {
   readonly reason: "mention" | "direct" | "message";
   /** Set if the message is a call that rings. Nodes push it even while the user has an open feed. */
   readonly call?: true;
+  /** Set if this only says that the call with this `room` and `seq` no longer rings. */
+  readonly stop_ringing?: true;
 }
 
 /** The result of `toJSON()` on a browser's `PushSubscription`. */
