@@ -18,6 +18,7 @@ use quorate_state_machine::accounts::bot_keys::ListKeys;
 use quorate_state_machine::accounts::export::{AsUser, ListMade, Made, MadeItem, MadePage};
 use quorate_state_machine::accounts::factors::GetFactors;
 use quorate_state_machine::chat::files::File;
+use quorate_state_machine::chat::invite_links::ListInviteLinks;
 use quorate_state_machine::chat::mentions::groups::ListUserGroups;
 use quorate_state_machine::chat::messages::scheduled::ListScheduled;
 use quorate_state_machine::chat::push::{GetNotifications, ListDevices};
@@ -33,7 +34,7 @@ use tokio::sync::mpsc;
 use zip::ZipWriter;
 use zip::write::{SimpleFileOptions, StreamWriter};
 
-use super::{factors, keys};
+use super::{factors, invite_links, keys};
 use crate::http::json::Object;
 use crate::http::operation::Operation;
 use crate::http::problem::Problem;
@@ -210,6 +211,12 @@ impl Export {
 
     fn account(&self) -> Result<Object, Failure> {
         let name = self.user.user.clone();
+        let now_ms = self.call.app.replica.status().elapsed_ms;
+        let own_links = self
+            .ask(ListInviteLinks)?
+            .1
+            .into_iter()
+            .filter(|link| link.by == self.user.user);
         let mut data = Vec::new();
         for entry in self.ask(ListData)? {
             let value = self.ask(GetData { key: entry.key.clone() })?.value;
@@ -242,6 +249,7 @@ impl Export {
             .field("identities", &identities.collect::<Value>())
             .field("sessions", &sessions.collect::<Value>())
             .object("factors", factors::render(&self.ask(GetFactors::default())?))
+            .list("invite_links", own_links.map(|link| invite_links::render(link, now_ms)))
             .list("keys", self.ask(ListKeys::new(name))?.iter().map(keys::render))
             .field("blocked", &blocked.collect::<Value>())
             .field("invitations", &invitations.collect::<Value>())

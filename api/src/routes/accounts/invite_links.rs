@@ -7,7 +7,7 @@ use quorate_service::auth::{invite_links, token};
 use quorate_state_machine::chat::invite_links::redeem::AcceptInviteLink;
 use quorate_state_machine::chat::invite_links::waiting::ListWaitingPeople;
 use quorate_state_machine::chat::invite_links::{
-    CreateInviteLink, InviteRole, ListInviteLinks, Recipient, RevokeInviteLink,
+    CreateInviteLink, InviteLink, InviteRole, ListInviteLinks, Recipient, RevokeInviteLink,
 };
 use quorate_state_machine::policy::invites::{GetInvitePolicy, INVITERS_MAX, ROOMS_MAX, SetInvitePolicy};
 use quorate_state_machine::{Code, Revision, fields};
@@ -148,18 +148,7 @@ async fn list(call: Call) -> Result<Response, Problem> {
     let now_ms = call.app.replica.status().elapsed_ms;
     let (roles, links) = read.answer;
     let roles: Vec<_> = roles.into_iter().map(render_role).collect();
-    let links = links.into_iter().map(|link| {
-        Object::default()
-            .field("id", &link.link.0)
-            .field("by", &link.by)
-            .optional("email", link.email)
-            .field("role", &render_role(link.role))
-            .field("rooms", &link.rooms)
-            .field("created_at", &time::format_ms(link.created_at_ms))
-            .field("expires_in_ms", &link.expires_ms.saturating_sub(now_ms))
-            .field("uses", &link.uses)
-            .optional("uses_max", link.uses_max)
-    });
+    let links = links.into_iter().map(|link| render(link, now_ms));
     let list = Object::default().field("roles", &roles).list("links", links);
     Ok(reply::object(StatusCode::OK, list).with_position(read.position))
 }
@@ -230,6 +219,19 @@ async fn set_policy(call: Call) -> Result<Response, Problem> {
     };
     let committed = call.write_checked(call.write_intent()?, command).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+pub(super) fn render(link: InviteLink, now_ms: u64) -> Object {
+    Object::default()
+        .field("id", &link.link.0)
+        .field("by", &link.by)
+        .optional("email", link.email)
+        .field("role", &render_role(link.role))
+        .field("rooms", &link.rooms)
+        .field("created_at", &time::format_ms(link.created_at_ms))
+        .field("expires_in_ms", &link.expires_ms.saturating_sub(now_ms))
+        .field("uses", &link.uses)
+        .optional("uses_max", link.uses_max)
 }
 
 fn role_from(role: Option<wire::InviteRole>) -> InviteRole {

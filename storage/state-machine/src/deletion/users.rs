@@ -9,7 +9,7 @@ use crate::accounts::retained::is_retained;
 use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{confirmation, former_accounts, identities, suspensions, users};
 use crate::bus::consumers::bots;
-use crate::chat::{files, invitations, members, push};
+use crate::chat::{files, invitations, invite_links, members, push};
 use crate::deletion::steps;
 use crate::engine::prelude::*;
 use crate::engine::version::{LAST_OWNER_LISTS_ROOMS, STEPWISE_DELETION, VERSION_FIRST};
@@ -166,6 +166,7 @@ pub(crate) fn remove_account<V: View>(context: &mut Context<'_, V>, user: UserId
     context.announce(Change::UserDeleted(user))?;
     files::change_avatar(context, row.avatar.0.as_deref(), None)?;
     invitations::end_for_user(context, user)?;
+    invite_links::delete_for(context, row)?;
     identities::delete_for_user(context, user)?;
     suspensions::forget_reason(context, user)?;
     if !undo::users::retain_rows(context, user)? {

@@ -229,6 +229,19 @@ impl TypedQuery for ListInviteLinks {
     }
 }
 
+/// Deletes the invitations to a deleted user's address. They would keep the address, and let that person back in.
+pub(crate) fn delete_for<V: View>(context: &mut Context<'_, V>, user: &UserRow) -> Result<(), Fatal> {
+    let Some(email) = &user.email else {
+        return Ok(());
+    };
+    for (key, row) in all(&context.read())? {
+        if row.address().is_some_and(|address| address.eq_ignore_ascii_case(email)) {
+            context.delete_invisible(key);
+        }
+    }
+    Ok(())
+}
+
 // ---- Helpers ----
 
 type Stored = (at::InviteLink, InviteLinkRow);
