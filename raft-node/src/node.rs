@@ -21,6 +21,7 @@ use quorate_service::replica::{
     AdminError, Backup, BackupProgress, ClusterStatus, DiskProgress, Level, MembershipChange, NewNode, NodeStatus,
     ReadOptions, Replica, ReplicaError, Verification, WriteOptions, WriteResult,
 };
+use quorate_state_machine::accounts::mail::server::has_mail;
 use quorate_state_machine::backups::{Plan, ScheduleBackups};
 use quorate_state_machine::bus::hooks;
 use quorate_state_machine::chat::messages::due;
@@ -612,6 +613,12 @@ impl<S: StateStore> Replica for NodeCore<S> {
     fn has_devices(&self) -> bool {
         let any = self.state.read(|view| push::has_devices(view, SpaceId::MAIN));
         any.unwrap_or_default()
+    }
+
+    fn has_mail(&self) -> bool {
+        self.state
+            .read(|view| has_mail(view, SpaceId::MAIN))
+            .unwrap_or_default()
     }
 
     fn has_hooks(&self) -> bool {

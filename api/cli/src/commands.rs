@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Subcommand;
 
-use crate::accounts::{factors, invite_links, keys, login, notify, policy, sessions, user};
+use crate::accounts::{factors, invite_links, keys, login, mail, notify, policy, sessions, user};
 use crate::bus::{changes, consumer, elect, hook, lock, record, service, txn};
 use crate::chat::{
     check, edit, export, file, history, inbox, later, mentions, moderation, pins, previews, reactions, receipts,
@@ -119,6 +119,9 @@ pub enum ClientCommand {
     /// Show and change whether all nodes must run with accounts on (admins only)
     #[command(subcommand)]
     Auth(enforcement::Auth),
+    /// Set up e-mail, and confirm your address
+    #[command(subcommand)]
+    Mail(mail::Mail),
     /// Let people use these rooms with Matrix clients (admins only)
     #[command(subcommand)]
     Matrix(matrix::Matrix),
@@ -161,6 +164,7 @@ impl ClientCommand {
                 block_on(user.run(global.client(DEFAULT_TIMEOUT)?, output))
             }
             Self::Auth(auth) => block_on(auth.run(global.client(DEFAULT_TIMEOUT)?, output)),
+            Self::Mail(mail) => block_on(mail.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Matrix(matrix) => block_on(matrix.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Policy(policy) => block_on(policy.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Check(check) => block_on(check.run(global.client(DEFAULT_TIMEOUT)?, output)),

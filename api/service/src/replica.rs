@@ -51,6 +51,12 @@ pub trait Replica: Send + Sync + 'static {
         false
     }
 
+    /// Returns whether an SMTP server is set. The default is false, so no mail is sent.
+    #[doc(hidden)]
+    fn has_mail(&self) -> bool {
+        false
+    }
+
     /// Returns whether any outgoing hook exists. The default is false, so no hook is called.
     fn has_hooks(&self) -> bool {
         false

@@ -22,6 +22,7 @@ use crate::checks::Checks;
 use crate::config::{ApiConfig, Limits, ServiceOptions};
 use crate::cut_off;
 use crate::files::Files;
+use crate::mail;
 use crate::metrics::Metrics;
 use crate::name_search::NameIndexes;
 use crate::outgoing::Outgoing;
@@ -153,6 +154,7 @@ impl Service {
             }
             runtime.spawn(push::outbox::run(Arc::downgrade(&service.push)));
             runtime.spawn(push::phones::badges::run(Arc::downgrade(&service.push)));
+            runtime.spawn(mail::sender::Sender::new(&service.metrics.registry).run(Arc::downgrade(&service)));
             runtime.spawn(audit::run(Arc::downgrade(&service.audit)));
         }
         service

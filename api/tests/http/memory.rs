@@ -15,6 +15,7 @@ use quorate_service::replica::{
     AdminError, Backup, BackupFile, ChangeKind, ChangeStep, ClusterNode, ClusterStatus, Level, MembershipChange,
     NewNode, NodeStatus, RaftState, ReadOptions, Replica, ReplicaError, Verification, WriteOptions, WriteResult,
 };
+use quorate_state_machine::accounts::mail::server::has_mail;
 use quorate_state_machine::backups::{Plan, ScheduleBackups};
 use quorate_state_machine::bus::hooks;
 use quorate_state_machine::chat::messages::due;
@@ -384,6 +385,10 @@ impl Replica for MemoryReplica {
 
     fn has_devices(&self) -> bool {
         self.notifies.load(Ordering::Relaxed) && push::has_devices(&self.state(), SpaceId::MAIN).unwrap()
+    }
+
+    fn has_mail(&self) -> bool {
+        self.notifies.load(Ordering::Relaxed) && has_mail(&self.state(), SpaceId::MAIN).unwrap()
     }
 
     fn has_hooks(&self) -> bool {

@@ -15,6 +15,8 @@ pub mod former_accounts;
 pub mod grants;
 pub mod identities;
 pub mod issuers;
+#[doc(hidden)]
+pub mod mail;
 pub mod one_time;
 pub mod password_reset;
 pub mod presence;

@@ -6,6 +6,8 @@ pub mod factors;
 pub mod invite_links;
 pub mod keys;
 pub mod login;
+#[doc(hidden)]
+pub mod mail;
 pub mod notify;
 pub mod policy;
 #[doc(hidden)]

@@ -14,6 +14,7 @@ const KEY_PREFIX: &str = "qsk_";
 const PASSWORD_PREFIX: &str = "qpt_";
 const INVITE_PREFIX: &str = "qil_";
 const INCOMING_PREFIX: &str = "qih_";
+const MAIL_PREFIX: &str = "qml_";
 const BYTES: usize = 32;
 
 /// Generates a session token.
@@ -43,6 +44,11 @@ pub fn for_invite() -> String {
 /// Generates the token for the URL of an incoming hook.
 pub fn for_incoming() -> String {
     with_prefix(INCOMING_PREFIX)
+}
+
+/// Generates the token for the link of a mail.
+pub(crate) fn for_mail() -> String {
+    with_prefix(MAIL_PREFIX)
 }
 
 fn with_prefix(prefix: &str) -> String {

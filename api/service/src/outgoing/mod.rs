@@ -11,7 +11,7 @@ mod proxy;
 mod resolver;
 pub mod signature;
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -144,6 +144,12 @@ impl Outgoing {
             .map_err(|_| SendError::NotSent("the node has too many outgoing requests in progress".to_owned()))?;
         self.exchange(reserved?, Method::POST, headers, body, Read::Refusal)
             .await
+    }
+
+    /// Returns the allowed addresses of a host, for a protocol other than HTTP.
+    pub(crate) async fn addresses_of(&self, host: &str, port: u16) -> Result<Vec<SocketAddr>, tower::BoxError> {
+        let found = self.resolver.allowed_addresses(host.to_owned()).await?;
+        Ok(found.iter().map(|to| SocketAddr::new(to.ip(), port)).collect())
     }
 
     /// Waits for a connection permit, without a time limit.

@@ -17,6 +17,7 @@ use quorate_service::files::exports::ExportPermit;
 use quorate_state_machine::accounts::bot_keys::ListKeys;
 use quorate_state_machine::accounts::export::{AsUser, ListMade, Made, MadeItem, MadePage};
 use quorate_state_machine::accounts::factors::GetFactors;
+use quorate_state_machine::accounts::mail::addresses::GetAddress;
 use quorate_state_machine::chat::files::File;
 use quorate_state_machine::chat::invite_links::ListInviteLinks;
 use quorate_state_machine::chat::mentions::groups::ListUserGroups;
@@ -246,6 +247,7 @@ impl Export {
             .collect();
         Ok(Object::default()
             .object("user", views::user(self.user.clone()))
+            .field("email", &super::mail::render(self.ask(GetAddress)?))
             .field("identities", &identities.collect::<Value>())
             .field("sessions", &sessions.collect::<Value>())
             .object("factors", factors::render(&self.ask(GetFactors::default())?))

@@ -6,6 +6,7 @@ mod factors;
 mod identities;
 mod invite_links;
 mod keys;
+mod mail;
 mod oidc;
 mod passkeys;
 mod passwords;
@@ -30,6 +31,7 @@ pub(super) fn routes(mut table: Table) -> Table {
     table = passkeys::routes(table);
     table = factors::routes(table);
     table = user_data::routes(table);
+    table = mail::routes(table);
     table = policy::routes(table);
     invite_links::routes(table)
 }

@@ -6,6 +6,7 @@ mod factors;
 mod grants;
 pub(crate) mod identities;
 mod invite_links;
+mod mail;
 mod policy;
 mod renewal;
 mod sessions;

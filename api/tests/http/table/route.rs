@@ -23,6 +23,16 @@ const NEED_A_DEVICE: [(&str, &str); 9] = [
     ("POST", "/v1/sign-in/{issuer}/logout"),
 ];
 
+/// The operations whose valid request needs an SMTP server or a mail. `accounts::mail` has them.
+const NEED_MAIL: [(&str, &str); 6] = [
+    ("POST", "/v1/mail/test"),
+    ("POST", "/v1/mail/password-resets"),
+    ("GET", "/v1/mail/unsubscribe/{token}"),
+    ("POST", "/v1/mail/unsubscribe/{token}"),
+    ("PUT", "/v1/me/email"),
+    ("POST", "/v1/me/email/confirm"),
+];
+
 pub(super) struct Route {
     pub(super) method: String,
     /// For example `/v1/rooms/{room}`.
@@ -49,6 +59,7 @@ pub(super) async fn routes(world: &Fixture) -> Vec<Route> {
     operations.retain(|(method, pattern, _)| !NEED_A_DEVICE.contains(&(method.as_str(), *pattern)));
     // These need a mail server, or count as sign-ins. `accounts::invite_links` and the page's tests have them.
     operations.retain(|(method, pattern, _)| method != "POST" || !pattern.starts_with("/v1/invite-links/"));
+    operations.retain(|(method, pattern, _)| !NEED_MAIL.contains(&(method.as_str(), *pattern)));
     let routes = operations.into_iter().map(|(method, pattern, operation)| {
         let of_this = |case: &&super::case::Case| {
             case.request.method == method

@@ -3,6 +3,7 @@
 
 use crate::accounts::grants::dismissal::{self, Grant};
 use crate::accounts::grants::{self, Grantor};
+use crate::accounts::mail::links;
 use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{confirmation, factors, suspensions};
 use crate::engine::apply::SessionCreated;
@@ -109,8 +110,9 @@ impl Rules for SetPassword {
     }
 }
 
-/// Deletes the user's password reset token, if there is one.
+/// Deletes the user's password reset token, if there is one, and ends the mailed ones.
 pub(crate) fn delete_token<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    links::withdraw(context, user)?;
     let key = at::PasswordToken { user };
     if context.read().row(key)?.is_some() {
         context.delete(key);
@@ -159,6 +161,6 @@ fn token_owner<V: View + ?Sized>(
         Some(row) if row.token == token && row.expires_ms > now_ms && grants::is_valid(read, row.grantor)? => {
             Some(user)
         }
-        _ => None,
+        _ => links::is_reset(read, user, token, now_ms)?.then_some(user),
     })
 }

@@ -1,5 +1,6 @@
 //! The refusals of second factors, confirmations, keys and invite links.
 
+use crate::accounts::mail::refusal::MailRefusal;
 use crate::engine::prelude::*;
 use crate::engine::rejection::Cause;
 
@@ -44,6 +45,8 @@ pub enum AccountRefusal {
     TooManyInviteLinks,
     #[doc(hidden)]
     InviteeHasAccount,
+    #[doc(hidden)]
+    Mail(MailRefusal),
 }
 
 impl AccountRefusal {
@@ -53,6 +56,7 @@ impl AccountRefusal {
                 Code::Unauthenticated
             }
             Self::TooManyGuesses { .. } => Code::RateLimited,
+            Self::Mail(refusal) => refusal.code(),
             Self::MayNotInvite => Code::Forbidden,
             Self::NoInviteLink => Code::NotFound,
             Self::InviteToDirectRoom | Self::TooManyInviteLinks => Code::Conflict,
@@ -113,6 +117,7 @@ impl AccountRefusal {
             Self::InviteToDirectRoom => "new people cannot join a direct room",
             Self::TooManyInviteLinks => "there are too many open invite links: revoke one first",
             Self::InviteeHasAccount => "this address belongs to an account already",
+            Self::Mail(refusal) => refusal.text(),
             Self::NoFactor => "the user has no such second factor",
             Self::PasskeyExists => "this passkey is already registered",
             Self::TooManyPasskeys { passkeys_max } => {
@@ -130,5 +135,11 @@ impl AccountRefusal {
 impl From<AccountRefusal> for Stop {
     fn from(refusal: AccountRefusal) -> Self {
         Stop::Refused(Refusal::Account(refusal))
+    }
+}
+
+impl From<MailRefusal> for Stop {
+    fn from(refusal: MailRefusal) -> Self {
+        AccountRefusal::Mail(refusal).into()
     }
 }

@@ -9,6 +9,7 @@
 
 use crate::accounts::grants::dismissal::{self, Grant};
 use crate::accounts::issuers::imported;
+use crate::accounts::mail::addresses;
 use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{confirmation, factors, former_accounts, password_reset};
 use crate::engine::command::Patch;
@@ -471,6 +472,7 @@ fn add<V: View>(context: &mut Context<'_, V>, row: &UserRow) -> Result<UserId, F
     context.system.next_user = UserId(id.0 + 1);
     put_name(context, id, row);
     look_alikes::add(context, id, &row.name);
+    addresses::add(context, id, row)?;
     context.put(at::User { user: id }, row);
     context.touch(Touched::User { user: id });
     invites::note_newcomer(context, id)?;
@@ -624,6 +626,7 @@ pub(super) fn update<V: View>(
         context.put(at::User { user: id }, &row);
         context.touch(Touched::User { user: id });
     }
+    addresses::follow(context, id, &before, &row)?;
     if (&row.name, &row.display_name, &row.avatar) != (&before.name, &before.display_name, &before.avatar) {
         context.announce(Change::ProfileChanged(id))?;
     }
@@ -743,6 +746,7 @@ pub(crate) fn reinstate<V: View>(
     context.put(at::User { user }, &row);
     put_name(context, user, &row);
     look_alikes::add(context, user, &row.name);
+    addresses::add(context, user, &row)?;
     context.delete_if_any(&KeyGroup::of::<at::FormerName>(user))?;
     for name in earlier.iter().filter(|name| **name != row.name).take(FORMER_NAMES_MAX) {
         if context.read().user_named(name)?.is_none() {

@@ -19,6 +19,8 @@ mod due;
 mod key;
 #[doc(hidden)]
 pub mod levels;
+#[doc(hidden)]
+pub mod missed;
 mod outbox;
 mod settings;
 

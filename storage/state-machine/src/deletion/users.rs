@@ -5,6 +5,7 @@
 //! so no membership ever refers to a user who does not exist.
 
 use crate::accounts::grants::dismissal;
+use crate::accounts::mail::addresses;
 use crate::accounts::retained::is_retained;
 use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{confirmation, former_accounts, identities, suspensions, users};
@@ -167,6 +168,7 @@ pub(crate) fn remove_account<V: View>(context: &mut Context<'_, V>, user: UserId
     files::change_avatar(context, row.avatar.0.as_deref(), None)?;
     invitations::end_for_user(context, user)?;
     invite_links::delete_for(context, row)?;
+    addresses::remove(context, user, row)?;
     identities::delete_for_user(context, user)?;
     suspensions::forget_reason(context, user)?;
     if !undo::users::retain_rows(context, user)? {

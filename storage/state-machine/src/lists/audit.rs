@@ -136,6 +136,12 @@ actions! {
     ArchiveRoom = "room.archive";
     #[doc(hidden)]
     UnarchiveRoom = "room.unarchive";
+    #[doc(hidden)]
+    SetMailServer = "mail.server";
+    #[doc(hidden)]
+    ChangeAddress = "mail.request";
+    #[doc(hidden)]
+    ConfirmAddress = "mail.confirm";
 }
 
 impl AuditAction {

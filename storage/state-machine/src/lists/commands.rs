@@ -10,6 +10,11 @@ use crate::accounts::issuers::imported::MarkImported;
 use crate::accounts::issuers::login::SignInWithLogin;
 use crate::accounts::issuers::logout::EndLogins;
 use crate::accounts::issuers::{ConfirmWithIssuer, SignInWithIssuer};
+use crate::accounts::mail::addresses::{ChangeAddress, ConfirmAddress};
+use crate::accounts::mail::digests::{Unsubscribe, WantDigests};
+use crate::accounts::mail::links::RequestReset;
+use crate::accounts::mail::outbox::AdvanceMail;
+use crate::accounts::mail::server::SetMailServer;
 use crate::accounts::one_time::KeepSignInKey;
 use crate::accounts::password_reset::{AllowPassword, SetPassword};
 use crate::accounts::proofs::{CountGuess, SignInWithFactor};
@@ -440,6 +445,20 @@ commands! {
     CancelScheduled -> Deleted, keyed;
     #[doc(hidden)]
     SendScheduled -> Changed, once;
+    #[doc(hidden)]
+    SetMailServer -> Changed, once;
+    #[doc(hidden)]
+    AdvanceMail -> Changed, once;
+    #[doc(hidden)]
+    ChangeAddress -> Changed, keyed;
+    #[doc(hidden)]
+    ConfirmAddress -> Changed, keyed;
+    #[doc(hidden)]
+    RequestReset -> Changed, once;
+    #[doc(hidden)]
+    WantDigests -> Changed, once;
+    #[doc(hidden)]
+    Unsubscribe -> Changed, once;
 }
 
 impl Command {

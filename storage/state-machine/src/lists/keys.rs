@@ -29,6 +29,10 @@ use crate::accounts::identities::{IdentityRow, UserIdentityRow};
 use crate::accounts::issuers::IssuedRow;
 use crate::accounts::issuers::imported::{ImportedAddressRow, ImportedRow};
 use crate::accounts::issuers::logout::LoginSessionRow;
+use crate::accounts::mail::MailboxRow;
+use crate::accounts::mail::addresses::MailAddressRow;
+use crate::accounts::mail::outbox::{MailCountRow, MailEndRow, MailRow, MailTokenRow, UnsentMailRow};
+use crate::accounts::mail::server::MailServerRow;
 use crate::accounts::one_time::{SignInKey as SignInKeyRow, UsedExpiryRow, UsedRow};
 use crate::accounts::password_reset::PasswordTokenRow;
 use crate::accounts::retained::RetainedNameRow;
@@ -667,6 +671,31 @@ keys! {
     Instance<'a> { name: &'a str } = 0x94, InstanceRow = 179, Nothing;
     /// The expiry timer of a service instance, keyed by the revision of the instance's last change.
     InstanceTimer { rev: Revision } = 0x95, InstanceTimerRow = 180, Nothing;
+
+    /// The SMTP server. The row is absent while e-mail is off.
+    #[doc(hidden)]
+    MailServer {} = 0x96, MailServerRow = 15, Nothing;
+    /// Whether the user's address is confirmed, and how far their digests reach.
+    #[doc(hidden)]
+    Mailbox { user: UserId } = 0x97, MailboxRow = 15, User;
+    /// A user with this address. The key of the user who has confirmed it names root instead.
+    #[doc(hidden)]
+    MailAddress { hash: TokenHash, user: UserId } = 0x98, MailAddressRow = 15, Nothing;
+    /// A mail that is unsent, or whose link still works.
+    #[doc(hidden)]
+    Mail { user: UserId, mail: u64 } = 0x99, MailRow = 15, User;
+    /// The queue of mails to send.
+    #[doc(hidden)]
+    UnsentMail { mail: u64 } = 0x9a, UnsentMailRow = 15, Nothing;
+    /// The queue by which mails are removed.
+    #[doc(hidden)]
+    MailEnd { at_ms: u64, mail: u64 } = 0x9b, MailEndRow = 15, Nothing;
+    /// A mail, by the hash of its link's token.
+    #[doc(hidden)]
+    MailToken { token: TokenHash } = 0x9c, MailTokenRow = 15, Nothing;
+    /// The mails of one day to an address, or from a user.
+    #[doc(hidden)]
+    MailCount { day: u64, hash: TokenHash } = 0x9d, MailCountRow = 15, Nothing;
 
     /// The name of an object that a revision changed. The journal of changes refers to this row for objects that have
     /// no numeric id, such as records.

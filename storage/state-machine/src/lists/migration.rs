@@ -1,6 +1,7 @@
 //! Brings the rows from before cluster version 6 under its rules, in bounded steps. It adds them to the index of owners,
 //! and passes them to [`matrix::migration`]. The leader's cleanup takes the steps.
 
+use crate::accounts::mail::addresses;
 use crate::engine::owner_index::{self, OwnedRows};
 use crate::engine::prelude::*;
 use crate::engine::version::OWNERS;
@@ -63,6 +64,9 @@ pub(crate) fn step<V: View>(context: &mut Context<'_, V>) -> Result<(), Fatal> {
                     Key::decode(&encoded).ok_or_else(|| Fatal::Corrupt(format!("malformed key: {encoded:02x?}")))?;
                 owner_index::add(context.state, context.space, &encoded, &keys::owners_of(key, &value)?);
                 context.next_revision();
+                if let Key::User(at::User { user }) = key {
+                    addresses::add(context, user, &UserRow::from_bytes(&value)?)?;
+                }
                 if has_matrix {
                     matrix::migration::migrate(context, key, &value)?;
                 }

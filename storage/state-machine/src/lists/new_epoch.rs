@@ -7,6 +7,7 @@
 //! - Sessions, keys and password reset tokens are deleted, because they may have been revoked or used after the backup.
 //!   So is the key of challenges and tickets.
 //! - Devices are deleted with their sessions. So no notification is sent twice, and a test copy notifies nobody.
+//! - The SMTP server is removed with all mails and their links, for both of these reasons.
 //! - Matrix devices stay, but lose their pushers, one-time keys and inboxes, which may have been used after the backup.
 //! - Locks are deleted, and requests that were waiting for one are recorded as refused.
 //! - Elections and services start empty; live programs return with their next heartbeat. Records keep the rest of their
@@ -15,6 +16,7 @@
 //! - Idempotency keys are kept, so a write from before the backup is not applied twice.
 
 use crate::access::bans::BanRow;
+use crate::accounts::mail;
 use crate::backups;
 use crate::bus::consumers;
 use crate::bus::locks::rows::{LockRow, WaiterRow};
@@ -187,7 +189,7 @@ impl NewEpoch {
             KeyGroup::all::<at::Named>(),
             KeyGroup::all::<at::Skipped>(),
         ];
-        for group in gone {
+        for group in gone.into_iter().chain(mail::groups()) {
             let range = group.range(space);
             state.delete_range(range.start, range.end);
         }

@@ -445,6 +445,8 @@ pub enum PrivilegedAction {
     PushApps,
     #[doc(hidden)]
     UserGroups,
+    #[doc(hidden)]
+    Mail,
 }
 
 impl Refusal {
@@ -875,6 +877,7 @@ impl PrivilegedAction {
             PrivilegedAction::Enforcement => "only admins and root may see and change whether accounts are required",
             PrivilegedAction::UserGroups => "only admins and root may change groups of users",
             PrivilegedAction::PushApps => "only admins and root may see, change or test the apps for phones",
+            PrivilegedAction::Mail => "only admins and root may see, change or test the SMTP server",
             PrivilegedAction::Undo => "only admins and root may see and undo deletions",
             PrivilegedAction::EraseDisks => "only admins and root may erase deleted data from the disks",
             PrivilegedAction::Notify => "only a node may send notifications",

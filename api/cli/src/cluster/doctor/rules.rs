@@ -15,6 +15,7 @@ const CLOCK_OFFSET_MAX_S: f64 = 2.0;
 const DAY_S: f64 = 86_400.0;
 /// For nodes that do not say when their certificates should have been replaced.
 const CERTIFICATE_DAYS_MIN: f64 = 14.0;
+const MAIL_WAIT_MAX_S: f64 = 600.0;
 const AUDIT_STALL_MAX_S: f64 = 60.0;
 
 /// Runs all checks. Returns the cluster-wide findings first, then those of each node.
@@ -35,6 +36,7 @@ pub(super) fn findings(examination: &Examination) -> Vec<Finding> {
             check_integrity(examination, node, &mut found);
             check_data(node, &mut found);
             check_push_apps(node, &mut found);
+            check_mail(node, &mut found);
             check_backup_steps(node, &mut found);
         }
     }
@@ -80,6 +82,17 @@ fn check_voters(Examination { cluster, .. }: &Examination, found: &mut Findings)
                 voters - 1
             ),
             "Add or remove a node, so that there are three or five.",
+        );
+    }
+}
+
+fn check_mail(node: &Node, found: &mut Findings) {
+    let waiting = node.metrics.value("quorate_mail_waiting_seconds");
+    if let Some(seconds) = waiting.filter(|seconds| *seconds > MAIL_WAIT_MAX_S) {
+        found.add(
+            "mail",
+            format!("a mail has been waiting for {:.0} minutes", seconds / 60.0),
+            "Run `quorate mail test ADDRESS`, or search the node's log for `failed to send mail`.",
         );
     }
 }

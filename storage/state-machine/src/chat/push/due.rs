@@ -206,8 +206,8 @@ pub struct ImportedReplyRow {}
 
 pub(crate) fn mark_imported_reply<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq) -> Result<(), Fatal> {
     // If no user has a push device, the reply needs no marker, because a device is never notified of messages older
-    // than itself.
-    if has_devices(&*context.state, context.space)? {
+    // than itself. The same holds for digests and the SMTP server.
+    if has_devices(&*context.state, context.space)? || context.read().row(at::MailServer {})?.is_some() {
         context.put(at::ImportedAnswer { room, seq }, &ImportedReplyRow {});
     }
     Ok(())

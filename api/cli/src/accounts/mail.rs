@@ -1,0 +1,162 @@
+//! `quorate mail …`: the cluster's SMTP server, and a user's own address.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use quorate_client::Client;
+use quorate_client::wire::{MailStatus, NewMailServer, OwnEmail};
+use quorate_names::duration;
+use serde_json::json;
+
+use super::push_apps::read_secret;
+use crate::terminal::confirmation::Confirmation;
+use crate::terminal::exit::Failure;
+use crate::terminal::output::{Output, escape_text};
+
+const DAY: Duration = Duration::from_secs(86_400);
+
+const EXAMPLES: &str = "Examples:
+  quorate mail set smtp.example.org --sender chat@example.org --base-url https://chat.example.org
+  quorate mail test ann@example.org";
+
+#[derive(Debug, Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub enum Mail {
+    /// Set the SMTP server for all nodes (admins only)
+    Set(Box<SetServer>),
+    /// Show the SMTP server and the number of unsent mails (admins only)
+    Status,
+    /// Send a test mail, and say why if that fails (admins only)
+    Test {
+        /// The recipient
+        email: String,
+    },
+    /// Stop sending e-mail (admins only)
+    Off(Confirmation),
+    /// Show your address, or have a link sent that confirms one
+    Address {
+        /// The address to confirm
+        email: Option<String>,
+        /// Whether you want digests of unread mentions and direct messages
+        #[arg(long, value_name = "BOOL")]
+        digests: Option<bool>,
+    },
+    /// Confirm your address
+    Confirm {
+        /// The link in the mail
+        link: String,
+    },
+    /// Have a link sent that sets a new password
+    ForgotPassword {
+        /// The account's confirmed address
+        email: String,
+    },
+}
+
+#[derive(Debug, Args)]
+pub struct SetServer {
+    /// Name or IP address of the SMTP server
+    host: String,
+    /// Port of the server; by default 587 for starttls, 465 for tls and 25 for none
+    #[arg(long)]
+    port: Option<u16>,
+    /// How the connection is encrypted
+    #[arg(long, default_value = "starttls", value_parser = ["starttls", "tls", "none"])]
+    security: String,
+    /// User name at the server
+    #[arg(long, requires = "password_file")]
+    login: Option<String>,
+    /// File with the password at the server
+    #[arg(long, value_name = "FILE", requires = "login")]
+    password_file: Option<PathBuf>,
+    /// The address from which mails come
+    #[arg(long)]
+    sender: String,
+    /// Address of the page, to which links lead
+    #[arg(long, value_name = "URL")]
+    base_url: String,
+    /// How long a message stays unread before it causes a digest; 0s turns digests off
+    #[arg(long, value_name = "TIME", default_value = "15m", value_parser = |text: &str| duration::parse_with_unit(text, Duration::ZERO..=DAY))]
+    digest_after: Duration,
+}
+
+impl Mail {
+    pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        let done = match self {
+            Self::Set(set) => {
+                client.put_mail_server(&set.settings()?).await?;
+                "saved; try it with `quorate mail test ADDRESS`"
+            }
+            Self::Status => {
+                let status = client.mail_status().await?;
+                return output.value(&status, || escape_text(&describe_server(&status)));
+            }
+            Self::Test { email } => {
+                client.test_mail(&email).await?;
+                "the server has taken the mail"
+            }
+            Self::Off(confirmation) => {
+                confirmation.ask("Unsent mails are dropped, and the links of sent mails stop working.")?;
+                client.delete_mail_server().await?;
+                "e-mail is off"
+            }
+            Self::Address { email, digests } => {
+                if let Some(email) = email {
+                    client.change_email(&email).await?;
+                }
+                if let Some(wanted) = digests {
+                    client.want_digests(wanted).await?;
+                }
+                let own = client.own_email().await?;
+                return output.value(&own, || escape_text(&describe_address(&own)));
+            }
+            Self::Confirm { link } => {
+                let token = link.rsplit('=').next().unwrap_or_default();
+                client.confirm_email(token).await?;
+                "the address is confirmed"
+            }
+            Self::ForgotPassword { email } => {
+                client.request_password_reset(&email).await?;
+                "if an account has confirmed this address, it gets a link"
+            }
+        };
+        output.value(&json!({ "done": true }), || done.to_owned())
+    }
+}
+
+impl SetServer {
+    fn settings(self) -> Result<NewMailServer, Failure> {
+        let mut new = NewMailServer::default();
+        (new.host, new.port, new.security) = (self.host, self.port, Some(self.security));
+        (new.user, new.sender, new.base_url) = (self.login, self.sender, self.base_url);
+        new.password = self.password_file.as_deref().map(read_secret).transpose()?;
+        new.digest_after_ms = Some(self.digest_after.as_millis() as u64);
+        Ok(new)
+    }
+}
+
+fn describe_server(status: &MailStatus) -> String {
+    match &status.server {
+        None => "e-mail is off".to_owned(),
+        Some(it) => format!(
+            "{}:{} ({}), from {}, with links to {}; {} unsent",
+            it.host, it.port, it.security, it.sender, it.base_url, status.unsent
+        ),
+    }
+}
+
+fn describe_address(own: &OwnEmail) -> String {
+    let mut parts = vec![match &own.email {
+        None => "no address".to_owned(),
+        Some(email) if own.confirmed => format!("{email} is confirmed"),
+        Some(email) => format!("{email} is not confirmed"),
+    }];
+    parts.extend(
+        own.pending
+            .iter()
+            .map(|email| format!("open the link that is sent to {email}")),
+    );
+    parts.push(format!("digests are {}", if own.digests { "on" } else { "off" }));
+    parts.join("; ")
+}

@@ -1,0 +1,193 @@
+//! E-mail: the SMTP server, confirmed addresses, forgotten passwords and digests.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::client::Client;
+use crate::error::Error;
+use crate::wire::{present, schema};
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct MailSupport {
+    /// Whether the cluster has an SMTP server.
+    pub enabled: bool,
+}
+
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct NewMailServer {
+    pub host: String,
+    /// Defaults to 587 for `starttls`, 465 for `tls` and 25 for `none`.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "u16")]
+    pub port: Option<u16>,
+    /// `starttls` (the default), `tls` or `none`.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub security: Option<String>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub user: Option<String>,
+    /// Required with `user`. It is never shown again.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub password: Option<String>,
+    /// The sender, such as `Chat <chat@example.org>`.
+    pub sender: String,
+    /// The address of the page, to which links lead.
+    pub base_url: String,
+    /// How long a message stays unread before it causes a digest: 15 minutes by default, a day at most. 0 turns digests off.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "u64")]
+    pub digest_after_ms: Option<u64>,
+}
+
+/// Omits the password.
+impl std::fmt::Debug for NewMailServer {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("NewMailServer")
+            .field("host", &self.host)
+            .finish_non_exhaustive()
+    }
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct MailStatus {
+    /// Absent if the cluster sends no e-mail.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "MailServer")]
+    pub server: Option<MailServer>,
+    /// The number of mails that wait to be sent.
+    pub unsent: u64,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct MailServer {
+    pub host: String,
+    pub port: u16,
+    pub security: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub user: Option<String>,
+    pub sender: String,
+    pub base_url: String,
+    pub digest_after_ms: u64,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct MailRecipient {
+    #[schemars(with = "schema::Email")]
+    pub email: String,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct OwnEmail {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Email")]
+    pub email: Option<String>,
+    pub confirmed: bool,
+    /// The address that waits to be confirmed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Email")]
+    pub pending: Option<String>,
+    /// Whether a confirmed address gets digests.
+    pub digests: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct MailToken {
+    pub token: String,
+}
+
+crate::endpoints! {
+    pub GET_MAIL_SUPPORT: GET "/v1/mail" -> MailSupport;
+    pub GET_MAIL_SERVER: GET "/v1/mail/server" -> MailStatus;
+    pub PUT_MAIL_SERVER: PUT "/v1/mail/server" (NewMailServer);
+    pub DELETE_MAIL_SERVER: DELETE "/v1/mail/server";
+    pub TEST_MAIL: POST "/v1/mail/test" (MailRecipient);
+    pub REQUEST_PASSWORD_RESET: POST "/v1/mail/password-resets" (MailRecipient);
+    pub UNSUBSCRIBE: POST "/v1/mail/unsubscribe/{token}";
+    pub GET_OWN_EMAIL: GET "/v1/me/email" -> OwnEmail;
+    pub CHANGE_EMAIL: PUT "/v1/me/email" (MailRecipient);
+    pub CONFIRM_EMAIL: POST "/v1/me/email/confirm" (MailToken);
+    pub START_DIGESTS: PUT "/v1/me/email/digests";
+    pub STOP_DIGESTS: DELETE "/v1/me/email/digests";
+}
+
+fn to(email: &str) -> MailRecipient {
+    MailRecipient {
+        email: email.to_owned(),
+    }
+}
+
+impl Client {
+    /// Returns whether the cluster sends e-mail. The caller need not be signed in.
+    pub async fn mail_support(&self) -> Result<MailSupport, Error> {
+        self.call(GET_MAIL_SUPPORT, [])?.await
+    }
+
+    /// Admins only.
+    pub async fn mail_status(&self) -> Result<MailStatus, Error> {
+        self.call(GET_MAIL_SERVER, [])?.await
+    }
+
+    /// Sets the SMTP server for all nodes. Admins only.
+    pub async fn put_mail_server(&self, server: &NewMailServer) -> Result<(), Error> {
+        self.call(PUT_MAIL_SERVER, [])?.json(server).await
+    }
+
+    /// Turns e-mail off. This drops unsent mails, and ends the links of sent ones. Admins only.
+    pub async fn delete_mail_server(&self) -> Result<(), Error> {
+        self.call(DELETE_MAIL_SERVER, [])?.await
+    }
+
+    /// Sends a mail at once. The error names the cause of a failure. Admins only.
+    pub async fn test_mail(&self, email: &str) -> Result<(), Error> {
+        let wait = std::time::Duration::from_secs(10);
+        self.call(TEST_MAIL, [])?
+            .json(&to(email))
+            .waiting(wait)
+            .idempotent()
+            .await
+    }
+
+    /// Mails a token for `set_password`, if an account has confirmed the address. The caller need not be signed in.
+    pub async fn request_password_reset(&self, email: &str) -> Result<(), Error> {
+        self.call(REQUEST_PASSWORD_RESET, [])?.json(&to(email)).await
+    }
+
+    /// Stops a user's digests with the token of one. The caller need not be signed in.
+    pub async fn unsubscribe(&self, token: &str) -> Result<(), Error> {
+        self.call(UNSUBSCRIBE, [&token])?.await
+    }
+
+    pub async fn own_email(&self) -> Result<OwnEmail, Error> {
+        self.call(GET_OWN_EMAIL, [])?.await
+    }
+
+    /// Mails a token for [`Self::confirm_email`] to the caller's present address, or to a new one.
+    pub async fn change_email(&self, email: &str) -> Result<(), Error> {
+        self.call(CHANGE_EMAIL, [])?.json(&to(email)).await
+    }
+
+    pub async fn confirm_email(&self, token: &str) -> Result<(), Error> {
+        self.call(CONFIRM_EMAIL, [])?
+            .json(&MailToken {
+                token: token.to_owned(),
+            })
+            .await
+    }
+
+    pub async fn want_digests(&self, wanted: bool) -> Result<(), Error> {
+        self.call(if wanted { START_DIGESTS } else { STOP_DIGESTS }, [])?.await
+    }
+}

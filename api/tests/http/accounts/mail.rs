@@ -1,0 +1,243 @@
+//! Tests e-mail against an SMTP server on loopback.
+
+use std::sync::atomic::Ordering;
+
+use quorate_api::ApiConfig;
+use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::net::TcpListener;
+use tokio::sync::mpsc;
+
+use crate::harness::{Node, Reply, ask, with_timeout};
+
+/// Takes all mails but those to `nobody@`. It refuses the first mail to `slow@` for the moment.
+async fn serve(listener: TcpListener, mails: mpsc::UnboundedSender<String>) -> std::io::Result<()> {
+    let mut is_busy = true;
+    loop {
+        let (reader, mut writer) = listener.accept().await?.0.into_split();
+        let mut lines = BufReader::new(reader).lines();
+        writer.write_all(b"220 test\r\n").await?;
+        while let Ok(Some(line)) = lines.next_line().await {
+            let mut answer = "250 ok\r\n";
+            if line.contains("<nobody@") {
+                answer = "550 5.1.1 no such user\r\n";
+            } else if line.contains("<slow@") && std::mem::take(&mut is_busy) {
+                answer = "451 later\r\n";
+            } else if line == "DATA" {
+                writer.write_all(b"354 go on\r\n").await?;
+                let mut mail = Vec::new();
+                while let Some(line) = lines.next_line().await?.filter(|line| line != ".") {
+                    mail.push(line);
+                }
+                let _ = mails.send(mail.join("\n").replace("=\n", "").replace("=3D", "="));
+            }
+            writer.write_all(answer.as_bytes()).await?;
+        }
+    }
+}
+
+struct World {
+    node: Node,
+    mails: mpsc::UnboundedReceiver<String>,
+    setting: Value,
+}
+
+impl World {
+    async fn new() -> Self {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (port, (sender, mails)) = (listener.local_addr().unwrap().port(), mpsc::unbounded_channel());
+        tokio::spawn(serve(listener, sender));
+        let mut config = ApiConfig::default();
+        config.accounts.outgoing_allowed = vec!["127.0.0.1/32".parse().unwrap()];
+        let node = Node::with_fixtures_and(config).await;
+        let setting = json!({
+            "host": "127.0.0.1", "port": port, "security": "none", "sender": "chat@a.test",
+            "base_url": "https://a.test/", "digest_after_ms": 1
+        });
+        let world = Self { node, mails, setting };
+        world.ok("root PUT /v1/mail/server", world.setting.clone()).await;
+        world
+    }
+
+    /// Sends `CALLER METHOD PATH`.
+    async fn ask(&self, request: &str, body: Value) -> Reply {
+        let words: Vec<&str> = request.split(' ').collect();
+        ask(&self.node, words[0], words[1], words[2], body).await
+    }
+
+    async fn ok(&self, request: &str, body: Value) -> Reply {
+        let reply = self.ask(request, body).await;
+        assert!(reply.status.is_success(), "{request}: {}", reply.json());
+        reply
+    }
+
+    async fn unsent(&self) -> Value {
+        self.node.get("/v1/mail/server").await.json()["unsent"].clone()
+    }
+
+    /// Lets the node send until the outbox is empty, and returns the next mail.
+    async fn next(&mut self, to: &str) -> String {
+        self.node.replica.notifies.store(true, Ordering::Relaxed);
+        let mail = with_timeout(self.mails.recv()).await.unwrap();
+        with_timeout(async {
+            while self.unsent().await != 0 {
+                tokio::task::yield_now().await;
+            }
+        })
+        .await;
+        self.node.replica.notifies.store(false, Ordering::Relaxed);
+        assert!(mail.contains(&format!("To: {to}\n")), "{mail}");
+        mail
+    }
+
+    async fn confirm(&mut self, email: &str) {
+        self.ok("ann PUT /v1/me/email", json!({ "email": email })).await;
+        let body = json!({"token": token(&self.next(email).await)});
+        self.ask("bob POST /v1/me/email/confirm", body.clone())
+            .await
+            .expect(404);
+        self.ok("ann POST /v1/me/email/confirm", body).await;
+    }
+
+    async fn forget(&self, email: &str) -> String {
+        let reply = self
+            .ok("root POST /v1/mail/password-resets", json!({ "email": email }))
+            .await;
+        reply.header("x-quorate-position").to_owned()
+    }
+
+    async fn reset(&self, mail: &str) -> Reply {
+        self.ask(
+            "root PUT /v1/users/ann/password",
+            json!({"token": token(mail), "password": "battery staple"}),
+        )
+        .await
+    }
+}
+
+fn token(mail: &str) -> String {
+    mail[mail.find("qml_").unwrap()..][..68].to_owned()
+}
+
+#[tokio::test]
+async fn a_reset_goes_only_to_a_confirmed_address_and_ends_with_it() {
+    let mut world = World::new().await;
+    world
+        .ok(
+            "root PATCH /v1/users/ann",
+            json!({"email": "ann@a.test", "password": "correct horse"}),
+        )
+        .await;
+    world.forget("ann@a.test").await;
+    assert_eq!(world.unsent().await, 0);
+    world.confirm("ann@a.test").await;
+    assert_eq!(world.forget("who@a.test").await, world.forget(" Ann@A.test").await);
+    let mail = world.next("ann@a.test").await;
+    assert!(mail.contains("\nhttps://a.test/#password=ann:qml_"), "{mail}");
+    world.reset(&mail).await.expect(204);
+    world.reset(&mail).await.expect(401);
+
+    world.forget("ann@a.test").await;
+    let mail = world.next("ann@a.test").await;
+    world.confirm("new@a.test").await;
+    assert!(world.next("ann@a.test").await.contains("no longer uses this address"));
+    world.reset(&mail).await.expect(401);
+
+    world.ok("root PATCH /v1/users/ann", json!({"password": null})).await;
+    world.forget("new@a.test").await;
+    assert_eq!(world.unsent().await, 0);
+}
+
+#[tokio::test]
+async fn a_stranger_gets_few_mails_and_no_hostile_header() {
+    let world = World::new().await;
+    for (status, email) in [
+        (400, "a@a.test\r\nBcc:b@a.test"),
+        (400, "a@a.test,b@a.test"),
+        (400, "\"kim\"@a.test"),
+        (204, "kim@a.test"),
+        (204, "KIM+1@a.test"),
+        (204, "k.im@a.test"),
+        (409, "kim+2@a.test"),
+    ] {
+        world
+            .ask("ann PUT /v1/me/email", json!({ "email": email }))
+            .await
+            .expect(status);
+    }
+    for field in ["host", "sender", "base_url"] {
+        let mut setting = world.setting.clone();
+        setting[field] = json!(format!("{}\r\nBcc: b", setting[field].as_str().unwrap()));
+        world.ask("root PUT /v1/mail/server", setting).await.expect(400);
+    }
+}
+
+#[tokio::test]
+async fn failures_are_named_and_temporary_ones_are_retried() {
+    let mut world = World::new().await;
+    let to = json!({"email": "nobody@a.test"});
+    world.ask("ann POST /v1/mail/test", to.clone()).await.expect(403);
+    let cause = |reply: Reply| reply.problem(409, "conflict")["detail"].to_string();
+    assert!(cause(world.node.post("/v1/mail/test", to.clone()).await).contains("no such user"));
+    let strict = Node::with_replica(world.node.replica.fork(), ApiConfig::default());
+    assert!(cause(strict.post("/v1/mail/test", to.clone()).await).contains("--outgoing-allow"));
+    world.ok("bob PUT /v1/me/email", to).await;
+    world.confirm("slow@a.test").await;
+}
+
+#[tokio::test]
+async fn a_digest_has_each_missed_message_once_and_can_be_stopped() {
+    let mut world = World::new().await;
+    world.confirm("ann@a.test").await;
+    for (room, kind) in [("loud", "group"), ("muted", "group"), ("pair", "direct")] {
+        world
+            .ok(
+                "bob POST /v1/rooms",
+                json!({"room": room, "kind": kind, "members": ["ann"]}),
+            )
+            .await;
+    }
+    world
+        .ok("ann PUT /v1/rooms/muted/settings", json!({"muted": true}))
+        .await;
+    for (room, text) in [
+        ("loud", "hidden"),
+        ("loud", "hidden"),
+        ("muted", "hidden"),
+        ("loud", "tea\n.\nBcc: <b>"),
+    ] {
+        world
+            .ok(
+                &format!("bob POST /v1/rooms/{room}/messages"),
+                json!({"text": text, "mentions": ["ann"]}),
+            )
+            .await;
+    }
+    world.ok("ann PUT /v1/rooms/loud/receipts", json!({"read": 1})).await;
+    world.ok("bob DELETE /v1/rooms/loud/messages/2", Value::Null).await;
+    world
+        .ok("bob POST /v1/rooms/loud/messages", json!({"text": "hidden"}))
+        .await;
+    let mail = world.next("ann@a.test").await;
+    assert!(
+        mail.contains("\n> tea . Bcc: <b>\n") && !mail.contains("hidden"),
+        "{mail}"
+    );
+
+    world
+        .ok("bob POST /v1/rooms/pair/messages", json!({"text": "coffee"}))
+        .await;
+    let second = world.next("ann@a.test").await;
+    assert!(second.contains("> coffee") && !second.contains("> tea"), "{second}");
+
+    world.reset(&mail).await.expect(401);
+    let path = format!("/v1/mail/unsubscribe/{}", token(&mail));
+    assert!(mail.contains(&format!("<https://a.test{path}>")), "{mail}");
+    for (method, status, digests) in [("GET", 303, true), ("POST", 204, false)] {
+        world.node.send_empty(method, &path, &[]).await.expect(status);
+        assert_eq!(
+            world.ok("ann GET /v1/me/email", Value::Null).await.json()["digests"],
+            digests
+        );
+    }
+}

@@ -1,0 +1,258 @@
+//! The index of users' addresses, and confirming one. Several users may have the same address, but only one confirms it.
+
+use blake2::{Blake2b256, Digest};
+
+use super::outbox::{self, Purpose};
+use super::refusal::MailRefusal;
+use super::{DAY_MS, MAIL, links, mailbox};
+use crate::accounts::confirmation;
+use crate::accounts::refusal::AccountRefusal;
+use crate::engine::prelude::*;
+use crate::fields;
+use crate::lists::refusals::restrictions::Restriction;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct MailAddressRow(UserId);
+
+/// Ignores only the case of ASCII letters. Other letters that look the same may belong to another person's address.
+pub fn hash(address: &str) -> TokenHash {
+    TokenHash(Blake2b256::digest(address.trim_ascii().to_ascii_lowercase()).into())
+}
+
+/// Accepts only a plain address in ASCII. Quotes, comments and routes would give one mailbox countless spellings.
+pub fn check(address: &str) -> Result<(), Rejection> {
+    fields::email(address)?;
+    let consists_of = |text: &str, signs: &str| {
+        let is_allowed = |sign: char| sign.is_ascii_alphanumeric() || signs.contains(sign);
+        text.split('.')
+            .all(|part| !part.is_empty() && part.chars().all(is_allowed))
+    };
+    match address.split_once('@') {
+        Some((local, domain)) if consists_of(local, "#$&'*+-/=^_~") && consists_of(domain, "-") => Ok(()),
+        _ => Err(Rejection::new(
+            Code::BadRequest,
+            "email must be a plain address in ASCII, such as ann@example.org",
+        )),
+    }
+}
+
+/// Returns the key under which the index has the user who has confirmed an address.
+fn confirmed(hash: TokenHash) -> at::MailAddress {
+    at::MailAddress {
+        hash,
+        user: UserId::ROOT,
+    }
+}
+
+pub(super) fn confirmed_by<V: View + ?Sized>(read: &Reader<'_, V>, hash: TokenHash) -> Result<Option<UserId>, Fatal> {
+    Ok(read.row(confirmed(hash))?.map(|row| row.0))
+}
+
+/// Returns the user who has confirmed the address, or else the only user who has it.
+pub(crate) fn user_of<V: View + ?Sized>(read: &Reader<'_, V>, address: &str) -> Result<Option<UserId>, Fatal> {
+    match users_of(read, address)?[..] {
+        [user] => Ok(Some(user)),
+        _ => confirmed_by(read, hash(address)),
+    }
+}
+
+/// Returns the first users who have the address, beginning with the one who has confirmed it.
+pub(crate) fn users_of<V: View + ?Sized>(read: &Reader<'_, V>, address: &str) -> Result<Vec<UserId>, Fatal> {
+    const USERS_MAX: usize = 16;
+    let group = KeyGroup::of::<at::MailAddress>(hash(address));
+    read.map_group(&group, USERS_MAX, |_, row: MailAddressRow| Ok(row.0))
+}
+
+/// Lists a user in the index. An undeleted user's address stays confirmed, unless another user has confirmed it since.
+pub(crate) fn add<V: View>(context: &mut Context<'_, V>, user: UserId, row: &UserRow) -> Result<(), Fatal> {
+    let Some(hash) = row.email.as_deref().filter(|_| context.version >= MAIL).map(hash) else {
+        return Ok(());
+    };
+    let mut own = mailbox(&context.read(), user)?;
+    if own.is_confirmed && confirmed_by(&context.read(), hash)?.is_some_and(|other| other != user) {
+        own.is_confirmed = false;
+        context.put_invisible(at::Mailbox { user }, &own);
+    }
+    let key = if own.is_confirmed {
+        confirmed(hash)
+    } else {
+        at::MailAddress { hash, user }
+    };
+    context.put_invisible(key, &MailAddressRow(user));
+    Ok(())
+}
+
+/// Takes a user out of the index, and ends the links to their account.
+pub(crate) fn remove<V: View>(context: &mut Context<'_, V>, user: UserId, row: &UserRow) -> Result<(), Fatal> {
+    if let Some(hash) = row.email.as_deref().filter(|_| context.version >= MAIL).map(hash) {
+        context.delete_invisible(at::MailAddress { hash, user });
+        if confirmed_by(&context.read(), hash)? == Some(user) {
+            context.delete_invisible(confirmed(hash));
+        }
+    }
+    links::withdraw(context, user)
+}
+
+/// Follows an update of a user. A new address is not confirmed, and a confirmed old one is told.
+pub(crate) fn follow<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    before: &UserRow,
+    row: &UserRow,
+) -> Result<(), Fatal> {
+    if context.version < MAIL || before.email.as_deref().map(hash) == row.email.as_deref().map(hash) {
+        return Ok(());
+    }
+    remove(context, user, before)?;
+    let mut own = mailbox(&context.read(), user)?;
+    if let Some(old) = before.email.as_deref().filter(|_| own.is_confirmed) {
+        own.is_confirmed = false;
+        context.put_invisible(at::Mailbox { user }, &own);
+        // No daily limit applies, because an intruder could use it up first.
+        tell(context, user, old)?;
+    }
+    add(context, user, row)
+}
+
+/// Tells an old address of the change. The change does not depend on that.
+fn tell<V: View>(context: &mut Context<'_, V>, user: UserId, old: &str) -> Result<(), Fatal> {
+    split_fatal(outbox::queue(context, user, old, Purpose::AddressChanged, 7 * DAY_MS)).map(drop)
+}
+
+/// Gives the user an address that they have proven. It stays unconfirmed if another user has confirmed it.
+pub(crate) fn confirm<V: View>(context: &mut Context<'_, V>, user: UserId, address: &str) -> Result<(), Fatal> {
+    if context.version < MAIL {
+        return Ok(());
+    }
+    let before = context.read().user(user)?;
+    let row = UserRow {
+        email: Some(address.to_owned()),
+        rev: context.rev,
+        ..before.clone()
+    };
+    context.put(at::User { user }, &row);
+    context.touch(Touched::User { user });
+    follow(context, user, &before, &row)?;
+    remove(context, user, &row)?;
+    let mut own = mailbox(&context.read(), user)?;
+    if !own.is_confirmed {
+        (own.is_confirmed, own.digested) = (true, context.rev);
+        context.put(at::Mailbox { user }, &own);
+    }
+    add(context, user, &row)
+}
+
+/// Sends a link to an address. The caller keeps the present address until [`ConfirmAddress`].
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct ChangeAddress(pub String);
+
+impl Rules for ChangeAddress {
+    const PROPERTIES: Properties = Properties::new(MAIL, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::ChangeAddress)
+    }
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        check(&self.0)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let (read, who, user) = (context.read(), &context.caller, context.caller.id);
+        let account = read.row(at::User { user })?.ok_or(AccountRefusal::RootHasToken)?;
+        Restriction::Profile.unless(who.rights.profile || account.email.as_ref() == Some(&self.0))?;
+        // A confirmed address can reset a password, so it is a way to sign in. Users of an issuer need it for digests.
+        match account.password_hash.is_none() && read.first(&KeyGroup::of::<at::UserIdentity>(user))?.is_some() {
+            true => confirmation::check(&read, who, user)?,
+            false => confirmation::check_identity(&read, who, user, &account)?,
+        }
+        context.check_conditions(Some(account.rev))?;
+        let mut own = mailbox(&read, user)?;
+        outbox::charge(context, "confirmation", &self.0)?;
+        own.confirmation = Some(outbox::queue(context, user, &self.0, Purpose::Confirmation, DAY_MS)?);
+        context.put(at::Mailbox { user }, &own);
+        context.touch(Touched::Data { user });
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Confirms an address with the token of its mail. Only the user who asked for the mail may, so that a stranger who
+/// follows the link gives nothing away.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct ConfirmAddress(pub TokenHash);
+
+impl Rules for ConfirmAddress {
+    const PROPERTIES: Properties = Properties::new(MAIL, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
+
+    fn audit(&self) -> Audit {
+        Audit::of(AuditAction::ConfirmAddress)
+    }
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let read = context.read();
+        let (user, mail) = outbox::by_token(&read, self.0, context.now_ms())?
+            .filter(|(user, mail)| *user == context.caller.id && mail.purpose == Purpose::Confirmation)
+            .ok_or(MailRefusal::WrongLink)?;
+        context.check_conditions(Some(read.user(user)?.rev))?;
+        if confirmed_by(&read, hash(&mail.address))?.is_some_and(|other| other != user) {
+            return Err(MailRefusal::AddressTaken.into());
+        }
+        // An unconfirmed old address may be a stranger's, so it is told only within the limits.
+        let old = read
+            .user(user)?
+            .email
+            .filter(|old| check(old).is_ok() && hash(old) != hash(&mail.address));
+        if let Some(old) = old
+            && !mailbox(&read, user)?.is_confirmed
+            && split_fatal(outbox::charge(context, "change", &old))?.is_ok()
+        {
+            tell(context, user, &old)?;
+        }
+        confirm(context, user, &mail.address)?;
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Reads the caller's address and what belongs to it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct GetAddress;
+
+pub struct OwnAddress {
+    pub address: Option<String>,
+    pub is_confirmed: bool,
+    /// The address that waits to be confirmed.
+    pub pending: Option<String>,
+    pub wants_digests: bool,
+}
+
+impl TypedQuery for GetAddress {
+    type Answer = OwnAddress;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<OwnAddress, Stop> {
+        let (user, own) = (who.id, mailbox(read, who.id)?);
+        let pending = match own.confirmation {
+            Some(mail) => outbox::valid(read, at::Mail { user, mail }, system.elapsed_ms)?,
+            None => None,
+        };
+        Ok(OwnAddress {
+            address: read.row(at::User { user })?.and_then(|row| row.email),
+            is_confirmed: own.is_confirmed,
+            pending: pending.map(|mail| mail.address),
+            wants_digests: !own.is_unsubscribed,
+        })
+    }
+}

@@ -1,0 +1,48 @@
+//! E-mail. Commands put mails into the [`outbox`], and the leader sends them through the [`server`].
+//!
+//! A queued mail holds neither its text nor the token of its link. The leader makes both when it sends the mail, and
+//! stores only the token's hash. So nobody can take a link from the log or from a backup.
+
+pub mod addresses;
+pub mod digests;
+pub mod links;
+pub mod outbox;
+pub mod refusal;
+pub mod server;
+
+use crate::engine::prelude::*;
+
+/// The cluster version that brings e-mail.
+const MAIL: u32 = 6;
+const DAY_MS: u64 = 24 * 60 * 60 * 1000;
+
+/// What the cluster knows about a user's mail. The address itself is in the user's row.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+pub(crate) struct MailboxRow {
+    pub(crate) is_confirmed: bool,
+    /// The latest mail that asks to confirm an address.
+    confirmation: Option<u64>,
+    /// Rises with each new password or address. Links to the account from earlier generations do not work.
+    generation: u64,
+    pub(crate) is_unsubscribed: bool,
+    /// The next digest has only messages after this revision.
+    pub(crate) digested: Revision,
+    /// The wall time of the latest digest.
+    pub(crate) digested_at_ms: u64,
+}
+
+fn mailbox<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<MailboxRow, Fatal> {
+    Ok(read.row(at::Mailbox { user })?.unwrap_or_default())
+}
+
+/// Returns the rows that end with the server's setting.
+pub(crate) fn groups() -> [KeyGroup; 6] {
+    [
+        KeyGroup::all::<at::MailServer>(),
+        KeyGroup::all::<at::Mail>(),
+        KeyGroup::all::<at::UnsentMail>(),
+        KeyGroup::all::<at::MailEnd>(),
+        KeyGroup::all::<at::MailToken>(),
+        KeyGroup::all::<at::MailCount>(),
+    ]
+}
