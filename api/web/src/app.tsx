@@ -4,6 +4,7 @@ import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { Administration } from "./admin/loader.js";
 import { chat, titleOf } from "./chat.js";
+import { InboxView } from "./mentions/view.js";
 import { Waiting } from "./offline/waiting.js";
 import { type Route, navigate, useRoute } from "./routing/route.js";
 import { RoomView } from "./rooms/room-view.js";
@@ -110,6 +111,7 @@ function Main({ route }: { route: Route }): VNode {
       <Sidebar route={route} />
       {route.page === "room" && <RoomView name={route.room} side={route.side} at={route.at} />}
       {route.page === "search" && <SearchView query={route.query ?? {}} />}
+      {route.page === "mentions" && <InboxView />}
       {route.page === "saved" && <SavedView />}
       {route.page === "admin" && <Administration section={route.section} />}
       {route.page === "home" && (

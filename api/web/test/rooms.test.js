@@ -138,6 +138,7 @@ test("an owner gives roles, removes people, changes the room and deletes it", as
     "Search in this room",
     "Copy the link",
     "Add to favourites",
+    "Notifications",
     "Mute",
     "Leave the room",
   ]);

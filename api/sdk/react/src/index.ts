@@ -3,6 +3,7 @@
 // The public API. Start reading at `QuorateProvider` and `Conversation`.
 
 export { BookmarkList, type BookmarkListProps } from "./bookmarks/list.js";
+export { Inbox, type InboxProps } from "./mentions/inbox.js";
 export * from "./calls/index.js";
 export { Composer, type ComposerProps } from "./composer/composer.js";
 export { clearDrafts } from "./composer/drafts.js";

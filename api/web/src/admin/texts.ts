@@ -7,6 +7,7 @@ import * as policy from "./policy-texts.js";
 const en = {
   sections: {
     people: "People",
+    groups: "Groups",
     reports: "Reports",
     deleted: "Deleted",
     policy: "Policy",
@@ -15,6 +16,17 @@ const en = {
   },
   changesSaved: "Saved.",
   refresh: "Refresh",
+
+  groupsExplained: "A name such as @design notifies the group's members who are in the room.",
+  newGroup: "New group",
+  editGroup: "Edit",
+  deleteGroup: "Delete",
+  deleteGroupQuestion: (name: string) => `Delete the group @${name}?`,
+  groupName: "Name",
+  groupMembers: "User names, separated by commas",
+  badGroupName: "Choose a name that is not taken. Use letters, digits and hyphens, and begin with a letter.",
+  groupSize: (max: number) => `A group has 1 to ${max} members.`,
+  unknownMembers: (names: string) => `These user names do not exist: ${names}`,
 
   addPerson: "Add a person",
   addExplained: "You get a link to pass on. With it, the person chooses a password and signs in.",
@@ -132,9 +144,28 @@ const en = {
 };
 
 const zh: typeof en = {
-  sections: { people: "用户", reports: "举报", deleted: "已删除", policy: "策略", health: "诊断", cluster: "集群" },
+  sections: {
+    people: "用户",
+    groups: "用户组",
+    reports: "举报",
+    deleted: "已删除",
+    policy: "策略",
+    health: "诊断",
+    cluster: "集群",
+  },
   changesSaved: "已保存。",
   refresh: "刷新",
+
+  groupsExplained: "@design 这样的名称会通知聊天室中属于该用户组的人。",
+  newGroup: "新建用户组",
+  editGroup: "编辑",
+  deleteGroup: "删除",
+  deleteGroupQuestion: (name) => `删除用户组 @${name}？`,
+  groupName: "名称",
+  groupMembers: "用户名，用逗号分隔",
+  badGroupName: "请选择未被占用的名称。可用文字、数字和连字符，并以文字开头。",
+  groupSize: (max) => `用户组需要 1 到 ${max} 名成员。`,
+  unknownMembers: (names) => `这些用户名不存在：${names}`,
 
   addPerson: "添加用户",
   addExplained: "你会得到一个链接。对方通过它设置密码并登录。",

@@ -3,6 +3,7 @@
 import { Icon } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { ClusterView } from "../cluster/view.js";
+import { Groups } from "../mentions/groups.js";
 import { ADMIN_SECTIONS, type AdminSection, hrefOf } from "../routing/route.js";
 import { Deleted } from "./deleted.js";
 import { Health } from "./health.js";
@@ -13,6 +14,7 @@ import { t } from "./texts.js";
 
 const VIEWS = {
   people: People,
+  groups: Groups,
   reports: Reports,
   deleted: Deleted,
   policy: PolicyView,

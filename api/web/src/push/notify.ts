@@ -1,6 +1,13 @@
 // Shows system notifications while the page is open, if the user has turned them on.
 
-import { Calls, type IncomingCall, type Message, type NotificationRules, type Room } from "@quorate/client";
+import {
+  Calls,
+  type FeedEvents,
+  type IncomingCall,
+  type Message,
+  type NotificationRules,
+  type Room,
+} from "@quorate/client";
 import { Observable } from "@quorate/react/internal";
 import { chat, nameOf, summaryOf, titleOf } from "../chat.js";
 import { type Route, navigate, hrefOf } from "../routing/route.js";
@@ -62,6 +69,11 @@ function settingsOf(user: number): Promise<PushSettings> {
   return settings;
 }
 
+async function settingsIn({ summary }: Room, user: number): Promise<PushSettings> {
+  const { rules, blocked } = await settingsOf(user);
+  return { rules: { ...rules, level: summary.level ?? rules.level }, blocked };
+}
+
 async function isFollowed({ room, thread: seq }: Message): Promise<boolean> {
   if (seq === undefined) {
     return false;
@@ -79,7 +91,7 @@ async function isRinging({ kind, room, seq }: Message): Promise<boolean> {
   return kind === "call" && ((await ask())?.ring_ms ?? 0) > 0;
 }
 
-async function notify(message: Message): Promise<void> {
+async function notify(message: Message, at = message.sent_at): Promise<void> {
   const { room: name, seq, thread, sender, sender_id, mentions } = message;
   const [room, { me }, text] = [chat.room(name), chat, summaryOf(message)];
   if (!isNotifyEnabled.value || document.hasFocus() || !room || !me || text === "" || sender_id === me.id) {
@@ -90,12 +102,12 @@ async function notify(message: Message): Promise<void> {
   if (
     room.summary.muted === true
     || message.kind === "system"
-    || Date.now() - Date.parse(message.sent_at) > MESSAGE_AGE_MAX_MS
+    || Date.now() - Date.parse(at) > MESSAGE_AGE_MAX_MS
     || (await isRinging(message))
   ) {
     return;
   }
-  const { rules, blocked } = await settingsOf(me.id);
+  const { rules, blocked } = await settingsIn(room, me.id);
   // A reply in a followed thread notifies at the same levels as a mention.
   const isForUser = isDirect || isMentioned || (rules.level === "mentions" && (await isFollowed(message)));
   if (blocked.some(({ user }) => user === sender) || !permits(rules, isForUser ? "mention" : "message", new Date())) {
@@ -103,6 +115,16 @@ async function notify(message: Message): Promise<void> {
   }
   const route = { page: "room", room: name, side: thread, at: seq } as const;
   await show(nameOf(sender_id, sender), room, route, { body: text.slice(0, 200), tag: name });
+}
+
+/** Asks a node, because only the first edit that mentions the user notifies. */
+async function notifyOfEdit({ rev, mentions }: FeedEvents["edit"]): Promise<void> {
+  const isMentioned = mentions === "room" || mentions?.includes(chat.me?.user ?? "");
+  if (isMentioned && isNotifyEnabled.value && !document.hasFocus()) {
+    const page = await chat.quorate.mentions.list({ unread: mentions !== "room" }).catch(() => undefined);
+    const message = page?.mentions.find((one) => one.rev === rev)?.message;
+    await (message && notify(message, message.edited_at));
+  }
 }
 
 /** Returns the notification, unless the worker had to show it. */
@@ -135,7 +157,7 @@ async function notifyOfCall({ room: name, from, video }: IncomingCall): Promise<
   if (!isNotifyEnabled.value || isPushEnabled.value || document.hasFocus() || !room || !me) {
     return undefined;
   }
-  return permits((await settingsOf(me.id)).rules, "mention", new Date())
+  return permits((await settingsIn(room, me.id)).rules, "mention", new Date())
     ? show(nameOf(from, from), room, { page: "room", room: name }, callOptions(name, video, t))
     : undefined;
 }
@@ -185,4 +207,5 @@ calls.subscribe(followCalls);
 addEventListener("focus", closeCallsIfFocused);
 closeCallsIfFocused();
 chat.on("message", (message) => void notify(message));
+chat.on("edit", (edit) => void notifyOfEdit(edit));
 chat.on("blocked", clearSettingsCache);

@@ -15,6 +15,7 @@ import {
 } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { canModerate, chat, runAction, titleOf, ui } from "../chat.js";
+import { RoomLevel } from "../push/room-level.js";
 import { type Route, type Side, hrefOf, navigate } from "../routing/route.js";
 import { t } from "../texts.js";
 import { explainLastOwner } from "./last-owner.js";
@@ -121,6 +122,13 @@ function Items({ room, badge }: { room: Room; badge: VNode | false }): VNode {
         )}
         <MenuItem onSelect={() => void runAction(() => chat.setFavourite(room, !isFavourite))}>
           {isFavourite ? t.removeFavourite : t.addFavourite}
+        </MenuItem>
+        <MenuItem
+          onSelect={() => {
+            ui.open(<RoomLevel room={room} />);
+          }}
+        >
+          {t.notifications}
         </MenuItem>
         <MenuItem onSelect={() => void runAction(() => room.mute(!muted))}>{muted ? t.unmute : t.mute}</MenuItem>
         {room.peer !== undefined && <BlockItem user={room.peer} />}

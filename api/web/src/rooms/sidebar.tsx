@@ -5,6 +5,7 @@ import { chat, nameOf, open as openDialog } from "../chat.js";
 import { Find } from "./find.js";
 import { Invitations } from "./invitations.js";
 import { NewRoom } from "./new-room.js";
+import { InboxLink } from "../mentions/view.js";
 import { NewVersion } from "../offline/version.js";
 import { NotificationOffer } from "../push/offer.js";
 import { type Route, hrefOf } from "../routing/route.js";
@@ -67,6 +68,7 @@ export function Sidebar({ route }: { route: Route }): VNode {
       <Find isOpen={isFinding} setIsOpen={setIsFinding} />
       {!isFinding && (
         <div class="qr-scroll-area">
+          <InboxLink isOpen={route.page === "mentions"} />
           <Invitations />
           {chat.rooms.length > 0 ? (
             <RoomSections open={open} />

@@ -4,7 +4,7 @@
 export type Side = (typeof PANELS)[number] | number;
 const PANELS = ["people", "threads", "pins", "reports", "settings"] as const;
 
-export const ADMIN_SECTIONS = ["people", "reports", "deleted", "policy", "health", "cluster"] as const;
+export const ADMIN_SECTIONS = ["people", "groups", "reports", "deleted", "policy", "health", "cluster"] as const;
 export type AdminSection = (typeof ADMIN_SECTIONS)[number];
 
 export type Route =
@@ -14,6 +14,7 @@ export type Route =
   /** A link that sets a password. Without `USER:TOKEN` in `link`, the form asks for both. */
   | { page: "password"; link: string }
   | { page: "admin"; section: AdminSection }
+  | { page: "mentions" }
   | { page: "saved" }
   | { page: "search"; query?: Record<string, string> }
   /** `at` is the seq of a message to scroll to: in the thread if `side` is a thread, otherwise in the conversation. */
@@ -28,6 +29,8 @@ export function hrefOf(route: Route): string {
       return `#${route.page}=${route.link}`;
     case "admin":
       return `#/admin/${route.section}`;
+    case "mentions":
+      return "#/mentions";
     case "saved":
       return "#/saved";
     case "search":
@@ -54,7 +57,7 @@ export function parseRoute(hash: string): Route {
   if (page === "admin") {
     return { page, section: ADMIN_SECTIONS.find((section) => section === name) ?? "people" };
   }
-  if (page === "saved") {
+  if (page === "saved" || page === "mentions") {
     return { page };
   }
   if (page === "search") {

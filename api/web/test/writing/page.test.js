@@ -95,13 +95,90 @@ describe("writing in the page", LONG, async () => {
     await say(composer(page), "Look");
     await message(page, "Look").waitFor();
     await editLast(page, "Look, @BEN!");
-    await note(page, "an edit sends no notification");
     await until(() => ben.room(room.name).mentions === 2, "both mentions count");
 
     await page.goto(`${page.url()}/1`);
     await say(page.getByLabel("Reply in the thread"), "@room and @Ben!");
     await note(page, "@room notifies nobody in a thread");
     await until(() => ben.threadMentions === 1, "the mention in the thread counts");
+  });
+
+  test("an admin makes a group, and the composer completes it and @here", async (t) => {
+    const [gil, hal] = await Promise.all(["gil", "hal", "ivy"].map((name) => fixture.newUser(t, name)));
+    await ROOTCALL.patch("/v1/users/{user}", { path: { user: "gil" }, body: { role: "admin" } });
+    const room = await gil.create({ room: "groups", kind: "group", members: ["hal"] });
+    const page = await fixture.open(t, gil, "#/admin/groups");
+    await button(page, "New group").click();
+    await page.getByLabel("Name", { exact: true }).fill("Design");
+    await page.getByLabel("User names").fill("hal, nobody");
+    await button(page, "Save").click();
+    await note(page, "do not exist: nobody");
+    await checkBothSizes(page, "group-editor");
+    await page.getByLabel("User names").fill("hal, @ivy");
+    await button(page, "Save").click();
+    await button(page, "Edit design").waitFor();
+    await checkBothSizes(page, "groups");
+
+    await page.locator(".qr-room").click();
+    await composer(page).pressSequentially("@DES");
+    await page.getByRole("option", { name: "@design" }).click();
+    await composer(page).press("Enter");
+    await button(page, "Invite ivy").waitFor();
+    await say(composer(page), "Lunch, @Here?");
+    await message(page, "Lunch").locator("mark").waitFor();
+    await until(() => hal.room(room.name).mentions === 2, "both mentions count");
+  });
+
+  test("the page notifies by the room's level and once of an edit, and lists mentions and threads", async (t) => {
+    const [jo, kai] = [await fixture.newUser(t, "jo"), await fixture.newUser(t, "kai")];
+    const room = await jo.create({ room: "levels", kind: "group", members: ["kai"] });
+    const page = await fixture.open(t, kai, "#/room/levels");
+    await page.addInitScript(() => {
+      window.localStorage.setItem("quorate.notify", "yes");
+      window.shown = [];
+      window.Notification = function (_, { body }) {
+        window.shown.push(body);
+      };
+      window.Notification.permission = "granted";
+      window.document.hasFocus = () => false;
+    });
+    await page.reload();
+    const shown = (texts) => page.waitForFunction((all) => window.shown.join() === all, texts);
+    await button(page, "Menu of the room").click();
+    await page.getByRole("menuitem", { name: "Notifications" }).click();
+    await page.getByLabel("All messages").check();
+    await checkBothSizes(page, "level");
+    await button(page, "Save").click();
+    const own = kai.room(room.name);
+    await until(() => own.summary.level === "all", "the other device has the level");
+    await room.send("plain");
+    await shown("plain");
+
+    await own.setLevel("mentions");
+    await kai.quorate.put("/v1/rooms/{room}/receipts", { path: { room: room.name }, body: { read: 1 } });
+    await page.getByRole("link", { name: "Mentions and threads" }).click();
+    await room.edit(1, { text: "Look, @kai", mentions: ["kai"] });
+    await shown("plain,Look, @kai");
+    await room.edit(1, { text: "Look here, @kai", mentions: ["kai", "jo"] });
+    await page.getByRole("main").getByText("Look here").waitFor();
+    await until(() => own.mentions === 1, "the edit counts");
+    own.markRead();
+    await page.locator(".inbox-link .is-mention").waitFor({ state: "detached" });
+    await room.send("quiet");
+    await room.thread(1).send({ text: "@kai?", mentions: ["kai"] });
+    await shown("plain,Look, @kai,@kai?");
+    await page.locator(".qr-cards .is-mention").waitFor();
+    await checkBothSizes(page, "inbox");
+
+    for (let number = 0; number < 24; number++) {
+      await room.send({ text: "again", mentions: ["kai"] });
+    }
+    await button(page, "Older").click();
+    await button(page, "Newer").waitFor();
+    await page.getByRole("main").getByText("Look here").waitFor();
+    await button(page, "Threads").click();
+    await page.getByRole("link", { name: "1 reply" }).click();
+    await page.getByLabel("Reply in the thread").waitFor();
   });
 
   test("a draft outlives its tab, and goes when it is sent or its writer signs out", async (t) => {

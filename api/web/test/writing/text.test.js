@@ -196,3 +196,19 @@ test("a paragraph with thousands of open marks is shown as plain text", () => {
   assert.equal(parse(" *a".repeat(5000), "github"), undefined);
   assert.equal(parse("- **a** snake_case\n".repeat(500), "github")[0].items.length, 500);
 });
+
+test("a group mentions its members once, and the writer learns whom it missed", () => {
+  const audience = (mentions, absent = [], omitted = 0) => ({
+    members: ["ben", "kim"],
+    groups: new Map([["ops", { mentions, absent, omitted }]]),
+  });
+  assert.deepEqual(resolveMentions("@Ops @kim", audience(["ben", "kim"], ["cy"])), {
+    mentions: ["kim", "ben"],
+    unknown: ["cy"],
+    problem: undefined,
+  });
+  assert.equal(resolveMentions("@ops", audience([])).problem, "nobody");
+  assert.equal(resolveMentions("@ops", audience(["ben"], [], 1)).problem, "tooMany");
+  assert.deepEqual(resolveEdit("@ops", { text: "ops" }, audience(["ben"])).mentions, ["ben"]);
+  assert.equal(resolveEdit("@ops!", { text: "@ops", mentions: ["ben"] }, audience(["ben", "kim"])).mentions, undefined);
+});

@@ -89,6 +89,8 @@ class Room(_Facade[AsyncRoom]):
     react = _call(AsyncRoom.react)
     unreact = _call(AsyncRoom.unreact)
     mark_read = _call(AsyncRoom.mark_read)
+    look_up_mentions = _call(AsyncRoom.look_up_mentions)
+    set_level = _call(AsyncRoom.set_level)
     set_typing = _call(AsyncRoom.set_typing)
     signal = _call(AsyncRoom.signal)
 

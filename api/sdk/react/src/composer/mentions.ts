@@ -1,5 +1,6 @@
 // Decides whom a text mentions, and which of its mentions reach nobody.
 
+import type { Groups } from "../mentions/groups.js";
 import { mentionsIn, unknownMentionsIn } from "../messages/parse-text.js";
 
 /** The name that mentions everybody in the room. */
@@ -12,25 +13,35 @@ type Mentions = string[] | typeof EVERYBODY;
 export interface Audience {
   readonly members: readonly string[];
   readonly mayMentionAll: boolean;
+  readonly groups?: Groups | undefined;
 }
 
 export interface Resolved {
   /** Undefined if there is nothing to set or change. */
   readonly mentions: Mentions | undefined;
-  /** The words after `@` that are not the name of exactly one member. */
+  /** The words after `@` that are not the name of exactly one member, and the absent members of groups. */
   readonly unknown: readonly string[];
-  readonly problem: "everybody" | "tooMany" | "edit" | undefined;
+  readonly problem: "everybody" | "tooMany" | "nobody" | undefined;
 }
 
-export function resolveMentions(text: string, { members, mayMentionAll }: Audience): Resolved {
-  const names = [...new Set([...members, EVERYBODY])];
+export function resolveMentions(text: string, { members, mayMentionAll, groups }: Audience): Resolved {
+  const names = [...new Set([...members, EVERYBODY, ...(groups?.keys() ?? [])])];
   const found = mentionsIn(text, names);
-  const unknown = unknownMentionsIn(text, names);
+  const meant = found.flatMap((name) => groups?.get(name) ?? []);
+  const unknown = [...new Set([...unknownMentionsIn(text, names), ...meant.flatMap(({ absent }) => absent)])];
   if (found.includes(EVERYBODY) && mayMentionAll) {
     return { mentions: EVERYBODY, unknown, problem: undefined };
   }
-  const users = found.filter((name) => members.includes(name));
-  const problem = users.length < found.length ? "everybody" : users.length > MENTIONS_MAX ? "tooMany" : undefined;
+  const named = found.filter((name) => members.includes(name));
+  const users = [...new Set([...named, ...meant.flatMap(({ mentions }) => mentions)])];
+  let problem: Resolved["problem"];
+  if (found.includes(EVERYBODY) && !named.includes(EVERYBODY)) {
+    problem = "everybody";
+  } else if (users.length > MENTIONS_MAX || meant.some(({ omitted }) => omitted > 0)) {
+    problem = "tooMany";
+  } else if (meant.some(({ mentions, absent }) => mentions.length + absent.length === 0)) {
+    problem = "nobody";
+  }
   return { mentions: users.length > 0 ? users.slice(0, MENTIONS_MAX) : undefined, unknown, problem };
 }
 
@@ -45,13 +56,16 @@ export function resolveEdit(text: string, before: { text: string; mentions?: Men
     return { mentions: undefined, unknown, problem: undefined };
   }
   if (mentions === EVERYBODY) {
-    return { mentions, unknown, problem: "edit" };
+    return { mentions, unknown, problem };
   }
-  const added = mentions.filter((name) => !kept.includes(name));
+  // Fixing a typo must not notify those who have since come online, or joined a group of the earlier text.
+  const groups = new Map([...(audience.groups ?? [])].filter(([name]) => mentionsIn(before.text, [name]).length === 0));
+  const { mentions: wanted = [] } = resolveMentions(text, { ...audience, groups });
+  const added = mentions.filter((name) => !kept.includes(name) && (wanted.includes(name) || names.includes(name)));
   const all = [...kept.filter((name) => audience.members.includes(name)), ...added].slice(0, MENTIONS_MAX);
   return {
     mentions: added.length > 0 || kept.length < names.length ? all : undefined,
     unknown,
-    problem: problem ?? (added.length > 0 ? "edit" : undefined),
+    problem: problem ?? (added.some((name) => !all.includes(name)) ? "tooMany" : undefined),
   };
 }

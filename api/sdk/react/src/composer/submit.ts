@@ -5,6 +5,7 @@ import type { Ui } from "../context/ui.js";
 import { hasCodes, loadCodes, replaceCodes } from "../emoji/codes.js";
 import { htmlOf } from "../markdown/html.js";
 import { TYPED, dialectOf, hasFormatting, proseOf } from "../markdown/parse.js";
+import { type Groups, groupsIn } from "../mentions/groups.js";
 import { draftIdOf, draftKey } from "./drafts.js";
 import { type Audience, type Resolved, resolveEdit, resolveMentions } from "./mentions.js";
 
@@ -19,8 +20,12 @@ export interface Target {
   readonly thread?: number | undefined;
 }
 
-export function audienceOf({ canModerate }: Ui, { room, thread }: Target): Audience {
-  return { members: room.allMembers.map(({ user }) => user), mayMentionAll: canModerate(room) && thread === undefined };
+export function audienceOf({ canModerate }: Ui, { room, thread }: Target, groups?: Groups): Audience {
+  return {
+    members: room.allMembers.map(({ user }) => user),
+    mayMentionAll: canModerate(room) && thread === undefined,
+    groups,
+  };
 }
 
 export async function sendTyped(ui: Ui, target: Target, draft: Draft, isMarkdown: boolean): Promise<void> {
@@ -39,17 +44,22 @@ export async function sendTyped(ui: Ui, target: Target, draft: Draft, isMarkdown
     ([own]) => own,
   );
   waiting.set(room, prepared);
-  const text = await prepared;
+  const { text, groups } = await prepared;
   unsubscribe();
   if (wait.isInterrupted) {
     return;
   }
   const isFormatted = isMarkdown && hasFormatting(text);
-  const resolved = resolveMentions(proseOf(text, isFormatted ? "typed" : undefined), audienceOf(ui, target));
+  const resolved = resolveMentions(proseOf(text, isFormatted ? "typed" : undefined), audienceOf(ui, target, groups));
   const { mentions } = resolved;
   showUnreached(ui, target, resolved);
   const source = thread === undefined ? room : room.thread(thread);
-  await source.send({ ...draft, text, ...(mentions && { mentions }), ...(isFormatted && { attributes: TYPED }) });
+  await source.send({
+    ...draft,
+    text,
+    ...(mentions && { mentions }),
+    ...attributesOf(isFormatted, groups, draft.attributes),
+  });
 }
 
 /** Whether the editor takes Markdown. A plain message whose signs would turn into formatting stays plain. */
@@ -63,13 +73,19 @@ export function editsMarkdown(ui: Ui, message: StoredMessage): boolean {
 export async function editTyped(ui: Ui, room: Room, message: StoredMessage, typed: string): Promise<void> {
   const target = { room, thread: message.thread };
   const isMarkdown = editsMarkdown(ui, message);
-  const text = await prepare(ui, room, typed, isMarkdown);
+  const { text, groups } = await prepare(ui, room, typed, isMarkdown);
   const dialect = dialectOf(message);
   const getsFormat = isMarkdown && !dialect && hasFormatting(text);
   const before = { text: proseOf(message.text ?? "", dialect), mentions: message.mentions };
-  const resolved = resolveEdit(proseOf(text, getsFormat ? "typed" : dialect), before, audienceOf(ui, target));
-  await room.edit(message.seq, { text, mentions: resolved.mentions, attributes: getsFormat ? TYPED : undefined });
+  const resolved = resolveEdit(proseOf(text, getsFormat ? "typed" : dialect), before, audienceOf(ui, target, groups));
+  await room.edit(message.seq, { text, mentions: resolved.mentions, ...attributesOf(getsFormat, groups) });
   showUnreached(ui, target, resolved);
+}
+
+/** `mention_groups` lets readers mark the names that `mentions` does not have. */
+function attributesOf(isFormatted: boolean, groups?: Groups, others?: Draft["attributes"]) {
+  const added = { ...(isFormatted && TYPED), ...(groups?.size ? { mention_groups: [...groups.keys()] } : {}) };
+  return Object.keys(added).length > 0 && { attributes: { ...others, ...added } };
 }
 
 function showUnreached({ state }: Ui, target: Target, { unknown, problem }: Resolved): void {
@@ -77,12 +93,14 @@ function showUnreached({ state }: Ui, target: Target, { unknown, problem }: Reso
 }
 
 /** Loads what the text needs, and returns it with emoji for its codes. It never rejects. */
-async function prepare({ chat }: Ui, room: Room, text: string, isMarkdown: boolean): Promise<string> {
-  const [codes] = await Promise.all([
+async function prepare({ chat }: Ui, room: Room, text: string, isMarkdown: boolean) {
+  const [codes, groups] = await Promise.all([
     isMarkdown && hasCodes(text) ? inTime(loadCodes()) : undefined,
-    /[@＠]/u.test(text) && chat.status === "online" ? inTime(room.loadAllMembers()) : undefined,
+    /[@＠]/u.test(text) && chat.status === "online"
+      ? inTime(groupsIn(chat, room, proseOf(text, isMarkdown && hasFormatting(text) ? "typed" : undefined)))
+      : undefined,
   ]);
-  return codes ? replaceCodes(text, codes) : text;
+  return { text: codes ? replaceCodes(text, codes) : text, groups };
 }
 
 /** The waiting text is neither a draft nor in the outbox, so the browser asks before it closes the page. */

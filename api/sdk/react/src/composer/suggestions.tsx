@@ -2,6 +2,7 @@ import { type ReactNode, useEffect } from "react";
 import { type Ui, useUi } from "../context/ui.js";
 import { findCodes, loadCodes, partialCodeAt } from "../emoji/codes.js";
 import { endsInCode } from "../markdown/typed.js";
+import { HERE, groupNames } from "../mentions/groups.js";
 import { partialMentionAt } from "../messages/parse-text.js";
 import { type Member, useMembers } from "../rooms/members.js";
 import { UserAvatar, UserName } from "../ui/avatar.js";
@@ -32,6 +33,7 @@ export function useSuggestions(
   const mention = partialMentionAt(text, caret);
   const code = isMarkdown ? partialCodeAt(text, caret) : undefined;
   const { value: codes } = useLoaded(async () => code && loadCodes(), [code === undefined]);
+  const { value: groups = [] } = useLoaded(async () => mention && groupNames(chat), [mention === undefined]);
 
   const mayHaveMention = /[@＠]/u.test(text);
   useEffect(() => {
@@ -58,18 +60,22 @@ export function useSuggestions(
   }
   if (mention) {
     const { members: all, mayMentionAll } = audienceOf(ui, target);
-    const names = findNames(mention.typed, mayMentionAll ? [...all, EVERYBODY] : all, members, ui);
-    const options = names.map((name) => ({ text: `@${name}`, view: <Person name={name} /> }));
+    const several = [...(mayMentionAll ? [EVERYBODY] : []), ...(room.summary.kind === "direct" ? [] : groups)];
+    const names = findNames(mention.typed, [...new Set([...all, ...several])], members, ui);
+    const options = names.map((name) => ({
+      text: `@${name}`,
+      view: <Person name={name} isGroup={several.includes(name)} />,
+    }));
     return { start: mention.start, label: t.peopleHere, options };
   }
   return undefined;
 }
 
-function Person({ name }: { name: string }): ReactNode {
+function Person({ name, isGroup }: { name: string; isGroup: boolean }): ReactNode {
   const { t } = useUi();
-  return name === EVERYBODY ? (
+  return isGroup ? (
     <span className="qr-name">
-      @{EVERYBODY} <small>{t.everyoneHere}</small>
+      @{name} <small>{name === EVERYBODY ? t.everyoneHere : name === HERE ? t.everyoneOnline : t.userGroup}</small>
     </span>
   ) : (
     <>

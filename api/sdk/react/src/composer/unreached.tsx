@@ -25,7 +25,7 @@ export function UnreachedNote({ room, thread, onClose }: Target & { onClose: () 
   const problems = {
     everybody: thread === undefined ? t.mayNotMentionAll : t.noMentionOfAllInThread,
     tooMany: t.tooManyMentions(MENTIONS_MAX),
-    edit: t.mentionInEdit,
+    nobody: t.groupReachedNobody,
   };
   return (
     <div className="qr-unreached">

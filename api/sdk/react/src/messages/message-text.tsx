@@ -22,7 +22,8 @@ export interface MessageTextProps {
 /** The text of a message. It is plain unless the message has the attribute `format: "markdown"` or `matrix_html`. */
 export function MessageText({ message }: MessageTextProps): ReactNode {
   const { chat, t, fullTimeOf } = useUi();
-  const { text = "", mentions, streaming = false } = message;
+  const { text = "", streaming = false } = message;
+  const mentions = useMemo(() => markedNames(message), [message.mentions, message.attributes]);
   const [size, setSize] = useState<"folded" | "streamed" | "all">(streaming ? "streamed" : "folded");
   const html = htmlOf(message);
   const extent = useMemo(() => (html ? extentOf(html) : text), [html, text]);
@@ -78,4 +79,12 @@ export function MessageText({ message }: MessageTextProps): ReactNode {
       )}
     </>
   );
+}
+
+/** Returns the mentions together with the groups from which they came. Any sender can set that attribute. */
+function markedNames({ mentions, attributes }: Message | RoomMessage) {
+  const groups = attributes?.mention_groups;
+  return typeof mentions === "object" && Array.isArray(groups)
+    ? [...new Set([...mentions, ...groups.slice(0, 10).filter((name) => typeof name === "string")])]
+    : mentions;
 }

@@ -76,6 +76,12 @@ export class Receipts {
     void this.flush();
   }
 
+  /** Sends the position even if it has not advanced, which clears the mentions by edits. */
+  markReadAgain(seq: number): void {
+    this.#confirmedRead = 0;
+    this.markRead(seq);
+  }
+
   end(): void {
     this.#localRead = this.#confirmedRead;
   }

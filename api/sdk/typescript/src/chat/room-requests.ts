@@ -88,6 +88,11 @@ export class RoomRequests extends Store {
     await this.#quorate.put("/v1/rooms/{room}/settings", { path: { room: this.name }, body: { muted } });
   }
 
+  /** Sets which messages notify the user. `nothing` mutes the room. Without a level, the user's general one applies. */
+  async setLevel(level?: "all" | "mentions" | "nothing"): Promise<void> {
+    await this.#quorate.put("/v1/rooms/{room}/notifications", { path: { room: this.name }, body: { level } });
+  }
+
   /** Changes the room. `join` and `retention` are for owners, the rest also for moderators. */
   async update(change: RoomChange): Promise<void> {
     await this.#quorate.patch("/v1/rooms/{room}", { path: { room: this.name }, body: change });

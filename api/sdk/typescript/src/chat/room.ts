@@ -126,9 +126,9 @@ export class Room extends RoomRequests {
     return this.#summary.unread;
   }
 
-  /** How many unread messages mention the user, counted up to 100. */
+  /** How many unread messages mention the user, counted up to 100. A mention that an edit adds is unread too. */
   get mentions(): number {
-    return this.#summary.mentions;
+    return Math.min(this.#summary.mentions + (this.#summary.edit_mentions ?? 0), 100);
   }
 
   /** How many replies the user has not read in the threads that they follow. */
@@ -266,6 +266,10 @@ export class Room extends RoomRequests {
 
   /** Marks the messages up to `seq` as read, by default all. Sends no request if they are already marked. */
   markRead(seq = this.#summary.last_seq): void {
+    if (this.#summary.edit_mentions && seq >= this.#summary.read) {
+      this.#setSummary({ ...this.#summary, edit_mentions: undefined });
+      this.#receipts.markReadAgain(seq);
+    }
     const summary = this.#summary;
     if (seq <= summary.read) {
       return;

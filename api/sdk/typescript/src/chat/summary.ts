@@ -40,10 +40,12 @@ export function withRead(summary: Summary, event: EventOf<"read">["data"]): Summ
   return last_seq < summary.last_seq ? summary : { ...summary, read, unread, mentions, last_seq, muted };
 }
 
-/** Applies only the counts of threads from a `read` event. They do not depend on how far the user has read the room. */
+/** Applies those parts of a `read` event that do not depend on how far the user has read the room. */
 export function withThreadCounts(summary: Summary, event: EventOf<"read">["data"]): Summary {
-  const { thread_unread, thread_mentions, last_seq } = event;
-  return last_seq < summary.last_seq ? summary : { ...summary, thread_unread, thread_mentions };
+  const { thread_unread, thread_mentions, edit_mentions, level, last_seq } = event;
+  const isSame = edit_mentions === summary.edit_mentions && level === summary.level;
+  const base = isSame ? summary : { ...summary, edit_mentions, level };
+  return last_seq < summary.last_seq ? base : { ...base, thread_unread, thread_mentions };
 }
 
 /**

@@ -4,6 +4,7 @@ import { type ExportOptions, exportUser } from "./export.js";
 import { Files } from "./files.js";
 import { has } from "../util/has.js";
 import { Nodes } from "./nodes.js";
+import { MentionApi } from "./mentions/mentions.js";
 import { Notifications } from "./notifications.js";
 import { pathOf } from "./path.js";
 import { laterPosition } from "./position.js";
@@ -85,6 +86,7 @@ export class Quorate extends Store {
   readonly admin: Admin = new Admin(this);
   readonly files: Files = new Files(this);
   readonly notifications: Notifications = new Notifications(this);
+  readonly mentions: MentionApi = new MentionApi(this);
   readonly security: Security = new Security(this);
   /** @internal */
   readonly sessions: Sessions;
