@@ -44,7 +44,7 @@ fn confirmed(hash: TokenHash) -> at::MailAddress {
     }
 }
 
-pub(super) fn confirmed_by<V: View + ?Sized>(read: &Reader<'_, V>, hash: TokenHash) -> Result<Option<UserId>, Fatal> {
+pub(crate) fn confirmed_by<V: View + ?Sized>(read: &Reader<'_, V>, hash: TokenHash) -> Result<Option<UserId>, Fatal> {
     Ok(read.row(confirmed(hash))?.map(|row| row.0))
 }
 
