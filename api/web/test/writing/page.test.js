@@ -105,7 +105,7 @@ describe("writing in the page", LONG, async () => {
 
   test("an admin makes a group, and the composer completes it and @here", async (t) => {
     const [gil, hal] = await Promise.all(["gil", "hal", "ivy"].map((name) => fixture.newUser(t, name)));
-    await ROOTCALL.patch("/v1/users/{user}", { path: { user: "gil" }, body: { role: "admin" } });
+    await fixture.cluster.root.patch("/v1/users/{user}", { path: { user: "gil" }, body: { role: "admin" } });
     const room = await gil.create({ room: "groups", kind: "group", members: ["hal"] });
     const page = await fixture.open(t, gil, "#/admin/groups");
     await button(page, "New group").click();

@@ -196,6 +196,8 @@ class Quorate(_Facade[AsyncQuorate]):
     sign_in_with_jwt = _call(AsyncQuorate.sign_in_with_jwt)
     sign_out = _call(AsyncQuorate.sign_out)
     me = _call(AsyncQuorate.me)
+    mentions = _iterator(AsyncQuorate.mentions)
+    threads = _iterator(AsyncQuorate.threads)
     rooms = _iterator(AsyncQuorate.rooms)
     position = _call(AsyncQuorate.position)
     feed = _iterator(AsyncQuorate.feed)

@@ -64,7 +64,7 @@ pub(crate) fn added_rev<V: View + ?Sized>(
 }
 
 /// Returns the messages in which edits have mentioned the member since the member has read them.
-pub(crate) fn unseen<V: View + ?Sized>(
+pub(crate) fn unread<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
     member: &MemberRow,

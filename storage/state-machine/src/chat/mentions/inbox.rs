@@ -130,7 +130,7 @@ pub(crate) fn unread_seqs<V: View + ?Sized>(
 ) -> Result<BTreeSet<Seq>, Fatal> {
     let unread = Seq(ReadState::of(tail, member).read.0 + 1)..Seq(tail.last_seq.0 + 1);
     let mut seqs = BTreeSet::from_iter(newest(read, room, member, unread, MENTIONS_COUNTED_MAX)?);
-    seqs.extend(edited::unseen(read, room, member)?);
+    seqs.extend(edited::unread(read, room, member)?);
     if tail.has_threads.0 {
         let (user, seq) = (member.user, Seq(0));
         let [from, to] = [Seq(0), Seq(u64::MAX)].map(|thread| at::ThreadMention {
