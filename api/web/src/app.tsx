@@ -65,7 +65,7 @@ export function App(): VNode {
   return (
     // The key makes everything render again when the language changes.
     <div key={language.value} class="page">
-      {(route.page === "setup" || route.page === "password") && (isSignedIn || !isResuming) ? (
+      {"link" in route && (isSignedIn || !isResuming) ? (
         <Setup {...route} />
       ) : isSignedIn ? (
         <Main route={route} />

@@ -19,6 +19,7 @@ const en = {
   // Sign in
   welcome: "Chat that stays up when a server goes down.",
   userName: "User name",
+  nameOrAddress: "User name or e-mail",
   password: "Password",
   signIn: "Sign in",
   signUp: "Create account",
@@ -51,6 +52,7 @@ const en = {
   chooseRoom: "Choose a room, or find a new one.",
 
   // Creating a room
+  invitePeople: "Invite people",
   inviteSeveral: "Invite people (user names, separated by spaces)",
   create: "Create",
 
@@ -140,6 +142,7 @@ const zh: Texts = {
 
   welcome: "服务器宕机，聊天不断。",
   userName: "用户名",
+  nameOrAddress: "用户名或电子邮件",
   password: "密码",
   signIn: "登录",
   signUp: "注册",
@@ -170,6 +173,7 @@ const zh: Texts = {
   noSuchRoom: (room) => `没有找到聊天室${room}，或者你无权查看。`,
   chooseRoom: "请选择一个聊天室，或查找新的聊天室。",
 
+  invitePeople: "邀请新成员",
   inviteSeveral: "邀请成员（用户名，以空格分隔）",
   create: "创建",
 

@@ -14,6 +14,13 @@ export type {
 } from "./client/admin.js";
 export { type UserStatus, topicOf, userStatusOf } from "./attributes.js";
 export { type Bookmark, Bookmarks } from "./bookmarks.js";
+export {
+  type InviteLinkList,
+  InviteLinks,
+  type InvitePolicy,
+  type InvitePreview,
+  type NewInviteLink,
+} from "./invite-links.js";
 export type { CallOptions } from "./client/calls.js";
 export { Chat, type ChatOptions, type ChatStatus } from "./chat/chat.js";
 export type { RoomFilter } from "./chat/rooms/filter.js";

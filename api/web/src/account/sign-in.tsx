@@ -111,7 +111,7 @@ export function SignIn({ notice }: { notice: string }): VNode {
         ) : (
           <>
             <label>
-              {t.userName}
+              {isNew ? t.userName : t.nameOrAddress}
               <input name="user" required autoFocus autocomplete="username" autocapitalize="none" spellcheck={false} />
             </label>
             <label>

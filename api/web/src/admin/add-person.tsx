@@ -1,9 +1,10 @@
 import { QuorateError } from "@quorate/client";
-import { Dialog, PrivateMark, fieldValue } from "@quorate/react/internal";
+import { Dialog, fieldValue } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { mistakeInName, userNameOf } from "../account/user-name.js";
 import { chat, close, errorText, open, titleOf } from "../chat.js";
+import { RoomChoice } from "../invites/room-choice.js";
 import { PasswordLink } from "./password-link.js";
 import { t } from "./texts.js";
 
@@ -11,16 +12,13 @@ import { t } from "./texts.js";
 export function AddPerson({ onChange }: { onChange: () => void }): VNode {
   const [problem, setProblem] = useState("");
   const [isBusy, setIsBusy] = useState(false);
-  const rooms = chat.rooms
-    .filter(({ summary }) => summary.kind !== "direct")
-    .sort((one, other) => titleOf(one).localeCompare(titleOf(other)));
+  const [chosen, setChosen] = useState<string[]>([]);
 
   const add = async (user: string, form: HTMLFormElement) => {
     const optional = (name: string) => fieldValue(form, name).trim() || undefined;
-    const chosen = new FormData(form).getAll("room");
     await chat.quorate.post("/v1/users", { body: { user, display_name: optional("name"), email: optional("email") } });
     const failed: string[] = [];
-    for (const room of rooms.filter(({ name }) => chosen.includes(name))) {
+    for (const room of chat.rooms.filter(({ name }) => chosen.includes(name))) {
       await room.setRole(user, "member").catch(() => failed.push(titleOf(room)));
     }
     open(<PasswordLink person={{ user }} warning={failed.length > 0 ? t.notAddedTo(failed.join(", ")) : undefined} />);
@@ -71,20 +69,7 @@ export function AddPerson({ onChange }: { onChange: () => void }): VNode {
           {t.optional(t.email)}
           <input name="email" type="email" maxLength={254} autocomplete="off" />
         </label>
-        {rooms.length > 0 && (
-          <fieldset class="admin-rooms">
-            <legend>{t.optional(t.rooms)}</legend>
-            {rooms.map((room) => (
-              <label key={room.name} class="admin-option">
-                <input type="checkbox" name="room" value={room.name} />
-                <span>
-                  <PrivateMark room={room} />
-                  {titleOf(room)}
-                </span>
-              </label>
-            ))}
-          </fieldset>
-        )}
+        <RoomChoice label={t.optional(t.rooms)} chosen={chosen} onChange={setChosen} />
         <p class="qr-problem" role="alert">
           {problem}
         </p>

@@ -4,6 +4,7 @@ import type { ComponentChildren, TargetedEvent, VNode } from "preact";
 import { useState } from "preact/hooks";
 import { failureText } from "../account/methods.js";
 import { chat, open, showNotice } from "../chat.js";
+import { NewPeoplePolicy } from "../invites/policy.js";
 import { ActionDialog } from "./action-dialog.js";
 import { useList } from "./load.js";
 import { policyTexts as p, t } from "./texts.js";
@@ -47,6 +48,7 @@ export function PolicyView(): VNode {
     <div class="admin-column">
       <LoadStatus of={loaded} />
       {policy && <Presets current={policy.preset} onChange={loaded.reload} />}
+      <NewPeoplePolicy />
       {policy && <PolicyForm key={policy.rev} policy={policy} onChange={loaded.reload} />}
     </div>
   );

@@ -6,6 +6,7 @@ import { Find } from "./find.js";
 import { Invitations } from "./invitations.js";
 import { NewRoom } from "./new-room.js";
 import { InboxLink } from "../mentions/view.js";
+import { InviteButton } from "../invites/button.js";
 import { NewVersion } from "../offline/version.js";
 import { NotificationOffer } from "../push/offer.js";
 import { type Route, hrefOf } from "../routing/route.js";
@@ -77,6 +78,7 @@ export function Sidebar({ route }: { route: Route }): VNode {
           )}
         </div>
       )}
+      <InviteButton />
       <NotificationOffer />
       <NewVersion />
     </nav>

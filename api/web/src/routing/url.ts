@@ -13,6 +13,7 @@ export type Route =
   | { page: "setup"; link: string }
   /** A link that sets a password. Without `USER:TOKEN` in `link`, the form asks for both. */
   | { page: "password"; link: string }
+  | { page: "invite"; link: string }
   | { page: "admin"; section: AdminSection }
   | { page: "mentions" }
   | { page: "saved" }
@@ -26,6 +27,7 @@ export function hrefOf(route: Route): string {
       return "#/";
     case "setup":
     case "password":
+    case "invite":
       return `#${route.page}=${route.link}`;
     case "admin":
       return `#/admin/${route.section}`;
@@ -43,7 +45,7 @@ export function hrefOf(route: Route): string {
 }
 
 export function parseRoute(hash: string): Route {
-  for (const page of ["setup", "password"] as const) {
+  for (const page of ["setup", "password", "invite"] as const) {
     if (hash.startsWith(`#${page}`)) {
       return { page, link: hash.slice(`#${page}=`.length) };
     }

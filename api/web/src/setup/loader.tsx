@@ -7,7 +7,7 @@ import { ReloadButton } from "../offline/version.js";
 import { t } from "../texts.js";
 import type * as view from "./view.js";
 
-export function Setup({ page, link }: { page: "setup" | "password"; link: string }): VNode {
+export function Setup({ page, link }: { page: "setup" | "password" | "invite"; link: string }): VNode {
   const [loaded, setLoaded] = useState<typeof view | "failed">();
   useEffect(() => {
     import("./view.js").then(setLoaded, () => {
@@ -15,7 +15,7 @@ export function Setup({ page, link }: { page: "setup" | "password"; link: string
     });
   }, []);
   if (typeof loaded === "object") {
-    const View = page === "setup" ? loaded.SetupView : loaded.PasswordView;
+    const View = { setup: loaded.SetupView, password: loaded.PasswordView, invite: loaded.JoinView }[page];
     return <View key={link} link={link} />;
   }
   return (

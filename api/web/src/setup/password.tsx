@@ -11,7 +11,8 @@ import { t } from "../texts.js";
 import { Card, SignedIn } from "./card.js";
 import { isUnauthenticated } from "./first-admin.js";
 import { parseLink } from "./link.js";
-import { PASSWORD_CHARS_MIN, mistakeInPassword, reasonOf } from "./problems.js";
+import { NewPasswordField } from "./password-field.js";
+import { mistakeInPassword, reasonOf } from "./problems.js";
 import { setupTexts } from "./texts.js";
 
 /** Also removes the token from the tab's history, where "Back" would show it to the next person. */
@@ -24,7 +25,6 @@ export function PasswordView({ link }: { link: string }): VNode {
   const texts = setupTexts();
   const [step, setStep] = useState<"form" | "busy" | "saved">("form");
   const [problem, setProblem] = useState("");
-  const [showsPassword, setShowsPassword] = useState(false);
   /** Whether a request whose answer was lost may have used the token. */
   const mayBeUsed = useRef(false);
   const given = parseLink(link);
@@ -101,32 +101,7 @@ export function PasswordView({ link }: { link: string }): VNode {
           <input name="token" required autocomplete="off" autocapitalize="none" spellcheck={false} />
         </label>
       )}
-      <div>
-        <label>
-          {t.newPassword}
-          <input
-            name="password"
-            {...(showsPassword ? { type: "text" } : { type: "password" })}
-            required
-            maxLength={256}
-            autocomplete="new-password"
-            autocapitalize="none"
-            spellcheck={false}
-            aria-describedby="password-hint"
-          />
-        </label>
-        <small id="password-hint">{texts.passwordRule(PASSWORD_CHARS_MIN)}</small>
-      </div>
-      <label>
-        <input
-          type="checkbox"
-          checked={showsPassword}
-          onChange={() => {
-            setShowsPassword(!showsPassword);
-          }}
-        />{" "}
-        {texts.showPassword}
-      </label>
+      <NewPasswordField />
       <p class="qr-problem" role="alert">
         {problem}
       </p>

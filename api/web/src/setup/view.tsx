@@ -12,6 +12,7 @@ import { type Fields, FirstAdmin } from "./first-admin.js";
 import { PASSWORD_CHARS_MIN, mistakeInPassword, reasonOf } from "./problems.js";
 import { setupTexts } from "./texts.js";
 
+export { JoinView } from "../invites/join.js";
 export { PasswordView } from "./password.js";
 
 /** It is kept outside the components, because a change of the language replaces them. */

@@ -71,6 +71,7 @@ const WITHOUT_KEY: readonly string[] = [
  * returned, or leave one that nobody has.
  */
 const NEVER_REPEATED: readonly string[] = [
+  "/v1/invite-links",
   "/v1/me/passkeys/finish",
   "/v1/me/recovery-codes",
   "/v1/me/totp",

@@ -1,0 +1,29 @@
+// The only file of this folder that is part of the first view.
+
+import { Icon, useLoaded } from "@quorate/react/internal";
+import type { VNode } from "preact";
+import { chat, open, showNotice } from "../chat.js";
+import { offlineTexts } from "../offline/texts.js";
+import { t } from "../texts.js";
+
+function openDialog(): void {
+  import("./dialog.js").then(
+    ({ InviteDialog }) => {
+      open(<InviteDialog />);
+    },
+    () => {
+      showNotice(offlineTexts().loadFailed);
+    },
+  );
+}
+
+/** Shown only to those who may invite. */
+export function InviteButton(): VNode | null {
+  const { value } = useLoaded(() => chat.quorate.get("/v1/invite-links"), [chat.me?.id, chat.me?.role]);
+  return value?.roles.length ? (
+    <button class="invite-people" type="button" onClick={openDialog}>
+      <Icon name="people" />
+      {t.invitePeople}
+    </button>
+  ) : null;
+}
