@@ -155,6 +155,13 @@ def test_concurrent_sends_with_asyncio():
     assert asyncio.run(main()) == list(range(20))
 
 
+def test_an_invite_link_is_listed_until_it_is_revoked(root):
+    link = root.create_invite_link({"uses_max": 2})
+    assert root.invite_links()["links"][0]["id"] == link["id"]
+    root.revoke_invite_link(link["id"])
+    assert root.invite_links()["links"] == []
+
+
 @pytest.mark.parametrize("name", ["Quorate", "Room", "Files", "Records", "Group"])
 def test_both_interfaces_have_the_same_methods(name):
     def methods(kind):

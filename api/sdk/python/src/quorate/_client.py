@@ -126,6 +126,19 @@ class AsyncQuorate:
     async def me(self) -> models.Me:
         return cast(models.Me, await self._api.call("GET", "/v1/me"))
 
+    async def create_invite_link(self, link: models.NewInviteLink) -> models.CreatedInviteLink:
+        """Makes a link with which people sign up. The chat page takes its token as `/#invite=TOKEN`."""
+        return cast(models.CreatedInviteLink, await self._api.call("POST", "/v1/invite-links", link))
+
+    async def mail_invite_link(self, mail: models.InviteMail) -> None:
+        await self._api.call("POST", "/v1/invite-links/mail", mail)
+
+    async def invite_links(self) -> models.InviteLinkList:
+        return cast(models.InviteLinkList, await self._api.call("GET", "/v1/invite-links"))
+
+    async def revoke_invite_link(self, link: int) -> None:
+        await self._api.call("DELETE", f"/v1/invite-links/{link}")
+
     def room(self, name: str) -> AsyncRoom:
         """Returns the room with this name, without a request."""
         return AsyncRoom(self._api, name)
