@@ -21,6 +21,7 @@ from ._transport import Request, Transport
 PAGE_SIZE = 500
 # These writes create a secret and ignore idempotency keys. A second attempt could leave a secret that nobody has.
 NEVER_REPEATED = (
+    "POST /v1/invite-links",
     "POST /v1/me/passkeys/finish",
     "POST /v1/me/recovery-codes",
     "PUT /v1/me/totp",
