@@ -444,6 +444,19 @@ tests:
               summary: 'a is missing files and cannot fetch them'
               runbook: 'OPERATIONS.md#files-are-missing'
 
+  - name: a mail keeps waiting
+    interval: 1m
+    input_series:
+      - {series: 'quorate_mail_waiting_seconds{job="quorate", instance="a"}', values: '0+60x30'}
+    alert_rule_test:
+      - alertname: QuorateMailStuck
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: quorate, instance: a, severity: warning}
+            exp_annotations:
+              summary: 'a cannot send e-mail'
+              runbook: 'OPERATIONS.md#alarms'
+
   - name: an app for phones keeps failing at one node, and recovers at another
     interval: 1m
     input_series:

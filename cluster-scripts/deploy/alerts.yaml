@@ -293,6 +293,13 @@ groups:
           summary: 'The setting {{ $labels.name }} differs between the nodes'
           runbook: 'OPERATIONS.md#alarms'
 
+      - alert: QuorateMailStuck
+        expr: quorate_mail_waiting_seconds > 600
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot send e-mail'
+          runbook: 'OPERATIONS.md#alarms'
+
       - alert: QuoratePushAppFails
         expr: quorate_push_apps_failing > 0
         for: 10m

@@ -38,6 +38,7 @@ export type {
   PushMessage,
   WebPush,
 } from "./client/notifications.js";
+export type { MailApi, OwnEmail } from "./client/mail/mail.js";
 export type { MentionApi, MentionLookup, MentionPage, MentionQuery, UserGroup } from "./client/mentions/mentions.js";
 export { type SignInIssuer, type Ticket, leaveForIssuer, takeTicket } from "./client/oidc.js";
 export { Quorate, type QuorateOptions } from "./client/quorate.js";

@@ -139,6 +139,17 @@ class AsyncQuorate:
     async def revoke_invite_link(self, link: int) -> None:
         await self._api.call("DELETE", f"/v1/invite-links/{link}")
 
+    async def change_email(self, email: str) -> None:
+        """Mails a token for `confirm_email`. The present address stays until then."""
+        await self._api.call("PUT", "/v1/me/email", {"email": email})
+
+    async def confirm_email(self, token: str) -> None:
+        await self._api.call("POST", "/v1/me/email/confirm", {"token": token})
+
+    async def request_password_reset(self, email: str) -> None:
+        """Mails a link that sets a password, if an account has confirmed the address. Needs no sign-in."""
+        await self._api.call("POST", "/v1/mail/password-resets", {"email": email})
+
     def room(self, name: str) -> AsyncRoom:
         """Returns the room with this name, without a request."""
         return AsyncRoom(self._api, name)

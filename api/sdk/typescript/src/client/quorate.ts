@@ -4,6 +4,7 @@ import { type ExportOptions, exportUser } from "./export.js";
 import { Files } from "./files.js";
 import { has } from "../util/has.js";
 import { Nodes } from "./nodes.js";
+import { MailApi } from "./mail/mail.js";
 import { MentionApi } from "./mentions/mentions.js";
 import { Notifications } from "./notifications.js";
 import { pathOf } from "./path.js";
@@ -88,6 +89,7 @@ export class Quorate extends Store {
   readonly files: Files = new Files(this);
   readonly notifications: Notifications = new Notifications(this);
   readonly mentions: MentionApi = new MentionApi(this);
+  readonly mail: MailApi = new MailApi(this);
   readonly security: Security = new Security(this);
   /** @internal */
   readonly sessions: Sessions;
