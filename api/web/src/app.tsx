@@ -8,6 +8,7 @@ import { InboxView } from "./mentions/view.js";
 import { Waiting } from "./offline/waiting.js";
 import { type Route, navigate, useRoute } from "./routing/route.js";
 import { RoomView } from "./rooms/room-view.js";
+import { ScheduledView } from "./saved/scheduled.js";
 import { SavedView } from "./saved/view.js";
 import { SearchView } from "./search/view.js";
 import { Setup } from "./setup/loader.js";
@@ -112,6 +113,7 @@ function Main({ route }: { route: Route }): VNode {
       {route.page === "room" && <RoomView name={route.room} side={route.side} at={route.at} />}
       {route.page === "search" && <SearchView query={route.query ?? {}} />}
       {route.page === "mentions" && <InboxView />}
+      {route.page === "scheduled" && <ScheduledView />}
       {route.page === "saved" && <SavedView />}
       {route.page === "admin" && <Administration section={route.section} />}
       {route.page === "home" && (

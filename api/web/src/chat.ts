@@ -44,7 +44,7 @@ export const ui = createUi(
     },
   },
   {},
-  { markdown: true, bookmarks: true },
+  { markdown: true, bookmarks: true, scheduling: true, unreadMarks: true },
 );
 export const {
   canModerate,

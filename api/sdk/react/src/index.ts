@@ -34,5 +34,6 @@ export { type Member, useMembers } from "./rooms/members.js";
 export { RoomLink, type RoomLinkProps } from "./rooms/room-link.js";
 export { RoomList, type RoomListProps } from "./rooms/room-list.js";
 export { RoomPreview, type RoomPreviewProps } from "./rooms/room-preview.js";
+export { ScheduledList } from "./scheduled/list.js";
 export type { AppTexts as Texts } from "./texts/en.js";
 export { Avatar, type AvatarProps } from "./ui/avatar.js";

@@ -20,6 +20,7 @@ export { openRoom } from "./rooms/open.js";
 export { PrivateMark } from "./rooms/room-link.js";
 export { RoomSections } from "./rooms/room-sections.js";
 export { SidePanel } from "./rooms/side-panel.js";
+export { useScheduled } from "./scheduled/list.js";
 export { en } from "./texts/en.js";
 export { zh } from "./texts/zh.js";
 export { BotMark, Presence, RoomAvatar, SenderName, UserAvatar, UserName } from "./ui/avatar.js";

@@ -1,6 +1,7 @@
 import type { Chat } from "./chat/chat.js";
-import { type UserApi, userApi } from "./client/user-api.js";
-import { hasCode, isRefusal } from "./error.js";
+import { userApi } from "./client/user-api.js";
+import { isRefusal } from "./error.js";
+import { updateList } from "./private-data.js";
 import type { Message } from "./types.js";
 import { limitConcurrency } from "./util/limit.js";
 import { Store } from "./util/store.js";
@@ -104,15 +105,10 @@ export class Bookmarks extends Store {
     }
   }
 
-  /** Reads the list before it writes, because another device may have changed it. */
   #update(change: (all: readonly Bookmark[]) => readonly Bookmark[]): Promise<readonly Bookmark[]> {
     const api = userApi(this.#chat.quorate);
     return this.#inTurn(async () => {
-      const before = await read(api);
-      const value = change(before);
-      if (value !== before) {
-        await api.put("/v1/me/data/{name}", { path: { name: NAME }, body: { value } });
-      }
+      const value = await updateList(api, NAME, isBookmark, change);
       if (api.isCurrent() && this.#chat.me) {
         this.#set(value);
       }
@@ -130,16 +126,7 @@ function isSame(one: Bookmark, other: Bookmark): boolean {
   return one.room === other.room && one.seq === other.seq && one.sent_at === other.sent_at;
 }
 
-/** Any app of the user can write the value, so its form is checked. */
-async function read(api: UserApi): Promise<readonly Bookmark[]> {
-  try {
-    const { value } = await api.get("/v1/me/data/{name}", { path: { name: NAME } });
-    const entries = (Array.isArray(value) ? value : []) as (Partial<Bookmark> | null)[];
-    return entries.filter((one): one is Bookmark => typeof one?.room === "string" && Number.isInteger(one.seq));
-  } catch (error) {
-    if (hasCode(error, "not_found")) {
-      return [];
-    }
-    throw error;
-  }
+function isBookmark(item: unknown): item is Bookmark {
+  const one = item as Partial<Bookmark> | null;
+  return typeof one?.room === "string" && Number.isInteger(one.seq);
 }

@@ -25,6 +25,7 @@ export type RoomChange = Schemas["RoomPatch"];
 export type RoomInfo = Schemas["Room"];
 export type RoomInvitation = Schemas["Invited"];
 export type RoomMember = Readonly<Pick<Schemas["Member"], "user" | "role">>;
+export type ScheduledMessage = Schemas["Scheduled"];
 export type Sent = Schemas["Sent"];
 export type Session = Schemas["Session"];
 export type Signal = Schemas["Signal"];

@@ -35,15 +35,15 @@ async function find(text: string, signal: AbortSignal): Promise<Found> {
       }
       throw error;
     });
-    rooms.push(...response.rooms.filter(({ room }) => !chat.room(room)));
+    rooms.push(...response.rooms.filter(({ room, archived }) => !chat.room(room) && (text !== "" || !archived)));
     cursor = response.next_cursor;
     if (cursor === undefined) {
       break;
     }
   }
-  // Nodes have no direct room of a user alone.
-  const others = (await people)?.filter(({ id }) => id !== chat.me?.id);
-  return { rooms: rooms.slice(0, FOUND_MAX), people: others ?? [] };
+  const isMe = ({ id }: User) => Number(id === chat.me?.id);
+  const meLast = (await people)?.toSorted((one, other) => isMe(one) - isMe(other));
+  return { rooms: rooms.slice(0, FOUND_MAX), people: meLast ?? [] };
 }
 
 interface Properties {
@@ -162,7 +162,7 @@ export function Find({ isOpen, setIsOpen }: Properties): VNode {
                   data-item
                   aria-label={t.writeTo(bot ? `${display_name} (${t.bot})` : display_name)}
                   onClick={() => {
-                    open(() => chat.direct(user));
+                    open(() => (id === chat.me?.id ? chat.notes() : chat.direct(user)));
                   }}
                 >
                   <UserAvatar user={id} fallback={display_name} />
@@ -170,7 +170,7 @@ export function Find({ isOpen, setIsOpen }: Properties): VNode {
                     {nameOf(id, display_name)}
                     <BotMark user={id} />
                   </span>
-                  <small>@{user}</small>
+                  <small>{id === chat.me?.id ? t.notes : `@${user}`}</small>
                 </button>
               ))}
             </section>
@@ -178,11 +178,11 @@ export function Find({ isOpen, setIsOpen }: Properties): VNode {
           {rooms.length > 0 && (
             <section aria-label={t.openRooms}>
               <h2>{t.openRooms}</h2>
-              {rooms.map(({ room, title = room, member_count }) => (
+              {rooms.map(({ room, title = room, member_count, archived }) => (
                 <div key={room} class="joinable">
                   <a class="found" href={hrefOf({ page: "room", room })} data-item onClick={close}>
                     <span class="qr-title">{title}</span>
-                    <small>{t.members(member_count)}</small>
+                    <small>{archived ? t.archived : t.members(member_count)}</small>
                   </a>
                   <button
                     type="button"

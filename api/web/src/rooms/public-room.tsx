@@ -35,7 +35,7 @@ export function PublicRoom({ info, at }: { info: RoomInfo; at: number | undefine
       <Topic of={info} />
       <RoomPreview room={room} at={at} />
       <footer>
-        <p>{mayJoin ? t.notInRoom(title) : t.needsInvitation}</p>
+        <p>{info.archived ? t.isArchived : mayJoin ? t.notInRoom(title) : t.needsInvitation}</p>
         {mayJoin && (
           <button class="qr-main" type="button" onClick={() => void runAction(() => chat.join(room))}>
             {t.join}

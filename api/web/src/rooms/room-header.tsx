@@ -100,6 +100,14 @@ function Items({ room, badge }: { room: Room; badge: VNode | false }): VNode {
     navigate(route);
   };
   const show = (side: Side) => goTo({ ...here, side });
+  const { archived, marked_unread } = room.summary;
+  const toggleArchive = () => {
+    if (archived) {
+      void runAction(() => room.archive(false));
+    } else {
+      ui.confirm(t.archiveQuestion, t.archive, () => room.archive());
+    }
+  };
   const leave = () => {
     ui.confirm(t.leaveQuestion(titleOf(room)), t.leave, () => room.leave().catch(explainLastOwner));
   };
@@ -131,6 +139,12 @@ function Items({ room, badge }: { room: Room; badge: VNode | false }): VNode {
           {t.notifications}
         </MenuItem>
         <MenuItem onSelect={() => void runAction(() => room.mute(!muted))}>{muted ? t.unmute : t.mute}</MenuItem>
+        {marked_unread !== undefined && (
+          <MenuItem onSelect={() => void runAction(() => room.unmarkUnread())}>{t.unmarkUnread}</MenuItem>
+        )}
+        {room.role === "owner" && kind !== "direct" && (
+          <MenuItem onSelect={toggleArchive}>{archived ? t.unarchive : t.archive}</MenuItem>
+        )}
         {room.peer !== undefined && <BlockItem user={room.peer} />}
         <MenuItem isDanger onSelect={leave}>
           {t.leave}

@@ -12,6 +12,7 @@ import { NotificationOffer } from "../push/offer.js";
 import { type Route, hrefOf } from "../routing/route.js";
 import { StatusLine } from "../account/profile.js";
 import { Help, Settings } from "../account/settings.js";
+import { ScheduledLink } from "../saved/scheduled.js";
 import { t } from "../texts.js";
 
 const openSettings = () => {
@@ -79,6 +80,7 @@ export function Sidebar({ route }: { route: Route }): VNode {
         </div>
       )}
       <InviteButton />
+      <ScheduledLink />
       <NotificationOffer />
       <NewVersion />
     </nav>

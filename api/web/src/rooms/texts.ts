@@ -1,4 +1,10 @@
 export const en = {
+  archive: "Archive the room",
+  archiveQuestion: "Archive the room? Nobody can write in it until you unarchive it.",
+  unarchive: "Unarchive the room",
+  unmarkUnread: "Mark as read",
+  scheduled: "Scheduled messages",
+  scheduledFailed: "A scheduled message was not sent",
   roomMenu: "Menu of the room",
   roomMenuWithReports: (count: string) => `Menu of the room: ${count === "1" ? "1 report" : `${count} reports`}`,
   topic: "Topic",
@@ -72,6 +78,12 @@ export const en = {
 };
 
 export const zh: typeof en = {
+  archive: "归档聊天室",
+  archiveQuestion: "归档聊天室？取消归档前无人可以发言。",
+  unarchive: "取消归档",
+  unmarkUnread: "标为已读",
+  scheduled: "定时消息",
+  scheduledFailed: "有定时消息未发送",
   roomMenu: "聊天室菜单",
   roomMenuWithReports: (count) => `聊天室菜单：${count} 条举报`,
   topic: "主题",

@@ -17,6 +17,7 @@ export type Route =
   | { page: "admin"; section: AdminSection }
   | { page: "mentions" }
   | { page: "saved" }
+  | { page: "scheduled" }
   | { page: "search"; query?: Record<string, string> }
   /** `at` is the seq of a message to scroll to: in the thread if `side` is a thread, otherwise in the conversation. */
   | { page: "room"; room: string; side?: Side | undefined; at?: number | undefined };
@@ -35,6 +36,8 @@ export function hrefOf(route: Route): string {
       return "#/mentions";
     case "saved":
       return "#/saved";
+    case "scheduled":
+      return "#/scheduled";
     case "search":
       return `#/search${queryOf(route.query ?? {})}`;
     case "room": {
@@ -59,7 +62,7 @@ export function parseRoute(hash: string): Route {
   if (page === "admin") {
     return { page, section: ADMIN_SECTIONS.find((section) => section === name) ?? "people" };
   }
-  if (page === "saved" || page === "mentions") {
+  if (page === "saved" || page === "scheduled" || page === "mentions") {
     return { page };
   }
   if (page === "search") {

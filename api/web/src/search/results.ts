@@ -1,7 +1,6 @@
 import { QuorateError, type SearchOptions, type SearchPage, type SearchResult } from "@quorate/client";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { chat, errorText } from "../chat.js";
-import { type PublicResults, searchPublicRooms } from "./public-rooms.js";
 
 /** The search starts once the user has stopped typing for this long. */
 const PAUSE_MS = 250;
@@ -12,8 +11,6 @@ export type SearchQuery = Partial<Record<"q" | "room" | "sender" | "from" | "to"
 
 interface State {
   readonly found?: SearchPage;
-  /** The results in public rooms that the user has not joined. */
-  readonly elsewhere?: PublicResults;
   readonly isLoading?: boolean;
   readonly problem?: string;
 }
@@ -46,17 +43,20 @@ export function useResults(query: SearchQuery): State & { load: (before?: Search
         setState((old) => ({ ...old, ...part }));
       }
     };
-    const options = { ...filters, signal };
-    const elsewhere = before && state.elsewhere;
-    const search = async () => {
-      const page = await chat.search(words, { ...options, cursor: before?.next_cursor });
-      update({ found: before ? appendPage(before, page) : page });
-      if (query.room === undefined && !elsewhere) {
-        update({ elsewhere: await searchPublicRooms(chat, words, options) });
-      }
-    };
-    setState({ found: before, elsewhere, isLoading: true });
-    search()
+    const search = (withPublic: boolean) =>
+      chat.search(words, { ...filters, signal, withPublic, cursor: before?.next_cursor });
+    setState({ found: before, isLoading: true });
+    search(true)
+      .catch((error: unknown) => {
+        // During an upgrade, a node of an earlier release does not know the parameter.
+        if (error instanceof QuorateError && error.code === "bad_request") {
+          return search(false);
+        }
+        throw error;
+      })
+      .then((page) => {
+        update({ found: before ? appendPage(before, page) : page });
+      })
       .catch((error: unknown) => {
         // A partly typed sender name gives `not_found`. Show that as no results.
         const isUnknown = error instanceof QuorateError && error.code === "not_found";

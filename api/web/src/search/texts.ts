@@ -16,10 +16,6 @@ export const en = {
   newestFirst: "Newest first",
   results: "Results",
   resultCount: (count: number) => (count === 1 ? "1 message is shown." : `${count} messages are shown.`),
-  notJoined: (room: string) => `In ${room}, which you have not joined`,
-  allResultsIn: (room: string) => `All results in ${room}`,
-  someRoomsSearched: (count: number) =>
-    `Of the public rooms that you have not joined, only the ${count} largest were searched. Choose another in the filters.`,
   narrowSearch: "There are more. Add words or filters to find them.",
   incomplete: "The server could not search everything yet, so some messages may be missing.",
 };
@@ -42,9 +38,6 @@ export const zh: typeof en = {
   newestFirst: "最新",
   results: "搜索结果",
   resultCount: (count) => `已显示 ${count} 条消息。`,
-  notJoined: (room) => `${room}（尚未加入）`,
-  allResultsIn: (room) => `${room}中的全部结果`,
-  someRoomsSearched: (count) => `在你尚未加入的公开聊天室中，只搜索了最大的 ${count} 个。其他聊天室可在筛选中选择。`,
   narrowSearch: "还有更多结果，请增加关键词或筛选条件。",
   incomplete: "服务器暂时未能搜索全部消息，结果可能不完整。",
 };

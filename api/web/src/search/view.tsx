@@ -15,7 +15,6 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { chat, dayOf, fullTimeOf, summaryOf, timeOf, titleOf } from "../chat.js";
 import { hrefOf, replace } from "../routing/route.js";
 import { t } from "../texts.js";
-import { SEARCHED_MAX, otherPublicRooms } from "./public-rooms.js";
 import { type SearchQuery, keyOf, useResults } from "./results.js";
 
 /** The maximum number of results shown. After that, the user is asked to narrow the search. */
@@ -25,13 +24,13 @@ const SHOWN_MAX = 500;
 export function SearchView({ query }: { query: SearchQuery }): VNode {
   const words = useRef<HTMLInputElement>(null);
   const list = useRef<HTMLDivElement>(null);
-  const { found, elsewhere, isLoading = false, problem, load } = useResults(query);
+  const { found, isLoading = false, problem, load } = useResults(query);
   const [hasFilters] = useState(!isTouchDevice() || Object.keys(query).some((name) => name !== "q"));
   const results = found?.results ?? [];
   const hasMore = found?.next_cursor !== undefined;
-  const otherPages = elsewhere?.pages.filter((page) => page.results.length > 0) ?? [];
-  const shownCount = otherPages.reduce((sum, page) => sum + page.results.length, results.length);
-  const { value: others = [] } = useLoaded(() => otherPublicRooms(chat));
+  // The policy may refuse this list. It only gives titles and choices.
+  const { value: open } = useLoaded(() => chat.quorate.get("/v1/rooms", { query: { public: "true", limit: 500 } }));
+  const others = open?.rooms.filter(({ kind }) => kind === "public") ?? [];
   const titles = new Map([
     ...others.map(({ room, title = room }) => [room, withoutOverrides(title)] as const),
     ...chat.rooms.map((room) => [room.name, titleOf(room)] as const),
@@ -51,14 +50,7 @@ export function SearchView({ query }: { query: SearchQuery }): VNode {
       replace({ page: "search", query: { ...query, [name]: currentTarget.value } });
     },
   });
-  const count = shownCount === 0 && !hasMore ? t.nothingFound : t.resultCount(shownCount);
-  const listOf = (label: string, all: readonly SearchResult[]) => (
-    <ol class="results" aria-label={label} onFocusIn={updateTabStop}>
-      {all.map((result, index) => (
-        <Result key={keyOf(result)} result={result} roomTitle={roomTitle(result.room)} isTabStop={index === 0} />
-      ))}
-    </ol>
-  );
+  const count = results.length === 0 && !hasMore ? t.nothingFound : t.resultCount(results.length);
 
   return (
     <main class="search" aria-label={t.search}>
@@ -135,7 +127,7 @@ export function SearchView({ query }: { query: SearchQuery }): VNode {
             </label>
           </div>
         </details>
-        {[found, ...(elsewhere?.pages ?? [])].some((page) => page?.complete === false) && (
+        {found?.complete === false && (
           <p class="incomplete" role="alert">
             {t.incomplete}{" "}
             <button
@@ -149,7 +141,11 @@ export function SearchView({ query }: { query: SearchQuery }): VNode {
             </button>
           </p>
         )}
-        {listOf(t.results, results)}
+        <ol class="results" aria-label={t.results} onFocusIn={updateTabStop}>
+          {results.map((result, index) => (
+            <Result key={keyOf(result)} result={result} roomTitle={roomTitle(result.room)} isTabStop={index === 0} />
+          ))}
+        </ol>
         <p class="qr-hint">
           <span role="status">{problem ?? (isLoading ? t.searching : found ? count : t.searchHint)}</span>{" "}
           {hasMore && results.length >= SHOWN_MAX
@@ -166,16 +162,6 @@ export function SearchView({ query }: { query: SearchQuery }): VNode {
                 </button>
               )}
         </p>
-        {otherPages.map(({ room: { room }, results, next_cursor }) => (
-          <section key={room} class="elsewhere">
-            <h2>{t.notJoined(roomTitle(room))}</h2>
-            {listOf(roomTitle(room), results)}
-            {next_cursor !== undefined && (
-              <a href={hrefOf({ page: "search", query: { ...query, room } })}>{t.allResultsIn(roomTitle(room))}</a>
-            )}
-          </section>
-        ))}
-        {elsewhere?.hasMoreRooms && <p class="qr-hint">{t.someRoomsSearched(SEARCHED_MAX)}</p>}
       </div>
     </main>
   );

@@ -100,7 +100,7 @@ describe("a team's first day", LONG, () => {
     await lists("Favourites,art,bobbie,Rooms,zoo");
   });
 
-  test("the finder omits oneself and opens with Enter, and a failed invitation is told", async (t) => {
+  test("the finder lists oneself last and opens with Enter, and a failed invitation is told", async (t) => {
     const [cy] = [await fixture.newUser(t, "cy"), await fixture.newUser(t, "cyril")];
     const page = await fixture.open(t, cy, "");
     await page.getByRole("searchbox").fill("cy");

@@ -16,7 +16,7 @@ export function CallButtons({ room }: CallButtonsProps): ReactNode {
   const run = useCallAction();
   const hasLayer = useLayerCount().value > 0;
   useStore(room);
-  if (!hasLayer || !room.maySend) {
+  if (!hasLayer || !room.maySend || room.isNotes) {
     return null;
   }
   const start = (video: boolean) => () => {

@@ -37,7 +37,7 @@ export function Composer(props: ComposerProps): ReactNode {
   return room.maySend ? (
     <Form key={`${chat.me?.id}/${draftId}`} {...props} draftId={draftId} />
   ) : (
-    <p className="quorate qr-hint">{t.readOnly}</p>
+    <p className="quorate qr-hint">{room.summary.archived ? t.isArchived : t.readOnly}</p>
   );
 }
 
@@ -113,6 +113,18 @@ function Form({ room, thread, autoFocus = false, markdown, draftId }: ComposerPr
     }
   };
   attachments.send = submit;
+  const uploaded = attachments.value.flatMap(({ file }) => file ?? []);
+  const isEmpty = text.trim() === "" && attachments.value.length === 0;
+  const sendLater = async () => {
+    const { ScheduleDialog } = await import("../scheduled/views.js");
+    const clear = () => {
+      attachments.take();
+      dropQuote();
+      change("");
+    };
+    const draft = { text: text.trim(), files: uploaded, reply_to: quoted?.seq, thread };
+    ui.open(<ScheduleDialog room={room} draft={draft} isMarkdown={isMarkdown} onDone={clear} />);
+  };
   const editLast = () => {
     const own = source().messages.findLast(
       (message) =>
@@ -185,13 +197,15 @@ function Form({ room, thread, autoFocus = false, markdown, draftId }: ComposerPr
       <Attach attachments={attachments} field={field} />
       <EmojiButton label={t.insertEmoji} choose={insert} />
       <Voice draftId={draftId} />
-      <IconButton
-        icon="send"
-        className="qr-main"
-        type="submit"
-        label={t.send}
-        disabled={excess > 0 || (text.trim() === "" && attachments.value.length === 0)}
-      />
+      {ui.scheduling && !isEmpty && (
+        <IconButton
+          icon="clock"
+          label={t.sendLater}
+          disabled={excess > 0 || uploaded.length < attachments.value.length}
+          onClick={() => void runAction(sendLater)}
+        />
+      )}
+      <IconButton icon="send" className="qr-main" type="submit" label={t.send} disabled={excess > 0 || isEmpty} />
     </form>
   );
 }

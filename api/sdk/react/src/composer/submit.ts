@@ -28,7 +28,14 @@ export function audienceOf({ canModerate }: Ui, { room, thread }: Target, groups
   };
 }
 
-export async function sendTyped(ui: Ui, target: Target, draft: Draft, isMarkdown: boolean): Promise<void> {
+/** `deliver` gets the finished message in place of the room. */
+export async function sendTyped(
+  ui: Ui,
+  target: Target,
+  draft: Draft,
+  isMarkdown: boolean,
+  deliver?: (message: Draft) => Promise<unknown>,
+): Promise<void> {
   const { room, thread } = target;
   const writer = ui.chat.me?.id;
   const restore = ui.state.drafts.restorer(draftKey(writer, draftIdOf(room, thread)), draft.text ?? "");
@@ -54,12 +61,13 @@ export async function sendTyped(ui: Ui, target: Target, draft: Draft, isMarkdown
   const { mentions } = resolved;
   showUnreached(ui, target, resolved);
   const source = thread === undefined ? room : room.thread(thread);
-  await source.send({
+  const message = {
     ...draft,
     text,
     ...(mentions && { mentions }),
     ...attributesOf(isFormatted, groups, draft.attributes),
-  });
+  };
+  await (deliver ? deliver(message) : source.send(message));
 }
 
 /** Whether the editor takes Markdown. A plain message whose signs would turn into formatting stays plain. */

@@ -38,6 +38,10 @@ export interface QuorateProviderProps {
   markdown?: boolean;
   /** Whether the menu of a message offers to save it for a `BookmarkList`. Default false. */
   bookmarks?: boolean;
+  /** Whether the composer offers to send later. Also show a `ScheduledList`. Default false. */
+  scheduling?: boolean;
+  /** Whether the menu of a message offers to mark the room as unread. Default false. */
+  unreadMarks?: boolean;
   /** Where drafts are kept. With `localStorage` they outlive the tab. Default `sessionStorage`. */
   drafts?: Storage;
   /** Makes the names of senders buttons. It gets the user's id, for example to show a `ProfileCard`. */
@@ -53,6 +57,8 @@ export function QuorateProvider({
   components,
   markdown,
   bookmarks,
+  scheduling,
+  unreadMarks,
   drafts,
   onSelectPerson,
   children,
@@ -65,9 +71,9 @@ export function QuorateProvider({
         state,
         { language: tagOf(language), t: { ...(language.startsWith("zh") ? zh : en), ...texts } },
         components,
-        { markdown, bookmarks },
+        { markdown, bookmarks, scheduling, unreadMarks },
       ),
-    [state, language, texts, components, markdown, bookmarks],
+    [state, language, texts, components, markdown, bookmarks, scheduling, unreadMarks],
   );
   return (
     <UiContext.Provider value={ui}>

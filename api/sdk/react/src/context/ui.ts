@@ -35,7 +35,7 @@ export function createUi(
   state: UiState,
   locale: Locale,
   components: Components = {},
-  { markdown = false, bookmarks = false } = {},
+  { markdown = false, bookmarks = false, scheduling = false, unreadMarks = false } = {},
 ) {
   const { chat } = state;
 
@@ -74,6 +74,8 @@ export function createUi(
     components,
     markdown,
     bookmarks,
+    scheduling,
+    unreadMarks,
     get language() {
       return locale.language;
     },
@@ -87,7 +89,12 @@ export function createUi(
     fullNameOf,
 
     /** Returns the room's title. A direct room is named after the other user. */
-    titleOf: (room: Room) => (room.peer === undefined ? withoutOverrides(room.title) : nameOf(room.peer, room.peer)),
+    titleOf: (room: Room) =>
+      room.isNotes
+        ? locale.t.notes
+        : room.peer === undefined
+          ? withoutOverrides(room.title)
+          : nameOf(room.peer, room.peer),
 
     /** Whether the user may pin messages, invite, and change the room. */
     canModerate: (room: Room) => room.role !== "member",

@@ -33,19 +33,20 @@ export function MessageActions({ room, message }: MessageActionsProps): ReactNod
   };
   return (
     <div className="qr-actions" role="group" aria-label={t.actions}>
-      {QUICK.map((key) => (
-        <button
-          key={key}
-          className="qr-plain qr-emoji"
-          type="button"
-          onClick={() => {
-            react(key);
-          }}
-        >
-          {key}
-        </button>
-      ))}
-      <EmojiButton label={t.react} choose={react} />
+      {!room.summary.archived
+        && QUICK.map((key) => (
+          <button
+            key={key}
+            className="qr-plain qr-emoji"
+            type="button"
+            onClick={() => {
+              react(key);
+            }}
+          >
+            {key}
+          </button>
+        ))}
+      {!room.summary.archived && <EmojiButton label={t.react} choose={react} />}
       {message.thread === undefined && (
         <Link className="qr-plain" to={{ room: room.name, side: message.seq }} aria-label={t.reply} title={t.reply}>
           <Icon name="thread" />
@@ -103,9 +104,12 @@ function Items({ room, message, linkOf }: ItemsProperties): ReactNode {
           {t.copyLink}
         </MenuItem>
       )}
+      {ui.unreadMarks && message.thread === undefined && (
+        <MenuItem onSelect={() => void runAction(() => room.markUnread(seq))}>{t.markUnread}</MenuItem>
+      )}
       {ui.bookmarks && <BookmarkItem message={message} />}
       {message.reactions.length > 0 && <MenuItem onSelect={showReactors}>{t.whoReacted}</MenuItem>}
-      {canModerate(room) && (
+      {canModerate(room) && !room.summary.archived && (
         <MenuItem onSelect={() => void runAction(() => (isPinned ? room.unpin(seq) : room.pin(seq)))}>
           {isPinned ? t.unpin : t.pin}
         </MenuItem>

@@ -55,8 +55,18 @@ function List({ room, thread, at }: { room: Room; thread: Thread | undefined; at
   const [jumps, setJumps] = useState(0);
   const shownJumps = useRef(0);
   const [hasFailed, setHasFailed] = useState(false);
+  const mark = thread ? undefined : room.summary.marked_unread;
+  /** A mark that is set while the list is open stays until the next visit, or until the user sends. */
+  const removesMark = useRef(mark !== undefined);
+  const lastRead = Math.min(room.summary.read, (mark ?? Infinity) - 1);
+  const hasNew = room.unread > 0 || mark !== undefined;
   /** The seq after which the "New" divider is shown. */
-  const [readTo, setReadTo] = useState(thread || room.unread === 0 ? undefined : room.summary.read);
+  const [readTo, setReadTo] = useState(thread || !hasNew ? undefined : lastRead);
+  useEffect(() => {
+    if (mark !== undefined) {
+      setReadTo(lastRead);
+    }
+  }, [mark]);
   /** The last `at` whose surrounding messages were loaded. `shownAt` is the last `at` that was scrolled to. */
   const [loadedAt, setLoadedAt] = useState<number | undefined>(undefined);
   const shownAt = useRef<number | undefined>(undefined);
@@ -100,11 +110,14 @@ function List({ room, thread, at }: { room: Room; thread: Thread | undefined; at
         await thread.load({ around: "unread" });
         showThreadDivider();
       });
-    } else if (!messages.some(({ state }) => state === "sent") || (hasNewer && !isAnchored)) {
+    } else if (
+      !messages.some((one) => one.state === "sent" && one.seq <= (mark ?? Infinity))
+      || (hasNewer && !isAnchored)
+    ) {
       // Load if there are no messages, or if the last visit left only old ones in memory.
-      const around = Math.max(room.summary.read, 1);
+      const around = Math.max(lastRead, 1);
       load(async () => {
-        await room.load(room.unread > 0 && room.summary.last_seq - around > UNREAD_MAX ? { around } : {});
+        await room.load(hasNew && room.summary.last_seq - around > UNREAD_MAX ? { around } : {});
         setIsAnchored(false);
       });
     }
@@ -159,6 +172,10 @@ function List({ room, thread, at }: { room: Room; thread: Thread | undefined; at
         thread.markRead(seen).catch(() => undefined);
       } else {
         room.markRead(seen);
+        if (removesMark.current) {
+          removesMark.current = false;
+          room.unmarkUnread().catch(() => undefined);
+        }
       }
     }
   };
@@ -179,6 +196,7 @@ function List({ room, thread, at }: { room: Room; thread: Thread | undefined; at
       shownSends.current = source.sendCount;
       anchor.current = "end";
       setReadTo(undefined);
+      removesMark.current = mark !== undefined;
     }
     // A thread in memory may be outdated, so it is loaded before anything in it counts as seen.
     if (!isAnchored && !isLoading && (hasLoaded || (!thread && messages.length > 0))) {
@@ -205,7 +223,7 @@ function List({ room, thread, at }: { room: Room; thread: Thread | undefined; at
       hadRead.current = !thread || isAnchored;
     } else if (hadRead.current && (anchor.current !== "end" || !document.hasFocus())) {
       hadRead.current = false;
-      setReadTo(thread ? thread.read : room.summary.read);
+      setReadTo(thread ? thread.read : lastRead);
     }
     updateView();
   });

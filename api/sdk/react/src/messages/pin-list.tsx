@@ -29,7 +29,7 @@ export function PinList({ room, onClose }: PinListProps): ReactNode {
               <small>{t.pinnedBy(nameOf(pinned_by, pinned_by))}</small>
               <div className="qr-choices">
                 <ShowMessage message={message} />
-                {canModerate(room) && (
+                {canModerate(room) && !room.summary.archived && (
                   <button type="button" onClick={() => void runAction(() => room.unpin(message.seq))}>
                     {t.unpin}
                   </button>

@@ -19,7 +19,8 @@ export function RoomLink({ room, isOpen = false, isTabStop = true, marksPrivate 
   const ui = useUi();
   const { t, titleOf, fullTimeOf, shortTimeOf } = ui;
   const { last_message: last, muted = false } = room.summary;
-  const isNew = room.unread + room.threadUnread > 0 && !muted;
+  const isMarked = room.summary.marked_unread !== undefined;
+  const isNew = isMarked || (room.unread + room.threadUnread > 0 && !muted);
   // An unread mention in a thread can be in both counts.
   const mentions = Math.max(room.mentions, room.threadMentions);
   return (
@@ -43,6 +44,12 @@ export function RoomLink({ room, isOpen = false, isTabStop = true, marksPrivate 
       )}
       <span className="qr-last">{lastMessagePreview(room, ui)}</span>
       <span className="qr-badges">
+        {room.summary.archived && <small>{t.archived}</small>}
+        {isMarked && room.unread === 0 && (
+          <span className="qr-badge" role="img" aria-label={t.markedUnread}>
+            •
+          </span>
+        )}
         {muted && (
           <span role="img" aria-label={t.muted}>
             <Icon name="muted" />

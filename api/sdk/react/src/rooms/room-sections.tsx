@@ -1,5 +1,5 @@
 import type { Room } from "@quorate/client";
-import { type ReactNode, useEffect } from "react";
+import { type ReactNode, useEffect, useState } from "react";
 import { useUi } from "../context/ui.js";
 import { moveFocus, updateTabStop } from "../ui/list-navigation.js";
 import { useShowMore } from "../ui/show-more.js";
@@ -9,7 +9,12 @@ import { RoomLink } from "./room-link.js";
 export function RoomSections({ open, only }: { open: string | undefined; only?: readonly Room[] }): ReactNode {
   const { chat, t, state, components } = useUi();
   const View = components.RoomLink ?? RoomLink;
-  const rooms = only ?? chat.rooms;
+  const [showsArchive, setShowsArchive] = useState(false);
+  const rooms = (only ?? chat.rooms).filter(({ summary }) => !summary.archived);
+  const archived = (only ?? chat.rooms).filter(({ summary }) => summary.archived);
+  // Unread messages count in the totals, so their rooms must be within reach.
+  const needsShowing = (room: Room) =>
+    room.name === open || room.unread + room.threadUnread + room.threadMentions > 0 || room.summary.marked_unread;
   const favourites = rooms.filter((room) => chat.isFavourite(room));
   const others = rooms.filter((room) => !chat.isFavourite(room));
   const named = others.filter(({ summary }) => summary.kind !== "direct");
@@ -18,6 +23,7 @@ export function RoomSections({ open, only }: { open: string | undefined; only?: 
     useSection(t.favourites, favourites, open),
     useSection(t.rooms, named, open),
     useSection(t.directRooms, direct, open),
+    useSection(t.archived, showsArchive ? archived : archived.filter(needsShowing), open),
   ].filter(({ shown }) => shown.length > 0);
   const all = sections.flatMap(({ shown }) => shown);
   const stop = all.find(({ name }) => name === open) ?? all[0];
@@ -42,6 +48,19 @@ export function RoomSections({ open, only }: { open: string | undefined; only?: 
           {showMore}
         </section>
       ))}
+      {!archived.every(needsShowing) && (
+        <p className="qr-hint">
+          <button
+            className="qr-link"
+            type="button"
+            onClick={() => {
+              setShowsArchive(!showsArchive);
+            }}
+          >
+            {showsArchive ? t.hideArchived : t.showArchived}
+          </button>
+        </p>
+      )}
     </div>
   );
 }

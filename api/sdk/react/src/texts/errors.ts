@@ -2,6 +2,9 @@ import { QuorateError } from "@quorate/client";
 import type { Locale } from "../context/ui.js";
 import { inTime } from "../ui/time.js";
 
+/** An error whose message is a text for the user. */
+export class Explained extends Error {}
+
 /** Returns an error message, translated if there is a text for the error's code. */
 export function errorText(error: unknown, locale: Locale): string {
   const { t } = locale;
@@ -11,9 +14,12 @@ export function errorText(error: unknown, locale: Locale): string {
     if (banReason !== undefined) {
       return t.bannedFor(banReason);
     }
+    if (error.detail.startsWith("this needs cluster version")) {
+      return t.needsUpgrade;
+    }
     return causeText(error, locale) ?? t.errors[error.code] ?? t.failed(error.detail);
   }
-  return t.failed(String(error));
+  return error instanceof Explained ? error.message : t.failed(String(error));
 }
 
 /** Returns the text for an error's `cause`. Nodes give reasons and the end of a suspension only inside `detail`. */
@@ -30,7 +36,7 @@ function causeText(
     case "guesses":
       return t.tooManyGuesses(inTime(retryAfterMs, language));
     case "read_only":
-      return t.readOnly;
+      return detail.includes("archived") ? t.isArchived : t.readOnly;
     case "check":
       return code === "forbidden" ? t.checkRefused(reason) : t.checkFailed;
     case "suspended": {

@@ -22,6 +22,7 @@ const paths = {
   stop: "M6 6h12v12H6z",
   more: "M5 12v.1M12 12v.1M19 12v.1",
   bookmark: "M6.5 4h11v16L12 16l-5.5 4z",
+  clock: "M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18zM12 7v5l3 2",
   lock: "M5 11h14v9H5zM8 11V8a4 4 0 0 1 8 0v3",
   pin: "M8 4h8M9.5 4v6L6 14.5h12L14.5 10V4M12 14.5V21",
   muted: "M4 4l16 16M6 16h9M18 16c-2-2-2-4-2-6a4 4 0 0 0-6-3.5M8 9c0 3 0 5-2 7M10 19c1 1.5 3 1.5 4 0",

@@ -2,7 +2,9 @@ import type { UserStatus } from "../attributes.js";
 import { Connection } from "./connection.js";
 import { type QuorateError, hasCode } from "../error.js";
 import type { FeedEvents } from "../events.js";
-import type { Files } from "../client/files.js";
+import { type Files, fileIds } from "../client/files.js";
+import type { Draft } from "./message.js";
+import { randomId } from "../util/random.js";
 import type { Notifications } from "../client/notifications.js";
 import { Quorate, type QuorateOptions } from "../client/quorate.js";
 import type { Room } from "./room.js";
@@ -13,7 +15,7 @@ import type { SearchOptions, SearchPage } from "../client/search.js";
 import type { PasskeyCredentials } from "../client/security.js";
 import { userChanged } from "../client/session.js";
 import { Store } from "../util/store.js";
-import type { Credentials, Invitation, Me, NewRoom, NewUser, Presence, User } from "../types.js";
+import type { Credentials, Invitation, Me, NewRoom, NewUser, Presence, ScheduledMessage, User } from "../types.js";
 import type { UserApi } from "../client/user-api.js";
 import type { View } from "./view.js";
 
@@ -221,6 +223,33 @@ export class Chat extends Store {
     const { api } = this.#view;
     const { room } = await api.put("/v1/direct/{user}", { path: { user } });
     return this.#openAs(api, room);
+  }
+
+  /** Returns the room for the user's own notes, and creates it if necessary. */
+  async notes(): Promise<Room> {
+    const { api } = this.#view;
+    return this.#openAs(api, (await api.put("/v1/me/notes")).room);
+  }
+
+  /**
+   * Has the cluster send a message once, at `at` or else now. Returns the message's name, which is `client_id` if you
+   * give one. A later call with that `client_id` replaces the message, or fails with `conflict` if it was sent.
+   */
+  async schedule(room: string, draft: Draft, at?: Date): Promise<string> {
+    const { client_id: name = randomId(), text = "", files, ...rest } = draft;
+    const body = { room, send_at: at?.toISOString(), message: { ...rest, text, files: files && fileIds(files) } };
+    await this.#view.api.put("/v1/me/scheduled/{name}", { path: { name }, body });
+    return name;
+  }
+
+  /** Returns the messages that wait or have a `failure`. The event `scheduled` reports each change. */
+  async scheduled(): Promise<readonly ScheduledMessage[]> {
+    return (await this.#view.api.get("/v1/me/scheduled")).scheduled;
+  }
+
+  /** Fails with `not_found` if the message was already sent. */
+  async cancelScheduled(name: string): Promise<void> {
+    await this.#view.api.delete("/v1/me/scheduled/{name}", { path: { name } });
   }
 
   /** The first call starts loading the favourites. Subscribers are notified when they arrive or change. */

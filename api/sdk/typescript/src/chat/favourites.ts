@@ -1,5 +1,5 @@
 import type { UserApi } from "../client/user-api.js";
-import { hasCode } from "../error.js";
+import { updateList } from "../private-data.js";
 import { coalesce } from "../util/coalesce.js";
 import { limitConcurrency } from "../util/limit.js";
 
@@ -7,8 +7,6 @@ import { limitConcurrency } from "../util/limit.js";
 export const FAVOURITES_KEY = "favourite-rooms";
 /** A further favourite replaces the oldest. */
 const FAVOURITES_MAX = 500;
-
-const path = { name: FAVOURITES_KEY };
 
 /** The user's favourite rooms. They are loaded at their first use. */
 export class Favourites {
@@ -33,11 +31,9 @@ export class Favourites {
   }
 
   set(id: number, isFavourite: boolean): Promise<void> {
-    return this.#inTurn(async () => {
-      const others = (await this.#read()).filter((one) => one !== id);
-      const value = isFavourite ? [...others, id].slice(-FAVOURITES_MAX) : others;
-      await this.#api.put("/v1/me/data/{name}", { path, body: { value } });
-      this.#show(value);
+    return this.#update((ids) => {
+      const others = ids.filter((one) => one !== id);
+      return isFavourite ? [...others, id].slice(-FAVOURITES_MAX) : others;
     });
   }
 
@@ -50,26 +46,12 @@ export class Favourites {
     }
   }
 
-  readonly #load = coalesce(() =>
-    this.#inTurn(async () => {
-      this.#show(await this.#read());
-    }),
-  );
+  readonly #load = coalesce(() => this.#update((ids) => ids));
 
-  async #read(): Promise<number[]> {
-    try {
-      const { value } = await this.#api.get("/v1/me/data/{name}", { path });
-      return Array.isArray(value) ? value.filter((id) => typeof id === "number") : [];
-    } catch (error) {
-      if (hasCode(error, "not_found")) {
-        return [];
-      }
-      throw error;
-    }
-  }
-
-  #show(ids: readonly number[]): void {
-    this.#ids = new Set(ids);
-    this.#changed();
+  #update(change: (ids: readonly number[]) => readonly number[]): Promise<void> {
+    return this.#inTurn(async () => {
+      this.#ids = new Set(await updateList(this.#api, FAVOURITES_KEY, (id) => typeof id === "number", change));
+      this.#changed();
+    });
   }
 }

@@ -103,6 +103,23 @@ export class RoomRequests extends Store {
     return this.update(posting);
   }
 
+  /** Makes the room read-only for everybody, or undoes that with `false`. For owners. */
+  async archive(archived = true): Promise<void> {
+    const input = { path: { room: this.name } };
+    await (archived
+      ? this.#quorate.put("/v1/rooms/{room}/archive", input)
+      : this.#quorate.delete("/v1/rooms/{room}/archive", input));
+  }
+
+  /** Sets `summary.marked_unread` on all of the user's devices, until `unmarkUnread()`. */
+  async markUnread(seq: number): Promise<void> {
+    await this.#quorate.put("/v1/rooms/{room}/unread", { path: { room: this.name }, body: { seq } });
+  }
+
+  async unmarkUnread(): Promise<void> {
+    await this.#quorate.delete("/v1/rooms/{room}/unread", { path: { room: this.name } });
+  }
+
   /** Deletes the room with all its messages. For owners. An admin can undo it for a limited time. */
   async delete(): Promise<void> {
     await this.#quorate.delete("/v1/rooms/{room}", { path: { room: this.name } });

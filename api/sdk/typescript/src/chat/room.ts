@@ -118,7 +118,12 @@ export class Room extends RoomRequests {
 
   /** False if the room is read-only for the user, who can then neither send nor edit. */
   get maySend(): boolean {
-    return this.#summary.send !== "moderators" || this.role !== "member";
+    return !this.#summary.archived && (this.#summary.send !== "moderators" || this.role !== "member");
+  }
+
+  /** Whether this is the room of `chat.notes()`. */
+  get isNotes(): boolean {
+    return /^direct:(\d+):\1(:\d+)?$/.test(this.name);
   }
 
   /** How many messages the user has not read. */
@@ -421,7 +426,7 @@ export class Room extends RoomRequests {
         }
         break;
       case "read":
-        this.#setSummary(withThreadCounts(this.#summary, event.data));
+        this.#setSummary({ ...withThreadCounts(this.#summary, event.data), marked_unread: event.data.marked_unread });
         if (!this.#receipts.isOutdated(event.data)) {
           this.#setSummary(withRead(this.#summary, event.data));
         }

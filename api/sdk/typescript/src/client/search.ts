@@ -3,6 +3,8 @@ import type { Quorate } from "./quorate.js";
 
 export interface SearchOptions {
   room?: string;
+  /** Without `room`, also searches the public rooms that the user has not joined. */
+  withPublic?: boolean;
   sender?: string;
   /** A `Date` or an RFC 3339 timestamp. */
   before?: Date | string;
@@ -27,9 +29,16 @@ export type SearchPage = ResponseOf<"get", "/v1/search">;
 export type SearchResult = SearchPage["results"][number];
 
 export async function search(quorate: Quorate, q: string, options: SearchOptions): Promise<SearchPage> {
-  const { before, after, hasFile = false, signal, ...rest } = options;
+  const { before, after, hasFile = false, withPublic = false, signal, ...rest } = options;
   return quorate.get("/v1/search", {
-    query: { ...rest, q, before: timeOf(before), after: timeOf(after), has_file: hasFile ? "true" : undefined },
+    query: {
+      ...rest,
+      q,
+      public: withPublic ? "true" : undefined,
+      before: timeOf(before),
+      after: timeOf(after),
+      has_file: hasFile ? "true" : undefined,
+    },
     signal,
   });
 }

@@ -1,0 +1,46 @@
+import { ScheduledList } from "@quorate/react";
+import { Icon, useScheduled } from "@quorate/react/internal";
+import type { VNode } from "preact";
+import { useEffect } from "preact/hooks";
+import { chat, showNotice } from "../chat.js";
+import { hrefOf } from "../routing/route.js";
+import { t } from "../texts.js";
+
+export function ScheduledView(): VNode {
+  return (
+    <main class="qr-pane" aria-label={t.scheduled}>
+      <header class="qr-header">
+        <a class="qr-plain back" href={hrefOf({ page: "home" })} aria-label={t.back}>
+          <Icon name="back" />
+        </a>
+        <div class="qr-title">
+          <h1>{t.scheduled}</h1>
+        </div>
+      </header>
+      <ScheduledList />
+    </main>
+  );
+}
+
+/** Leads to the scheduled messages if there are any, and reports those that were not sent. */
+export function ScheduledLink(): VNode | false {
+  const { value: all = [] } = useScheduled();
+  useEffect(
+    () =>
+      chat.on("scheduled", ({ failed }) => {
+        if (failed) {
+          showNotice(t.scheduledFailed);
+        }
+      }),
+    [],
+  );
+  const hasFailed = all.some(({ failure }) => failure !== undefined);
+  return (
+    all.length > 0 && (
+      <a class={hasFailed ? "scheduled has-failed" : "scheduled"} href={hrefOf({ page: "scheduled" })}>
+        <Icon name="clock" />
+        {hasFailed ? t.scheduledFailed : `${t.scheduled} (${all.length})`}
+      </a>
+    )
+  );
+}
