@@ -4,6 +4,7 @@ import asyncio
 import inspect
 import io
 import os
+from datetime import UTC, datetime, timedelta
 
 import httpx
 import pytest
@@ -25,6 +26,20 @@ def test_a_session_works_until_sign_out(root, connect):
     client.sign_out()
     with pytest.raises(QuorateError, match="unauthenticated"):
         client.me()
+
+
+def test_the_daily_things(ada):
+    name = ada.notes().schedule("milk", (datetime.now(UTC) + timedelta(days=1)).isoformat())
+    assert [one["message"]["text"] for one in ada.scheduled()] == ["milk"]
+    ada.cancel_scheduled(name)
+    room = ada.room(unique("room"))
+    room.create()
+    room.react(room.send("tea")["seq"], "yes")
+    assert [one["keys"] for one in room.reactors(1)] == [["yes"]]
+    room.mark_unread(1)
+    room.archive()
+    assert [(one["marked_unread"], one["archived"]) for one in ada.rooms() if one["room"] == room.name] == [(1, True)]
+    room.unmark_unread()
 
 
 def test_a_search_needs_no_words(ada):

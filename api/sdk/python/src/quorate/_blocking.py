@@ -91,6 +91,11 @@ class Room(_Facade[AsyncRoom]):
     mark_read = _call(AsyncRoom.mark_read)
     look_up_mentions = _call(AsyncRoom.look_up_mentions)
     set_level = _call(AsyncRoom.set_level)
+    mark_unread = _call(AsyncRoom.mark_unread)
+    unmark_unread = _call(AsyncRoom.unmark_unread)
+    schedule = _call(AsyncRoom.schedule)
+    archive = _call(AsyncRoom.archive)
+    reactors = _iterator(AsyncRoom.reactors)
     set_typing = _call(AsyncRoom.set_typing)
     signal = _call(AsyncRoom.signal)
 
@@ -179,6 +184,10 @@ class Quorate(_Facade[AsyncQuorate]):
         """Returns the direct room with a user, and creates it if there is none."""
         return Room(self._loop, self._loop.run(lambda: self._inner.direct(user)))
 
+    def notes(self) -> Room:
+        """Returns the room for the caller's notes, and creates it if there is none."""
+        return Room(self._loop, self._loop.run(self._inner.notes))
+
     def group(self, name: str) -> Group:
         """Returns the consumer group with this name, without a request."""
         return Group(self._loop, self._inner.group(name))
@@ -211,6 +220,8 @@ class Quorate(_Facade[AsyncQuorate]):
     changes = _iterator(AsyncQuorate.changes)
     txn = _call(AsyncQuorate.txn)
     lock = _context(AsyncQuorate.lock)
+    scheduled = _call(AsyncQuorate.scheduled)
+    cancel_scheduled = _call(AsyncQuorate.cancel_scheduled)
     search = _call(AsyncQuorate.search)
     request = _call(AsyncQuorate.request)
     pages = _iterator(AsyncQuorate.pages)

@@ -166,6 +166,18 @@ class AsyncQuorate:
         """Lists the threads that the user follows in all rooms, newest first."""
         return self._api.pages("/v1/me/threads", "threads", {"unread": "true" if unread else None})
 
+    async def notes(self) -> AsyncRoom:
+        """Returns the room for the caller's notes, and creates it if there is none."""
+        return self.room((await self._api.call("PUT", "/v1/me/notes"))["room"])
+
+    async def scheduled(self) -> list[models.Scheduled]:
+        """Returns the caller's messages that wait for their time or have a `failure`."""
+        answer: models.ScheduledList = await self._api.call("GET", "/v1/me/scheduled")
+        return answer["scheduled"]
+
+    async def cancel_scheduled(self, name: str) -> None:
+        await self._api.call("DELETE", f"/v1/me/scheduled/{segment(name)}")
+
     def rooms(self, *, attribute: str | None = None) -> AsyncGenerator[models.Summary, None]:
         """Lists the user's rooms with their unread counts. Those with the newest messages come first.
 
@@ -248,6 +260,7 @@ class AsyncQuorate:
         before: str | None = None,
         after: str | None = None,
         has_file: bool = False,
+        public: bool = False,
         attribute: str | None = None,
         order: Literal["best", "newest"] | None = None,
         limit: int | None = None,
@@ -258,7 +271,7 @@ class AsyncQuorate:
         Times are in RFC 3339, and `attribute` is `KEY:VALUE`. If `complete` is false, results may be missing.
         """
         filters = present(sender=sender, before=before, after=after, has_file=has_file or None, attribute=attribute)
-        query = present(q=words, room=room, order=order, limit=limit, cursor=cursor, **filters)
+        query = present(q=words, room=room, public=public or None, order=order, limit=limit, cursor=cursor, **filters)
         page: models.SearchPage = await self._api.call("GET", "/v1/search", query=query)
         return page
 

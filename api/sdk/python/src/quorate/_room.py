@@ -1,5 +1,6 @@
 """A room, its members and its messages."""
 
+import uuid
 from collections.abc import AsyncGenerator, AsyncIterable, Iterable, Sequence
 from typing import Any, TypedDict, Unpack, cast
 
@@ -49,6 +50,10 @@ class AsyncRoom:
     async def delete(self) -> None:
         await self._api.call("DELETE", self._path)
 
+    async def archive(self, archived: bool = True) -> None:
+        """Makes the room read-only for everybody, or undoes that."""
+        await self._api.call("PUT" if archived else "DELETE", f"{self._path}/archive")
+
     def members(self) -> AsyncGenerator[models.Member, None]:
         return self._api.pages(f"{self._path}/members", "members")
 
@@ -71,6 +76,16 @@ class AsyncRoom:
     async def send(self, text: str, **options: Unpack[MessageOptions]) -> models.Sent:
         """Stores a message exactly once. With a `client_id`, that also holds if you repeat the call."""
         return cast(models.Sent, await self._api.call("POST", f"{self._path}/messages", present(text=text, **options)))
+
+    async def schedule(self, text: str, send_at: str | None, **options: Unpack[MessageOptions]) -> str:
+        """Has the cluster send a message at a time (RFC 3339), or now. Returns its name.
+
+        A call with that name as `client_id` replaces the message, or raises `conflict` if it was sent.
+        """
+        name = options.pop("client_id", None) or uuid.uuid4().hex
+        body = present(room=self.name, send_at=send_at, message=present(text=text, **options))
+        await self._api.call("PUT", f"/v1/me/scheduled/{segment(name)}", body)
+        return name
 
     async def stream(self, tokens: Tokens, **options: Unpack[MessageOptions]) -> models.Message:
         """Sends a message that grows by each token, and returns it when it is finished.
@@ -123,6 +138,17 @@ class AsyncRoom:
 
     async def unreact(self, seq: int, key: str) -> None:
         await self._api.call("DELETE", f"{self._message(seq)}/reactions/{segment(key)}")
+
+    def reactors(self, seq: int) -> AsyncGenerator[models.Reactor, None]:
+        """Yields the users who have reacted to a message."""
+        return self._api.pages(f"{self._message(seq)}/reactions", "users")
+
+    async def mark_unread(self, seq: int) -> None:
+        """Sets the caller's `marked_unread`, until `unmark_unread`."""
+        await self._api.call("PUT", f"{self._path}/unread", {"seq": seq})
+
+    async def unmark_unread(self) -> None:
+        await self._api.call("DELETE", f"{self._path}/unread")
 
     async def mark_read(self, seq: int) -> None:
         await self._api.call("PUT", f"{self._path}/receipts", {"read": seq})
