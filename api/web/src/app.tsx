@@ -66,7 +66,7 @@ export function App(): VNode {
   return (
     // The key makes everything render again when the language changes.
     <div key={language.value} class="page">
-      {"link" in route && (isSignedIn || !isResuming) ? (
+      {"link" in route && (isSignedIn || (!isResuming && route.page !== "confirm-email")) ? (
         <Setup {...route} />
       ) : isSignedIn ? (
         <Main route={route} />

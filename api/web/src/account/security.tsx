@@ -10,7 +10,13 @@ import { Overview, type Settings, loadSettings } from "./security-overview.js";
 import { type Actions, ConfirmStep, type Work } from "./security-steps.js";
 import { t } from "../texts.js";
 
-export function Security(): VNode {
+interface Properties {
+  title?: string;
+  /** Replaces the overview. */
+  View?: typeof Overview;
+}
+
+export function Security({ title = t.security, View = Overview }: Properties): VNode {
   const methods = useMethods();
   const [settings, setSettings] = useState<Settings>();
   const [step, setStep] = useState<VNode>();
@@ -78,7 +84,7 @@ export function Security(): VNode {
   };
 
   return (
-    <Dialog title={t.security}>
+    <Dialog title={title}>
       <p class="qr-problem" role="alert">
         {problem}
       </p>
@@ -86,7 +92,7 @@ export function Security(): VNode {
         {pending && settings ? (
           <ConfirmStep actions={actions} factors={settings.factors} methods={methods} confirm={confirm} />
         ) : (
-          (step ?? (settings && <Overview actions={actions} settings={settings} methods={methods} />))
+          (step ?? (settings && <View actions={actions} settings={settings} methods={methods} />))
         )}
       </div>
     </Dialog>

@@ -47,6 +47,11 @@ export function signOut(): void {
   void runAction(() => chat.signOut());
 }
 
+async function openMail(): Promise<void> {
+  const { Address } = await import("../mail/address.js");
+  open(<Security title={t.mail} View={Address} />);
+}
+
 export function Settings(): VNode {
   const { me } = chat;
   const user = me?.user ?? "";
@@ -88,6 +93,9 @@ export function Settings(): VNode {
         }}
       >
         {t.security}
+      </button>
+      <button type="button" onClick={() => void runAction(openMail)}>
+        {t.mail}
       </button>
       <button
         type="button"

@@ -24,6 +24,7 @@ export const en = {
   passkeysAt: "Passkeys work only at this address:",
   licences: "Open-source licences",
 
+  mail: "E-mail",
   security: "Sign-in and security",
   secondFactorRequired:
     "You have an administrator's rights only after you have shown a second factor. Then reload the page.",
@@ -94,6 +95,7 @@ export const zh: typeof en = {
   passkeysAt: "通行密钥只能在此地址使用：",
   licences: "开源许可证",
 
+  mail: "邮件",
   security: "登录与安全",
   secondFactorRequired: "完成两步验证后，你才拥有管理员权限。完成后请刷新页面。",
   onlyThroughIssuer: "你不能为此账号添加其他登录方式。",

@@ -3,6 +3,7 @@
 import { Icon } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { ClusterView } from "../cluster/view.js";
+import { MailServer } from "../mail/server.js";
 import { Groups } from "../mentions/groups.js";
 import { ADMIN_SECTIONS, type AdminSection, hrefOf } from "../routing/route.js";
 import { Deleted } from "./deleted.js";
@@ -18,6 +19,7 @@ const VIEWS = {
   reports: Reports,
   deleted: Deleted,
   policy: PolicyView,
+  mail: MailServer,
   health: Health,
   cluster: ClusterView,
 };

@@ -4,7 +4,7 @@
 export type Side = (typeof PANELS)[number] | number;
 const PANELS = ["people", "threads", "pins", "reports", "settings"] as const;
 
-export const ADMIN_SECTIONS = ["people", "groups", "reports", "deleted", "policy", "health", "cluster"] as const;
+export const ADMIN_SECTIONS = ["people", "groups", "reports", "deleted", "policy", "mail", "health", "cluster"] as const;
 export type AdminSection = (typeof ADMIN_SECTIONS)[number];
 
 export type Route =
@@ -13,7 +13,7 @@ export type Route =
   | { page: "setup"; link: string }
   /** A link that sets a password. Without `USER:TOKEN` in `link`, the form asks for both. */
   | { page: "password"; link: string }
-  | { page: "invite"; link: string }
+  | { page: "invite" | "confirm-email" | "unsubscribe"; link: string }
   | { page: "admin"; section: AdminSection }
   | { page: "mentions" }
   | { page: "saved" }
@@ -29,6 +29,8 @@ export function hrefOf(route: Route): string {
     case "setup":
     case "password":
     case "invite":
+    case "confirm-email":
+    case "unsubscribe":
       return `#${route.page}=${route.link}`;
     case "admin":
       return `#/admin/${route.section}`;
@@ -48,7 +50,7 @@ export function hrefOf(route: Route): string {
 }
 
 export function parseRoute(hash: string): Route {
-  for (const page of ["setup", "password", "invite"] as const) {
+  for (const page of ["setup", "password", "invite", "confirm-email", "unsubscribe"] as const) {
     if (hash.startsWith(`#${page}`)) {
       return { page, link: hash.slice(`#${page}=`.length) };
     }

@@ -1,6 +1,6 @@
 /** Reads `USER:TOKEN`, which may be percent-encoded. Both parts are empty if the link is incomplete. */
 export function parseLink(link: string): { user: string; token: string } {
-  const [, user = "", token = ""] = /^(.+):(qpt_[\da-f]{64})/.exec(decode(link)) ?? [];
+  const [, user = "", token = ""] = /^(.+):((?:qpt|qml)_[\da-f]{64})/.exec(decode(link)) ?? [];
   return { user, token };
 }
 

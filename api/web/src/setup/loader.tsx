@@ -4,10 +4,11 @@ import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { offlineTexts } from "../offline/texts.js";
 import { ReloadButton } from "../offline/version.js";
+import type { Route } from "../routing/route.js";
 import { t } from "../texts.js";
 import type * as view from "./view.js";
 
-export function Setup({ page, link }: { page: "setup" | "password" | "invite"; link: string }): VNode {
+export function Setup({ page, link }: Extract<Route, { link: string }>): VNode {
   const [loaded, setLoaded] = useState<typeof view | "failed">();
   useEffect(() => {
     import("./view.js").then(setLoaded, () => {
@@ -15,7 +16,13 @@ export function Setup({ page, link }: { page: "setup" | "password" | "invite"; l
     });
   }, []);
   if (typeof loaded === "object") {
-    const View = { setup: loaded.SetupView, password: loaded.PasswordView, invite: loaded.JoinView }[page];
+    const View = {
+      setup: loaded.SetupView,
+      password: link === "" ? loaded.ForgotView : loaded.PasswordView,
+      invite: loaded.JoinView,
+      "confirm-email": loaded.ConfirmView,
+      unsubscribe: loaded.UnsubscribeView,
+    }[page];
     return <View key={link} link={link} />;
   }
   return (

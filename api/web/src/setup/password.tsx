@@ -56,7 +56,7 @@ export function PasswordView({ link }: { link: string }): VNode {
   const submit = (form: HTMLFormElement) => {
     const password = fieldValue(form, "password");
     // People may paste the whole link instead of the token.
-    const token = hasToken ? given.token : (/qpt_[\da-f]{64}/.exec(fieldValue(form, "token"))?.[0] ?? "");
+    const token = hasToken ? given.token : (/(?:qpt|qml)_[\da-f]{64}/.exec(fieldValue(form, "token"))?.[0] ?? "");
     const mistake = token === "" ? texts.incompleteToken : mistakeInPassword(password);
     setProblem(mistake);
     if (mistake === "") {

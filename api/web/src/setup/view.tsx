@@ -13,6 +13,7 @@ import { PASSWORD_CHARS_MIN, mistakeInPassword, reasonOf } from "./problems.js";
 import { setupTexts } from "./texts.js";
 
 export { JoinView } from "../invites/join.js";
+export { ConfirmView, ForgotView, UnsubscribeView } from "../mail/cards.js";
 export { PasswordView } from "./password.js";
 
 /** It is kept outside the components, because a change of the language replaces them. */

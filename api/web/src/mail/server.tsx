@@ -1,0 +1,180 @@
+// The section of the administration that sets the SMTP server.
+
+import type { components } from "@quorate/client";
+import { LoadStatus, fieldValue, useLoaded } from "@quorate/react/internal";
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { ActionDialog } from "../admin/action-dialog.js";
+import { chat, open, showNotice } from "../chat.js";
+import { t } from "../texts.js";
+import { useRequest } from "./request.js";
+import { mailTexts } from "./texts.js";
+
+const MINUTE_MS = 60_000;
+const { quorate } = chat;
+
+export function MailServer(): VNode {
+  const texts = mailTexts();
+  const loaded = useLoaded(() => quorate.get("/v1/mail/server"));
+  const status = loaded.value;
+  return (
+    <div class="admin-column">
+      <p>{texts.purpose}</p>
+      {status ? <ServerForm server={status.server} onChange={loaded.reload} /> : <LoadStatus of={loaded} />}
+      {status?.server && <TestForm unsent={status.unsent} />}
+    </div>
+  );
+}
+
+function ServerForm({
+  server,
+  onChange,
+}: {
+  server: components["schemas"]["MailServer"] | undefined;
+  onChange: () => void;
+}): VNode {
+  const texts = mailTexts();
+  const [security, setSecurity] = useState(server?.security ?? "starttls");
+  const { step, problem, run } = useRequest({ 400: texts.badSetting, 409: texts.needsUpgrade });
+  const save = async (form: HTMLFormElement) => {
+    const value = (name: string) => fieldValue(form, name).trim();
+    const body = {
+      host: value("host"),
+      port: Number(value("port")) || undefined,
+      security,
+      user: value("user") || undefined,
+      password: fieldValue(form, "password") || undefined,
+      sender: value("sender"),
+      base_url: value("url"),
+      digest_after_ms: Math.round(Number(value("minutes")) * MINUTE_MS),
+    };
+    await quorate.put("/v1/mail/server", { body });
+    showNotice(texts.saved);
+    onChange();
+  };
+  const turnOff = () => {
+    const action = () => quorate.delete("/v1/mail/server").then(() => texts.isOff);
+    open(
+      <ActionDialog title={texts.turnOff} label={texts.turnOff} action={action} onChange={onChange}>
+        <p>{texts.turnOffEffect}</p>
+      </ActionDialog>,
+    );
+  };
+  return (
+    <form
+      class="mail-fields"
+      onSubmit={(event) => {
+        event.preventDefault();
+        run(() => save(event.currentTarget));
+      }}
+    >
+      <label>
+        {texts.host}
+        <input name="host" defaultValue={server?.host} placeholder="smtp.example.org" required autocapitalize="none" />
+      </label>
+      <label>
+        {texts.port}
+        <input
+          name="port"
+          type="number"
+          min={1}
+          max={65535}
+          defaultValue={server?.port}
+          placeholder={texts.automatic}
+        />
+      </label>
+      <label>
+        {texts.security}
+        <select
+          value={security}
+          onChange={({ currentTarget }) => {
+            setSecurity(currentTarget.value);
+          }}
+        >
+          <option value="starttls">STARTTLS</option>
+          <option value="tls">TLS</option>
+          <option value="none">{texts.none}</option>
+        </select>
+      </label>
+      <label>
+        {texts.sender}
+        <input name="sender" defaultValue={server?.sender} placeholder="Chat <chat@example.org>" required />
+      </label>
+      {security !== "none" && (
+        <>
+          <label>
+            {t.userName}
+            <input name="user" defaultValue={server?.user} autocomplete="off" autocapitalize="none" />
+          </label>
+          <label>
+            {t.password}
+            <input
+              name="password"
+              type="password"
+              placeholder={server?.user && texts.passwordAgain}
+              autocomplete="new-password"
+            />
+          </label>
+        </>
+      )}
+      <label>
+        {texts.baseUrl}
+        <input name="url" type="url" defaultValue={server?.base_url ?? location.origin} required />
+      </label>
+      <label>
+        {texts.digestAfter}
+        <input
+          name="minutes"
+          type="number"
+          min={0}
+          max={1440}
+          step="any"
+          defaultValue={server ? server.digest_after_ms / MINUTE_MS : 15}
+          required
+        />
+      </label>
+      <p class="qr-problem" role="alert">
+        {problem}
+      </p>
+      <div class="qr-choices">
+        {server && (
+          <button type="button" onClick={turnOff}>
+            {texts.turnOff}
+          </button>
+        )}
+        <button class="qr-main" type="submit" aria-disabled={step === "busy"}>
+          {t.save}
+        </button>
+      </div>
+    </form>
+  );
+}
+
+function TestForm({ unsent }: { unsent: number }): VNode {
+  const texts = mailTexts();
+  const { step, problem, run } = useRequest({ 400: texts.badAddress, 409: texts.testFailed });
+  return (
+    <>
+      <form
+        class="beside"
+        onSubmit={(event) => {
+          event.preventDefault();
+          const body = { email: fieldValue(event.currentTarget, "email") };
+          run(() => quorate.post("/v1/mail/test", { body, withoutKey: true }));
+        }}
+      >
+        <label>
+          {texts.testTo}
+          <input name="email" type="email" required autocomplete="email" />
+        </label>
+        <button type="submit" aria-disabled={step === "busy"}>
+          {texts.test}
+        </button>
+      </form>
+      <p class="qr-problem" role="alert">
+        {problem}
+      </p>
+      <p role="status">{step === "done" ? texts.testSent : step === "busy" ? t.connecting : texts.unsent(unsent)}</p>
+    </>
+  );
+}
