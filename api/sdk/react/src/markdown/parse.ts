@@ -95,7 +95,7 @@ function flatten(tokens: readonly Token[], withCode: boolean, depth = 0): string
       case "list_item":
         return `${inner(token.tokens)}\n`;
       default:
-        return "tokens" in token && token.tokens ? inner(token.tokens) : token.raw;
+        return "tokens" in token ? inner(token.tokens) : token.raw;
     }
   };
   return (tokens as MarkedToken[]).map(textOf).join("");
