@@ -33,6 +33,8 @@ before(async () => {
       },
     ],
     features: { backchannelLogout: { enabled: true } },
+    // The provider's only request is the logout. Its default client is for public addresses.
+    fetch: (_, { method, headers, body }) => fetch(`${proxy.url}/v1/sign-in/corp/logout`, { method, headers, body }),
     pkce: { required: () => true },
     ttl: {
       AuthorizationCode: () => codeLifeS,
