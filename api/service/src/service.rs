@@ -27,7 +27,6 @@ use crate::metrics::Metrics;
 use crate::name_search::NameIndexes;
 use crate::outgoing::Outgoing;
 use crate::previews::Fetcher;
-use crate::push::sender::Subject;
 use crate::push::{self, Push};
 use crate::replica::SharedReplica;
 use crate::sync::hub::{Encoding, Hub};
@@ -149,9 +148,7 @@ impl Service {
             runtime.spawn(presence::run(Arc::downgrade(&service)));
             runtime.spawn(crate::scheduled::run(Arc::downgrade(&service)));
             runtime.spawn(cut_off::run(Arc::downgrade(&service)));
-            for subject in [Subject::Messages, Subject::Calls] {
-                runtime.spawn(push::sender::run(Arc::downgrade(&service.push), subject));
-            }
+            runtime.spawn(push::sender::run(Arc::downgrade(&service.push)));
             runtime.spawn(push::outbox::run(Arc::downgrade(&service.push)));
             runtime.spawn(push::phones::badges::run(Arc::downgrade(&service.push)));
             runtime.spawn(mail::sender::Sender::new(&service.metrics.registry).run(Arc::downgrade(&service)));

@@ -44,14 +44,19 @@ const CLAIM_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Which notifications a sender handles. Each subject has its own stored cursor.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Subject {
+enum Subject {
     Messages,
     /// These do not wait for `GRACE`.
     Calls,
 }
 
 /// Sends notifications whenever this node is the leader, until the node shuts down.
-pub(crate) async fn run(push: Weak<Push>, subject: Subject) {
+pub(crate) async fn run(push: Weak<Push>) {
+    tokio::spawn(follow(Weak::clone(&push), Subject::Calls));
+    follow(push, Subject::Messages).await;
+}
+
+async fn follow(push: Weak<Push>, subject: Subject) {
     let mut sender = None;
     loop {
         sleep(POLL_INTERVAL).await;
