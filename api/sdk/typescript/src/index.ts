@@ -44,7 +44,7 @@ export { type SignInIssuer, type Ticket, leaveForIssuer, takeTicket } from "./cl
 export { Quorate, type QuorateOptions } from "./client/quorate.js";
 export type { TokenStorage } from "./client/stored-session.js";
 export type { Posting, Room, RoomReport } from "./chat/room.js";
-export type { Reactor } from "./chat/room-requests.js";
+export type { LinkPreview, Reactor } from "./chat/room-requests.js";
 export type { Unread } from "./chat/rooms.js";
 export type { OutboxStorage } from "./chat/saved.js";
 export type { components, paths } from "./schema.js";

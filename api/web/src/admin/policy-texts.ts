@@ -5,6 +5,15 @@ export type Explained = readonly [name: string, explanation: string];
 export const explained = <Key extends string>(entries: Record<Key, Explained>): Record<Key, Explained> => entries;
 
 export const en = {
+  previews: {
+    name: "Previews of links",
+    explanation: "A message shows the title, description and picture of its first link.",
+    turnOn: "Turn on",
+    turnOff: "Turn off",
+    sitesLearn:
+      "The server will open the links in new messages, also in private rooms. Sites see the server's address, but not the readers'. Encrypted rooms get no previews.",
+    existingStay: "New messages will get no previews. Existing previews stay.",
+  },
   introduction: "The policy says what people may do. It does not bind admins and services. Changes apply at once.",
   presets: explained({
     team: ["Team", "For people who trust each other. Users have all rights and no limits."],
@@ -66,6 +75,15 @@ export const en = {
 };
 
 export const zh: typeof en = {
+  previews: {
+    name: "链接预览",
+    explanation: "消息会显示第一个链接的标题、简介和图片。",
+    turnOn: "开启",
+    turnOff: "关闭",
+    sitesLearn:
+      "服务器会打开新消息中的链接，包括私密房间中的链接。网站能看到服务器的地址，但看不到读者的地址。加密房间没有预览。",
+    existingStay: "新消息将不再有预览。已有的预览会保留。",
+  },
   introduction: "策略规定用户可以做什么，不约束系统管理员和服务账号。更改会立即生效。",
   presets: {
     team: ["团队", "适合彼此信任的成员。用户拥有全部权限，没有限额。"],

@@ -7,6 +7,7 @@ import { chat, open, showNotice } from "../chat.js";
 import { NewPeoplePolicy } from "../invites/policy.js";
 import { ActionDialog } from "./action-dialog.js";
 import { useList } from "./load.js";
+import { PreviewSwitch } from "./previews.js";
 import { policyTexts as p, t } from "./texts.js";
 
 type Right = keyof Policy["users"];
@@ -49,6 +50,7 @@ export function PolicyView(): VNode {
       <LoadStatus of={loaded} />
       {policy && <Presets current={policy.preset} onChange={loaded.reload} />}
       <NewPeoplePolicy />
+      {policy && <PreviewSwitch />}
       {policy && <PolicyForm key={policy.rev} policy={policy} onChange={loaded.reload} />}
     </div>
   );

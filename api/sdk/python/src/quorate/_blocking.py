@@ -86,6 +86,8 @@ class Room(_Facade[AsyncRoom]):
     history = _iterator(AsyncRoom.history)
     edit = _call(AsyncRoom.edit)
     redact = _call(AsyncRoom.redact)
+    link_previews = _call(AsyncRoom.link_previews)
+    remove_link_previews = _call(AsyncRoom.remove_link_previews)
     react = _call(AsyncRoom.react)
     unreact = _call(AsyncRoom.unreact)
     mark_read = _call(AsyncRoom.mark_read)

@@ -133,6 +133,13 @@ class AsyncRoom:
     async def redact(self, seq: int) -> None:
         await self._api.call("DELETE", self._message(seq))
 
+    async def link_previews(self, seq: int) -> models.LinkPreviewList:
+        """Ask only if the message's attribute `link_preview` is a number."""
+        return cast(models.LinkPreviewList, await self._api.call("GET", f"{self._message(seq)}/previews"))
+
+    async def remove_link_previews(self, seq: int) -> None:
+        await self._api.call("DELETE", f"{self._message(seq)}/previews")
+
     async def react(self, seq: int, key: str) -> None:
         await self._api.call("PUT", f"{self._message(seq)}/reactions/{segment(key)}")
 

@@ -12,6 +12,7 @@ import { copyText } from "../ui/clipboard.js";
 import { Icon, IconButton } from "../ui/icons.js";
 import { MenuButton, MenuItem } from "../ui/menu.js";
 import { useStore } from "../ui/observable.js";
+import { hasLinkPreview } from "./link-preview.js";
 import { toggleReaction } from "./reactions.js";
 import { ReactorDialog } from "./reactors.js";
 
@@ -115,6 +116,9 @@ function Items({ room, message, linkOf }: ItemsProperties): ReactNode {
         </MenuItem>
       )}
       {!isMine && <MenuItem onSelect={report}>{t.report}</MenuItem>}
+      {(isMine || isModerator(room)) && hasLinkPreview(message) && (
+        <MenuItem onSelect={() => void runAction(() => room.removeLinkPreviews(seq))}>{t.removePreview}</MenuItem>
+      )}
       {isMine && files.length > 0 && (
         <MenuItem isDanger onSelect={removeFile}>
           {t.removeFile}

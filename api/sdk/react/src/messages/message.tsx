@@ -9,6 +9,7 @@ import { PersonButton } from "../people/person-button.js";
 import { UserAvatar } from "../ui/avatar.js";
 import { Icon } from "../ui/icons.js";
 import { isEncrypted } from "./encrypted.js";
+import { LinkPreview, hasLinkPreview } from "./link-preview.js";
 import { MessageActions } from "./message-actions.js";
 import { MessageText } from "./message-text.js";
 import { Quote } from "./quote.js";
@@ -87,6 +88,7 @@ export function Message(properties: MessageProps): ReactNode {
         <Text message={message} />
       )}
       {isStored && !isRedacted && <StreamStatus room={room} message={message} repliedTo={properties.repliedTo} />}
+      {isStored && !isRedacted && hasLinkPreview(message) && <LinkPreview room={room} message={message} />}
       {message.files && <Files files={message.files} />}
       {message.state === "pending" && <span className="qr-pending" role="img" aria-label={t.sending} />}
       {message.state === "failed" && (

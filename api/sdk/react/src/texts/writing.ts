@@ -24,6 +24,7 @@ export const en = {
   dismissNote: "Dismiss",
   inCodeBlock: "End the code block with ``` before you press Enter to send.",
 
+  removePreview: "Remove the preview",
   whoReacted: "Who reacted",
   otherReactors: (count: number) => (count === 1 ? "1 other person" : `${count} other people`),
 
@@ -64,6 +65,7 @@ export const zh: typeof en = {
   dismissNote: "知道了",
   inCodeBlock: "请先用 ``` 结束代码块，再按 Enter 发送。",
 
+  removePreview: "移除链接预览",
   whoReacted: "查看谁回应了",
   otherReactors: (count) => `另外 ${count} 人`,
 

@@ -7,6 +7,7 @@ import { Store } from "../util/store.js";
 import type { MessageChange } from "./message.js";
 
 export type Posting = Pick<BodyOf<"patch", "/v1/rooms/{room}">, "send" | "slow_ms">;
+export type LinkPreview = ResponseOf<"get", "/v1/rooms/{room}/messages/{seq}/previews">["previews"][number];
 export type Reactor = ResponseOf<"get", "/v1/rooms/{room}/messages/{seq}/reactions">["users"][number];
 export type RoomReport = ResponseOf<"get", "/v1/rooms/{room}/reports">["reports"][number];
 
@@ -73,6 +74,16 @@ export class RoomRequests extends Store {
       (query) => this.#quorate.get("/v1/rooms/{room}/messages/{seq}/reactions", { path, query }),
       ({ users }) => users,
     );
+  }
+
+  /** Ask only if the message's attribute `link_preview` is a number, and again when that number changes. */
+  async linkPreviews(seq: number): Promise<readonly LinkPreview[]> {
+    const path = { room: this.name, seq };
+    return (await this.#quorate.get("/v1/rooms/{room}/messages/{seq}/previews", { path })).previews;
+  }
+
+  async removeLinkPreviews(seq: number): Promise<void> {
+    await this.#quorate.delete("/v1/rooms/{room}/messages/{seq}/previews", { path: { room: this.name, seq } });
   }
 
   async pin(seq: number): Promise<void> {
