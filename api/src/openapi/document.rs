@@ -215,8 +215,9 @@ impl Writer {
 
     /// Describes the errors that share one status, and lists their codes.
     fn error(&mut self, operation: &Operation, status: u16, kinds: &[Kind]) -> Value {
+        let mut kinds = kinds.to_vec();
+        kinds.sort_by_key(|kind| kind.code());
         let mut codes: Vec<&str> = kinds.iter().map(|kind| kind.code()).collect();
-        codes.sort_unstable();
         codes.dedup();
         let about: Vec<String> = kinds
             .iter()

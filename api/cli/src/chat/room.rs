@@ -118,7 +118,7 @@ pub enum Room {
     },
     /// Print the name of the room for your notes, and create it if there is none
     #[doc(hidden)]
-    Notes,
+    Notes {},
     /// Delete a room and its messages; for a while, an admin can undo that
     Delete { room: String },
     /// Bring a deleted room back, with its members and messages (admins only)
@@ -277,7 +277,7 @@ impl Room {
                     format!("room {room} {}", if off { "unarchived" } else { "archived" })
                 })
             }
-            Room::Notes => {
+            Room::Notes {} => {
                 let notes = client.notes().await?;
                 output.value(&notes, || notes.room.clone())
             }
