@@ -5,6 +5,7 @@ use lettre::Message;
 use lettre::message::header::{ContentType, HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MessageBuilder};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use quorate_client::wire;
 use quorate_state_machine::accounts::mail::outbox::{MailRow, Purpose};
 use quorate_state_machine::accounts::mail::server::Server;
 use quorate_state_machine::chat::push::missed::Missed;
@@ -69,11 +70,9 @@ pub(super) fn write(server: &Server, mail: &MailRow, user: &str, token: &str, mi
     let mut builder = head(server, &mail.address, subject)?;
     if mail.purpose == Purpose::Digest {
         // RFC 8058.
+        let path = wire::UNSUBSCRIBE.path.replace("{token}", token);
         builder = builder
-            .raw_header(header(
-                "List-Unsubscribe",
-                &format!("<{base}/v1/mail/unsubscribe/{token}>"),
-            ))
+            .raw_header(header("List-Unsubscribe", &format!("<{base}{path}>")))
             .raw_header(header("List-Unsubscribe-Post", "List-Unsubscribe=One-Click"));
     }
     builder.body(text).ok()
@@ -97,7 +96,7 @@ fn header(name: &'static str, value: &str) -> HeaderValue {
 }
 
 fn quote(base: &str, message: &Missed) -> String {
-    let place = match message.is_direct {
+    let destination = match message.is_direct {
         true => "to you".to_owned(),
         false => format!("in {}", one_line(&message.room)),
     };
@@ -111,7 +110,7 @@ fn quote(base: &str, message: &Missed) -> String {
         utf8_percent_encode(&message.room, NON_ALPHANUMERIC),
     );
     format!(
-        "{sender} {place}:\n{text}\n{base}/#/room/{room}{thread}?at={}\n\n",
+        "{sender} {destination}:\n{text}\n{base}/#/room/{room}{thread}?at={}\n\n",
         message.seq.0
     )
 }

@@ -109,13 +109,13 @@ pub(crate) fn follow<V: View>(
         own.is_confirmed = false;
         context.put_invisible(at::Mailbox { user }, &own);
         // No daily limit applies, because an intruder could use it up first.
-        tell(context, user, old)?;
+        queue_notice(context, user, old)?;
     }
     add(context, user, row)
 }
 
 /// Tells an old address of the change. The change does not depend on that.
-fn tell<V: View>(context: &mut Context<'_, V>, user: UserId, old: &str) -> Result<(), Fatal> {
+fn queue_notice<V: View>(context: &mut Context<'_, V>, user: UserId, old: &str) -> Result<(), Fatal> {
     split_fatal(outbox::queue(context, user, old, Purpose::AddressChanged, 7 * DAY_MS)).map(drop)
 }
 
@@ -212,7 +212,7 @@ impl Rules for ConfirmAddress {
             && !mailbox(&read, user)?.is_confirmed
             && split_fatal(outbox::charge(context, "change", &old))?.is_ok()
         {
-            tell(context, user, &old)?;
+            queue_notice(context, user, &old)?;
         }
         confirm(context, user, &mail.address)?;
         Ok(Applied::new(Changed))
