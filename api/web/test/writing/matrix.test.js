@@ -8,7 +8,7 @@ describe("Matrix formatting in the page", LONG, async () => {
   const fixture = useFixture();
 
   test("a Matrix message shows its formatting, and its spoiler after a click", async (t) => {
-    await fixture.cluster.root.put("/v1/matrix", { body: { server_name: "localhost" } });
+    await fixture.cluster.root.post("/v1/matrix", { body: { server_name: "localhost" } });
     const ann = await fixture.newUser(t, "ann");
     await ann.create({ room: "films", kind: "group" });
     const matrix = async (method, path, body) => {
