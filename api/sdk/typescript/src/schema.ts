@@ -878,6 +878,150 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/invite-links": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the caller's open invite links
+         * @description Newest first. Admins get everybody's.
+         */
+        get: operations["listInviteLinks"];
+        put?: never;
+        /**
+         * Make an invite link
+         * @description For admins, and for users whom the policy allows. The token is shown only once.
+         */
+        post: operations["createInviteLink"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/invite-links/accept": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Join the rooms of an invite link
+         * @description The caller's role stays. It counts as a use only if the caller joins a room.
+         */
+        post: operations["acceptInviteLink"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/invite-links/mail": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Send an invite link by e-mail
+         * @description Only admins get `already_exists`, if the address has an account that no link opens.
+         */
+        post: operations["mailInviteLink"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/invite-links/preview": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Show what an invite link gives
+         * @description Needs no sign-in, and does not use the link. A link that does not work gets 404.
+         */
+        post: operations["previewInviteLink"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/invite-links/sign-up": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Sign up with an invite link
+         * @description Needs no sign-in, and works while sign-up is closed. Sign in afterwards.
+         */
+        post: operations["signUpWithLink"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/invite-links/waiting": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List imported people who cannot sign in
+         * @description For admins and root. It returns up to 500 who have no open invitation.
+         */
+        get: operations["listWaitingPeople"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/invite-links/{id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post?: never;
+        /**
+         * Revoke an invite link
+         * @description For its maker and admins.
+         */
+        delete: operations["revokeInviteLink"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/locks": {
         parameters: {
             query?: never;
@@ -948,6 +1092,115 @@ export interface paths {
         get: operations["streamLock"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/mail": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Tell whether the cluster sends e-mail
+         * @description Needs no token.
+         */
+        get: operations["getMailSupport"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/mail/password-resets": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Mail a link that sets a new password
+         * @description Needs no sign-in. The answer does not tell whether a mail is sent.
+         */
+        post: operations["requestPasswordReset"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/mail/server": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Show the SMTP server
+         * @description For admins and root.
+         */
+        get: operations["getMailServer"];
+        /**
+         * Set the SMTP server
+         * @description For admins and root.
+         */
+        put: operations["putMailServer"];
+        post?: never;
+        /**
+         * Turn e-mail off
+         * @description For admins and root. Drops unsent mails, and ends the links of sent ones.
+         */
+        delete: operations["deleteMailServer"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/mail/test": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Send a test mail
+         * @description For admins and root. A failure is 409, and names its cause.
+         */
+        post: operations["testMail"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/mail/unsubscribe/{token}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Send a browser to the page that stops digests */
+        get: operations["openUnsubscribe"];
+        put?: never;
+        /**
+         * Stop digests with the link of one
+         * @description Needs no sign-in, and ignores the body (RFC 8058).
+         */
+        post: operations["unsubscribe"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1188,6 +1441,62 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/me/email": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Show the caller's address */
+        get: operations["getOwnEmail"];
+        /**
+         * Mail a link that confirms an address
+         * @description The present address stays until the new one is confirmed.
+         */
+        put: operations["changeEmail"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/me/email/confirm": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Confirm the caller's address */
+        post: operations["confirmEmail"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/me/email/digests": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /** Turn the caller's digests on */
+        put: operations["startDigests"];
+        post?: never;
+        /** Turn the caller's digests off */
+        delete: operations["stopDigests"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/me/invitations": {
         parameters: {
             query?: never;
@@ -1198,6 +1507,46 @@ export interface paths {
         /** List the caller's invitations */
         get: operations["listInvitations"];
         put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/me/mentions": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the caller's mentions in all rooms
+         * @description Newest first. A page may be short although more follow.
+         */
+        get: operations["listMentions"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/me/notes": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Open the caller's notes
+         * @description A direct room without a second member. Returns 201 if it is new.
+         */
+        put: operations["openNotes"];
         post?: never;
         delete?: never;
         options?: never;
@@ -1337,6 +1686,64 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/me/scheduled": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the caller's scheduled messages */
+        get: operations["listScheduled"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/me/scheduled/{name}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Schedule a message, or change a scheduled one
+         * @description Returns 409 if the message with this name was already sent to the room.
+         */
+        put: operations["putScheduled"];
+        post?: never;
+        /** Cancel a scheduled message */
+        delete: operations["cancelScheduled"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/me/threads": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the threads that the caller follows
+         * @description Sorted by the latest reply, newest first.
+         */
+        get: operations["listFollowedThreads"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/me/totp": {
         parameters: {
             query?: never;
@@ -1425,6 +1832,30 @@ export interface paths {
         patch: operations["updatePolicy"];
         trace?: never;
     };
+    "/v1/policy/invites": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Show who may invite, and the default rooms
+         * @description For admins and root.
+         */
+        get: operations["getInvitePolicy"];
+        /**
+         * Set who may invite, and the default rooms
+         * @description For admins and root.
+         */
+        put: operations["setInvitePolicy"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/presence": {
         parameters: {
             query?: never;
@@ -1442,6 +1873,30 @@ export interface paths {
          * @description A user with an open feed is online automatically. The state set here expires after the user's last feed closes.
          */
         put: operations["putPresence"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/previews": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Show whether links get previews
+         * @description For admins and root.
+         */
+        get: operations["getPreviewSettings"];
+        /**
+         * Turn previews of links on or off
+         * @description For admins and root.
+         */
+        put: operations["setPreviewSettings"];
         post?: never;
         delete?: never;
         options?: never;
@@ -1661,6 +2116,27 @@ export interface paths {
         head?: never;
         /** Change a room */
         patch: operations["updateRoom"];
+        trace?: never;
+    };
+    "/v1/rooms/{room}/archive": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Archive a room
+         * @description For its owners. Nobody can write in an archived room.
+         */
+        put: operations["archiveRoom"];
+        post?: never;
+        /** Unarchive a room */
+        delete: operations["unarchiveRoom"];
+        options?: never;
+        head?: never;
+        patch?: never;
         trace?: never;
     };
     "/v1/rooms/{room}/bans": {
@@ -1935,6 +2411,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/rooms/{room}/mentions": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Find whom names mention in a room */
+        get: operations["lookUpMentions"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/rooms/{room}/messages": {
         parameters: {
             query?: never;
@@ -2040,6 +2533,30 @@ export interface paths {
         post?: never;
         /** Unpin a message */
         delete: operations["unpinMessage"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/rooms/{room}/messages/{seq}/previews": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Read the previews of a message's links
+         * @description Ask only if the message's attribute `link_preview` is a number.
+         */
+        get: operations["listLinkPreviews"];
+        put?: never;
+        post?: never;
+        /**
+         * Remove the previews of a message's links
+         * @description For those who may redact the message. An edit does not bring them back.
+         */
+        delete: operations["removeLinkPreviews"];
         options?: never;
         head?: never;
         patch?: never;
@@ -2151,6 +2668,26 @@ export interface paths {
          * @description The writer learns of it with its next append. Does nothing if the message is not streaming.
          */
         post: operations["stopStreaming"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/rooms/{room}/notifications": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Set the caller's notification level for a room
+         * @description `nothing` mutes the room. Anything else unmutes it, and needs cluster version 6.
+         */
+        put: operations["putRoomLevel"];
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -2420,6 +2957,27 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/rooms/{room}/unread": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Mark a room as unread
+         * @description Sets the caller's `marked_unread`. Receipts and counts do not change.
+         */
+        put: operations["markUnread"];
+        post?: never;
+        /** Remove the caller's mark as unread */
+        delete: operations["unmarkUnread"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/search": {
         parameters: {
             query?: never;
@@ -2653,6 +3211,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/sign-in/{issuer}/logout": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * End the sessions of a person who has signed out at a provider
+         * @description The back-channel logout URI to register at the provider. The body is a form with the field `logout_token`. An invalid or repeated token gets 400.
+         */
+        post: operations["logOutByIssuer"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/stream": {
         parameters: {
             query?: never;
@@ -2763,6 +3341,47 @@ export interface paths {
         put?: never;
         post?: never;
         delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/user-groups": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the groups of users */
+        get: operations["listUserGroups"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/user-groups/{group}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Create or replace a group of users
+         * @description For admins.
+         */
+        put: operations["putUserGroup"];
+        post?: never;
+        /**
+         * Delete a group of users
+         * @description For admins.
+         */
+        delete: operations["deleteUserGroup"];
         options?: never;
         head?: never;
         patch?: never;
@@ -2881,6 +3500,26 @@ export interface paths {
          * @description The user's sessions stay valid. Your own identity needs a confirmed session.
          */
         delete: operations["removeIdentity"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/users/{user}/imported": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Mark an account as made by an import
+         * @description For admins and root. An issuer with `link_imported` then gives the account to the first person with this verified address, if the account has that address and no way to sign in.
+         */
+        put: operations["markImported"];
+        post?: never;
+        delete?: never;
         options?: never;
         head?: never;
         patch?: never;
@@ -3414,6 +4053,11 @@ export interface components {
             };
             password?: components["schemas"]["Password"];
         };
+        /** @description A new link. Its token is not shown again. The chat page takes it as `/#invite=TOKEN`. */
+        CreatedInviteLink: {
+            id: number;
+            token: string;
+        };
         /** @description A new key. Its token is not shown again. */
         CreatedKey: {
             key: number;
@@ -3675,6 +4319,7 @@ export interface components {
             receipt: components["schemas"]["ReceiptEvent"];
             redact: components["schemas"]["Redacted"];
             room: components["schemas"]["RoomEvent"];
+            scheduled: components["schemas"]["ScheduledEvent"];
             session: components["schemas"]["SessionEvent"];
             /** @description Only with `with=signals`. */
             signal: components["schemas"]["Signal"];
@@ -3958,6 +4603,11 @@ export interface components {
         IdentityProof: {
             jwt: components["schemas"]["Jwt"];
         };
+        /** @description Says for whom an import has made an account. */
+        ImportMark: {
+            /** @description The person's address in the other system. */
+            email: components["schemas"]["Email"];
+        };
         Incoming: {
             name: components["schemas"]["Name"];
             /** @description The member in whose name messages are posted. Absent if that user was deleted. */
@@ -4008,6 +4658,72 @@ export interface components {
         InvitationList: {
             invitations: components["schemas"]["Invitation"][];
         };
+        /** @description An open link, without its token. */
+        InviteLink: {
+            /** @description The user who made it, or `root`. */
+            by: string;
+            created_at: components["schemas"]["Time"];
+            /** @description The address to which it was sent. */
+            email?: string;
+            expires_in_ms: number;
+            id: number;
+            role: components["schemas"]["InviteRole"];
+            rooms: string[];
+            uses: number;
+            uses_max?: number;
+        };
+        InviteLinkList: {
+            links: components["schemas"]["InviteLink"][];
+            /** @description The roles that the caller may give. It is empty if the caller may not invite. */
+            roles: components["schemas"]["InviteRole"][];
+        };
+        /** @description An invitation by e-mail. Its link works once. */
+        InviteMail: {
+            email: components["schemas"]["Email"];
+            /** @description `user` if absent. */
+            role?: components["schemas"]["InviteRole"];
+            rooms?: components["schemas"]["Name"][];
+            /** @description The link's lifetime. Seven days if absent. */
+            ttl_ms?: components["schemas"]["SessionTtl"];
+        };
+        /** @description Who besides admins may invite, and where new people start. */
+        InvitePolicy: {
+            /** @description Whether everybody but guests may invite. */
+            all_users: boolean;
+            /** @description The rooms that new people join. Bots, guests and imported people do not. */
+            default_rooms: string[];
+            /** @description The users who may invite even without `all_users`. */
+            inviters: string[];
+        };
+        /** @description What a link gives now. */
+        InvitePreview: {
+            /** @description The display name of its maker. Absent for root. */
+            by?: string;
+            /** @description The address to which it was sent. */
+            email?: string;
+            /** @description Whether the address belongs to an account that the link does not open. Its owner signs in and accepts the link. */
+            has_account: boolean;
+            password_chars_min: number;
+            role: components["schemas"]["InviteRole"];
+            rooms: string[];
+            /** @description The imported account that it opens. The sign-up must name this user. */
+            user?: string;
+        };
+        /**
+         * @description What the account of an invited person becomes.
+         * @enum {string}
+         */
+        InviteRole: "user" | "guest" | "admin";
+        InviteSignUp: {
+            /** @description An imported account keeps its own. */
+            display_name?: components["schemas"]["DisplayName"];
+            password: components["schemas"]["Password"];
+            token: string;
+            user: components["schemas"]["Name"];
+        };
+        InviteToken: {
+            token: string;
+        };
         /** @description A user who is invited to a room. */
         Invited: {
             at: components["schemas"]["Time"];
@@ -4057,6 +4773,21 @@ export interface components {
          * @example text
          */
         Kind: string;
+        /** @description What a site says about a link. Show all of it as plain text. */
+        LinkPreview: {
+            description?: string;
+            /** @description A JPEG of at most 240 by 240 pixels, as a `data:` URL. */
+            picture?: string;
+            /** @description The name that the site gives itself. Show the link's host too. */
+            site?: string;
+            title: string;
+            /** @description The link as the message has it. */
+            url: string;
+        };
+        LinkPreviewList: {
+            /** @description Only a message's first link gets a preview. */
+            previews: components["schemas"]["LinkPreview"][];
+        };
         /** @description The holders and waiters of a lock. */
         Lock: {
             /** @description The most recent forced release of the lock. */
@@ -4149,6 +4880,31 @@ export interface components {
             from: components["schemas"]["Position"];
             to: components["schemas"]["Position"];
         };
+        MailRecipient: {
+            email: components["schemas"]["Email"];
+        };
+        MailServer: {
+            base_url: string;
+            digest_after_ms: number;
+            host: string;
+            port: number;
+            security: string;
+            sender: string;
+            user?: string;
+        };
+        MailStatus: {
+            /** @description Absent if the cluster sends no e-mail. */
+            server?: components["schemas"]["MailServer"];
+            /** @description The number of mails that wait to be sent. */
+            unsent: number;
+        };
+        MailSupport: {
+            /** @description Whether the cluster has an SMTP server. */
+            enabled: boolean;
+        };
+        MailToken: {
+            token: string;
+        };
         MatrixStatus: {
             /** @description Whether the answering node runs with `--auth on`. Otherwise it serves no Matrix clients. */
             auth: boolean;
@@ -4206,6 +4962,28 @@ export interface components {
             delivered: components["schemas"]["Seq"];
             read: components["schemas"]["Seq"];
             user: components["schemas"]["Name"];
+        };
+        /** @description A message that mentions the caller. */
+        Mention: {
+            message: components["schemas"]["Message"];
+            /** @description The revision of the send or the edit that first mentioned the caller. */
+            rev: components["schemas"]["Rev"];
+            unread: boolean;
+        };
+        MentionList: {
+            mentions: components["schemas"]["Mention"][];
+            next_cursor?: string;
+        };
+        /** @description Whom some names mean in a room. */
+        MentionLookup: {
+            /** @description The members of the groups who are not in the room. */
+            absent: string[];
+            /** @description Up to 50 members, for the `mentions` of a message. */
+            mentions: string[];
+            /** @description The number of further members who are meant. */
+            omitted: number;
+            /** @description The names that mean neither a group nor exactly one member. */
+            unknown: string[];
         };
         /**
          * @description The names of the mentioned members, or `"room"` to mention everyone in the room.
@@ -4420,6 +5198,20 @@ export interface components {
             /** @description The member in whose name messages are posted. Defaults to the caller. Only admins may name someone else. */
             sender?: components["schemas"]["Name"];
         };
+        NewInviteLink: {
+            /** @description `user` if absent. */
+            role?: components["schemas"]["InviteRole"];
+            rooms?: components["schemas"]["Name"][];
+            /** @description The link's lifetime. Seven days if absent. */
+            ttl_ms?: components["schemas"]["SessionTtl"];
+            /** @description How many people can use the link. Any number if absent. */
+            uses_max?: number;
+        };
+        NewInvitePolicy: {
+            all_users: boolean;
+            default_rooms: components["schemas"]["Name"][];
+            inviters: components["schemas"]["Name"][];
+        };
         NewKey: {
             /** @description What the key is for. */
             name: components["schemas"]["Device"];
@@ -4428,6 +5220,22 @@ export interface components {
         };
         NewLeader: {
             leader: number;
+        };
+        NewMailServer: {
+            /** @description The address of the page, to which links lead. */
+            base_url: string;
+            /** @description How long a message stays unread before it causes a digest: 15 minutes by default, a day at most. 0 turns digests off. */
+            digest_after_ms?: number;
+            host: string;
+            /** @description Required with `user`. It is never shown again. */
+            password?: string;
+            /** @description Defaults to 587 for `starttls`, 465 for `tls` and 25 for `none`. */
+            port?: number;
+            /** @description `starttls` (the default), `tls` or `none`. */
+            security?: string;
+            /** @description The sender, such as `Chat <chat@example.org>`. */
+            sender: string;
+            user?: string;
         };
         NewMatrix: {
             /**
@@ -4477,6 +5285,10 @@ export interface components {
             /** @description A status text, such as `in a meeting`. */
             status?: components["schemas"]["DisplayName"];
         };
+        NewPreviewSettings: {
+            /** @description With `false`, existing previews stay. */
+            enabled: boolean;
+        };
         /** @description The settings of an app for phones. Set either `firebase` or `apple`. */
         NewPushApp: {
             apple?: components["schemas"]["AppleCredentials"];
@@ -4506,6 +5318,13 @@ export interface components {
             members?: components["schemas"]["Name"][];
             room: components["schemas"]["Name"];
             title?: components["schemas"]["Title"];
+        };
+        NewScheduled: {
+            /** @description It takes neither `client_id` nor `streaming`, and only files that the caller has uploaded. */
+            message: components["schemas"]["NewMessage"];
+            room: components["schemas"]["Name"];
+            /** @description At most 366 days ahead. Without it, the message is due now. */
+            send_at?: components["schemas"]["Time"];
         };
         /** @description A request to sign in with a password. */
         NewSession: {
@@ -4545,6 +5364,9 @@ export interface components {
             email?: components["schemas"]["Email"];
             password?: components["schemas"]["Password"];
             user: components["schemas"]["Name"];
+        };
+        NewUserGroup: {
+            members: components["schemas"]["Name"][];
         };
         /** @description A request for the next deliveries of a consumer group. */
         Next: {
@@ -4609,6 +5431,14 @@ export interface components {
             position: string;
             /** @description The caller's rooms, most recently active first. */
             rooms: components["schemas"]["Summary"][];
+        };
+        OwnEmail: {
+            confirmed: boolean;
+            /** @description Whether a confirmed address gets digests. */
+            digests: boolean;
+            email?: components["schemas"]["Email"];
+            /** @description The address that waits to be confirmed. */
+            pending?: components["schemas"]["Email"];
         };
         /** @description A passkey or a security key. */
         Passkey: {
@@ -4767,6 +5597,10 @@ export interface components {
          * @enum {string}
          */
         Preset: "team" | "community";
+        PreviewSettings: {
+            /** @description Whether the links of new messages get previews. */
+            enabled: boolean;
+        };
         /** @description The body of an error response (RFC 9457). */
         Problem: {
             /**
@@ -4956,8 +5790,14 @@ export interface components {
         };
         /** @description The caller's unread counts have changed, for example after reading on another device. */
         ReadEvent: {
+            /** @description The number of read messages in which an edit has since mentioned the caller. A read receipt clears it. */
+            edit_mentions?: number;
             /** @description The seq up to which `unread` and `mentions` are counted. */
             last_seq: components["schemas"]["Seq"];
+            /** @description The caller's notification level for this room, if one is set. `muted` overrides it. */
+            level?: components["schemas"]["NotificationLevel"];
+            /** @description The message from which the caller has marked the room as unread. */
+            marked_unread?: components["schemas"]["MessageSeq"];
             mentions: number;
             /** @description Whether the caller has turned off notifications for this room. */
             muted: boolean;
@@ -5169,6 +6009,8 @@ export interface components {
         /** @enum {string} */
         Role: "owner" | "moderator" | "member";
         Room: {
+            /** @description Whether the room is archived, so that nobody can write in it. */
+            archived?: boolean;
             attributes?: components["schemas"]["Attributes"];
             created_at: components["schemas"]["Time"];
             created_by: components["schemas"]["Name"];
@@ -5228,6 +6070,10 @@ export interface components {
         };
         /** @enum {string} */
         RoomKind: "public" | "group" | "direct";
+        RoomLevel: {
+            /** @description Without it, the caller's general level applies. */
+            level?: components["schemas"]["NotificationLevel"];
+        };
         RoomList: {
             next_cursor?: string;
             rooms: components["schemas"]["Room"][];
@@ -5274,6 +6120,27 @@ export interface components {
         RoomSettings: {
             /** @description Whether notifications from the room are turned off. */
             muted: boolean;
+        };
+        /** @description A message that waits for its time, or that could not be sent. */
+        Scheduled: {
+            /** @description Why the message will not be sent: `no_access`, `read_only`, `limit`, `check`, `late`, `restored`, or else `refused`. */
+            failure?: string;
+            message: components["schemas"]["NewMessage"];
+            name: components["schemas"]["Name"];
+            rev: components["schemas"]["Rev"];
+            /** @description It is absent if the room was deleted. */
+            room?: string;
+            send_at: components["schemas"]["Time"];
+        };
+        /** @description The list of `/v1/me/scheduled` has changed. */
+        ScheduledEvent: {
+            /** @description Whether a message could not be sent. */
+            failed: boolean;
+            rev: components["schemas"]["Rev"];
+        };
+        ScheduledList: {
+            /** @description The earliest first. */
+            scheduled: components["schemas"]["Scheduled"][];
         };
         SearchPage: {
             /** @description `false` if results may be missing, for example while the node is building its index. */
@@ -5556,9 +6423,13 @@ export interface components {
         Subject: string;
         /** @description A room with the caller's membership details and unread counts. */
         Summary: {
+            /** @description Whether the room is archived, so that nobody can write in it. */
+            archived?: boolean;
             attributes?: components["schemas"]["Attributes"];
             created_at: components["schemas"]["Time"];
             created_by: components["schemas"]["Name"];
+            /** @description The number of read messages in which an edit has since mentioned the caller. A read receipt clears it. */
+            edit_mentions?: number;
             first_seq: components["schemas"]["Seq"];
             /**
              * @description True if the group hides its history from those who join. It is absent otherwise, and in a room that a Matrix client
@@ -5573,6 +6444,10 @@ export interface components {
             kind: components["schemas"]["RoomKind"];
             last_message?: components["schemas"]["Message"];
             last_seq: components["schemas"]["Seq"];
+            /** @description The caller's notification level for this room, if one is set. `muted` overrides it. */
+            level?: components["schemas"]["NotificationLevel"];
+            /** @description The message from which the caller has marked the room as unread. */
+            marked_unread?: components["schemas"]["MessageSeq"];
             member_count: number;
             /**
              * @description The number of unread messages that mention the caller, counted up to 100.
@@ -5785,6 +6660,10 @@ export interface components {
             /** @description The longest time that can be chosen: half of the nodes' `--erase-within`. */
             within_ms_max: number;
         };
+        UnreadMark: {
+            /** @description The first message to read again. */
+            seq: components["schemas"]["MessageSeq"];
+        };
         User: {
             attributes?: components["schemas"]["Attributes"];
             /** @description The URL of a picture, or the id of an uploaded file. */
@@ -5814,6 +6693,15 @@ export interface components {
          *     display.
          */
         UserEvent: components["schemas"]["User"] | components["schemas"]["AllUsers"];
+        /** @description Users whom one name mentions together. */
+        UserGroup: {
+            group: string;
+            members: string[];
+            rev: components["schemas"]["Rev"];
+        };
+        UserGroupList: {
+            groups: components["schemas"]["UserGroup"][];
+        };
         UserList: {
             next_cursor?: string;
             users: components["schemas"]["User"][];
@@ -5859,6 +6747,9 @@ export interface components {
          * @example 30000
          */
         Visibility: number;
+        WaitingPeople: {
+            users: components["schemas"]["User"][];
+        };
         /** @description The result of a browser's `PushSubscription.toJSON()`. Other fields are ignored. */
         WebPush: {
             endpoint: string;
@@ -5933,8 +6824,26 @@ export interface components {
         "path-election": components["schemas"]["Name"];
         /** @description The file's id. */
         "path-file": components["schemas"]["FileId"];
-        /** @description The group's name, percent-encoded. */
+        /** @description The group's name, percent-encoded. A to Z become lower case. */
         "path-group": components["schemas"]["Name"];
+        /** @description The group's name, percent-encoded. */
+        "path-group-of-ack": components["schemas"]["Name"];
+        /** @description The group's name, percent-encoded. */
+        "path-group-of-deleteGroup": components["schemas"]["Name"];
+        /** @description The group's name, percent-encoded. */
+        "path-group-of-extendDeliveries": components["schemas"]["Name"];
+        /** @description The group's name, percent-encoded. */
+        "path-group-of-getGroup": components["schemas"]["Name"];
+        /** @description The group's name, percent-encoded. */
+        "path-group-of-listDeadLetters": components["schemas"]["Name"];
+        /** @description The group's name, percent-encoded. */
+        "path-group-of-nack": components["schemas"]["Name"];
+        /** @description The group's name, percent-encoded. */
+        "path-group-of-nextDeliveries": components["schemas"]["Name"];
+        /** @description The group's name, percent-encoded. */
+        "path-group-of-putGroup": components["schemas"]["Name"];
+        /** @description The group's name, percent-encoded. */
+        "path-group-of-requeue": components["schemas"]["Name"];
         /** @description The hook's name, percent-encoded. */
         "path-hook": components["schemas"]["Name"];
         /** @description The passkey's number. */
@@ -5951,6 +6860,8 @@ export interface components {
         "path-id-of-removeNode": components["schemas"]["NodeId"];
         /** @description The delivery's id, which is the position of its change. */
         "path-id-of-retryHookDelivery": components["schemas"]["Position"];
+        /** @description The link's number. */
+        "path-id-of-revokeInviteLink": number;
         /** @description The instance's name, percent-encoded. */
         "path-instance": components["schemas"]["Name"];
         /** @description The issuer's name, as `GET /v1/sign-in` lists it. */
@@ -5971,8 +6882,12 @@ export interface components {
         "path-lock": components["schemas"]["Name"];
         /** @description The key of the value, percent-encoded. */
         "path-name": components["schemas"]["Name"];
+        /** @description A name that the caller chooses, such as a UUID. It becomes the message's `client_id`. */
+        "path-name-of-cancelScheduled": components["schemas"]["Name"];
         /** @description The incoming hook's name, percent-encoded. */
         "path-name-of-deleteIncoming": components["schemas"]["Name"];
+        /** @description A name that the caller chooses, such as a UUID. It becomes the message's `client_id`. */
+        "path-name-of-putScheduled": components["schemas"]["Name"];
         /** @description The piece's number, from 1. */
         "path-piece": components["schemas"]["Seq"];
         /** @description The number of the report. */
@@ -5989,8 +6904,10 @@ export interface components {
         "path-service-of-putAppService": components["schemas"]["Name"];
         /** @description The session's number. */
         "path-session": number;
-        /** @description The secret part of the hook's URL. */
+        /** @description The token of a digest. */
         "path-token": string;
+        /** @description The secret part of the hook's URL. */
+        "path-token-of-postIncoming": string;
         /** @description The user's name, percent-encoded. */
         "path-user": components["schemas"]["Name"];
         /** @description Return the messages after this seq. */
@@ -6053,6 +6970,8 @@ export interface components {
         "query-name": string[];
         /** @description The file name shown to readers: 1 to 255 bytes, without control characters, slashes or backslashes. */
         "query-name-of-a-file": string;
+        /** @description A member, a group of users, or `here` for the members who are online. Letter case is ignored. May be repeated. */
+        "query-name-of-lookUpMentions": string[];
         /** @description The order of the results. `best` prefers short messages and messages that contain the words often. Without words, the order is always `newest`. */
         "query-order": "best" | "newest";
         /** @description Return the events after this position. By default, only new events are returned. */
@@ -6067,6 +6986,8 @@ export interface components {
         "query-presence": string[];
         /** @description If `true`, list the rooms that anybody may join. */
         "query-public": "true" | "false";
+        /** @description Without `room`, also search the public rooms that the caller may read and has not joined. */
+        "query-public-of-search": "true" | "false";
         /** @description Only users for whom each of these words begins a word of their name or display name. Case and accents are ignored, and the best matches come first. */
         "query-q": string;
         /** @description Only rooms for which each of these words begins a word of their name or title. Case and accents are ignored. With `public=true`, any part of the name or title matches too. A short page may have a `next_cursor`. */
@@ -6099,6 +7020,10 @@ export interface components {
         "query-token": number;
         /** @description If `true`, list only the threads that count in the caller's `thread_unread` or `thread_mentions`. */
         "query-unread": "true" | "false";
+        /** @description If `true`, list only what the caller has not read. */
+        "query-unread-of-listFollowedThreads": "true" | "false";
+        /** @description If `true`, list only what the caller has not read. */
+        "query-unread-of-listMentions": "true" | "false";
         /** @description List only the last erasure of a user who had this name. It takes the place of `id`. */
         "query-user": string;
         /** @description The user who owns the sessions. Defaults to the caller. Only admins and root may name another user. */
@@ -6870,7 +7795,7 @@ export interface operations {
             header?: never;
             path: {
                 /** @description The group's name, percent-encoded. */
-                group: components["parameters"]["path-group"];
+                group: components["parameters"]["path-group-of-getGroup"];
             };
             cookie?: never;
         };
@@ -6896,7 +7821,7 @@ export interface operations {
             header?: never;
             path: {
                 /** @description The group's name, percent-encoded. */
-                group: components["parameters"]["path-group"];
+                group: components["parameters"]["path-group-of-putGroup"];
             };
             cookie?: never;
         };
@@ -6926,7 +7851,7 @@ export interface operations {
             header?: never;
             path: {
                 /** @description The group's name, percent-encoded. */
-                group: components["parameters"]["path-group"];
+                group: components["parameters"]["path-group-of-deleteGroup"];
             };
             cookie?: never;
         };
@@ -6950,7 +7875,7 @@ export interface operations {
             header?: never;
             path: {
                 /** @description The group's name, percent-encoded. */
-                group: components["parameters"]["path-group"];
+                group: components["parameters"]["path-group-of-ack"];
             };
             cookie?: never;
         };
@@ -6982,7 +7907,7 @@ export interface operations {
             header?: never;
             path: {
                 /** @description The group's name, percent-encoded. */
-                group: components["parameters"]["path-group"];
+                group: components["parameters"]["path-group-of-listDeadLetters"];
             };
             cookie?: never;
         };
@@ -7008,7 +7933,7 @@ export interface operations {
             header?: never;
             path: {
                 /** @description The group's name, percent-encoded. */
-                group: components["parameters"]["path-group"];
+                group: components["parameters"]["path-group-of-requeue"];
             };
             cookie?: never;
         };
@@ -7038,7 +7963,7 @@ export interface operations {
             header?: never;
             path: {
                 /** @description The group's name, percent-encoded. */
-                group: components["parameters"]["path-group"];
+                group: components["parameters"]["path-group-of-extendDeliveries"];
             };
             cookie?: never;
         };
@@ -7068,7 +7993,7 @@ export interface operations {
             header?: never;
             path: {
                 /** @description The group's name, percent-encoded. */
-                group: components["parameters"]["path-group"];
+                group: components["parameters"]["path-group-of-nack"];
             };
             cookie?: never;
         };
@@ -7096,7 +8021,7 @@ export interface operations {
             header?: never;
             path: {
                 /** @description The group's name, percent-encoded. */
-                group: components["parameters"]["path-group"];
+                group: components["parameters"]["path-group-of-nextDeliveries"];
             };
             cookie?: never;
         };
@@ -7630,6 +8555,202 @@ export interface operations {
             };
         };
     };
+    listInviteLinks: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["InviteLinkList"];
+                };
+            };
+        };
+    };
+    createInviteLink: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewInviteLink"];
+            };
+        };
+        responses: {
+            /** @description Created. */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CreatedInviteLink"];
+                };
+            };
+        };
+    };
+    acceptInviteLink: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["InviteToken"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    mailInviteLink: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["InviteMail"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    previewInviteLink: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["InviteToken"];
+            };
+        };
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["InvitePreview"];
+                };
+            };
+        };
+    };
+    signUpWithLink: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["InviteSignUp"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    listWaitingPeople: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["WaitingPeople"];
+                };
+            };
+        };
+    };
+    revokeInviteLink: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The link's number. */
+                id: components["parameters"]["path-id-of-revokeInviteLink"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
     listLocks: {
         parameters: {
             query?: {
@@ -7796,6 +8917,179 @@ export interface operations {
                 content: {
                     "text/event-stream": string;
                 };
+            };
+        };
+    };
+    getMailSupport: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["MailSupport"];
+                };
+            };
+        };
+    };
+    requestPasswordReset: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["MailRecipient"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    getMailServer: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["MailStatus"];
+                };
+            };
+        };
+    };
+    putMailServer: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewMailServer"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    deleteMailServer: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    testMail: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["MailRecipient"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    openUnsubscribe: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The token of a digest. */
+                token: components["parameters"]["path-token"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: never;
+    };
+    unsubscribe: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The token of a digest. */
+                token: components["parameters"]["path-token"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
             };
         };
     };
@@ -8237,6 +9531,121 @@ export interface operations {
             };
         };
     };
+    getOwnEmail: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["OwnEmail"];
+                };
+            };
+        };
+    };
+    changeEmail: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["MailRecipient"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    confirmEmail: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["MailToken"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    startDigests: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    stopDigests: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
     listInvitations: {
         parameters: {
             query?: {
@@ -8256,6 +9665,67 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["InvitationList"];
+                };
+            };
+        };
+    };
+    listMentions: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+                /** @description The maximum number of items to return. */
+                limit?: components["parameters"]["query-limit"];
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
+                cursor?: components["parameters"]["query-cursor"];
+                /** @description If `true`, list only what the caller has not read. */
+                unread?: components["parameters"]["query-unread-of-listMentions"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["MentionList"];
+                };
+            };
+        };
+    };
+    openNotes: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Room"];
+                };
+            };
+            /** @description Created. */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Room"];
                 };
             };
         };
@@ -8450,6 +9920,110 @@ export interface operations {
             };
         };
     };
+    listScheduled: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ScheduledList"];
+                };
+            };
+        };
+    };
+    putScheduled: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description A name that the caller chooses, such as a UUID. It becomes the message's `client_id`. */
+                name: components["parameters"]["path-name-of-putScheduled"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewScheduled"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    cancelScheduled: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description A name that the caller chooses, such as a UUID. It becomes the message's `client_id`. */
+                name: components["parameters"]["path-name-of-cancelScheduled"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    listFollowedThreads: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+                /** @description The maximum number of items to return. */
+                limit?: components["parameters"]["query-limit"];
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
+                cursor?: components["parameters"]["query-cursor"];
+                /** @description If `true`, list only what the caller has not read. */
+                unread?: components["parameters"]["query-unread-of-listFollowedThreads"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ThreadList"];
+                };
+            };
+        };
+    };
     putTotp: {
         parameters: {
             query?: {
@@ -8601,6 +10175,54 @@ export interface operations {
             };
         };
     };
+    getInvitePolicy: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["InvitePolicy"];
+                };
+            };
+        };
+    };
+    setInvitePolicy: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewInvitePolicy"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
     getPresence: {
         parameters: {
             query?: {
@@ -8636,6 +10258,54 @@ export interface operations {
         requestBody: {
             content: {
                 "application/json": components["schemas"]["NewPresence"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    getPreviewSettings: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PreviewSettings"];
+                };
+            };
+        };
+    };
+    setPreviewSettings: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewPreviewSettings"];
             };
         };
         responses: {
@@ -9108,6 +10778,54 @@ export interface operations {
                 content: {
                     "application/json": components["schemas"]["Room"];
                 };
+            };
+        };
+    };
+    archiveRoom: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    unarchiveRoom: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
             };
         };
     };
@@ -9641,6 +11359,34 @@ export interface operations {
             };
         };
     };
+    lookUpMentions: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+                /** @description A member, a group of users, or `here` for the members who are online. Letter case is ignored. May be repeated. */
+                name?: components["parameters"]["query-name-of-lookUpMentions"];
+            };
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["MentionLookup"];
+                };
+            };
+        };
+    };
     listMessages: {
         parameters: {
             query?: {
@@ -9908,6 +11654,60 @@ export interface operations {
             };
         };
     };
+    listLinkPreviews: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+                /** @description The message's number in its room. */
+                seq: components["parameters"]["path-seq"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["LinkPreviewList"];
+                };
+            };
+        };
+    };
+    removeLinkPreviews: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+                /** @description The message's number in its room. */
+                seq: components["parameters"]["path-seq"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
     listReactions: {
         parameters: {
             query?: {
@@ -10106,6 +11906,34 @@ export interface operations {
             cookie?: never;
         };
         requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    putRoomLevel: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RoomLevel"];
+            };
+        };
         responses: {
             /** @description Success, with no body. */
             204: {
@@ -10562,6 +12390,58 @@ export interface operations {
             };
         };
     };
+    markUnread: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["UnreadMark"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    unmarkUnread: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
     search: {
         parameters: {
             query: {
@@ -10571,6 +12451,8 @@ export interface operations {
                 q: components["parameters"]["query-q-of-search"];
                 /** @description Search only this room. It can be any room that the caller may read. */
                 room?: components["parameters"]["query-room-of-search"];
+                /** @description Without `room`, also search the public rooms that the caller may read and has not joined. */
+                public?: components["parameters"]["query-public-of-search"];
                 /** @description Only messages sent by this user. */
                 sender?: components["parameters"]["query-sender"];
                 /** @description Only messages sent before this time. */
@@ -10923,6 +12805,29 @@ export interface operations {
         requestBody?: never;
         responses: never;
     };
+    logOutByIssuer: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The issuer's name, as `GET /v1/sign-in` lists it. */
+                issuer: components["parameters"]["path-issuer"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": Record<string, never>;
+                };
+            };
+        };
+    };
     streamAll: {
         parameters: {
             query?: {
@@ -11105,6 +13010,81 @@ export interface operations {
                 content: {
                     "application/json": components["schemas"]["AllUnread"];
                 };
+            };
+        };
+    };
+    listUserGroups: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["UserGroupList"];
+                };
+            };
+        };
+    };
+    putUserGroup: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The group's name, percent-encoded. A to Z become lower case. */
+                group: components["parameters"]["path-group"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewUserGroup"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    deleteUserGroup: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The group's name, percent-encoded. A to Z become lower case. */
+                group: components["parameters"]["path-group"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
             };
         };
     };
@@ -11410,6 +13390,34 @@ export interface operations {
             cookie?: never;
         };
         requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    markImported: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The user's name, percent-encoded. */
+                user: components["parameters"]["path-user"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ImportMark"];
+            };
+        };
         responses: {
             /** @description Success, with no body. */
             204: {

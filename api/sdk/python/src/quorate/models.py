@@ -280,6 +280,9 @@ class Message(TypedDict):
     thread: NotRequired[int]
 
 
+NotificationLevel: TypeAlias = Literal["all", "mentions", "nothing"]
+
+
 class Retention(TypedDict):
     age_ms: NotRequired[int]
     messages: NotRequired[int]
@@ -289,9 +292,11 @@ Senders: TypeAlias = Literal["all", "members", "moderators"]
 
 
 class Summary(TypedDict):
+    archived: NotRequired[bool]
     attributes: NotRequired[Attributes]
     created_at: str
     created_by: str
+    edit_mentions: NotRequired[int]
     first_seq: int
     hide_history: NotRequired[bool]
     id: int
@@ -300,6 +305,8 @@ class Summary(TypedDict):
     kind: RoomKind
     last_message: NotRequired[Message]
     last_seq: int
+    level: NotRequired[NotificationLevel]
+    marked_unread: NotRequired[int]
     member_count: int
     mentions: int
     muted: NotRequired[bool]
@@ -440,6 +447,7 @@ class BusChangeReport(TypedDict):
 
 
 class Room(TypedDict):
+    archived: NotRequired[bool]
     attributes: NotRequired[Attributes]
     created_at: str
     created_by: str
@@ -758,6 +766,11 @@ class Confirmation(TypedDict):
     code: NotRequired[str]
     credential: NotRequired[dict[str, Any]]
     password: NotRequired[str]
+
+
+class CreatedInviteLink(TypedDict):
+    id: int
+    token: str
 
 
 class CreatedKey(TypedDict):
@@ -1386,7 +1399,10 @@ class EventReaction(TypedDict):
 
 
 class ReadEvent(TypedDict):
+    edit_mentions: NotRequired[int]
     last_seq: int
+    level: NotRequired[NotificationLevel]
+    marked_unread: NotRequired[int]
     mentions: int
     muted: bool
     read: int
@@ -1426,6 +1442,17 @@ class EventRedact(TypedDict):
 class EventRoom(TypedDict):
     data: RoomEvent
     event: Literal["room"]
+    position: str
+
+
+class ScheduledEvent(TypedDict):
+    failed: bool
+    rev: int
+
+
+class EventScheduled(TypedDict):
+    data: ScheduledEvent
+    event: Literal["scheduled"]
     position: str
 
 
@@ -1500,6 +1527,7 @@ Event: TypeAlias = (
     | EventReceipt
     | EventRedact
     | EventRoom
+    | EventScheduled
     | EventSession
     | EventSignal
     | EventSlowConsumer
@@ -1562,6 +1590,7 @@ class FeedEvents(TypedDict):
     receipt: ReceiptEvent
     redact: Redacted
     room: RoomEvent
+    scheduled: ScheduledEvent
     session: SessionEvent
     signal: Signal
     slow_consumer: FeedPlace
@@ -1894,6 +1923,10 @@ class IdentityProof(TypedDict):
     jwt: str
 
 
+class ImportMark(TypedDict):
+    email: str
+
+
 class Incoming(TypedDict):
     name: str
     sender: NotRequired[str]
@@ -1932,6 +1965,60 @@ class InvitationList(TypedDict):
     invitations: list[Invitation]
 
 
+InviteRole: TypeAlias = Literal["user", "guest", "admin"]
+
+
+class InviteLink(TypedDict):
+    by: str
+    created_at: str
+    email: NotRequired[str]
+    expires_in_ms: int
+    id: int
+    role: InviteRole
+    rooms: list[str]
+    uses: int
+    uses_max: NotRequired[int]
+
+
+class InviteLinkList(TypedDict):
+    links: list[InviteLink]
+    roles: list[InviteRole]
+
+
+class InviteMail(TypedDict):
+    email: str
+    role: NotRequired[InviteRole]
+    rooms: NotRequired[list[str]]
+    ttl_ms: NotRequired[int]
+
+
+class InvitePolicy(TypedDict):
+    all_users: bool
+    default_rooms: list[str]
+    inviters: list[str]
+
+
+class InvitePreview(TypedDict):
+    by: NotRequired[str]
+    email: NotRequired[str]
+    has_account: bool
+    password_chars_min: int
+    role: InviteRole
+    rooms: list[str]
+    user: NotRequired[str]
+
+
+class InviteSignUp(TypedDict):
+    display_name: NotRequired[str]
+    password: str
+    token: str
+    user: str
+
+
+class InviteToken(TypedDict):
+    token: str
+
+
 class Invited(TypedDict):
     at: str
     by: str
@@ -1957,6 +2044,18 @@ class KeyInfo(TypedDict):
 
 class KeyList(TypedDict):
     keys: list[KeyInfo]
+
+
+class LinkPreview(TypedDict):
+    description: NotRequired[str]
+    picture: NotRequired[str]
+    site: NotRequired[str]
+    title: str
+    url: str
+
+
+class LinkPreviewList(TypedDict):
+    previews: list[LinkPreview]
 
 
 class LockBroken(TypedDict):
@@ -1999,6 +2098,33 @@ class LockList(TypedDict):
     next_cursor: NotRequired[str]
 
 
+class MailRecipient(TypedDict):
+    email: str
+
+
+class MailServer(TypedDict):
+    base_url: str
+    digest_after_ms: int
+    host: str
+    port: int
+    security: str
+    sender: str
+    user: NotRequired[str]
+
+
+class MailStatus(TypedDict):
+    server: NotRequired[MailServer]
+    unsent: int
+
+
+class MailSupport(TypedDict):
+    enabled: bool
+
+
+class MailToken(TypedDict):
+    token: str
+
+
 class MatrixStatus(TypedDict):
     auth: bool
     preparing_room: NotRequired[int]
@@ -2032,6 +2158,24 @@ class MemberReceipt(TypedDict):
     delivered: int
     read: int
     user: str
+
+
+class Mention(TypedDict):
+    message: Message
+    rev: int
+    unread: bool
+
+
+class MentionList(TypedDict):
+    mentions: list[Mention]
+    next_cursor: NotRequired[str]
+
+
+class MentionLookup(TypedDict):
+    absent: list[str]
+    mentions: list[str]
+    omitted: int
+    unknown: list[str]
 
 
 class MessageEdit(TypedDict):
@@ -2132,6 +2276,19 @@ class NewIncoming(TypedDict):
     sender: NotRequired[str]
 
 
+class NewInviteLink(TypedDict):
+    role: NotRequired[InviteRole]
+    rooms: NotRequired[list[str]]
+    ttl_ms: NotRequired[int]
+    uses_max: NotRequired[int]
+
+
+class NewInvitePolicy(TypedDict):
+    all_users: bool
+    default_rooms: list[str]
+    inviters: list[str]
+
+
 class NewKey(TypedDict):
     name: str
     ttl_ms: NotRequired[int]
@@ -2139,6 +2296,17 @@ class NewKey(TypedDict):
 
 class NewLeader(TypedDict):
     leader: int
+
+
+class NewMailServer(TypedDict):
+    base_url: str
+    digest_after_ms: NotRequired[int]
+    host: str
+    password: NotRequired[str]
+    port: NotRequired[int]
+    security: NotRequired[str]
+    sender: str
+    user: NotRequired[str]
 
 
 class NewMatrix(TypedDict):
@@ -2179,6 +2347,10 @@ class NewPresence(TypedDict):
     status: NotRequired[str]
 
 
+class NewPreviewSettings(TypedDict):
+    enabled: bool
+
+
 class NewPushApp(TypedDict):
     apple: NotRequired[AppleCredentials]
     firebase: NotRequired[FirebaseCredentials]
@@ -2203,6 +2375,12 @@ class NewRoom(TypedDict):
     members: NotRequired[list[str]]
     room: str
     title: NotRequired[str]
+
+
+class NewScheduled(TypedDict):
+    message: NewMessage
+    room: str
+    send_at: NotRequired[str]
 
 
 class NewSession(TypedDict):
@@ -2237,6 +2415,10 @@ class NewUser(TypedDict):
     email: NotRequired[str]
     password: NotRequired[str]
     user: str
+
+
+class NewUserGroup(TypedDict):
+    members: list[str]
 
 
 class Next(TypedDict):
@@ -2346,8 +2528,6 @@ class NodeHash(TypedDict):
 
 Nothing: TypeAlias = dict[str, Any]
 
-NotificationLevel: TypeAlias = Literal["all", "mentions", "nothing"]
-
 QuietHours = TypedDict("QuietHours", {"from": str, "time_zone": str, "to": str})
 
 
@@ -2366,6 +2546,13 @@ class Overview(TypedDict):
     next_cursor: NotRequired[str]
     position: str
     rooms: list[Summary]
+
+
+class OwnEmail(TypedDict):
+    confirmed: bool
+    digests: bool
+    email: NotRequired[str]
+    pending: NotRequired[str]
 
 
 class PasskeyList(TypedDict):
@@ -2480,6 +2667,10 @@ class PolicyPatch(TypedDict):
 
 class PresenceList(TypedDict):
     presence: list[Presence]
+
+
+class PreviewSettings(TypedDict):
+    enabled: bool
 
 
 class Problem(TypedDict):
@@ -2726,6 +2917,10 @@ class RoomEvents(TypedDict):
     slow_consumer: RoomPlace
 
 
+class RoomLevel(TypedDict):
+    level: NotRequired[NotificationLevel]
+
+
 class RoomList(TypedDict):
     next_cursor: NotRequired[str]
     rooms: list[Room]
@@ -2758,6 +2953,19 @@ class RoomReportList(TypedDict):
 
 class RoomSettings(TypedDict):
     muted: bool
+
+
+class Scheduled(TypedDict):
+    failure: NotRequired[str]
+    message: NewMessage
+    name: str
+    rev: int
+    room: NotRequired[str]
+    send_at: str
+
+
+class ScheduledList(TypedDict):
+    scheduled: list[Scheduled]
 
 
 class SearchResult(TypedDict):
@@ -2954,6 +3162,20 @@ class Undo(TypedDict):
     within_ms_max: int
 
 
+class UnreadMark(TypedDict):
+    seq: int
+
+
+class UserGroup(TypedDict):
+    group: str
+    members: list[str]
+    rev: int
+
+
+class UserGroupList(TypedDict):
+    groups: list[UserGroup]
+
+
 class UserList(TypedDict):
     next_cursor: NotRequired[str]
     users: list[User]
@@ -2976,3 +3198,7 @@ class Verification(TypedDict):
     index: int
     nodes: list[NodeHash]
     revision: int
+
+
+class WaitingPeople(TypedDict):
+    users: list[User]
