@@ -27,7 +27,7 @@ def formatted(body, html):
     return text(body) | {"format": "org.matrix.custom.html", "formatted_body": html}
 
 
-def shown(user, message):
+def v1_view(user, message):
     native = user.get(message.v1)
     return native["text"], native.get("attributes", {}).get("matrix_html")
 
@@ -70,27 +70,27 @@ def test_the_html_follows_edits_and_their_redactions(ada, room):
     message = ada.last_message(room)
     edits = [send(ada, room, text("*") | {"m.new_content": content} | relation) for content in contents[1:]]
     for content in reversed(contents):
-        assert shown(ada, message) == (content["body"], content.get("formatted_body"))
+        assert v1_view(ada, message) == (content["body"], content.get("formatted_body"))
         if edits:
             ok(ada.matrix.redact_event(room, edits.pop()))
     ok(ada.request("PATCH", message.v1, {"attributes": {"seen": True}}))
-    assert shown(ada, message) == ("a", "<b>a</b>")
+    assert v1_view(ada, message) == ("a", "<b>a</b>")
     ok(ada.v1.edit(message, "d"))
-    assert shown(ada, message) == ("d", None)
+    assert v1_view(ada, message) == ("d", None)
 
 
 def test_a_reply_keeps_nothing_of_other_users(ada, room):
     reply = {"m.relates_to": {"m.in_reply_to": {"event_id": ada.say(room, "Tea?").event_id}}}
     html = f'<mx-reply><blockquote>Tea?</blockquote></mx-reply><a href="https://matrix.to/#/{ada.id}">Ada</a>'
     send(ada, room, formatted(f"> <{ada.id}> Tea?\n\nAda", html) | reply)
-    assert shown(ada, ada.last_message(room)) == ("Ada", '<a href="https://matrix.to/#/@">Ada</a>')
+    assert v1_view(ada, ada.last_message(room)) == ("Ada", '<a href="https://matrix.to/#/@">Ada</a>')
     send(ada, room, text("> my own quote\n\nYes") | reply)
-    assert shown(ada, ada.last_message(room)) == ("> my own quote\n\nYes", None)
+    assert v1_view(ada, ada.last_message(room)) == ("> my own quote\n\nYes", None)
 
 
 def test_v1_cannot_set_the_html(ada, room):
     forged = {"attributes": {"matrix_html": "unchecked"}}
     message = post(ada, room, "checked", **forged)
-    assert shown(ada, message) == ("checked", None)
+    assert v1_view(ada, message) == ("checked", None)
     ok(ada.request("PATCH", message.v1, forged))
-    assert shown(ada, message) == ("checked", None)
+    assert v1_view(ada, message) == ("checked", None)

@@ -12,6 +12,7 @@ mod typed;
 use std::sync::LazyLock;
 
 use pulldown_cmark::{Options, Parser};
+use quick_cache::sync::Cache;
 use regex::Regex;
 
 use self::search::Search;
@@ -24,9 +25,30 @@ const CELLS_MAX: usize = 10_000;
 static TOO_COMPLEX: LazyLock<Regex> =
     LazyLock::new(|| pattern(r"(?m)^(?:[ \t]*(?:>|(?:[*+-]|[0-9]+[.)])[ \t])){32}|[ \t]{256}"));
 
+/// Each reader of a room needs the same HTML, so that of longer texts is cached.
+const UNCACHED_BYTES_MAX: usize = 1 << 10;
+/// These take at most 24 MiB. When the cache is full, it drops the texts that are read least.
+const CACHED_TEXTS_MAX: usize = 128;
+
+type HtmlCache = Cache<(String, bool), Option<String>>;
+
 /// Returns `None` if the text has no formatting or is too complex. `is_typed` chooses the dialect that people type,
 /// instead of GitHub's.
 pub fn to_html(text: &str, is_typed: bool) -> Option<String> {
+    static CACHE: LazyLock<HtmlCache> = LazyLock::new(|| Cache::new(CACHED_TEXTS_MAX));
+    if text.len() <= UNCACHED_BYTES_MAX {
+        return convert(text, is_typed);
+    }
+    let key = (text.to_owned(), is_typed);
+    if let Some(html) = CACHE.get(&key) {
+        return html;
+    }
+    let html = convert(text, is_typed);
+    CACHE.insert(key, html.clone());
+    html
+}
+
+fn convert(text: &str, is_typed: bool) -> Option<String> {
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     if text.split("\n\n").map(cells_max_of).sum::<usize>() > CELLS_MAX || TOO_COMPLEX.is_match(&text) {
         return None;

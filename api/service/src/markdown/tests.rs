@@ -1,6 +1,6 @@
 use proptest::prelude::*;
 
-use super::{pattern, to_html};
+use super::{CACHED_TEXTS_MAX, UNCACHED_BYTES_MAX, pattern, to_html};
 
 /// Each case has its dialects, a text and its HTML. `null` means that the text is shown as it is.
 #[test]
@@ -36,4 +36,15 @@ fn no_text_makes_a_tag_of_its_own() {
         let html = to_html(&text.concat(), is_typed).unwrap_or_default();
         prop_assert!(!own.replace_all(&html, "").contains(['<', '>', '"']), "{}", html);
     });
+}
+
+#[test]
+fn a_full_cache_keeps_texts_and_dialects_apart() {
+    let rest = "a".repeat(UNCACHED_BYTES_MAX);
+    for number in 0..CACHED_TEXTS_MAX {
+        for is_typed in [false, true, false] {
+            let html = (!is_typed).then(|| format!("<strong>{number}</strong> {rest}"));
+            assert_eq!(to_html(&format!("__{number}__ {rest}"), is_typed), html);
+        }
+    }
 }
