@@ -82,12 +82,26 @@ fn backticks(code: &str, count_min: usize) -> String {
 /// Writes one line. Markdown cannot express every emphasis, as in `a**(b)**c`. Such a line loses its emphasis, because
 /// it would otherwise show the marks.
 fn inline(line: &[Piece]) -> String {
-    let [with, without] = [&MARKS[..], &MARKS[..0]].map(|marks| protect_start(&emphasized(line, marks)));
+    let marks = if strikes_clearly(&emphasized(line, &MARKS)) {
+        &MARKS[..]
+    } else {
+        &MARKS[1..]
+    };
+    let [with, without] = [marks, &MARKS[..0]].map(|marks| protect_start(&emphasized(line, marks)));
     if with == without || shown(&with) == shown(&without) {
         with
     } else {
         without
     }
+}
+
+/// Returns whether each `~~` is at the edge of a word or between letters. Parsers disagree about other places.
+fn strikes_clearly(markdown: &str) -> bool {
+    markdown.match_indices("~~").enumerate().all(|(index, (at, _))| {
+        let sides = [markdown[..at].chars().next_back(), markdown[at + 2..].chars().next()];
+        sides[index % 2].is_none_or(|outer| outer.is_whitespace() || ".,:;!?()，。：；！？".contains(outer))
+            || sides.iter().all(|side| side.is_some_and(char::is_alphanumeric))
+    })
 }
 
 /// Returns the text that a reader sees.
@@ -170,7 +184,9 @@ fn escaped(words: &str, is_label: bool) -> String {
         let is_before_word = rest.starts_with(char::is_alphanumeric);
         match c {
             '_' if is_before_word && text.ends_with(char::is_alphanumeric) => text.push(c),
-            '\\' if is_before_word => text.push(c),
+            '\\' if is_before_word && !rest.starts_with("http") => text.push(c),
+            // Clients would show the escapes in an address that starts with `www.`.
+            '.' if text.ends_with("www") => text.push_str("\\."),
             '<' | '&' if rest.starts_with(' ') => text.push(c),
             '\\' if rest.starts_with(['(', ')', '[', ']']) => text.push_str("&#92;"),
             ']' if is_label => text.push_str("&#93;"),
@@ -198,6 +214,19 @@ fn protect_start(line: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn what_other_parsers_would_misread_is_avoided() {
+        let mut struck = Piece::words("(b)");
+        struck.style.is_struck = true;
+        for (before, expected) in [
+            ("a", "a(b)"),
+            ("www.a.test/~x ", r"www\.a.test/\~x ~~(b)~~"),
+            (r"\http://a.test ", r"\\<http://a.test> ~~(b)~~"),
+        ] {
+            assert_eq!(write(vec![Piece::words(before), struck.clone()]), expected);
+        }
+    }
 
     #[test]
     fn no_style_adds_or_removes_a_sign() {
