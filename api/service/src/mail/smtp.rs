@@ -1,5 +1,6 @@
 //! One connection to the SMTP server. Like all outgoing ones, it reaches only the addresses that the operator allows.
 
+use std::error::Error;
 use std::time::Duration;
 
 use lettre::Message;
@@ -85,10 +86,10 @@ async fn connect(
     let connecting =
         AsyncSmtpConnection::connect_tokio1(addresses.as_slice(), Some(per_address), &hello, at_once, None);
     let connected = Box::pin(connecting).await.map(Box::new);
-    let mut connection = connected.map_err(|error| format!("failed to connect to {host}:{port}: {error}"))?;
+    let mut connection = connected.map_err(|error| format!("failed to connect to {host}:{port}: {}", cause(&error)))?;
     if let Some(tls) = later {
         let started = Box::pin(connection.starttls(tls, &hello)).await;
-        started.map_err(|error| format!("failed to start TLS: {error}"))?;
+        started.map_err(|error| format!("failed to start TLS: {}", cause(&error)))?;
     }
     if let Some(login) = &server.login {
         let credentials = Credentials::new(login.user.clone(), login.password.clone());
@@ -102,6 +103,16 @@ async fn connect(
         })?;
     }
     Ok(connection)
+}
+
+fn cause(mut error: &(dyn Error + 'static)) -> String {
+    while let Some(source) = error.source() {
+        error = source;
+    }
+    match error.to_string() {
+        text if text.contains("InvalidContentType") => "this port has no TLS from the start: try starttls".to_owned(),
+        text => text,
+    }
 }
 
 /// Reads the system's certificate authorities.

@@ -73,6 +73,7 @@ describe("e-mail", LONG, () => {
     assert.equal((await ada.quorate.mail.address()).digests, true);
     await click("Stop these mails", "are stopped");
     assert.equal((await ada.quorate.mail.address()).digests, false);
+    ada.close();
     await page.goto(digest.links[0]);
     await signIn(page, "ada");
     await page.getByLabel("Message to bob").waitFor();
