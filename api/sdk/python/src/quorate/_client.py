@@ -158,11 +158,11 @@ class AsyncQuorate:
         """Returns the direct room with a user, and creates it if there is none."""
         return self.room((await self._api.call("PUT", f"/v1/direct/{segment(user)}"))["room"])
 
-    def mentions(self, *, unread: bool = False) -> AsyncGenerator["models.Mention", None]:
+    def mentions(self, *, unread: bool = False) -> AsyncGenerator[models.Mention, None]:
         """Lists the user's mentions in all rooms, newest first."""
         return self._api.pages("/v1/me/mentions", "mentions", {"unread": "true" if unread else None})
 
-    def threads(self, *, unread: bool = False) -> AsyncGenerator["models.Thread", None]:
+    def threads(self, *, unread: bool = False) -> AsyncGenerator[models.Thread, None]:
         """Lists the threads that the user follows in all rooms, newest first."""
         return self._api.pages("/v1/me/threads", "threads", {"unread": "true" if unread else None})
 

@@ -160,12 +160,12 @@ class AsyncRoom:
     async def mark_read(self, seq: int) -> None:
         await self._api.call("PUT", f"{self._path}/receipts", {"read": seq})
 
-    async def look_up_mentions(self, *names: str) -> "models.MentionLookup":
+    async def look_up_mentions(self, *names: str) -> models.MentionLookup:
         """Finds whom names mean here. Each is a member, a group or `here`, in any letter case."""
         found = await self._api.call("GET", f"{self._path}/mentions", query={"name": list(names)})
         return cast(models.MentionLookup, found)
 
-    async def set_level(self, level: "models.NotificationLevel | None") -> None:
+    async def set_level(self, level: models.NotificationLevel | None) -> None:
         """Sets which messages notify the user. With `None`, the user's general level applies."""
         await self._api.call("PUT", f"{self._path}/notifications", present(level=level))
 
