@@ -24,6 +24,7 @@ pub async fn preview(service: &Service, context: &Context<'_>, link: &str) -> Re
     let from = count_attempt(service, context.request)?;
     let asked = PreviewInviteLink {
         token: token::hash(link),
+        now_ms: service.replica.status().elapsed_ms,
     };
     Ok((service.query_as_root(context, asked, Level::Linearizable).await?, from))
 }

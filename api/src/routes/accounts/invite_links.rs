@@ -148,7 +148,10 @@ async fn list(call: Call) -> Result<Response, Problem> {
     let now_ms = call.app.replica.status().elapsed_ms;
     let (roles, links) = read.answer;
     let roles: Vec<_> = roles.into_iter().map(render_role).collect();
-    let links = links.into_iter().map(|link| render(link, now_ms));
+    let links = links
+        .into_iter()
+        .filter(|link| link.expires_ms > now_ms)
+        .map(|link| render(link, now_ms));
     let list = Object::default().field("roles", &roles).list("links", links);
     Ok(reply::object(StatusCode::OK, list).with_position(read.position))
 }

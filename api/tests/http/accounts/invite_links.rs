@@ -67,6 +67,8 @@ async fn a_link_ends_with_its_uses_and_with_its_time() {
 
     let link = create(&node, "root", json!({"ttl_ms": 1000})).await;
     node.replica.advance(1000);
+    preview(&node, &link).await.problem(404, "not_found");
+    assert_eq!(node.get("/v1/invite-links").await.json()["links"], json!([]));
     sign_up(&node, &link, "dee").await.problem(404, "not_found");
 }
 

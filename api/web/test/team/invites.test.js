@@ -66,7 +66,7 @@ describe("invitations", LONG, () => {
   test("mails open imported accounts, and can be revoked", async (t) => {
     const [{ root }, mailbox] = [fixture.cluster, await startMailbox()];
     t.after(mailbox.stop);
-    const server = { host: "127.0.0.1", port: mailbox.port, security: "none", from: "chat@quay.test" };
+    const server = { host: "127.0.0.1", port: mailbox.port, security: "none", sender: "chat@quay.test" };
     await root.put("/v1/mail/server", { body: { ...server, base_url: fixture.proxy.url } });
     for (const user of ["eli", "fay"]) {
       const email = `${user}@quay.test`;

@@ -18,6 +18,8 @@ use crate::{fields, names, policy};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PreviewInviteLink {
     pub token: TokenHash,
+    /// The node's reading of the replicated clock. The stored one stands still while nothing is written.
+    pub now_ms: u64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -47,7 +49,7 @@ impl TypedQuery for PreviewInviteLink {
 
     fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<InvitePreview, Stop> {
         PrivilegedAction::ReadCredentials.only_if(who.is_root())?;
-        let link = ValidLink::find(read, self.token, system.elapsed_ms)?;
+        let link = ValidLink::find(read, self.token, system.elapsed_ms.max(self.now_ms))?;
         let addressee = waiting::addressee(read, &link.maker, link.row.address())?;
         Ok(InvitePreview {
             by: read
