@@ -23,7 +23,7 @@ pub(crate) fn join_default_rooms<V: View>(context: &mut Context<'_, V>, user: Us
     rooms.into_iter().try_for_each(|room| join(context, room, user))
 }
 
-/// Makes the user a member in a revision of its own, whoever the caller is. Does nothing if the room has banned the user.
+/// Makes the user a member in a revision of its own, with root's rights. Does nothing if the room has banned the user.
 pub(super) fn join<V: View>(context: &mut Context<'_, V>, room: String, user: UserId) -> Result<(), Fatal> {
     let user = context.read().user(user)?.name;
     let root = root(context.now_ms());

@@ -33,9 +33,9 @@ pub enum InviteRole {
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum Recipient {
-    /// Whoever has this token.
+    /// Anybody who has this token.
     Token(TokenHash),
-    /// Whoever reads the mail to this address. The token is made when the mail is sent.
+    /// Anybody who reads the mail to this address. The token is made when the mail is sent.
     Address(String),
 }
 

@@ -14,7 +14,7 @@ use crate::policy::invites::{self, INVITE_LINKS};
 use crate::policy::look_alikes;
 use crate::{fields, names, policy};
 
-/// Shows what a link gives, without using it. Root only: the node asks for whoever has the token.
+/// Shows what a link gives, without using it. Root only: the node asks for anybody who has the token.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PreviewInviteLink {
     pub token: TokenHash,
