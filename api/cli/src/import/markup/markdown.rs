@@ -88,7 +88,7 @@ fn inline(line: &[Piece]) -> String {
         &MARKS[1..]
     };
     let [with, without] = [marks, &MARKS[..0]].map(|marks| protect_start(&emphasized(line, marks)));
-    if with == without || shown(&with) == shown(&without) {
+    if with == without || visible(&with) == visible(&without) {
         with
     } else {
         without
@@ -105,14 +105,14 @@ fn strikes_clearly(markdown: &str) -> bool {
 }
 
 /// Returns the text that a reader sees.
-fn shown(markdown: &str) -> String {
-    let mut shown = String::new();
+fn visible(markdown: &str) -> String {
+    let mut visible = String::new();
     for event in Parser::new_ext(markdown, Options::ENABLE_STRIKETHROUGH) {
         if let Event::Text(text) | Event::Code(text) = event {
-            shown.push_str(&text);
+            visible.push_str(&text);
         }
     }
-    shown
+    visible
 }
 
 fn emphasized(pieces: &[Piece], marks: &[&str]) -> String {
@@ -243,7 +243,7 @@ mod tests {
         for one in &pieces {
             for other in &pieces {
                 let markdown = write(vec![one.clone(), other.clone()]);
-                assert_eq!(shown(&markdown), format!("{}{}", one.text, other.text), "{markdown}");
+                assert_eq!(visible(&markdown), format!("{}{}", one.text, other.text), "{markdown}");
             }
         }
     }
