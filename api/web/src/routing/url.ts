@@ -4,7 +4,16 @@
 export type Side = (typeof PANELS)[number] | number;
 const PANELS = ["people", "threads", "pins", "reports", "settings"] as const;
 
-export const ADMIN_SECTIONS = ["people", "groups", "reports", "deleted", "policy", "mail", "health", "cluster"] as const;
+export const ADMIN_SECTIONS = [
+  "people",
+  "groups",
+  "reports",
+  "deleted",
+  "policy",
+  "mail",
+  "health",
+  "cluster",
+] as const;
 export type AdminSection = (typeof ADMIN_SECTIONS)[number];
 
 export type Route =
