@@ -38,14 +38,27 @@ export function Inbox({ onSelect }: InboxProps): ReactNode {
   const area = useRef<HTMLDivElement>(null);
   const [view, setView] = useState({ isThreads: false, unread: false, cursors: [] as string[] });
   const { isThreads, unread, cursors } = view;
-  const loaded = useLoaded(
-    async () => me && load(chat, isThreads, { unread, cursor: cursors.at(-1), limit: PAGE }),
-    [chat, me?.id, view, chat.rooms.length, chat.unread.mentions, chat.threadMentions, isThreads && chat.threadUnread],
-  );
+  // A page that is still loading has no items yet, so any change may concern it.
+  const latest = useRef<{ items?: Item[] }>({});
+  const loaded = useLoaded(async () => {
+    const request: typeof latest.current = {};
+    latest.current = request;
+    const page = me && (await load(chat, isThreads, { unread, cursor: cursors.at(-1), limit: PAGE }));
+    request.items = page?.[0];
+    return page;
+  }, [
+    chat,
+    me?.id,
+    view,
+    chat.rooms.length,
+    chat.unread.mentions,
+    chat.threadMentions,
+    isThreads && chat.threadUnread,
+  ]);
   const [items = [], next] = loaded.value ?? [];
   useEffect(() => {
     const changed = ({ room, seq }: { room: string; seq: number }) => {
-      if (items.some(({ message }) => message.room === room && message.seq === seq)) {
+      if (latest.current.items?.some(({ message }) => message.room === room && message.seq === seq) ?? true) {
         loaded.reload();
       }
     };
@@ -55,7 +68,7 @@ export function Inbox({ onSelect }: InboxProps): ReactNode {
         stop();
       }
     };
-  }, [chat, loaded.value]);
+  }, [chat]);
   const show = (change: Partial<typeof view>) => () => {
     setView({ ...view, cursors: [], ...change });
     if (change.cursors) {
