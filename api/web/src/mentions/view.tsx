@@ -1,7 +1,7 @@
-import { Icon, ThreadBadges, useLoaded, useStore } from "@quorate/react/internal";
+import { Inbox } from "@quorate/react";
+import { Icon, ThreadBadges, useStore } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { chat } from "../chat.js";
-import { offlineTexts } from "../offline/texts.js";
 import { hrefOf } from "../routing/route.js";
 import { t } from "../texts.js";
 
@@ -18,7 +18,6 @@ export function InboxLink({ isOpen }: { isOpen: boolean }): VNode {
 }
 
 export function InboxView(): VNode {
-  const loaded = useLoaded(() => import("./lazy.js"));
   return (
     <main class="qr-pane" aria-label={t.inbox}>
       <header class="qr-header">
@@ -29,13 +28,7 @@ export function InboxView(): VNode {
           <h1>{t.inbox}</h1>
         </div>
       </header>
-      {loaded.value ? (
-        <loaded.value.Inbox />
-      ) : (
-        <p class="qr-hint" role="status">
-          {loaded.error === undefined ? t.loading : offlineTexts().loadFailed}
-        </p>
-      )}
+      <Inbox />
     </main>
   );
 }
