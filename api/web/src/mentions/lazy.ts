@@ -1,3 +1,0 @@
-// The parts that the first view does not load.
-
-export { Inbox } from "@quorate/react";
