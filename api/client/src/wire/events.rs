@@ -46,7 +46,6 @@ pub struct FeedEvents {
     /// Only with `with=signals`.
     pub signal: Signal,
     pub data: DataEvent,
-    pub scheduled: ScheduledEvent,
     pub session: SessionEvent,
     pub bookmark: FeedPlace,
     pub slow_consumer: FeedPlace,
@@ -248,20 +247,10 @@ pub struct TypingEvent {
     pub typing: bool,
 }
 
-/// The caller changed a value under `/v1/me/data`.
+/// The caller changed a value under `/v1/me/data`. The key `scheduled-messages` also reports changes of `/v1/me/scheduled`.
 #[derive(Debug, JsonSchema)]
 pub struct DataEvent {
     pub key: String,
-    #[schemars(with = "schema::Rev")]
-    pub rev: u64,
-}
-
-/// The list of `/v1/me/scheduled` has changed.
-#[derive(Debug, JsonSchema)]
-#[non_exhaustive]
-pub struct ScheduledEvent {
-    /// Whether a message could not be sent.
-    pub failed: bool,
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
 }

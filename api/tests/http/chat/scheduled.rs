@@ -72,7 +72,7 @@ async fn the_rights_of_the_due_time_count_and_the_text_is_kept() {
     assert_eq!(pluck(&left, "/failure"), ["read_only", "no_access"]);
     assert_eq!(pluck(&left, "/message/text"), ["hall", "den"]);
     let sync = get(&node, &format!("/v1/sync?position={}", position.as_str().unwrap())).await;
-    assert_eq!(sync["events"][0]["data"]["failed"], true);
+    assert_eq!(sync["events"][0]["data"]["key"], "scheduled-messages");
 }
 
 #[tokio::test]

@@ -1,8 +1,8 @@
 import { ScheduledList } from "@quorate/react";
 import { Icon, useScheduled } from "@quorate/react/internal";
 import type { VNode } from "preact";
-import { useEffect } from "preact/hooks";
-import { chat, showNotice } from "../chat.js";
+import { useEffect, useRef } from "preact/hooks";
+import { showNotice } from "../chat.js";
 import { hrefOf } from "../routing/route.js";
 import { t } from "../texts.js";
 
@@ -25,16 +25,15 @@ export function ScheduledView(): VNode {
 /** Leads to the scheduled messages if there are any, and reports those that were not sent. */
 export function ScheduledLink(): VNode | false {
   const { value: all = [] } = useScheduled();
-  useEffect(
-    () =>
-      chat.on("scheduled", ({ failed }) => {
-        if (failed) {
-          showNotice(t.scheduledFailed);
-        }
-      }),
-    [],
-  );
-  const hasFailed = all.some(({ failure }) => failure !== undefined);
+  const failures = all.filter(({ failure }) => failure !== undefined).length;
+  const hasFailed = failures > 0;
+  const reported = useRef(0);
+  useEffect(() => {
+    if (failures > reported.current) {
+      showNotice(t.scheduledFailed);
+    }
+    reported.current = failures;
+  }, [failures]);
   return (
     all.length > 0 && (
       <a class={hasFailed ? "scheduled has-failed" : "scheduled"} href={hrefOf({ page: "scheduled" })}>

@@ -36,11 +36,6 @@ pub enum PrivateEvent {
         user: String,
         blocked: bool,
     },
-    /// One of the user's scheduled messages has changed.
-    #[doc(hidden)]
-    Scheduled {
-        failed: bool,
-    },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

@@ -784,7 +784,7 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
             {
                 let mine = |own: &PrivateEvent| match own {
                     PrivateEvent::Left { .. } => matches!(touched, Touched::Left { .. }),
-                    PrivateEvent::Data { .. } | PrivateEvent::Blocked { .. } | PrivateEvent::Scheduled { .. } => {
+                    PrivateEvent::Data { .. } | PrivateEvent::Blocked { .. } => {
                         matches!(touched, Touched::Data { .. })
                     }
                     PrivateEvent::Invitation { .. } => matches!(touched, Touched::Invitation { .. }),

@@ -8,7 +8,15 @@ import { LoadStatus, type Loaded, useLoaded } from "../ui/loaded.js";
 export function useScheduled(): Loaded<readonly ScheduledMessage[] | undefined> {
   const { chat, me } = useChat();
   const loaded = useLoaded(async () => me && { user: me.id, all: await chat.scheduled() }, [chat, me?.id, chat.status]);
-  useEffect(() => chat.on("scheduled", loaded.reload), [chat]);
+  useEffect(
+    () =>
+      chat.on("data", ({ key }) => {
+        if (key === "scheduled-messages") {
+          loaded.reload();
+        }
+      }),
+    [chat],
+  );
   return { ...loaded, value: loaded.value?.user === me?.id ? loaded.value?.all : undefined };
 }
 

@@ -242,7 +242,7 @@ export class Chat extends Store {
     return name;
   }
 
-  /** Returns the messages that wait or have a `failure`. The event `scheduled` reports each change. */
+  /** Returns the messages that wait or have a `failure`. A `data` event for `scheduled-messages` reports changes. */
   async scheduled(): Promise<readonly ScheduledMessage[]> {
     return (await this.#view.api.get("/v1/me/scheduled")).scheduled;
   }

@@ -22,6 +22,8 @@ pub(super) const SCHEDULED: u32 = 6;
 const MESSAGES_MAX: usize = 100;
 const BYTES_MAX: usize = 512 << 10;
 const AHEAD_MS_MAX: u64 = 366 * 24 * 3_600_000;
+/// Feeds report each change as one of private data with this key. A new kind of event would break released programs.
+const EVENT_KEY: &str = "scheduled-messages";
 
 /// The fields of a [`NewMessage`] that a scheduled one can have.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -277,8 +279,8 @@ pub(super) fn replace<V: View>(
         let wait_ms = last_ms.saturating_sub(context.wall_ms);
         references::delay_removal(context, *file, wait_ms)?;
     }
-    let failed = after.is_some_and(|row| row.failure.is_some());
-    private_events::record(context, user, PrivateEvent::Scheduled { failed })?;
+    let key = EVENT_KEY.to_owned();
+    private_events::record(context, user, PrivateEvent::Data { key })?;
     context.touch(Touched::Data { user });
     Ok(())
 }
