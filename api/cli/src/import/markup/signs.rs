@@ -138,7 +138,9 @@ impl<'a> Reader<'a, '_> {
             }
             return Some(sign.len());
         }
-        if opens {
+        // The sign is text in `count(*)`, `"*"` and `^_^`.
+        let is_enclosed = ")],;".contains(after) || (before == after && "^-'\"".contains(after));
+        if opens && !(is_enclosed && sign.len() == 1) {
             self.open.retain(|(open, _)| *open != sign);
             self.open.push((sign, self.pieces.len()));
         }

@@ -100,6 +100,17 @@ async fn people_who_left_are_suspended_and_channels_are_archived_once() {
         assert_eq!(site.get("/v1/rooms/old").await["archived"], true);
         assert_eq!(site.get("/v1/suspensions").await["suspensions"][0]["user"], "jon");
     }
+    for (change, count) in [
+        (json!({"edited": {"ts": "9.0"}}), "edits 1/0/0"),
+        (
+            json!({"reactions": [{"name": "tea", "users": ["U1"]}]}),
+            "reactions 1/0/0",
+        ),
+    ] {
+        site.write("old/1970-01-02.json", json!([message(2, "U2", "farewell", change)]));
+        assert_mentions(&site.import(&[]).await.0, &[count]);
+        assert_eq!(site.get("/v1/rooms/old").await["archived"], true);
+    }
 
     // Ines and the room `live` are in use here when Slack closes them.
     site.call(Call::delete("/v1/rooms/old/archive"), 204).await;

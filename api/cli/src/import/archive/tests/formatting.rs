@@ -26,6 +26,7 @@ fn slack(message: Value) -> String {
 fn slack_signs() {
     for (text, expected) in [
         ("rm *.log *.tmp ~/a ~/b __init__ a_b_c 2*3*4 **x**\n# y", ""),
+        ("count(*), sum(*) a[*] b[*] '*' '*' ^_^ ^_^ -_- -_-", ""),
         ("*a* _b_ ~c~ *_<@U1>_* :tea:", "**a** *b* ~~c~~ ***@kim*** 🍵"),
         (
             "run ```ls\n*a* &lt; :tea: <http://a.test|a.test>``` now",

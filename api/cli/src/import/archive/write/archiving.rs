@@ -36,9 +36,10 @@ impl<'a> Archiving<'a> {
         self.is_archived && self.noted.is_none()
     }
 
-    /// Lets an archived room take messages until `finish`. A channel's history can come in several exports.
+    /// Opens a room that an import has archived, until `finish`. A channel's history can come in several exports.
     pub(super) async fn open(&mut self) -> Result<(), Error> {
-        if let Some(id) = self.room.id.filter(|_| self.is_archived) {
+        let may_open = self.is_archived && self.noted.is_some() && !self.job.options.dry_run;
+        if let Some(id) = self.room.id.filter(|_| may_open) {
             self.ledger.set_archived(id, false).await?;
             self.job.client.set_archived(&self.room.name, false).await?;
             (self.noted, self.is_archived) = (Some(false), false);

@@ -299,7 +299,7 @@ impl<'a> RoomWriter<'a> {
 
     /// Edits a stored message if the export has a later text that the message never had. That replaces an edit that was
     /// made in this cluster, but only once: a repeated import of the same export changes nothing.
-    async fn update(&self, message: &Message, stored: Stored, subject: &str) -> Result<(), Error> {
+    async fn update(&mut self, message: &Message, stored: Stored, subject: &str) -> Result<(), Error> {
         let Job { client, report, .. } = self.job;
         let mut names = vec![String::new(); stored.files.into()];
         // The names matter only if the stored message has some of the files.
@@ -347,6 +347,7 @@ impl<'a> RoomWriter<'a> {
             report.leave_out(What::Edits, 1, format!("the edit of {subject}"), reason);
             return Ok(());
         }
+        self.archiving.open().await?;
         let edited = match self.job.options.dry_run {
             true => Ok(()),
             false => client.edit(room, stored.seq, &text).await.map(drop),
@@ -409,7 +410,10 @@ impl<'a> RoomWriter<'a> {
             seq: self.history.messages[&key].seq,
             ..additions
         });
-        let (job, room, additions) = (self.job, &self.room.name, additions.collect());
+        let (job, room, additions) = (self.job, &self.room.name, Vec::from_iter(additions));
+        if additions.iter().any(|message| message.has_new(self.users, &self.added)) {
+            self.archiving.open().await?;
+        }
         let added = reactions::add(job, self.users, room, additions, &self.added, self.sessions).await?;
         match self.room.id.filter(|_| !job.options.dry_run) {
             Some(id) => self.ledger.add(ADDITIONS, id, &added).await,

@@ -27,6 +27,16 @@ pub(super) struct Additions {
     pub(super) is_pinned: bool,
 }
 
+impl Additions {
+    /// Returns whether a reaction or the pin is not among the `earlier` ones.
+    pub(super) fn has_new(&self, users: &Users, earlier: &HashSet<u64>) -> bool {
+        let is_new = |user: u64, key: &str| !earlier.contains(&hash_of(self.seq, user, key));
+        let mut reactions = self.reactions.iter();
+        (self.pin && is_new(0, ""))
+            || reactions.any(|(key, person)| users.get(*person).is_some_and(|account| is_new(account.id, key)))
+    }
+}
+
 /// Adds the reactions and pins whose hashes are not among the `earlier` ones. Returns the new hashes to note.
 pub(super) async fn add(
     job: &Job<'_>,
