@@ -83,7 +83,17 @@ pub(crate) async fn run(
     let Some(plan) = plan(service, envelope, deadline, path_and_query).await? else {
         return Ok(());
     };
+    // Readers see the HTML of a Matrix message in place of its body, and many checks read only texts.
+    let formatted = match &envelope.command {
+        Command::SendEvent(event) => event.formatted_text(),
+        _ => None,
+    };
     let (mut request, mut texts) = describe(&mut envelope.command, &plan);
+    if let Some(text) = &formatted {
+        let mut shown = CheckedMessage::default();
+        shown.text.clone_from(text);
+        request.messages.push(shown);
+    }
     if request.messages.is_empty() {
         return Ok(());
     }
@@ -123,7 +133,11 @@ pub(crate) async fn run(
             }
         }
     }
+    let loses_html = formatted.is_some_and(|text| request.messages[1].text != text);
     (texts.iter_mut().zip(request.messages)).for_each(|(text, message)| **text = message.text);
+    if loses_html && let Command::SendEvent(event) = &mut envelope.command {
+        event.remove_formatting();
+    }
     Ok(())
 }
 

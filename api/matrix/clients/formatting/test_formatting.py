@@ -88,6 +88,11 @@ def test_a_reply_keeps_nothing_of_other_users(ada, room):
     assert v1_view(ada, ada.last_message(room)) == ("> my own quote\n\nYes", None)
 
 
+def test_v1_gets_sanitised_html(ada, room):
+    send(ada, room, formatted("a", "<b onclick=x><img src=x onerror=y alt=a>"))
+    assert v1_view(ada, ada.last_message(room)) == ("a", "<b>a</b>")
+
+
 def test_v1_cannot_set_the_html(ada, room):
     forged = {"attributes": {"matrix_html": "unchecked"}}
     message = post(ada, room, "checked", **forged)

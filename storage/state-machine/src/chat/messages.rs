@@ -8,6 +8,7 @@ pub(crate) mod client_ids;
 #[doc(hidden)]
 pub mod due;
 pub(crate) mod formatting;
+pub(crate) mod safe_html;
 #[doc(hidden)]
 pub mod scheduled;
 pub(crate) mod sender;

@@ -1,8 +1,11 @@
-//! The attributes that say how a message's text is formatted. The rules parse neither Markdown nor HTML, because a
+//! The attributes that say how a message's text is formatted. The rules do not parse Markdown, because a
 //! library's version would then decide stored bytes.
+
+use std::borrow::Cow;
 
 use serde_json::json;
 
+use super::safe_html;
 use crate::attributes;
 use crate::engine::command::Patch;
 use crate::engine::prelude::*;
@@ -26,6 +29,15 @@ pub(crate) fn dialect_of(row: &MessageRow) -> Option<Dialect> {
         true => Dialect::Typed,
         false => Dialect::GitHub,
     })
+}
+
+/// Returns the text for a notification or a digest. Some Matrix clients put the words of a spoiler into the body.
+pub(crate) fn notified_text(row: &MessageRow) -> Cow<'_, str> {
+    let html = html_in(row.attributes.as_deref()).filter(|html| html.contains(safe_html::SPOILER));
+    match html.and_then(|html| serde_json::from_str::<String>(html).ok()) {
+        Some(html) => Cow::Owned(safe_html::without_spoilers(&html)),
+        None => Cow::Borrowed(row.text.as_deref().unwrap_or_default()),
+    }
 }
 
 /// Removes the HTML, unless the command is a Matrix event. Readers see it in place of the text, which checks have read.

@@ -1,6 +1,7 @@
 //! Finds which users to notify of which messages, according to the current state. The sending node checks open feeds
 //! and quiet hours itself.
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
@@ -13,6 +14,7 @@ use crate::accounts::devices::Channel;
 use crate::chat::calls::{self, CallRow, KIND_CALL};
 use crate::chat::mentions::edited::EverMentionedRow;
 use crate::chat::messages::KIND_SYSTEM;
+use crate::chat::messages::formatting::notified_text;
 use crate::chat::receipts::{ReadState, is_counted};
 use crate::chat::{files, mentions, threads};
 use crate::engine::journal;
@@ -371,6 +373,8 @@ struct LiveMessage {
     row: MessageRow,
     mentioned: Vec<UserId>,
     edits: EverMentionedRow,
+    /// The text of the notifications. It is made once for all users.
+    text: OnceCell<String>,
     /// The call, if the message is the room's latest call, and that call rings or has rung.
     call: Option<CallRow>,
 }
@@ -398,6 +402,7 @@ impl LiveMessage {
             row,
             call,
             mentioned: called,
+            text: OnceCell::new(),
             edits,
         }))
     }
@@ -498,7 +503,7 @@ fn notice(read: &Read<'_>, room: &Room, said: &LiveMessage, due: Due) -> Result<
         title: room.row.title.as_deref().map(truncate),
         thread: said.row.thread.0,
         sender: said.row.sender_name.clone(),
-        text: truncate(said.row.text.as_deref().unwrap_or_default()),
+        text: said.text.get_or_init(|| truncate(&notified_text(&said.row))).clone(),
         file: files::first_name(&said.row.files.0)?,
         reason,
         is_ringing,

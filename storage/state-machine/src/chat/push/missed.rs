@@ -6,6 +6,7 @@ use crate::access::stays::History;
 use crate::accounts::blocks;
 use crate::accounts::mail::{digests, server};
 use crate::chat::mentions::{edited, inbox};
+use crate::chat::messages::formatting::notified_text;
 use crate::chat::receipts::ReadState;
 use crate::engine::prelude::*;
 use crate::entity::RoomKind;
@@ -134,7 +135,7 @@ fn missed(QueryContext { read, .. }: &QueryContext<'_>, user: UserId, checks: &m
                 && is_notifiable(read, room, seq)?
                 && !blocks::is_blocked(read, row.sender, user)?
             {
-                let mut text = row.text.unwrap_or_default();
+                let mut text = notified_text(&row).into_owned();
                 if let Some((end, _)) = text.char_indices().nth(TEXT_CHARS_MAX) {
                     text.replace_range(end.., "…");
                 }

@@ -2,29 +2,49 @@
 
 use serde_json::Value;
 
+use super::SendEvent;
+use super::message::is_plain_edit;
 use crate::access::event_ids::Point;
 use crate::access::event_kinds::MESSAGE;
 use crate::access::room_state::{Relation, parse};
+use crate::chat::messages::safe_html;
 use crate::engine::prelude::*;
 use crate::matrix::rows::OriginalRow;
 use crate::matrix::timeline::related_key;
 
-/// A link to a user begins with this.
-const PILL: &str = "href=\"https://matrix.to/#/@";
+impl SendEvent {
+    /// Returns what the HTML of a message or an edit says, if that is more than `text` says.
+    #[doc(hidden)]
+    pub fn formatted_text(&self) -> Option<String> {
+        let all = parse(&self.content);
+        let shown = if is_plain_edit(&all) {
+            &all["m.new_content"]
+        } else {
+            &all
+        };
+        safe_html::text_beyond(&of_content(shown)?, self.text.as_deref()?)
+    }
 
-/// Leaves out the quote that older clients put before a reply, and the ids in links to users. Both belong to other
-/// users, whose redactions and erasure do not reach a message's attributes.
+    #[doc(hidden)]
+    pub fn remove_formatting(&mut self) {
+        let mut all = parse(&self.content);
+        for path in ["", "/m.new_content"] {
+            if let Some(Value::Object(fields)) = all.pointer_mut(path) {
+                fields.retain(|key, _| key != "format" && key != "formatted_body");
+            }
+        }
+        self.content = all.to_string();
+    }
+}
+
+/// Leaves out the quote that older clients put before a reply. It belongs to another user, whose redactions and erasure
+/// do not reach a message's attributes.
 pub(super) fn of_content(content: &Value) -> Option<String> {
     let html = content["formatted_body"]
         .as_str()
         .filter(|_| content["format"] == "org.matrix.custom.html")?;
     let html = html.rsplit_once("</mx-reply>").map_or(html, |(_, reply)| reply);
-    let html = html.replace("href=\"https://matrix.to/#/%40", PILL);
-    let mut parts = html.split(PILL);
-    let mut kept = parts.next()?.to_owned();
-    for part in parts {
-        kept.extend([PILL, part.trim_start_matches(|c| c != '"')]);
-    }
+    let kept = safe_html::sanitize(html);
     (!kept.is_empty()).then_some(kept)
 }
 

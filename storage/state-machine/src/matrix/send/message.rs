@@ -43,7 +43,7 @@ fn relation_of(content: &Value) -> Option<Relation> {
 }
 
 /// Returns whether the content is an edit whose new text the server can read.
-fn is_plain_edit(content: &Value) -> bool {
+pub(super) fn is_plain_edit(content: &Value) -> bool {
     relation_of(content) == Some(Relation::Edit) && content[NEW_CONTENT]["body"].is_string()
 }
 
