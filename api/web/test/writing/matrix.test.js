@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
+import { createServer } from "node:http";
+import { json } from "node:stream/consumers";
 import { describe, test } from "node:test";
 import { LONG } from "../../../sdk/typescript/test/until.js";
 
 describe("Matrix formatting in the page", LONG, async () => {
   const { until } = await import("../browser.js");
   const { PHONE, checkAppearance, useFixture } = await import("../fixture.js");
-  const fixture = useFixture();
+  const fixture = useFixture({ settings: ["--outgoing-allow", "127.0.0.1/32"] });
 
   test("a Matrix message shows its formatting, and its spoiler after a click", async (t) => {
     await fixture.cluster.root.post("/v1/matrix", { body: { server_name: "localhost" } });
@@ -45,5 +47,23 @@ describe("Matrix formatting in the page", LONG, async () => {
     await page.getByLabel("Edit the message").fill("It was **the maid**");
     await page.keyboard.press("Enter");
     await text.locator("strong", { hasText: "the maid" }).waitFor();
+
+    // A check that reads only texts also stops a word that only the HTML has.
+    const check = createServer(async (request, response) => {
+      const texts = (await json(request)).messages.map((message) => message.text.replace("darn", ""));
+      response.end(JSON.stringify({ action: "replace", texts }));
+    });
+    await new Promise((done) => check.listen(0, "127.0.0.1", done));
+    t.after(() => check.close().closeAllConnections());
+    const body = { url: `http://127.0.0.1:${check.address().port}`, timeout_ms: 3000, on_failure: "refuse" };
+    await fixture.cluster.root.put("/v1/checks/{check}", { path: { check: "words" }, body });
+    for (const [html, shown] of [
+      ["fine", "fine"],
+      ["<b>d</b>arn", "harmless"],
+    ]) {
+      const content = { msgtype: "m.text", body: "harmless", format: "org.matrix.custom.html", formatted_body: html };
+      await matrix("PUT", `rooms/${room}/send/m.room.message/${shown}`, content);
+      await text.filter({ hasText: shown }).waitFor();
+    }
   });
 });
