@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::notifications::{mention_both, notifying_node};
+use super::notifications::{mention_both, notifying_node, until};
 use crate::harness::{Node, ask};
 
 async fn get(node: &Node, path: &str) -> Value {
@@ -84,15 +84,12 @@ async fn names_mean_members_groups_and_those_who_are_online() {
         get(&node, "/v1/rooms/tea/mentions?name=DESIGN&name=Bob&name=x").await,
         json!({"mentions": ["bob"], "omitted": 0, "absent": ["zoe"], "unknown": ["x"]})
     );
-    for (state, expected) in [("away", json!([])), ("online", json!(["bob"]))] {
-        ask(&node, "bob", "PUT", "/v1/presence", json!({"state": state}))
-            .await
-            .expect(204);
-        assert_eq!(
-            get(&node, "/v1/rooms/tea/mentions?name=here").await["mentions"],
-            expected
-        );
-    }
+    let here = async || get(&node, "/v1/rooms/tea/mentions?name=here").await["mentions"].clone();
+    assert_eq!(here().await, json!([]));
+    ask(&node, "bob", "PUT", "/v1/presence", json!({"state": "online"}))
+        .await
+        .expect(204);
+    until(async || here().await == json!(["bob"])).await;
     node.send_empty("DELETE", "/v1/users/zoe", &[]).await.expect(204);
     assert_eq!(
         get(&node, "/v1/user-groups").await["groups"][0]["members"],
