@@ -219,7 +219,9 @@ async fn only_one_of_two_apparent_leaders_sends() {
     // Pause the reads, so that both nodes find the pending notification before either claims the right to send it. The
     // first claim then fails and has to be retried.
     node.replica.hold_reads(true);
-    until(async || node.replica.reads_waiting.load(Ordering::Relaxed) == 2).await;
+    // After a change, each node searches once for messages and once for calls.
+    node.send_messages("tea", &["for nobody"]).await;
+    until(async || node.replica.reads_waiting.load(Ordering::Relaxed) == 4).await;
     node.replica
         .fail_next_write(ReplicaError::CommitUnknown("lost".to_owned()));
     node.replica.hold_reads(false);

@@ -109,6 +109,10 @@ pub(crate) fn follow_edit<V: View>(
     (room, seq): (RoomId, Seq),
     row: &mut MessageRow,
 ) -> Result<(), Fatal> {
+    // Storing a preview sets this flag, so most edits need no further read.
+    if !row.has_edited_extras.0 {
+        return Ok(());
+    }
     let key = at::LinkPreview { room, seq };
     let Some(preview) = context.read().unrestricted().row(key)? else {
         return Ok(());
