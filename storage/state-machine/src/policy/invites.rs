@@ -62,18 +62,15 @@ impl Rules for SetInvitePolicy {
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let (read, who) = (context.read(), &context.caller);
         PrivilegedAction::Policy.only_if(who.is_admin())?;
-        context.check_conditions(None)?;
         let (mut inviters, mut default_rooms) = (Vec::new(), Vec::new());
         for name in &self.inviters {
             inviters.push(read.require_user(who, name)?.id);
         }
         for name in &self.default_rooms {
-            let found = read.require_room(who, name)?;
-            if found.is_direct() {
-                return Err(AccountRefusal::InviteToDirectRoom.into());
-            }
-            default_rooms.push(found.room);
+            default_rooms.push(read.require_room(who, name)?);
         }
+        context.check_conditions(None)?;
+        let default_rooms = joinable_ids(&default_rooms)?;
         let row = InvitePolicyRow {
             all_users: self.all_users,
             inviters,
@@ -131,6 +128,14 @@ pub(crate) fn note_newcomer<V: View>(context: &mut Context<'_, V>, user: UserId)
         context.put_invisible(at::Newcomer { user }, &NewcomerRow {});
     }
     Ok(())
+}
+
+/// Returns the ids of the rooms. Refuses a direct room.
+pub(crate) fn joinable_ids(rooms: &[RoomNameRow]) -> Result<Vec<RoomId>, Stop> {
+    match rooms.iter().any(RoomNameRow::is_direct) {
+        true => Err(AccountRefusal::InviteToDirectRoom.into()),
+        false => Ok(rooms.iter().map(|found| found.room).collect()),
+    }
 }
 
 /// Returns the names of those rooms that still exist.

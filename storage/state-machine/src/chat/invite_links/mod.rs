@@ -96,6 +96,7 @@ impl Rules for CreateInviteLink {
             rooms.push(check_room(&read, &who, name, self.role == InviteRole::Guest)?);
         }
         context.check_conditions(None)?;
+        let rooms = invites::joinable_ids(&rooms)?;
         let row = InviteLinkRow {
             recipient: self.recipient,
             role: self.role,
@@ -284,14 +285,11 @@ fn check_room<V: View + ?Sized>(
     maker: &AuthenticatedCaller,
     name: &str,
     for_guest: bool,
-) -> Result<RoomId, Stop> {
+) -> Result<RoomNameRow, Stop> {
     let found = read.require_room(maker, name)?;
     let access = RoomAccess::of(read, maker, name, &found)?;
     if !(found.is_open() && policy::rights_of(read, UserRole::User, for_guest)?.public_rooms) {
         access.check_set_role(false, None, Role::Member, false)?;
     }
-    match found.is_direct() {
-        true => Err(AccountRefusal::InviteToDirectRoom.into()),
-        false => Ok(found.room),
-    }
+    Ok(found)
 }

@@ -243,7 +243,9 @@ impl ValidLink {
     fn rooms<V: View + ?Sized>(&self, read: &Reader<'_, V>, for_guest: bool) -> Result<Vec<String>, Fatal> {
         let mut rooms = Vec::new();
         for name in invites::room_names(read, &self.row.rooms)? {
-            if split_fatal(super::check_room(read, &self.maker, &name, for_guest))?.is_ok() {
+            if split_fatal(super::check_room(read, &self.maker, &name, for_guest))?
+                .is_ok_and(|found| !found.is_direct())
+            {
                 rooms.push(name);
             }
         }
