@@ -296,7 +296,7 @@ fn check(case: &Case, node: &Node, reply: &Reply) {
     }
 
     let is_route = case.request.path().starts_with("/v1/") || case.request.path().starts_with("/api/");
-    let is_route = is_route && case.request.path() != "/v1/sign-in";
+    let is_route = is_route && !["/v1/sign-in", "/v1/mail"].contains(&case.request.path());
     let level = match case.request.target.split_once("level=") {
         _ if !is_route || case.request.method != "GET" || case.request.path().ends_with(NOWHERE) => "",
         None => "linearizable",
