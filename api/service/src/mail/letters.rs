@@ -98,7 +98,7 @@ fn header(name: &'static str, value: &str) -> HeaderValue {
 fn quote(base: &str, message: &Missed) -> String {
     let destination = match message.is_direct {
         true => "to you".to_owned(),
-        false => format!("in {}", one_line(&message.room)),
+        false => format!("in {}", one_line(message.title.as_ref().unwrap_or(&message.room))),
     };
     let text = match message.text.is_empty() {
         true => "(Open the message to see it.)".to_owned(),

@@ -59,6 +59,8 @@ struct Attempts {
 #[derive(Default)]
 struct Progress {
     server: Backoff,
+    /// The setting under which the mails have failed.
+    setting: Option<Server>,
     /// It holds only unsent mails, so the outbox bounds it.
     mails: BTreeMap<u64, Attempts>,
     /// The user with whom the search for digests continues, and when its last pass ended.
@@ -125,6 +127,12 @@ impl Sender {
         self.progress
             .mails
             .retain(|mail, _| work.unsent.binary_search_by_key(mail, |(mail, _)| *mail).is_ok());
+        if self.progress.setting.as_ref() != Some(&work.server) {
+            self.progress.setting = Some(work.server.clone());
+            for attempts in self.progress.mails.values_mut() {
+                attempts.backoff = Backoff::default();
+            }
+        }
         if work.has_ended {
             advance(service, AdvanceMail::Expire).await?;
         }
@@ -209,7 +217,9 @@ impl Sender {
                 Err(failure) => {
                     attempts.backoff.fail(MAIL_WAIT_MAX);
                     let is_final = failure.has_no_recipient()
-                        || (failure.is_permanent && attempts.backoff.failures >= REFUSALS_MAX);
+                        || (failure.is_permanent
+                            && !failure.concerns_all_mails()
+                            && attempts.backoff.failures >= REFUSALS_MAX);
                     tracing::warn!(
                         user = user.0,
                         code = failure.code.as_deref(),

@@ -34,6 +34,11 @@ impl Failure {
     pub(super) fn has_no_recipient(&self) -> bool {
         self.is_permanent && NO_RECIPIENT.iter().any(|code| self.cause.contains(code))
     }
+
+    /// Servers refuse all mails with a permanent code if the login is missing, or the account's daily limit is reached.
+    pub(super) fn concerns_all_mails(&self) -> bool {
+        self.code.as_deref() == Some("530") || self.cause.contains("5.4.5 ")
+    }
 }
 
 impl Connection {
@@ -111,6 +116,9 @@ fn cause(mut error: &(dyn Error + 'static)) -> String {
     }
     match error.to_string() {
         text if text.contains("InvalidContentType") => "this port has no TLS from the start: try starttls".to_owned(),
+        text if text.contains("UnknownIssuer") => {
+            "the certificate's authority is unknown: add it to the system's authorities on all nodes".to_owned()
+        }
         text => text,
     }
 }

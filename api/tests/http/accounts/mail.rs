@@ -3,6 +3,9 @@
 use std::sync::atomic::Ordering;
 
 use quorate_api::ApiConfig;
+use quorate_state_machine::accounts::factors::{AddFactor, NewFactor, Totp};
+use quorate_state_machine::accounts::proofs::CountGuess;
+use quorate_state_machine::{Caller, UserId};
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;
@@ -165,6 +168,7 @@ async fn a_stranger_gets_few_mails_and_no_hostile_header() {
             .await
             .expect(status);
     }
+    world.ok("bob PUT /v1/me/email", json!({"email": "kim@a.test"})).await;
     for field in ["host", "sender", "base_url"] {
         let mut setting = world.setting.clone();
         setting[field] = json!(format!("{}\r\nBcc: b", setting[field].as_str().unwrap()));
@@ -213,6 +217,7 @@ async fn a_digest_has_each_missed_message_once_and_can_be_stopped() {
             )
             .await;
     }
+    world.ok("bob PATCH /v1/rooms/loud", json!({"title": "Kitchen"})).await;
     world.ok("ann PUT /v1/rooms/loud/receipts", json!({"read": 1})).await;
     world.ok("bob DELETE /v1/rooms/loud/messages/2", Value::Null).await;
     world
@@ -220,7 +225,7 @@ async fn a_digest_has_each_missed_message_once_and_can_be_stopped() {
         .await;
     let mail = world.next("ann@a.test").await;
     assert!(
-        mail.contains("\n> tea . Bcc: <b>\n") && !mail.contains("hidden"),
+        mail.contains("bob in Kitchen:\n> tea . Bcc: <b>\n") && !mail.contains("hidden"),
         "{mail}"
     );
 
@@ -240,4 +245,58 @@ async fn a_digest_has_each_missed_message_once_and_can_be_stopped() {
             digests
         );
     }
+}
+
+#[tokio::test]
+async fn a_mailed_reset_gives_no_new_guesses_at_the_second_factor() {
+    let mut world = World::new().await;
+    let ann = world.ok("root PATCH /v1/users/ann", json!({"password": "tea"})).await;
+    let ann = UserId(ann.json()["id"].as_u64().unwrap());
+    world.confirm("ann@a.test").await;
+    world.forget("ann@a.test").await;
+    let mail = world.next("ann@a.test").await;
+    let factor = AddFactor::new(NewFactor::Totp(Totp::default()), Vec::new());
+    let replica = &world.node.replica;
+    replica.apply_as(&Caller::User("ann".to_owned()), [factor.into()]);
+    for _ in 0..10 {
+        replica.apply_as(&Caller::Root, [CountGuess::new(ann).into()]);
+    }
+    world.reset(&mail).await.expect(204);
+    let guess = json!({"user": "ann", "password": "battery staple", "code": "000000"});
+    let refused = world.node.post("/v1/sessions", guess).await.expect(429);
+    assert_eq!(refused.json()["cause"], "guesses");
+}
+
+#[tokio::test]
+async fn typing_an_address_neither_reveals_nor_blocks_its_account() {
+    let world = World::new().await;
+    world
+        .ok(
+            "root PATCH /v1/users/ann",
+            json!({"email": "ann@a.test", "password": "tea"}),
+        )
+        .await;
+    world.ok("root PATCH /v1/users/bob", json!({"password": "tea"})).await;
+    for (email, user) in [("free@a.test", None), ("ann@a.test", Some("ann"))] {
+        world.ok("bob PATCH /v1/users/bob", json!({ "email": email })).await;
+        let reply = world
+            .node
+            .post("/v1/sessions", json!({"user": email, "password": "tea"}))
+            .await;
+        assert_eq!(reply.json()["user"].as_str(), user);
+    }
+}
+
+#[tokio::test]
+async fn a_revoked_invitation_is_not_sent() {
+    let mut world = World::new().await;
+    for email in ["typo@a.test", "kim@a.test"] {
+        world
+            .ok("root POST /v1/invite-links/mail", json!({ "email": email }))
+            .await;
+    }
+    let listed = world.node.get("/v1/invite-links").await.json();
+    let revoke = format!("root DELETE /v1/invite-links/{}", listed["links"][1]["id"]);
+    world.ok(&revoke, Value::Null).await;
+    world.next("kim@a.test").await;
 }

@@ -101,9 +101,13 @@ impl Rules for SetPassword {
         row.rev = context.rev;
         context.put(at::User { user }, &row);
         context.touch(Touched::User { user });
+        let is_mailed = links::is_reset(&context.read(), user, self.token, context.now_ms())?;
         delete_token(context, user)?;
         dismissal::record(context, user, Grant::Password, false)?;
-        factors::after_new_password(context, user, false)?;
+        // An intruder in the mailbox must not get new guesses at the second factor.
+        if !is_mailed {
+            factors::after_new_password(context, user, false)?;
+        }
         sessions::end_all(context, user, KeepSession::None)?;
         context.submit(PendingChange::Arrived(user))?;
         Ok(Applied::new(Deleted))

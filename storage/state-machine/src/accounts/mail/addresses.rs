@@ -111,6 +111,10 @@ pub(crate) fn follow<V: View>(
         // No daily limit applies, because an intruder could use it up first.
         queue_notice(context, user, old)?;
     }
+    // Anybody can type another person's address. In the index, it would reveal and block that person's sign-in.
+    if user == context.caller.id && !context.caller.is_admin() {
+        return Ok(());
+    }
     add(context, user, row)
 }
 

@@ -17,15 +17,15 @@ pub(crate) fn invite<V: View>(
     outbox::queue(context, user, address, Purpose::Invitation(invite), ttl_ms).map(drop)
 }
 
-/// Returns the id of the invitation whose mail had this token, and the mail's address.
+/// Returns the id of the invitation whose mail had this token.
 pub(crate) fn invitation<V: View + ?Sized>(
     read: &Reader<'_, V>,
     token: TokenHash,
     now_ms: u64,
-) -> Result<Option<(u64, String)>, Fatal> {
+) -> Result<Option<Revision>, Fatal> {
     Ok(
         outbox::by_token(read, token, now_ms)?.and_then(|(_, mail)| match mail.purpose {
-            Purpose::Invitation(invite) => Some((invite, mail.address)),
+            Purpose::Invitation(invite) => Some(Revision(invite)),
             _ => None,
         }),
     )

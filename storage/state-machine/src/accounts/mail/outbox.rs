@@ -9,7 +9,9 @@ use crate::engine::prelude::*;
 /// account, and digests get only a tenth.
 const UNSENT_MAX: u64 = 10_000;
 /// The mails of one kind that an address gets on one day, digests aside. Further ones are refused.
-const PER_ADDRESS_MAX: u32 = 3;
+const PER_ADDRESS_MAX: u32 = 10;
+/// One caller's share of them. It is smaller, so that a user can neither use them up nor count those of others.
+const SHARE_MAX: u32 = 3;
 /// The mails that a user who is no admin may cause on one day.
 const PER_CALLER_MAX: u32 = 20;
 /// Each leader that tries to send a mail adds a token. Beyond this number, the oldest stops working.
@@ -118,9 +120,12 @@ pub(super) fn charge<V: View>(context: &mut Context<'_, V>, kind: &str, address:
     // Many providers deliver `a.b+c@` to `ab@`.
     let (local, domain) = address.rsplit_once('@').unwrap_or_default();
     let local = local.split('+').next().unwrap_or_default().replace('.', "");
-    let is_admin = context.caller.is_admin();
-    let mut limits = vec![(format!("{kind} {is_admin} {local}@{domain}"), PER_ADDRESS_MAX)];
-    limits.extend((!is_admin).then(|| (context.caller.id.0.to_string(), PER_CALLER_MAX)));
+    let (caller, is_admin) = (context.caller.id.0, context.caller.is_admin());
+    let mut limits = vec![
+        (format!("{kind} {caller} {local}@{domain}"), SHARE_MAX),
+        (format!("{kind} {is_admin} {local}@{domain}"), PER_ADDRESS_MAX),
+    ];
+    limits.extend((!is_admin).then(|| (caller.to_string(), PER_CALLER_MAX)));
     for (name, count_max) in limits {
         let key = at::MailCount {
             day: context.wall_ms / DAY_MS,
@@ -147,7 +152,11 @@ pub(super) fn valid<V: View + ?Sized>(
     let own = mailbox(read, key.user)?;
     let is_current = row.generation == own.generation;
     let is_valid = match row.purpose {
-        Purpose::Invitation(_) | Purpose::AddressChanged | Purpose::Digest => true,
+        Purpose::AddressChanged | Purpose::Digest => true,
+        Purpose::Invitation(link) => {
+            let (maker, link) = (key.user, Revision(link));
+            read.row(at::InviteLink { maker, link })?.is_some()
+        }
         Purpose::Confirmation => is_current && own.confirmation == Some(key.mail),
         Purpose::Reset => is_current && links::may_have_password(read, key.user)?,
     };
@@ -264,7 +273,15 @@ fn finish<V: View>(context: &mut Context<'_, V>, mail: u64) -> Result<Option<Use
     setting.unsent = setting.unsent.saturating_sub(1);
     context.put_invisible(at::MailServer {}, &setting);
     context.delete_invisible(at::UnsentMail { mail });
-    Ok(Some(unsent.user))
+    // An invitation is stored under its maker, so an erasure of the invited person would miss the address.
+    let user = unsent.user;
+    if matches!(unsent.purpose, Purpose::Invitation(_))
+        && let Some(mut row) = context.read().row(at::Mail { user, mail })?
+    {
+        row.address.clear();
+        context.put_invisible(at::Mail { user, mail }, &row);
+    }
+    Ok(Some(user))
 }
 
 fn ended<V: View + ?Sized>(

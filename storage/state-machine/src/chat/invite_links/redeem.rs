@@ -226,7 +226,7 @@ struct ValidLink {
 impl ValidLink {
     /// Gives the same refusal whatever is wrong with the link.
     fn find<V: View + ?Sized>(read: &Reader<'_, V>, token: TokenHash, now_ms: u64) -> Result<Self, Stop> {
-        let mailed = links::invitation(read, token, now_ms)?.map(|(link, _)| Revision(link));
+        let mailed = links::invitation(read, token, now_ms)?;
         let found = super::all(read)?.into_iter().find(|(key, row)| {
             (Some(key.link) == mailed || row.recipient == Recipient::Token(token)) && row.expires_ms > now_ms
         });

@@ -9,7 +9,6 @@ use crate::chat::mentions::{edited, inbox};
 use crate::chat::messages::formatting::notified_text;
 use crate::chat::receipts::ReadState;
 use crate::engine::prelude::*;
-use crate::entity::RoomKind;
 
 /// A digest has the newest messages of each room, and ends after the room that reaches the total.
 const PER_ROOM_MAX: usize = 20;
@@ -23,6 +22,7 @@ const TEXT_CHARS_MAX: usize = 300;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Missed {
     pub room: String,
+    pub title: Option<String>,
     pub is_direct: bool,
     pub seq: Seq,
     pub thread: Option<Seq>,
@@ -112,7 +112,8 @@ fn missed(QueryContext { read, .. }: &QueryContext<'_>, user: UserId, checks: &m
             continue;
         }
         let (tail, history) = (read.tail(room)?, History::of_user(read, user, room)?);
-        let (content, is_direct) = (read.within(&history), about.kind == RoomKind::Direct);
+        let content = read.within(&history);
+        let is_direct = read.room_named(&about.name)?.is_some_and(|named| named.is_direct());
         let mut seqs = inbox::unread_seqs(read, room, &tail, &member)?;
         if is_direct {
             let seen = ReadState::of(&tail, &member).read.max(member.joined_seq);
@@ -141,6 +142,7 @@ fn missed(QueryContext { read, .. }: &QueryContext<'_>, user: UserId, checks: &m
                 }
                 found.push(Missed {
                     room: about.name.clone(),
+                    title: about.title.clone(),
                     is_direct,
                     seq,
                     thread: row.thread.0,
