@@ -37,6 +37,17 @@ pub(crate) struct NewcomerRow {}
 /// update-user cy password_hash=secret
 /// @cy send lobby hello
 /// ---
+/// 1 @0 version=6
+/// 2 @1 user ada id=1 rev=1 created_at=0
+/// 3 @2 room lobby id=1 group rev=2 by=ada members=1 seqs=0..0 created_at=0
+/// 4 @2 refused Forbidden: only admins and root may see or change the policy, or say who is a guest or a bot
+/// 5 @3 changed
+/// 6 @5 user ben id=2 rev=4 created_at=0
+/// 7 @6 sent lobby seq=1 rev=6 at=0 by=ben
+/// 8 @7 user cy id=3 rev=7 created_at=0
+/// 9 @7 refused NotAMember: you are not a member of the room "lobby"
+/// 10 @9 user cy id=3 rev=8 created_at=0
+/// 11 @10 sent lobby seq=2 rev=10 at=0 by=cy
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SetInvitePolicy {

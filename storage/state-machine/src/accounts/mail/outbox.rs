@@ -199,6 +199,26 @@ pub(super) fn by_token<V: View + ?Sized>(
 /// AdvanceMail 3
 /// SetMailServer None
 /// ---
+/// 1 @0 version=6
+/// 2 @1 user ann id=1 rev=1 created_at=0 email=ann@a.test
+/// 3 @2 user bob id=2 rev=2 created_at=0
+/// 4 @2 refused Conflict: this cluster sends no e-mail: an admin names an SMTP server with `quorate mail set`
+/// 5 @2 refused Forbidden: only admins and root may see, change or test the SMTP server
+/// 6 @3 changed
+/// 7 @4 changed
+/// 8 @4 changed
+/// 9 @4 changed
+/// 10 @4 refused NotFound: the link is used, has expired, or is for another account
+/// 11 @5 changed
+/// 12 @5 refused NotFound: the link is used, has expired, or is for another account
+/// 13 @5 changed
+/// 14 @5 changed
+/// 15 @5 refused NotFound: the link is used, has expired, or is for another account
+/// 16 @6 changed
+/// 17 @7 changed
+/// 18 @7 changed
+/// 19 @7 changed
+/// 20 @8 changed
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum AdvanceMail {

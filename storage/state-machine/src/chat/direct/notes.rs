@@ -24,6 +24,14 @@ const NOTES: u32 = 6;
 /// @ada put-member direct:1:1 ben
 /// @ben send direct:1:1 tea
 /// ---
+/// 1 @0 version=6
+/// 2 @1 user ada id=1 rev=1 created_at=0
+/// 3 @2 user ben id=2 rev=2 created_at=0
+/// 4 @3 made room direct:1:1 id=1 direct rev=3 by=ada members=1 seqs=0..0 created_at=0 title="Notes"
+/// 5 @4 sent direct:1:1 seq=1 rev=4 at=0 by=ada
+/// 6 @4 room direct:1:1 id=1 direct rev=4 by=ada members=1 seqs=1..1 created_at=0 title="Notes"
+/// 7 @4 refused Conflict: the members of the direct room "direct:1:1" are fixed
+/// 8 @4 refused NotFound: there is no room "direct:1:1"
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct OpenNotes;

@@ -144,6 +144,12 @@ impl Rules for CreateInviteLink {
 /// RevokeInviteLink 2
 /// SignUpWithLink this-stands-for-the-tokens-hash ben None secret
 /// ---
+/// 1 @0 version=6
+/// 2 @1 user ada id=1 rev=1 created_at=0
+/// 3 @2 changed
+/// 4 @2 refused NotFound: the invite link is unknown, used, expired or revoked
+/// 5 @3 deleted
+/// 6 @3 refused NotFound: the invite link is unknown, used, expired or revoked
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct RevokeInviteLink {

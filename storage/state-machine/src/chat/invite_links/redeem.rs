@@ -86,6 +86,19 @@ impl TypedQuery for PreviewInviteLink {
 /// @eve send lobby hello
 /// SignUpWithLink this-stands-for-the-tokens-hash cy None secret
 /// ---
+/// 1 @0 version=6
+/// 2 @1 user ada id=1 rev=1 created_at=0
+/// 3 @2 user eve id=2 rev=2 created_at=0
+/// 4 @3 room lobby id=1 group rev=3 by=ada members=1 seqs=0..0 created_at=0
+/// 5 @4 changed
+/// 6 @5 changed
+/// 7 @5 refused AlreadyExists: there is a user "ada" already
+/// 8 @7 changed
+/// 9 @8 sent lobby seq=1 rev=8 at=0 by=ben
+/// 10 @8 changed
+/// 11 @9 changed
+/// 12 @10 sent lobby seq=2 rev=10 at=0 by=eve
+/// 13 @10 refused NotFound: the invite link is unknown, used, expired or revoked
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SignUpWithLink {

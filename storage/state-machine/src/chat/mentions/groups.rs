@@ -53,6 +53,14 @@ pub(super) fn lists_users(who: &AuthenticatedCaller) -> bool {
 /// PutUserGroup design None
 /// PutUserGroup design None
 /// ---
+/// 1 @0 version=6
+/// 2 @1 user alice id=1 rev=1 created_at=0
+/// 3 @2 changed
+/// 4 @2 refused NotFound: there is no user "nobody"
+/// 5 @2 refused BadRequest: group: the names "here" and "room" are reserved
+/// 6 @2 refused Forbidden: only admins and root may change groups of users
+/// 7 @3 changed
+/// 8 @3 refused NotFound: there is no such group of users
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PutUserGroup {

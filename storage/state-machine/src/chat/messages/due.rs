@@ -56,6 +56,24 @@ pub enum Step {
 /// SendScheduled 1000 6 1 0 None at=3601001
 /// @ada send den third
 /// ---
+/// 1 @0 version=6
+/// 2 @1 user ada id=1 rev=1 created_at=0
+/// 3 @2 room den id=1 group rev=2 by=ada members=1 seqs=0..0 created_at=0
+/// 4 @3 changed
+/// 5 @4 changed
+/// 6 @5 changed
+/// 7 @6 changed
+/// 8 @7 deleted
+/// 9 @7 refused Forbidden: only root may remove expired data
+/// 10 @9 changed
+/// 11 @9 changed
+/// 12 @9 refused Conflict: a message with this name was already sent to the room
+/// 13 @9 changed
+/// 14 @10 changed
+/// 15 @10 changed
+/// 16 @12 changed
+/// 17 @13 changed
+/// 18 @14 sent den seq=3 rev=14 at=3601001 by=ada
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SendScheduled {

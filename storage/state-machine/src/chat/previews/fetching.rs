@@ -88,6 +88,16 @@ impl TypedQuery for FindNewLinks {
 /// StoreLinkPreview 1 1 https://a.example/ Stored None None None
 /// StoreLinkPreview 1 1 https://a.example/ Repeated None None None
 /// ---
+/// 1 @0 version=6
+/// 2 @1 user alice id=1 rev=1 created_at=0
+/// 3 @2 room lobby id=1 group rev=2 by=alice members=1 seqs=0..0 created_at=0
+/// 4 @3 sent lobby seq=1 rev=3 at=0 by=alice
+/// 5 @3 changed
+/// 6 @4 changed
+/// 7 @4 changed
+/// 8 @4 refused Forbidden: only root may remove expired data
+/// 9 @5 changed
+/// 10 @5 changed
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct StoreLinkPreview {

@@ -67,6 +67,13 @@ impl TypedQuery for GetLinkPreview {
 /// @bob RemoveLinkPreview lobby 1
 /// @alice RemoveLinkPreview lobby 1
 /// ---
+/// 1 @0 version=6
+/// 2 @1 user alice id=1 rev=1 created_at=0
+/// 3 @2 user bob id=2 rev=2 created_at=0
+/// 4 @3 room lobby id=1 public rev=3 by=alice members=1 seqs=0..0 created_at=0
+/// 5 @4 sent lobby seq=1 rev=4 at=0 by=alice
+/// 6 @4 refused Forbidden: only the sender, owners and moderators may redact messages in the room "lobby"
+/// 7 @5 changed
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct RemoveLinkPreview {

@@ -18,6 +18,10 @@ pub struct PreviewsOnRow {
 /// @alice SetLinkPreviews true
 /// SetLinkPreviews true
 /// ---
+/// 1 @0 version=6
+/// 2 @1 user alice id=1 rev=1 created_at=0
+/// 3 @1 refused Forbidden: only admins and root may see or change the policy, or say who is a guest or a bot
+/// 4 @2 changed
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SetLinkPreviews {

@@ -43,6 +43,13 @@ impl TypedQuery for FindDueCalls {
 /// ClaimCalls 2 18446744073709551615 18446744073709551615 3 1 1 7 0
 /// ClaimCalls 2 18446744073709551615 18446744073709551615 3 1 1 8 0
 /// ---
+/// 1 @0 version=6
+/// 2 @1 user ben id=1 rev=1 created_at=0
+/// 3 @2 changed
+/// 4 @3 user ada id=2 rev=3 created_at=0
+/// 5 @3 changed
+/// 6 @3 changed
+/// 7 @3 refused Conflict: the claim does not cover the next unclaimed notifications
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct ClaimCalls(pub ClaimIntoOutbox);

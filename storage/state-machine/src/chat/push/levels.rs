@@ -20,6 +20,13 @@ pub(crate) struct ListenerRow {}
 /// @alice PutRoomLevel lobby None
 /// PutRoomLevel lobby None
 /// ---
+/// 1 @0 version=6
+/// 2 @1 user alice id=1 rev=1 created_at=0
+/// 3 @2 room lobby id=1 group rev=2 by=alice members=1 seqs=0..0 created_at=0
+/// 4 @3 changed
+/// 5 @3 changed
+/// 6 @4 changed
+/// 7 @4 refused NotAMember: you are not a member of the room "lobby"
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PutRoomLevel {

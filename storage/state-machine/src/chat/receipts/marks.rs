@@ -19,6 +19,14 @@ pub(crate) const UNREAD_MARKS: u32 = 6;
 /// @ada MarkUnread den Some 1
 /// @ada MarkUnread den None
 /// ---
+/// 1 @0 version=6
+/// 2 @1 user ada id=1 rev=1 created_at=0
+/// 3 @2 room den id=1 group rev=2 by=ada members=1 seqs=0..0 created_at=0
+/// 4 @3 sent den seq=1 rev=3 at=0 by=ada
+/// 5 @3 refused Invalid: there is no message 2 yet: the last one is 1
+/// 6 @4 changed
+/// 7 @4 changed
+/// 8 @5 changed
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct MarkUnread {

@@ -28,6 +28,20 @@ const ARCHIVE: u32 = 6;
 /// @ada ArchiveRoom den false
 /// @ben send den again
 /// ---
+/// 1 @0 version=6
+/// 2 @1 user ada id=1 rev=1 created_at=0
+/// 3 @2 user ben id=2 rev=2 created_at=0
+/// 4 @3 room den id=1 group rev=3 by=ada members=2 seqs=0..0 created_at=0
+/// 5 @4 sent den seq=1 rev=4 at=0 by=ben
+/// 6 @4 refused Forbidden: only owners may archive or unarchive a room
+/// 7 @5 changed
+/// 8 @5 refused Forbidden cause=read_only: the room is archived: an owner can unarchive it
+/// 9 @5 refused Forbidden cause=read_only: the room is archived: an owner can unarchive it
+/// 10 @5 refused Forbidden cause=read_only: the room is archived: an owner can unarchive it
+/// 11 @5 refused Forbidden cause=read_only: the room is archived: an owner can unarchive it
+/// 12 @6 deleted
+/// 13 @7 changed
+/// 14 @8 sent den seq=2 rev=8 at=0 by=ben
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct ArchiveRoom {
