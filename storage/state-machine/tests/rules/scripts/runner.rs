@@ -243,6 +243,7 @@ impl Runner {
                     | Command::Tick(Tick)
                     | Command::ClaimDue(_)
                     | Command::ClaimCalls(_)
+                    | Command::EndLogins(_)
                     | Command::SignInWithLogin(_)
                     | Command::RequestReset(_)
                     | Command::AdvanceMail(_)
