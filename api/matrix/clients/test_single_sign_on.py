@@ -298,12 +298,15 @@ def imported(nodes, **fields):
 def test_a_verified_address_links_once_and_a_name_never(nodes, issuer, monkeypatch):
     name, claims = imported(nodes)
     assert name_of(issuer.sign_in(token(), preferred_username=f"{name}@corp.example")).startswith(f"{name}-")
-    assert name_of(issuer.sign_in(token(), email=claims["email"], info=claims | {"email": "eve@corp.example"})) != name
+    assert name_of(issuer.sign_in(token(), **claims | {"email_verified": False})) != name
+    assert name_of(issuer.sign_in(token(), email="ada@other.example"))
     person = token()
+    for info in ({}, claims | {"email": "eve@corp.example"}):
+        assert "xms_edov" in log_in(issuer.login_token(person, email=claims["email"], info=info)).json()["error"]
     with monkeypatch.context() as patch:
         patch.setattr(issuer, "is_throttled", True)
         assert "try again" in log_in(issuer.login_token(person)).json()["error"]
-    assert name_of(issuer.sign_in(person, email=claims["email"], info=claims)) == name
+    assert name_of(issuer.sign_in(person, email=claims["email"].upper(), info=claims)) == name
     assert name_of(issuer.sign_in(token(), **claims)) != name
 
 

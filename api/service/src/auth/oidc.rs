@@ -212,18 +212,12 @@ pub async fn with_ticket(
 ) -> Result<SignedIn, Error> {
     let opened = Sealer::of(service, context).await?.open(ticket, SystemTime::now());
     let (nonce, person) = accept(&service.issuers, opened, verifier).map_err(Error::unauthenticated)?;
-    let (token, lacks_address) = (token::new(), person.lacks_address);
+    let (token, lack) = (token::new(), person.lack.clone());
     let mut command = sign_in::command_for(service, context, person, token::hash(&token))?;
     (command.sign_in.device, command.sign_in.flow) = (device, Some(token::hash(&nonce)));
     let command = sign_in::fit_to_cluster(service, context, command).await?;
-    let committed = service.write(context, terms, command).await.map_err(|mut error| {
-        if lacks_address {
-            error
-                .detail
-                .push_str("; the issuer failed to send your e-mail address, so try again later");
-        }
-        error
-    })?;
+    let written = service.write(context, terms, command).await;
+    let committed = written.map_err(|error| sign_in::explain(error, lack))?;
     Ok((token, committed.into_typed::<SignInWithIssuer>()?))
 }
 
@@ -385,7 +379,8 @@ fn merge(claims: &mut Claims, mut info: Claims) -> Result<(), String> {
         return Err("the issuer's user info is about another person".to_owned());
     }
     // That one address is verified says nothing about another.
-    if info.get("email") != claims.get("email") {
+    let address = |claims: &Claims| claims.get("email").and_then(Value::as_str).map(str::to_ascii_lowercase);
+    if address(&info) != address(claims) {
         let other = if claims.contains_key("email") {
             &mut info
         } else {
@@ -433,7 +428,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::auth::issuers::{Issuer, IssuerOptions, KeySource};
+    use crate::auth::issuers::{Condition, Guests, Issuer, IssuerOptions, KeySource};
 
     #[test]
     fn an_id_token_is_for_this_client_and_this_flow() {
@@ -455,9 +450,8 @@ mod tests {
         }
     }
 
-    #[test]
-    fn a_late_flow_and_a_late_or_forged_ticket_are_refused() {
-        let settings = Issuer {
+    fn settings() -> Issuer {
+        Issuer {
             issuer: "idp".into(),
             audience: Vec::new(),
             keys: KeySource::Secret(Vec::new()),
@@ -467,7 +461,34 @@ mod tests {
             picture_claim: String::new(),
             create_users: true,
             session_ttl_ms: None,
+        }
+    }
+
+    #[test]
+    fn too_many_groups_make_no_guest_a_full_user() {
+        let options = IssuerOptions {
+            guests: Guests::If(Condition::new("groups".into(), vec!["visitors".into()])),
+            ..IssuerOptions::default()
         };
+        let issuers = Issuers::new(&[settings()], &[("idp".to_owned(), options)].into());
+        let issuer = issuers.named(&"idp".into()).unwrap();
+        for (claims, is_guest) in [
+            (json!({"sub": "ada"}), Some(false)),
+            (
+                json!({"sub": "ada", "hasgroups": true, "groups": ["visitors"]}),
+                Some(true),
+            ),
+            (json!({"sub": "ada", "hasgroups": true}), None),
+            (json!({"sub": "ada", "_claim_names": {"groups": "src1"}}), None),
+        ] {
+            let person = issuer.read(claims.as_object().unwrap(), SystemTime::now()).unwrap();
+            let said = issuer.command(person, token::hash("t")).sign_in.statement;
+            assert_eq!((said.is_guest, said.creates_user), (is_guest, is_guest.is_some()));
+        }
+    }
+
+    #[test]
+    fn a_late_flow_and_a_late_or_forged_ticket_are_refused() {
         let client = |secret: &str| OpenIdClient {
             secret: secret.to_owned(),
             ..OpenIdClient::default()
@@ -476,7 +497,7 @@ mod tests {
             client: Some(client("right")),
             ..IssuerOptions::default()
         };
-        let issuers = Issuers::new(&[settings], &[("idp".to_owned(), options)].into());
+        let issuers = Issuers::new(&[settings()], &[("idp".to_owned(), options)].into());
         let issuer = issuers.named(&"idp".into()).unwrap();
         let callback = Callback {
             name: "idp",

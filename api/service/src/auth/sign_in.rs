@@ -12,7 +12,7 @@ use quorate_state_machine::engine::apply::SessionCreated;
 use quorate_state_machine::engine::version::{GetVersion, SIGN_IN_METHODS};
 use quorate_state_machine::feeds::audit::{AuditAction, AuditDetail};
 use quorate_state_machine::{
-    CheckPasswordToken, Command, CreateSession, ProlongSession, SetPassword, SignInAs, TokenHash, TypedCommand,
+    CheckPasswordToken, Code, Command, CreateSession, ProlongSession, SetPassword, SignInAs, TokenHash, TypedCommand,
 };
 
 use super::issuers::VerifiedToken;
@@ -125,12 +125,21 @@ pub async fn with_jwt(
 ) -> Result<(Option<String>, Committed<SessionCreated>), Error> {
     let verified = service.issuers.verify(jwt, context.deadline).await;
     let person = verified.inspect_err(|error| note_refused(service, context, AuditAction::SignIn, None, error))?;
-    let token = token::new();
+    let (token, lack) = (token::new(), person.lack.clone());
     let mut command = command_for(service, context, person, session.unwrap_or_else(|| token::hash(&token)))?;
     (command.sign_in.device, command.sign_in.prolongs) = (device, session.is_some());
     let command = fit_to_cluster(service, context, command).await?;
-    let committed = service.write(context, terms, command).await?;
+    let written = service.write(context, terms, command).await;
+    let committed = written.map_err(|error| explain(error, lack))?;
     Ok((session.is_none().then_some(token), committed.into_typed::<SignInAs>()?))
+}
+
+/// Adds to a refused sign-in why the person gets no new account.
+pub(super) fn explain(mut error: Error, lack: Option<String>) -> Error {
+    if let (Some(Code::Unauthenticated), Some(lack)) = (error.refusal_code(), lack) {
+        error.detail = format!("{}; {lack}", error.detail);
+    }
+    error
 }
 
 /// Counts the sign-in of a person whom an issuer has verified, and returns its command.

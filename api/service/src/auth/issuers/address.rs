@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::Claims;
 
 /// Returns the address and whether the issuer has verified it, if the claims tell both.
-pub(super) fn stated(claims: &Claims) -> Option<(&str, bool)> {
+fn stated(claims: &Claims) -> Option<(&str, bool)> {
     // Entra has no `email_verified`. Its own claim says that the account's tenant owns the domain.
     let flag = claims.get("email_verified").or_else(|| claims.get("xms_edov"))?;
     let is_true = flag == true || flag == "true" || flag == "1";
@@ -22,9 +22,26 @@ pub(super) fn stated(claims: &Claims) -> Option<(&str, bool)> {
 /// Returns the address if it is verified, and in one of the domains.
 pub(super) fn linkable(claims: &Claims, domains: &[String]) -> Option<String> {
     let (address, is_verified) = stated(claims)?;
-    let (_, domain) = address.split_once('@')?;
-    let is_listed = domains.iter().any(|listed| listed.eq_ignore_ascii_case(domain));
-    (is_verified && is_listed && fields::email(address).is_ok()).then(|| address.to_owned())
+    (is_verified && is_listed(address, domains) && fields::email(address).is_ok()).then(|| address.to_owned())
+}
+
+/// Says what the claims lack to tell whether the person has an imported account.
+pub(super) fn lack(claims: &Claims, domains: &[String], is_complete: bool) -> Option<&'static str> {
+    if domains.is_empty() || stated(claims).is_some() {
+        return None;
+    }
+    if !is_complete {
+        return Some("the issuer failed to send your e-mail address, so try again later");
+    }
+    is_listed(claims.get("email")?.as_str()?, domains).then_some(
+        "the issuer does not say whether your e-mail address is verified: its admin must add the claim \
+         `email_verified` or `xms_edov`",
+    )
+}
+
+fn is_listed(address: &str, domains: &[String]) -> bool {
+    let parts = address.split_once('@');
+    parts.is_some_and(|(_, domain)| domains.iter().any(|listed| listed.eq_ignore_ascii_case(domain)))
 }
 
 #[cfg(test)]

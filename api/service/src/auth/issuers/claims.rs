@@ -42,9 +42,8 @@ pub struct VerifiedToken {
     sid: Option<String>,
     /// The address that may link to an imported account.
     address: Option<String>,
-    /// Whether the issuer failed to tell the address. A new account might then be the person's second one.
-    #[serde(default)]
-    pub(crate) lacks_address: bool,
+    /// Why the person gets no new account: it might be their second one, or have too many rights.
+    pub(crate) lack: Option<String>,
     rooms: Option<Rooms>,
 }
 
@@ -106,6 +105,12 @@ impl KnownIssuer {
             let now_ms = now.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
             ((ends_s * 1000.0) as u64).saturating_sub(now_ms)
         });
+        let guest = options.guests.condition();
+        let lacks_groups = guest.is_some_and(|guest| guest.is_elsewhere(claims));
+        let lack = match lacks_groups {
+            true => Some("you have too many groups for the issuer's token, so it does not say whether you are a guest"),
+            false => address::lack(claims, &options.link_imported, is_complete),
+        };
         Ok(VerifiedToken {
             issuer: settings.issuer.clone(),
             sub: subject_of(claims, "sub").ok(),
@@ -117,29 +122,22 @@ impl KnownIssuer {
                 .filter(|url| fields::avatar(url).is_ok())
                 .map(str::to_owned),
             is_admin: options.admin.as_ref().map(|admin| admin.holds(claims)),
-            is_guest: options.guests.condition().map(|guest| guest.holds(claims)),
+            is_guest: guest.filter(|_| !lacks_groups).map(|guest| guest.holds(claims)),
             ttl_ms: ttl_ms.clamp(SESSION_TTL_MS_MIN, SESSION_TTL_MS_MAX),
             sid: subject_of(claims, "sid").ok(),
             address: address::linkable(claims, &options.link_imported),
-            lacks_address: !is_complete && !options.link_imported.is_empty() && address::stated(claims).is_none(),
+            lack: lack.map(str::to_owned),
             rooms: (!options.rooms.is_empty()).then(|| self.read_rooms(claims, is_complete)),
         })
     }
 
     fn read_rooms(&self, claims: &Claims, is_complete: bool) -> Rooms {
-        // Entra only refers to the groups of a person who has too many for a token.
-        let is_elsewhere = |claim: &str| {
-            claims
-                .get("_claim_names")
-                .is_some_and(|names| names.get(claim).is_some())
-                || (claim == "groups" && claims.contains_key("hasgroups"))
-        };
         let results = self
             .options
             .rooms
             .iter()
             .map(|(_, condition)| match find(claims, &condition.claim) {
-                None if !is_complete || is_elsewhere(&condition.claim) => '?',
+                None if !is_complete || condition.is_elsewhere(claims) => '?',
                 _ if condition.holds(claims) => 'y',
                 _ => 'n',
             });
@@ -195,7 +193,7 @@ impl KnownIssuer {
             display_name: person.display_name,
             avatar: person.avatar,
         };
-        statement.creates_user = self.settings.create_users && !person.lacks_address;
+        statement.creates_user = self.settings.create_users && person.lack.is_none();
         statement.creates_guest = self.options.guests == Guests::AllNew;
         statement.syncs_profile = self.options.sync_profile;
         statement.passwords = self.options.passwords;
@@ -223,6 +221,13 @@ impl KnownIssuer {
 }
 
 impl Condition {
+    /// Entra only refers to the groups of a person who has too many for a token.
+    fn is_elsewhere(&self, claims: &Claims) -> bool {
+        let (claim, names) = (self.claim.as_str(), claims.get("_claim_names"));
+        let is_named = names.is_some_and(|names| names.get(claim).is_some());
+        find(claims, claim).is_none() && (is_named || (claim == "groups" && claims.contains_key("hasgroups")))
+    }
+
     fn holds(&self, claims: &Claims) -> bool {
         match find(claims, &self.claim) {
             None => false,
