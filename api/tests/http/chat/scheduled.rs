@@ -54,6 +54,36 @@ async fn messages_are_sent_in_order_with_their_files_and_leave_the_room_unread()
     assert_eq!(pluck(&page["messages"], "/text"), ["unread", "one", "two"]);
     assert_eq!(page["messages"][1]["files"][0]["id"], file["id"]);
     assert_eq!(get(&node, "/v1/overview").await["rooms"][0]["read"], 0);
+    assert_eq!(get(&node, "/v1/unread").await["unread"], 1);
+    node.send_empty("DELETE", "/v1/rooms/den/messages/2", &[])
+        .await
+        .expect(204);
+    assert_eq!(get(&node, "/v1/unread").await["unread"], 1);
+}
+
+#[tokio::test]
+async fn a_message_to_the_notes_is_unread() {
+    let node = Node::with_fixtures().await;
+    let notes = ask(&node, "ann", "PUT", "/v1/me/notes", Value::Null).await.json();
+    schedule(&node, "a", notes["room"].as_str().unwrap(), json!({"text": "milk"})).await;
+
+    assert_eq!(send_due(&node).await, json!([]));
+    assert_eq!(get(&node, "/v1/unread").await["unread"], 1);
+}
+
+#[tokio::test]
+async fn a_reply_leaves_the_mentions_in_its_thread_unread() {
+    let node = Node::with_fixtures().await;
+    node.send_empty("PUT", "/v1/rooms/den/members/bob", &[]).await;
+    node.send_messages("den", &["tea?"]).await;
+    schedule(&node, "a", "den", json!({"text": "yes", "thread": 1})).await;
+    let reply = json!({"text": "now", "thread": 1, "mentions": ["ann"]});
+    ask(&node, "bob", "POST", "/v1/rooms/den/messages", reply)
+        .await
+        .expect(201);
+
+    assert_eq!(send_due(&node).await, json!([]));
+    assert_eq!(get(&node, "/v1/unread").await["thread_mentions"], 1);
 }
 
 #[tokio::test]

@@ -14,6 +14,7 @@ use crate::chat::{mentions, threads};
 use crate::engine::prelude::*;
 use crate::engine::rows::RecentSender;
 use crate::engine::version::RECEIPTS;
+use crate::entity::RoomKind;
 use crate::limits::RECEIPT_ROOMS_MAX;
 use crate::names;
 
@@ -108,6 +109,11 @@ pub(crate) fn unread<V: View + ?Sized>(
     };
     let read_count = tail.count.0 - reading.unread;
     let redacted = Uncounted::in_room(room).count_after(read, read_count, tail.last_uncounted.0)?;
+    let (last_own, mut own) = (member.scheduled_count.0, 0);
+    for back in 0..last_own.saturating_sub(read_count).min(u64::from(u64::BITS)) {
+        let is_own = (member.scheduled_bits.0 >> back) & 1 == 1;
+        own += u64::from(is_own && !Uncounted::in_room(room).contains(read, last_own - back)?);
+    }
     let (thread_unread, thread_mentions) = match tail.has_threads.0 {
         true => (
             threads::unread_replies(read, room, member)?.into_values().sum(),
@@ -118,7 +124,7 @@ pub(crate) fn unread<V: View + ?Sized>(
     Ok(Unread {
         marked_unread: member.marked_unread.0,
         read: reading.read,
-        unread: reading.unread.saturating_sub(redacted),
+        unread: reading.unread.saturating_sub(redacted + own),
         mentions,
         last_seq: tail.last_seq,
         muted: member.muted.0,
@@ -199,13 +205,15 @@ pub(crate) fn read_by_sender<V: View>(
     Ok(())
 }
 
-/// Runs a send that the caller is not present for. The caller's unread messages stay unread.
+/// Runs a send that the caller is not present for. The caller's unread messages stay unread. The new message is
+/// unread only in the caller's notes, where it is a reminder.
 pub(crate) fn keeping_unread<'a, V: View>(
     context: &mut Context<'a, V>,
     room: RoomId,
     send: impl FnOnce(&mut Context<'a, V>) -> Result<(), Stop>,
 ) -> Result<(), Stop> {
     let before = context.read().tail(room)?;
+    context.is_caller_absent = true;
     send(context)?;
     context.next_revision();
     let (read, who) = (context.read(), &context.caller);
@@ -213,7 +221,13 @@ pub(crate) fn keeping_unread<'a, V: View>(
         return Ok(());
     };
     let (state, mut tail) = (ReadState::of(&before, &member), read.tail(room)?);
-    if state.unread > 0 && tail.count.0 > before.count.0 {
+    let is_reminder = tail.members == 1 && read.room(room)?.kind == RoomKind::Direct;
+    if (state.unread > 0 || is_reminder) && tail.count.0 > before.count.0 {
+        if !is_reminder {
+            let shift = u32::try_from(tail.count.0.saturating_sub(member.scheduled_count.0)).unwrap_or(u32::MAX);
+            member.scheduled_bits.0 = member.scheduled_bits.0.checked_shl(shift).unwrap_or(0) | 1;
+            member.scheduled_count.0 = tail.count.0;
+        }
         // The send has made the caller the first of the recent senders.
         tail.recent_senders.0[0] = None;
         tail.recent_senders.0.rotate_left(1);

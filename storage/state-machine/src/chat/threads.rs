@@ -159,6 +159,12 @@ pub(crate) fn add_reply<V: View>(
     let Some(member) = context.read().member(room, sender, name)? else {
         return Ok(false);
     };
+    if context.is_caller_absent {
+        let progress = Progress::of(&context.read(), (room, thread, &row), sender, member.joined_seq)?;
+        if progress.unread > u64::from(reply.counts) {
+            return Ok(false);
+        }
+    }
     let read = reading::put_read(context, tail, &member, (room, thread, &row), row.last_reply())?;
     Ok(read.cleared_mentions)
 }

@@ -55,6 +55,12 @@ impl Uncounted {
         Ok(is_new)
     }
 
+    pub(crate) fn contains<V: View + ?Sized>(self, read: &Reader<'_, V>, number: u64) -> Result<bool, Fatal> {
+        let row = read.row(self.key(number / BLOCK_NUMBERS))?.unwrap_or_default();
+        let word = row.words.get((number % BLOCK_NUMBERS / WORD_BITS) as usize);
+        Ok(word.is_some_and(|word| (word >> (number % WORD_BITS)) & 1 == 1))
+    }
+
     /// Counts the listed numbers above `read_count`. `highest` is the highest listed number, or 0.
     pub(crate) fn count_after<V: View + ?Sized>(
         self,

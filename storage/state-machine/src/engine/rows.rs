@@ -326,6 +326,10 @@ pub(crate) struct MemberRow {
     pub(crate) has_edit_mentions: Since<6, bool>,
     /// The message from which the member has marked the room as unread.
     pub(crate) marked_unread: Since<6, Option<Seq>>,
+    /// The room's running count at the member's last scheduled message that was sent after unread ones.
+    pub(crate) scheduled_count: Since<6, u64>,
+    /// Bit `n` is set if the message at `scheduled_count - n` is such a message. Earlier ones count as unread.
+    pub(crate) scheduled_bits: Since<6, u64>,
 }
 
 impl MemberRow {

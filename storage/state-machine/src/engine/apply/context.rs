@@ -37,6 +37,8 @@ pub(crate) struct Context<'a, V: View> {
     pub(crate) request_id: String,
     /// The deleted room that the command is changing, of which no reader is told: see [`crate::chat::rooms::retained::open`].
     pub(crate) retained_room: Option<RoomId>,
+    /// Whether the command sends a scheduled message, which does not show that its writer has read anything.
+    pub(crate) is_caller_absent: bool,
     pub(crate) conditions: Conditions,
     in_matrix: InMatrix,
     /// The number of changes of rooms that the command has announced. Only debug builds count them.
@@ -125,6 +127,7 @@ impl<'a, V: View> Context<'a, V> {
             in_matrix: request.in_matrix,
             announced: 0,
             retained_room: None,
+            is_caller_absent: false,
             conditions: request.conditions,
             changed: false,
             changed_before: false,

@@ -98,6 +98,8 @@ fn member(muted: bool) -> MemberRow {
         is_hidden: Since::default(),
         first_joined_rev: Since(None),
         marked_unread: Since(None),
+        scheduled_count: Since(0),
+        scheduled_bits: Since(0),
         wants_all: Since(None),
         level_rev: Since(Revision(0)),
         has_edit_mentions: Since(false),
