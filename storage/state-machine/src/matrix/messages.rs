@@ -123,14 +123,37 @@ pub(super) fn set_text(content: &mut Value, text: &str) {
     };
 }
 
+/// Returns the `m.mentions` of the edit with this revision. It names only those whom the edit notifies.
+pub(super) fn added_mentions<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    (room, seq): (RoomId, Seq),
+    row: &MessageRow,
+    rev: Revision,
+) -> Result<Value, Fatal> {
+    let mut ids = Vec::new();
+    for user in mentions::mentioned_users(read, row.mentions.0.as_deref())? {
+        if mentions::edited::added_rev(read, room, seq, user)? == Some(rev) {
+            if user == UserId::ROOT {
+                return Ok(json!({ "room": true }));
+            }
+            ids.push(room_state::id_of(read, user)?);
+        }
+    }
+    Ok(if ids.is_empty() {
+        json!({})
+    } else {
+        json!({ "user_ids": ids })
+    })
+}
+
 /// Returns the content of an edit that gives the target this new content.
-pub(super) fn edit_content(target: EventId, mut new_content: Value) -> Value {
+pub(super) fn edit_content(target: EventId, mut new_content: Value, added: &Value) -> Value {
     content::remove(&mut new_content, &["m.relates_to"]);
     let text = new_content["body"].as_str().unwrap_or_default();
     json!({
         "msgtype": "m.text",
         "body": format!("* {}", &text[..text.floor_char_boundary(EDIT_FALLBACK_BYTES_MAX)]),
-        "m.mentions": {},
+        "m.mentions": added,
         "m.new_content": new_content,
         "m.relates_to": { "rel_type": "m.replace", "event_id": target.to_string() },
     })

@@ -213,6 +213,7 @@ fn before_edit<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq, af
         }
         _ => messages::native_contents(&read, room, after, text)?.swap_remove(0),
     };
+    let added = messages::added_mentions(&read, (room, seq), after, timeline.context.rev)?;
     if original.is_none() {
         keep_original_text(timeline.context, room, seq, before);
     }
@@ -222,7 +223,7 @@ fn before_edit<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq, af
         MESSAGE,
         seq,
         Relation::Edit,
-        &messages::edit_content(target, new_content),
+        &messages::edit_content(target, new_content, &added),
     )?;
     Ok(())
 }

@@ -3,6 +3,7 @@
 mod gate;
 mod html;
 mod member;
+mod mentions;
 mod message;
 pub(crate) mod redaction;
 mod state;

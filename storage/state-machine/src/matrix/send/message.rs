@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use super::{SendEvent, html};
+use super::{SendEvent, html, mentions};
 use crate::access::event_ids::{EventId, Point, parse_media_uri};
 use crate::access::event_kinds::{ENCRYPTED, MESSAGE, MESSAGES, REACTION};
 use crate::access::levels::Power;
@@ -12,7 +12,7 @@ use crate::access::stays::History;
 use crate::accounts::blocks;
 use crate::chat::edits::UpdateMessage;
 use crate::chat::files;
-use crate::chat::mentions::{MENTIONS_MAX, Mentions};
+use crate::chat::mentions::INBOX;
 use crate::chat::messages::{NewMessage, SendMessages, formatting};
 use crate::chat::reactions::{self, React};
 use crate::engine::apply::Response;
@@ -20,10 +20,10 @@ use crate::engine::file_id::FileId;
 use crate::engine::prelude::*;
 use crate::engine::version::{FORMATTING, STAYS};
 use crate::lists::refusals::matrix::MatrixRefusal;
-use crate::matrix::content::{self, ID_BYTES_MAX};
+use crate::matrix::content::ID_BYTES_MAX;
 use crate::matrix::rows::{OriginalRow, SentEvent};
 use crate::matrix::timeline::Timeline;
-use crate::matrix::{NativeRoom, messages, mirror, run_native, users};
+use crate::matrix::{NativeRoom, messages, mirror, run_native};
 use crate::policy::quota;
 
 const NEW_CONTENT: &str = "m.new_content";
@@ -61,7 +61,7 @@ pub(super) fn checked_text<'a>(kind: &str, content: &'a Value) -> Option<&'a str
 
 /// Returns the native text of a content: without the quote that older clients put before a reply, and empty for a file
 /// without a caption.
-fn native_text(content: &Value, version: u32) -> &str {
+pub(super) fn native_text(content: &Value, version: u32) -> &str {
     let body = content["body"].as_str().unwrap_or_default();
     let is_file = content["msgtype"].is_string() && content["url"].is_string();
     if is_file && content["filename"].as_str().is_none_or(|name| name == body) {
@@ -112,6 +112,11 @@ pub(super) fn send<V: View>(
             update.text = Some(native_text(&content[NEW_CONTENT], context.version).to_owned());
             if context.version >= FORMATTING {
                 update.attributes = formatting::html_patch(row, html::of_content(&content[NEW_CONTENT]).as_deref())?;
+            }
+            if context.version >= INBOX {
+                let may_mention_room = row.thread.0.is_none() && power.may_mention_room();
+                let wanted = mentions::of_message(context, id, &content[NEW_CONTENT], may_mention_room)?;
+                update.mentions = mentions::after_edit(context, id, row, wanted)?;
             }
             run_native(context, update)?;
         }
@@ -229,10 +234,7 @@ fn send_message<V: View>(
         "" if file.is_none() => content["body"].as_str().unwrap_or_default(),
         text => text,
     };
-    let mentions = match content["m.mentions"]["room"] == true && thread.is_none() && power.may_mention_room() {
-        true => Mentions::Room,
-        false => mentioned_members(context, id, &content)?,
-    };
+    let mentions = mentions::of_message(context, id, &content, thread.is_none() && power.may_mention_room())?;
     let html = html::of_content(&content).filter(|_| kind == MESSAGE && context.version >= FORMATTING);
     let message = NewMessage {
         attributes: formatting::with_html(None, html.as_deref())?,
@@ -287,20 +289,4 @@ fn readable_file<V: View>(context: &Context<'_, V>, content: &Value) -> Result<O
         return Ok(None);
     };
     Ok(files::may_attach(&read, &context.caller, file)?.then_some(file))
-}
-
-fn mentioned_members<V: View>(context: &Context<'_, V>, room: RoomId, content: &Value) -> Result<Mentions, Fatal> {
-    let (read, mut names) = (context.read(), Vec::new());
-    for id in content::strings(&content["m.mentions"]["user_ids"]).take(MENTIONS_MAX) {
-        if let Some((user, name)) = users::find_named(&read, id)?
-            && read.member(room, user, &name)?.is_some()
-        {
-            names.push(name);
-        }
-    }
-    Ok(if names.is_empty() {
-        Mentions::Nobody
-    } else {
-        Mentions::Users(names)
-    })
 }
