@@ -1,9 +1,10 @@
 //! `quorate later`: schedules, lists and cancels messages.
 
 use quorate_client::Client;
-use quorate_client::wire::{Post, Scheduled};
+use quorate_client::wire::{Mentions, Post, Scheduled};
 use serde_json::json;
 
+use super::mentions;
 use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
 
@@ -25,6 +26,9 @@ pub enum Later {
         /// Name of the message; it replaces a scheduled one with this name [default: a new name]
         #[arg(long)]
         name: Option<String>,
+        /// Mention a member in any letter case, or a group; may be repeated
+        #[arg(long, value_name = "NAME")]
+        notify: Vec<String>,
     },
     /// List your scheduled messages, with those that could not be sent
     List,
@@ -35,9 +39,18 @@ pub enum Later {
 impl Later {
     pub async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         match self {
-            Self::Send { room, text, at, name } => {
+            Self::Send {
+                room,
+                text,
+                at,
+                name,
+                notify,
+            } => {
                 let name = name.unwrap_or_else(|| uuid::Uuid::new_v4().to_string());
-                client.schedule(&name, &room, Some(&at), Post::new(text)).await?;
+                let users = mentions::resolve(&client, &room, &text, &notify, output).await?;
+                let mut post = Post::new(text);
+                post.mentions = (!users.is_empty()).then_some(Mentions::Users(users));
+                client.schedule(&name, &room, Some(&at), post).await?;
                 output.value(&json!({ "name": name }), || format!("{name} is scheduled for {at}"))
             }
             Self::List => {

@@ -55,6 +55,41 @@ impl Mentions {
     }
 }
 
+/// Returns the members whom the names of `--notify` mean. Warns of those whom the message does not reach.
+pub(super) async fn resolve(
+    client: &Client,
+    room: &str,
+    text: &str,
+    names: &[String],
+    output: &Output,
+) -> Result<Vec<String>, Failure> {
+    if names.is_empty() {
+        if let Some(name) = first_name_in(text) {
+            output.warn(
+                "not_notified",
+                &format!("@{name} in the text is no mention: see --notify in the help"),
+            );
+        }
+        return Ok(Vec::new());
+    }
+    let found = client.look_up_mentions(room, names).await?;
+    let mut missed = [found.unknown, found.absent].concat();
+    missed.extend((found.omitted > 0).then(|| format!("{} members over the limit", found.omitted)));
+    if !missed.is_empty() {
+        output.warn("not_notified", &format!("not notified: {}", missed.join(", ")));
+    } else if found.mentions.is_empty() {
+        output.warn("not_notified", "the names mean nobody else in the room");
+    }
+    Ok(found.mentions)
+}
+
+fn first_name_in(text: &str) -> Option<&str> {
+    text.split_whitespace()
+        .filter_map(|word| word.strip_prefix('@'))
+        .map(|name| name.trim_end_matches(['.', ',', ':', ';', '!', '?', ')']))
+        .find(|name| name.starts_with(char::is_alphabetic) && !name.contains('/'))
+}
+
 fn row(message: &Message, unread: u64) -> Vec<String> {
     vec![
         message.room.clone(),
@@ -110,5 +145,16 @@ impl Group {
                 })
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::first_name_in;
+
+    #[test]
+    fn only_a_name_looks_like_a_mention() {
+        assert_eq!(first_name_in("tea, @Ben?"), Some("Ben"));
+        assert_eq!(first_name_in("ben@example.org @ @9:00 @types/node"), None);
     }
 }

@@ -9,7 +9,7 @@ use quorate_state_machine::chat::files::MESSAGE_FILES_MAX;
 use sha2::{Digest as _, Sha256};
 use tokio::io::{AsyncBufReadExt, BufReader};
 
-use super::file;
+use super::{file, mentions};
 use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
 
@@ -70,18 +70,10 @@ pub struct Send {
 
 impl Send {
     pub async fn run(mut self, client: Client, key: Option<String>, output: &Output) -> Result<(), Failure> {
-        if !self.notify.is_empty() {
-            let found = client.look_up_mentions(&self.room, &self.notify).await?;
-            let mut missed = [found.unknown, found.absent].concat();
-            missed.extend((found.omitted > 0).then(|| format!("{} members over the limit", found.omitted)));
-            if !missed.is_empty() {
-                output.warn("not_notified", &format!("not notified: {}", missed.join(", ")));
-            } else if found.mentions.is_empty() {
-                output.warn("not_notified", "the names mean nobody else in the room");
-            }
-            self.mention = found.mentions;
-        }
         let text = self.text.clone().unwrap_or_default();
+        if self.mention.is_empty() && !self.mention_room {
+            self.mention = mentions::resolve(&client, &self.room, &text, &self.notify, output).await?;
+        }
         if !self.file.is_empty() || !self.file_id.is_empty() {
             return show(&self.with_files(&client, text, key).await?, output);
         }
