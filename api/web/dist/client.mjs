@@ -136,7 +136,7 @@ var init_time = __esm({
 
 // ../sdk/typescript/src/client/path.ts
 function pathOf(template, names = {}, query = {}) {
-  const path2 = template.replace(/\{(\w+)\}/g, (_, key) => {
+  const path = template.replace(/\{(\w+)\}/g, (_, key) => {
     const name = String(names[key] ?? "");
     if (name === "" || name === "." || name === "..") {
       throw new TypeError(`${key}: ${JSON.stringify(name)} cannot be used in a path`);
@@ -146,7 +146,7 @@ function pathOf(template, names = {}, query = {}) {
   const parameters = Object.entries(query).flatMap(
     ([key, value = []]) => [value].flat().map((one) => `${encodeURIComponent(key)}=${encodeURIComponent(one)}`)
   );
-  return parameters.length === 0 ? path2 : `${path2}?${parameters.join("&")}`;
+  return parameters.length === 0 ? path : `${path}?${parameters.join("&")}`;
 }
 var init_path = __esm({
   "../sdk/typescript/src/client/path.ts"() {
@@ -1693,7 +1693,7 @@ function busApi(quorate) {
   });
 }
 function within(quorate, scope) {
-  const bound = (method) => ((path2, input) => quorate[method](path2, { ...input, scope }));
+  const bound = (method) => ((path, input) => quorate[method](path, { ...input, scope }));
   const isCurrent = () => scope.owner === quorate.sessions.owner;
   return {
     owner: scope.owner,
@@ -1703,8 +1703,8 @@ function within(quorate, scope) {
     put: bound("put"),
     patch: bound("patch"),
     delete: bound("delete"),
-    async openStream(path2, signal) {
-      const stream = await quorate.openStream(path2, signal, { scope });
+    async openStream(path, signal) {
+      const stream = await quorate.openStream(path, signal, { scope });
       const check = () => {
         if (!isCurrent()) {
           stream.close();
@@ -1727,6 +1727,36 @@ function within(quorate, scope) {
 
 // ../sdk/typescript/src/bookmarks.ts
 init_error();
+
+// ../sdk/typescript/src/private-data.ts
+init_error();
+var ATTEMPTS_MAX = 20;
+async function updateList(api, name, isItem, change) {
+  const path = { name };
+  for (let attempt = 1; ; attempt += 1) {
+    const stored = await api.get("/v1/me/data/{name}", { path }).catch((error) => {
+      if (!hasCode(error, "not_found")) {
+        throw error;
+      }
+      return void 0;
+    });
+    const before = Array.isArray(stored?.value) ? stored.value.filter(isItem) : [];
+    const value = change(before);
+    const headers = stored ? { "if-match": `"${stored.rev}"` } : { "if-none-match": "*" };
+    try {
+      if (value !== before) {
+        await api.put("/v1/me/data/{name}", { path, body: { value }, headers });
+      }
+      return value;
+    } catch (error) {
+      if (!hasCode(error, "precondition_failed") || attempt === ATTEMPTS_MAX) {
+        throw error;
+      }
+    }
+  }
+}
+
+// ../sdk/typescript/src/bookmarks.ts
 var NAME = "saved-messages";
 var BOOKMARKS_MAX = 200;
 var instances = /* @__PURE__ */ new WeakMap();
@@ -1790,9 +1820,9 @@ var Bookmarks = class _Bookmarks extends Store {
   }
   /** Returns the message as it is now, or `undefined` if it is gone or the user may no longer read it. */
   async message(bookmark) {
-    const path2 = { room: bookmark.room, seq: bookmark.seq };
+    const path = { room: bookmark.room, seq: bookmark.seq };
     try {
-      const message = await this.#chat.quorate.get("/v1/rooms/{room}/messages/{seq}", { path: path2 });
+      const message = await this.#chat.quorate.get("/v1/rooms/{room}/messages/{seq}", { path });
       return isSame(message, bookmark) ? message : void 0;
     } catch (error) {
       if (isRefusal(error) && (error.status === 403 || error.status === 404)) {
@@ -1807,15 +1837,10 @@ var Bookmarks = class _Bookmarks extends Store {
       this.load().catch(() => void 0);
     }
   }
-  /** Reads the list before it writes, because another device may have changed it. */
   #update(change) {
     const api = userApi(this.#chat.quorate);
     return this.#inTurn(async () => {
-      const before = await read(api);
-      const value = change(before);
-      if (value !== before) {
-        await api.put("/v1/me/data/{name}", { path: { name: NAME }, body: { value } });
-      }
+      const value = await updateList(api, NAME, isBookmark, change);
       if (api.isCurrent() && this.#chat.me) {
         this.#set(value);
       }
@@ -1830,18 +1855,56 @@ var Bookmarks = class _Bookmarks extends Store {
 function isSame(one, other) {
   return one.room === other.room && one.seq === other.seq && one.sent_at === other.sent_at;
 }
-async function read(api) {
-  try {
-    const { value } = await api.get("/v1/me/data/{name}", { path: { name: NAME } });
-    const entries = Array.isArray(value) ? value : [];
-    return entries.filter((one) => typeof one?.room === "string" && Number.isInteger(one.seq));
-  } catch (error) {
-    if (hasCode(error, "not_found")) {
-      return [];
-    }
-    throw error;
-  }
+function isBookmark(item) {
+  const one = item;
+  return typeof one?.room === "string" && Number.isInteger(one.seq);
 }
+
+// ../sdk/typescript/src/invite-links.ts
+var InviteLinks = class {
+  #quorate;
+  constructor(quorate) {
+    this.#quorate = quorate;
+  }
+  /** The token is not shown again. The chat page takes it as `/#invite=TOKEN`. */
+  create(body = {}, options = {}) {
+    return this.#quorate.post("/v1/invite-links", { ...options, body });
+  }
+  /** Sends a link that works once. */
+  async mail(body, options = {}) {
+    await this.#quorate.post("/v1/invite-links/mail", { ...options, body });
+  }
+  /** Returns the roles that the caller may give, and the caller's open links. Admins get everybody's. */
+  list(options = {}) {
+    return this.#quorate.get("/v1/invite-links", options);
+  }
+  async revoke(id, options = {}) {
+    await this.#quorate.delete("/v1/invite-links/{id}", { ...options, path: { id } });
+  }
+  /** Returns up to 500 imported people who cannot sign in yet and have no open invitation. Admins only. */
+  async waiting(options = {}) {
+    return (await this.#quorate.get("/v1/invite-links/waiting", options)).users;
+  }
+  /** Needs no sign-in, and does not use the link. Rejects with `not_found` if the link does not work. */
+  preview(token, options = {}) {
+    return this.#quorate.post("/v1/invite-links/preview", { ...options, body: { token }, withoutKey: true });
+  }
+  /** Makes the account. Sign in afterwards. Try that also after an error whose `outcome` is unknown. */
+  async signUp(body, options = {}) {
+    await this.#quorate.post("/v1/invite-links/sign-up", { ...options, body, withoutKey: true });
+  }
+  /** Adds the caller to the link's rooms. */
+  async accept(token, options = {}) {
+    await this.#quorate.post("/v1/invite-links/accept", { ...options, body: { token } });
+  }
+  /** Returns who besides admins may invite, and the default rooms. Admins only. */
+  policy(options = {}) {
+    return this.#quorate.get("/v1/policy/invites", options);
+  }
+  async setPolicy(body, options = {}) {
+    await this.#quorate.put("/v1/policy/invites", { ...options, body });
+  }
+};
 
 // ../sdk/typescript/src/chat/connection.ts
 init_error();
@@ -1941,11 +2004,11 @@ async function followOverSocket(quorate, request, signal) {
   answer = isNode ? await next() : void 0;
   clearTimeout(timer);
   if (answer?.type === "following") {
-    const read3 = async () => {
+    const read2 = async () => {
       const frame = await next();
       return frame?.type === "event" ? [frame] : frame && frame.type !== "error" ? [] : void 0;
     };
-    return { isConfirmed: true, isSocket: true, read: read3, close, lost: tracked.lost };
+    return { isConfirmed: true, isSocket: true, read: read2, close, lost: tracked.lost };
   }
   close();
   const problem = answer?.type === "error" ? answer.problem : { detail: "the node did not start the feed" };
@@ -2599,11 +2662,9 @@ init_error();
 init_coalesce();
 
 // ../sdk/typescript/src/chat/favourites.ts
-init_error();
 init_coalesce();
 var FAVOURITES_KEY = "favourite-rooms";
 var FAVOURITES_MAX = 500;
-var path = { name: FAVOURITES_KEY };
 var Favourites = class {
   #api;
   #changed;
@@ -2623,11 +2684,9 @@ var Favourites = class {
     return this.#ids.has(id);
   }
   set(id, isFavourite) {
-    return this.#inTurn(async () => {
-      const others = (await this.#read()).filter((one) => one !== id);
-      const value = isFavourite ? [...others, id].slice(-FAVOURITES_MAX) : others;
-      await this.#api.put("/v1/me/data/{name}", { path, body: { value } });
-      this.#show(value);
+    return this.#update((ids) => {
+      const others = ids.filter((one) => one !== id);
+      return isFavourite ? [...others, id].slice(-FAVOURITES_MAX) : others;
     });
   }
   /** Loads the list again if it is in use. After an error, the next use does. */
@@ -2638,25 +2697,12 @@ var Favourites = class {
       });
     }
   }
-  #load = coalesce(
-    () => this.#inTurn(async () => {
-      this.#show(await this.#read());
-    })
-  );
-  async #read() {
-    try {
-      const { value } = await this.#api.get("/v1/me/data/{name}", { path });
-      return Array.isArray(value) ? value.filter((id) => typeof id === "number") : [];
-    } catch (error) {
-      if (hasCode(error, "not_found")) {
-        return [];
-      }
-      throw error;
-    }
-  }
-  #show(ids) {
-    this.#ids = new Set(ids);
-    this.#changed();
+  #load = coalesce(() => this.#update((ids) => ids));
+  #update(change) {
+    return this.#inTurn(async () => {
+      this.#ids = new Set(await updateList(this.#api, FAVOURITES_KEY, (id) => typeof id === "number", change));
+      this.#changed();
+    });
   }
 };
 
@@ -2823,10 +2869,10 @@ function revisionOf(position) {
 
 // ../sdk/typescript/src/client/paginate.ts
 var PAGE_MAX = 500;
-async function* paginate(read3, entriesOf, limit = PAGE_MAX) {
+async function* paginate(read2, entriesOf, limit = PAGE_MAX) {
   let cursor;
   do {
-    const page = await read3({ cursor, limit });
+    const page = await read2({ cursor, limit });
     yield* entriesOf(page);
     cursor = page.next_cursor;
   } while (cursor !== void 0);
@@ -3439,11 +3485,11 @@ var Files = class {
   async link(id, { width, height, fresh = false } = {}) {
     const cached = this.#links.get(id);
     const isUsable = cached && (fresh ? cached.cachedUntil === Infinity : cached.cachedUntil > Date.now());
-    const path2 = await (isUsable ? cached : this.#requestLink(id)).path;
+    const path = await (isUsable ? cached : this.#requestLink(id)).path;
     const size = Object.entries({ width, height }).map(
       ([side, pixels]) => pixels === void 0 ? "" : `&${side}=${pixels}`
     );
-    return this.#quorate.node + path2 + size.join("");
+    return this.#quorate.node + path + size.join("");
   }
   /** Deletes a file, for its uploader and for admins. Messages then show it as `removed`. */
   async delete(id, options = {}) {
@@ -3848,10 +3894,10 @@ var Receipts = class {
     }
   }
   /** Applies a receipt. Receipts only move forward, so their order does not matter. */
-  apply({ user, delivered, read: read3 }) {
+  apply({ user, delivered, read: read2 }) {
     const before = this.#all.get(user) ?? { delivered: 0, read: 0 };
-    if (delivered > before.delivered || read3 > before.read) {
-      const merged = { delivered: Math.max(delivered, before.delivered), read: Math.max(read3, before.read) };
+    if (delivered > before.delivered || read2 > before.read) {
+      const merged = { delivered: Math.max(delivered, before.delivered), read: Math.max(read2, before.read) };
       this.#all = new Map(this.#all).set(user, merged);
       this.#changed();
     }
@@ -3873,6 +3919,11 @@ var Receipts = class {
     this.#localRead = Math.max(this.#localRead, seq);
     void this.flush();
   }
+  /** Sends the position even if it has not advanced, which clears the mentions by edits. */
+  markReadAgain(seq) {
+    this.#confirmedRead = 0;
+    this.markRead(seq);
+  }
   end() {
     this.#localRead = this.#confirmedRead;
   }
@@ -3884,9 +3935,9 @@ var Receipts = class {
     this.#isFlushing = true;
     try {
       while (this.#confirmedRead < this.#localRead) {
-        const read3 = this.#localRead;
-        await this.#quorate.put("/v1/rooms/{room}/receipts", { path: this.#path, body: { read: read3 } });
-        this.#confirmedRead = read3;
+        const read2 = this.#localRead;
+        await this.#quorate.put("/v1/rooms/{room}/receipts", { path: this.#path, body: { read: read2 } });
+        this.#confirmedRead = read2;
       }
     } catch (error) {
       if (isRefusal(error)) {
@@ -3941,17 +3992,25 @@ var RoomRequests = class extends Store {
   }
   /** Removes the caller's reaction. Owners and moderators can name another `user`. */
   async unreact(seq, key, user) {
-    const path2 = { room: this.name, seq, key };
+    const path = { room: this.name, seq, key };
     const query = user === void 0 ? {} : { user };
-    await this.#quorate.delete("/v1/rooms/{room}/messages/{seq}/reactions/{key}", { path: path2, query });
+    await this.#quorate.delete("/v1/rooms/{room}/messages/{seq}/reactions/{key}", { path, query });
   }
   /** Yields the users who have reacted to a message, each with their `keys`. */
   reactors(seq) {
-    const path2 = { room: this.name, seq };
+    const path = { room: this.name, seq };
     return paginate(
-      (query) => this.#quorate.get("/v1/rooms/{room}/messages/{seq}/reactions", { path: path2, query }),
+      (query) => this.#quorate.get("/v1/rooms/{room}/messages/{seq}/reactions", { path, query }),
       ({ users }) => users
     );
+  }
+  /** Ask only if the message's attribute `link_preview` is a number, and again when that number changes. */
+  async linkPreviews(seq) {
+    const path = { room: this.name, seq };
+    return (await this.#quorate.get("/v1/rooms/{room}/messages/{seq}/previews", { path })).previews;
+  }
+  async removeLinkPreviews(seq) {
+    await this.#quorate.delete("/v1/rooms/{room}/messages/{seq}/previews", { path: { room: this.name, seq } });
   }
   async pin(seq) {
     await this.#quorate.put("/v1/rooms/{room}/messages/{seq}/pin", { path: { room: this.name, seq } });
@@ -3963,6 +4022,10 @@ var RoomRequests = class extends Store {
   async mute(muted = true) {
     await this.#quorate.put("/v1/rooms/{room}/settings", { path: { room: this.name }, body: { muted } });
   }
+  /** Sets which messages notify the user. `nothing` mutes the room. Without a level, the user's general one applies. */
+  async setLevel(level) {
+    await this.#quorate.put("/v1/rooms/{room}/notifications", { path: { room: this.name }, body: { level } });
+  }
   /** Changes the room. `join` and `retention` are for owners, the rest also for moderators. */
   async update(change) {
     await this.#quorate.patch("/v1/rooms/{room}", { path: { room: this.name }, body: change });
@@ -3970,6 +4033,18 @@ var RoomRequests = class extends Store {
   /** Sets who may send, and the wait of slow mode (0 turns it off). For owners and moderators. */
   setPosting(posting) {
     return this.update(posting);
+  }
+  /** Makes the room read-only for everybody, or undoes that with `false`. For owners. */
+  async archive(archived = true) {
+    const input = { path: { room: this.name } };
+    await (archived ? this.#quorate.put("/v1/rooms/{room}/archive", input) : this.#quorate.delete("/v1/rooms/{room}/archive", input));
+  }
+  /** Sets `summary.marked_unread` on all of the user's devices, until `unmarkUnread()`. */
+  async markUnread(seq) {
+    await this.#quorate.put("/v1/rooms/{room}/unread", { path: { room: this.name }, body: { seq } });
+  }
+  async unmarkUnread() {
+    await this.#quorate.delete("/v1/rooms/{room}/unread", { path: { room: this.name } });
   }
   /** Deletes the room with all its messages. For owners. An admin can undo it for a limited time. */
   async delete() {
@@ -4010,8 +4085,8 @@ var RoomRequests = class extends Store {
   }
   /** Reports a message to the admins and the room's moderators. */
   async report(seq, reason) {
-    const path2 = { room: this.name, seq };
-    await this.#quorate.post("/v1/rooms/{room}/messages/{seq}/reports", { path: path2, body: { reason } });
+    const path = { room: this.name, seq };
+    await this.#quorate.post("/v1/rooms/{room}/messages/{seq}/reports", { path, body: { reason } });
   }
   /** Yields the room's open reports, of which one request reads `pageSize`. For owners and moderators. */
   reports({ pageSize } = {}) {
@@ -4048,19 +4123,21 @@ function withMessage(summary, message, me) {
   };
 }
 function withRead(summary, event) {
-  const { read: read3, unread, mentions, last_seq, muted } = event;
-  return last_seq < summary.last_seq ? summary : { ...summary, read: read3, unread, mentions, last_seq, muted };
+  const { read: read2, unread, mentions, last_seq, muted } = event;
+  return last_seq < summary.last_seq ? summary : { ...summary, read: read2, unread, mentions, last_seq, muted };
 }
 function withThreadCounts(summary, event) {
-  const { thread_unread, thread_mentions, last_seq } = event;
-  return last_seq < summary.last_seq ? summary : { ...summary, thread_unread, thread_mentions };
+  const { thread_unread, thread_mentions, edit_mentions, level, last_seq } = event;
+  const isSame2 = edit_mentions === summary.edit_mentions && level === summary.level;
+  const base = isSame2 ? summary : { ...summary, edit_mentions, level };
+  return last_seq < summary.last_seq ? base : { ...base, thread_unread, thread_mentions };
 }
 function withRoom(summary, event) {
   if ("deleted" in event) {
     return summary;
   }
-  const { title, attributes, join, retention, send, slow_ms, hide_history, ...present } = event;
-  const optional = { title, attributes, join, retention, send, slow_ms, hide_history };
+  const { title, attributes, join, retention, send, slow_ms, hide_history, archived, ...present } = event;
+  const optional = { title, attributes, join, retention, send, slow_ms, hide_history, archived };
   return { ...summary, ...present, ...optional, last_seq: summary.last_seq };
 }
 function withEdit(summary, event) {
@@ -4092,9 +4169,9 @@ var TextBuffer = class {
     const joined = this.#highSurrogate + token;
     const text = joined.replace(/[\ud800-\udbff]$/, "");
     this.#highSurrogate = joined.slice(text.length);
-    const { read: read3, written } = encoder.encodeInto(text, this.#bytes.subarray(this.length));
+    const { read: read2, written } = encoder.encodeInto(text, this.#bytes.subarray(this.length));
     this.length += written;
-    this.isFull = read3 < text.length || this.length === TEXT_BYTES_MAX;
+    this.isFull = read2 < text.length || this.length === TEXT_BYTES_MAX;
   }
   /** Returns the text from the last character boundary at or before this byte, and the offset of that boundary. */
   from(byte) {
@@ -4132,9 +4209,9 @@ var Writer = class {
   #text;
   /** Aborted when no more text is wanted. */
   #ending = new AbortController();
-  constructor(quorate, path2, text) {
+  constructor(quorate, path, text) {
     this.#quorate = quorate;
-    this.#path = path2;
+    this.#path = path;
     this.#text = text;
   }
   async write(tokens, signal, onStart) {
@@ -4385,8 +4462,8 @@ var Thread = class extends Store {
       if (around !== "unread") {
         return this.#replies.around(around === "newest" ? Infinity : around);
       }
-      const { read: read3, unread } = await this.#page(void 0, 1);
-      return this.#replies.around(unread > 0 ? read3 + 1 : Infinity);
+      const { read: read2, unread } = await this.#page(void 0, 1);
+      return this.#replies.around(unread > 0 ? read2 + 1 : Infinity);
     });
   }
   async loadOlder() {
@@ -4413,10 +4490,10 @@ var Thread = class extends Store {
   }
   /** Marks the replies up to `seq` as read, by default all. Sends no request if they are already marked. */
   async markRead(seq = this.#lastSeq) {
-    const read3 = Math.min(seq, this.#lastSeq);
-    if (read3 > this.#read) {
-      this.#read = read3;
-      if (read3 === this.#lastSeq) {
+    const read2 = Math.min(seq, this.#lastSeq);
+    if (read2 > this.#read) {
+      this.#read = read2;
+      if (read2 === this.#lastSeq) {
         this.#unread = this.#mentions = 0;
       }
       this.#context.changes.add(this);
@@ -4619,9 +4696,9 @@ var ThreadList = class extends Store {
   }
   /** Marks the listed threads as read. Replies that the list does not count yet stay unread. */
   async markRead() {
-    for (const { message, last_seq, read: read3 } of this.#threads ?? []) {
+    for (const { message, last_seq, read: read2 } of this.#threads ?? []) {
       const request = { path: { room: this.#room, seq: message.seq }, body: { seq: last_seq } };
-      if (read3 < last_seq) {
+      if (read2 < last_seq) {
         await this.#context.quorate.put("/v1/rooms/{room}/threads/{seq}/read", request).catch((error) => {
           if (!hasCode(error, "not_found")) {
             throw error;
@@ -4756,7 +4833,7 @@ var Room = class extends RoomRequests {
   constructor(context, summary) {
     super(context.quorate, summary.room);
     const { quorate } = context;
-    const path2 = { room: summary.room };
+    const path = { room: summary.room };
     const me = () => context.me();
     const changed = () => {
       this.#messages = void 0;
@@ -4767,7 +4844,7 @@ var Room = class extends RoomRequests {
     this.#outbox = new Outbox({
       me,
       saved: (userId) => context.saved.of(userId, summary),
-      post: (body) => quorate.post("/v1/rooms/{room}/messages", { path: path2, body }),
+      post: (body) => quorate.post("/v1/rooms/{room}/messages", { path, body }),
       lastSeq: () => this.#summary.last_message?.seq ?? 0,
       changed: () => {
         changed();
@@ -4782,7 +4859,7 @@ var Room = class extends RoomRequests {
     this.unreadThreadList = new ThreadList(context, summary.room, () => this.threadUnread + this.threadMentions > 0);
     this.#typingUsers = new TypingUsers(changed);
     this.#typing = new TypingReporter(
-      (typing, deadlineMs) => quorate.put("/v1/rooms/{room}/typing", { path: path2, body: { typing }, deadlineMs })
+      (typing, deadlineMs) => quorate.put("/v1/rooms/{room}/typing", { path, body: { typing }, deadlineMs })
     );
     this.#receipts = new Receipts(quorate, summary.room, changed);
     this.#pins = new Pins(quorate, summary.room, changed);
@@ -4802,15 +4879,19 @@ var Room = class extends RoomRequests {
   }
   /** False if the room is read-only for the user, who can then neither send nor edit. */
   get maySend() {
-    return this.#summary.send !== "moderators" || this.role !== "member";
+    return !this.#summary.archived && (this.#summary.send !== "moderators" || this.role !== "member");
+  }
+  /** Whether this is the room of `chat.notes()`. */
+  get isNotes() {
+    return /^direct:(\d+):\1(:\d+)?$/.test(this.name);
   }
   /** How many messages the user has not read. */
   get unread() {
     return this.#summary.unread;
   }
-  /** How many unread messages mention the user, counted up to 100. */
+  /** How many unread messages mention the user, counted up to 100. A mention that an edit adds is unread too. */
   get mentions() {
-    return this.#summary.mentions;
+    return Math.min(this.#summary.mentions + (this.#summary.edit_mentions ?? 0), 100);
   }
   /** How many replies the user has not read in the threads that they follow. */
   get threadUnread() {
@@ -4925,6 +5006,10 @@ var Room = class extends RoomRequests {
   }
   /** Marks the messages up to `seq` as read, by default all. Sends no request if they are already marked. */
   markRead(seq = this.#summary.last_seq) {
+    if (this.#summary.edit_mentions && seq >= this.#summary.read) {
+      this.#setSummary({ ...this.#summary, edit_mentions: void 0 });
+      this.#receipts.markReadAgain(seq);
+    }
     const summary = this.#summary;
     if (seq <= summary.read) {
       return;
@@ -5059,7 +5144,7 @@ var Room = class extends RoomRequests {
         }
         break;
       case "read":
-        this.#setSummary(withThreadCounts(this.#summary, event.data));
+        this.#setSummary({ ...withThreadCounts(this.#summary, event.data), marked_unread: event.data.marked_unread });
         if (!this.#receipts.isOutdated(event.data)) {
           this.#setSummary(withRead(this.#summary, event.data));
         }
@@ -5094,8 +5179,8 @@ var Room = class extends RoomRequests {
       return;
     }
     try {
-      const path2 = { room: this.name };
-      const { members } = await this.#context.quorate.get("/v1/rooms/{room}/members", { path: path2 });
+      const path = { room: this.name };
+      const { members } = await this.#context.quorate.get("/v1/rooms/{room}/members", { path });
       this.#peer = members.find(({ user }) => user !== this.#context.me().user)?.user;
       this.#setSummary({ ...this.#summary });
     } catch {
@@ -5834,6 +5919,7 @@ var Connection = class {
 
 // ../sdk/typescript/src/chat/chat.ts
 init_error();
+init_random();
 
 // ../sdk/typescript/src/client/admin.ts
 var Admin = class {
@@ -5910,9 +5996,9 @@ var Admin = class {
 init_error();
 init_path();
 async function exportUser(quorate, user, { signal = new AbortController().signal }) {
-  const path2 = pathOf("/v1/users/{user}/export", { user });
+  const path = pathOf("/v1/users/{user}/export", { user });
   const { owner } = quorate.sessions;
-  const stream = await quorate.openStream(path2, signal, { canResume: false });
+  const stream = await quorate.openStream(path, signal, { canResume: false });
   let unsubscribe;
   const close = () => {
     unsubscribe();
@@ -5950,6 +6036,67 @@ async function exportUser(quorate, user, { signal = new AbortController().signal
 function has(value, key) {
   return (value?.[key] ?? null) !== null;
 }
+
+// ../sdk/typescript/src/client/mail/mail.ts
+var MailApi = class {
+  #quorate;
+  /** @internal */
+  constructor(quorate) {
+    this.#quorate = quorate;
+  }
+  /** Returns whether the cluster sends e-mail. Needs no sign-in. */
+  async isEnabled() {
+    return (await this.#quorate.get("/v1/mail")).enabled;
+  }
+  address() {
+    return this.#quorate.get("/v1/me/email");
+  }
+  /** Mails a token for `confirm`. The present address stays until then. */
+  async change(email) {
+    await this.#quorate.put("/v1/me/email", { body: { email } });
+  }
+  async confirm(token) {
+    await this.#quorate.post("/v1/me/email/confirm", { body: { token } });
+  }
+  async wantDigests(wanted) {
+    await (wanted ? this.#quorate.put("/v1/me/email/digests") : this.#quorate.delete("/v1/me/email/digests"));
+  }
+  /** Mails a link that sets a password, if an account has confirmed the address. Needs no sign-in. */
+  async requestReset(email) {
+    await this.#quorate.post("/v1/mail/password-resets", { body: { email } });
+  }
+};
+
+// ../sdk/typescript/src/client/mentions/mentions.ts
+var MentionApi = class {
+  #quorate;
+  /** @internal */
+  constructor(quorate) {
+    this.#quorate = quorate;
+  }
+  /** Returns one page of the messages that mention the user, newest first. */
+  list(query = {}) {
+    return this.#quorate.get("/v1/me/mentions", { query: { ...query, unread: query.unread ? "true" : "false" } });
+  }
+  /** Returns one page of the threads that the user follows, by their last reply. */
+  threads(query = {}) {
+    return this.#quorate.get("/v1/me/threads", { query: { ...query, unread: query.unread ? "true" : "false" } });
+  }
+  /** Finds whom names mean in a room. Each is a member, a group or `here`, in any letter case. */
+  lookUp(room, names) {
+    return this.#quorate.get("/v1/rooms/{room}/mentions", { path: { room }, query: { name: [...names] } });
+  }
+  async groups() {
+    return (await this.#quorate.get("/v1/user-groups")).groups;
+  }
+  /** Creates a group, or replaces its members. For admins. */
+  async setGroup(group, members) {
+    await this.#quorate.put("/v1/user-groups/{group}", { path: { group }, body: { members: [...members] } });
+  }
+  async deleteGroup(group) {
+    await this.#quorate.delete("/v1/user-groups/{group}", { path: { group } });
+  }
+};
 
 // ../sdk/typescript/src/client/notifications.ts
 var Notifications = class {
@@ -6008,9 +6155,16 @@ init_random();
 
 // ../sdk/typescript/src/client/search.ts
 async function search(quorate, q, options) {
-  const { before, after, hasFile = false, signal, ...rest } = options;
+  const { before, after, hasFile = false, withPublic = false, signal, ...rest } = options;
   return quorate.get("/v1/search", {
-    query: { ...rest, q, before: timeOf(before), after: timeOf(after), has_file: hasFile ? "true" : void 0 },
+    query: {
+      ...rest,
+      q,
+      public: withPublic ? "true" : void 0,
+      before: timeOf(before),
+      after: timeOf(after),
+      has_file: hasFile ? "true" : void 0
+    },
     signal
   });
 }
@@ -6121,7 +6275,7 @@ var SessionRequests = class {
     this.#send = send;
   }
   async signIn(credentials, until) {
-    const post = (path2, body) => this.#send("post", path2, { body, withoutKey: true }, void 0, until);
+    const post = (path, body) => this.#send("post", path, { body, withoutKey: true }, void 0, until);
     const withPasskey = async ({ user, password, device }) => {
       const begin = "/v1/sessions/passkey/begin";
       const { public_key } = await post(begin, { user, password });
@@ -6386,7 +6540,7 @@ var Transport = class {
       }
     }
   }
-  async #perform(request, { deadlineMs, attemptMs, waitMs: pollMs = 0, attemptMaxMs = Infinity }, signal, read3) {
+  async #perform(request, { deadlineMs, attemptMs, waitMs: pollMs = 0, attemptMaxMs = Infinity }, signal, read2) {
     let deadline = performance.now() + deadlineMs;
     let transfers = 0;
     let uncertain = false;
@@ -6419,7 +6573,7 @@ var Transport = class {
       const nodeMs = nodeTimeMs(responseMs);
       const began = performance.now();
       let movedAt = began;
-      const outcome = await this.#attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read3, {
+      const outcome = await this.#attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read2, {
         moved: () => movedAt = performance.now(),
         // The response to the request does not say whether the copy was applied.
         copied: () => uncertain = true
@@ -6455,7 +6609,7 @@ var Transport = class {
       }
     }
   }
-  async #attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read3, { moved, copied }) {
+  async #attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read2, { moved, copied }) {
     const isWrite = request.method !== "GET";
     const abort = new AbortController();
     const stop = () => {
@@ -6495,7 +6649,7 @@ var Transport = class {
       recordRole(node, response.headers);
       const isPage = !request.transfer && response.headers.get("content-type")?.startsWith("text/html") === true;
       if (response.ok && !isPage) {
-        return { result: await read3(response, stop, node) };
+        return { result: await read2(response, stop, node) };
       }
       const problem = await problemOf(response, node);
       const { status } = response;
@@ -6618,6 +6772,7 @@ var WITHOUT_KEY = [
   "/v1/sessions/current"
 ];
 var NEVER_REPEATED = [
+  "/v1/invite-links",
   "/v1/me/passkeys/finish",
   "/v1/me/recovery-codes",
   "/v1/me/totp",
@@ -6628,6 +6783,8 @@ var Quorate = class extends Store {
   admin = new Admin(this);
   files = new Files(this);
   notifications = new Notifications(this);
+  mentions = new MentionApi(this);
+  mail = new MailApi(this);
   security = new Security(this);
   /** @internal */
   sessions;
@@ -6688,20 +6845,20 @@ var Quorate = class extends Store {
   signOut() {
     return this.sessions.signOut();
   }
-  get(path2, ...input) {
-    return this.#call("get", path2, input);
+  get(path, ...input) {
+    return this.#call("get", path, input);
   }
-  post(path2, ...input) {
-    return this.#call("post", path2, input);
+  post(path, ...input) {
+    return this.#call("post", path, input);
   }
-  put(path2, ...input) {
-    return this.#call("put", path2, input);
+  put(path, ...input) {
+    return this.#call("put", path, input);
   }
-  patch(path2, ...input) {
-    return this.#call("patch", path2, input);
+  patch(path, ...input) {
+    return this.#call("patch", path, input);
   }
-  delete(path2, ...input) {
-    return this.#call("delete", path2, input);
+  delete(path, ...input) {
+    return this.#call("delete", path, input);
   }
   /** Finds messages in the user's rooms by words and "phrases". */
   search(words, options = {}) {
@@ -6723,8 +6880,8 @@ var Quorate = class extends Store {
     return exportUser(this, user, options);
   }
   /** @internal Uploads or downloads a file. A node may be silent for `moreMs` longer than in other calls. */
-  transfer(method, path2, input, transfer, moreMs) {
-    const request = { ...this.#request(method, path2, input), transfer };
+  transfer(method, path, input, transfer, moreMs) {
+    const request = { ...this.#request(method, path, input), transfer };
     const timeouts = { deadlineMs: this.#timeouts.deadlineMs + moreMs, attemptMs: this.#timeouts.attemptMs + moreMs };
     const terms = { isRead: method === "get", deadlineMs: timeouts.deadlineMs, signal: input.signal };
     return this.sessions.call(
@@ -6733,9 +6890,9 @@ var Quorate = class extends Store {
     );
   }
   /** @internal Opens a streaming response. */
-  openStream(path2, signal, options = {}) {
+  openStream(path, signal, options = {}) {
     const { canResume = true, scope } = options;
-    const request = this.#request("get", path2, {});
+    const request = this.#request("get", path, {});
     return this.sessions.call(
       { isRead: false, deadlineMs: this.#timeouts.deadlineMs, signal, scope },
       (token, until) => this.#transport.open(withToken(request, token, until), this.#timeouts, signal, canResume)
@@ -6749,8 +6906,8 @@ var Quorate = class extends Store {
   get stalls() {
     return this.#transport.stalls;
   }
-  async #call(method, path2, [input = {}]) {
-    const request = { ...this.#request(method, path2, input), check: input.scope?.check };
+  async #call(method, path, [input = {}]) {
+    const request = { ...this.#request(method, path, input), check: input.scope?.check };
     const { wait_ms: waitMs = 0 } = input.body ?? input.query ?? {};
     const { deadlineMs = this.#timeouts.deadlineMs + waitMs, attemptMaxMs } = input;
     const timeouts = { ...this.#timeouts, waitMs, deadlineMs, attemptMaxMs };
@@ -6759,9 +6916,9 @@ var Quorate = class extends Store {
     return await this.sessions.call(terms, send);
   }
   /** Sends a request with exactly this token. */
-  async #json(method, path2, input, token, until) {
+  async #json(method, path, input, token, until) {
     const timeouts = { ...this.#timeouts, deadlineMs: input.deadlineMs ?? this.#timeouts.deadlineMs };
-    return this.#send(withToken(this.#request(method, path2, input), token, until), timeouts, input);
+    return this.#send(withToken(this.#request(method, path, input), token, until), timeouts, input);
   }
   async #send(request, timeouts, options) {
     const { headers, text } = await this.#transport.call(request, timeouts, options.signal);
@@ -6772,7 +6929,7 @@ var Quorate = class extends Store {
     return text === "" ? void 0 : JSON.parse(text);
   }
   #request(method, template, input) {
-    const { path: path2, query, body } = input;
+    const { path, query, body } = input;
     const headers = {};
     const isOnce = (method === "post" || method === "put") && NEVER_REPEATED.includes(template);
     if (body !== void 0) {
@@ -6790,10 +6947,10 @@ var Quorate = class extends Store {
     }
     return {
       method: method.toUpperCase(),
-      path: pathOf(template, path2, query),
+      path: pathOf(template, path, query),
       headers,
       isOnce,
-      sendsTo: method === "post" && isPlainSend(template, input) ? String(path2?.room) : void 0,
+      sendsTo: method === "post" && isPlainSend(template, input) ? String(path?.room) : void 0,
       body: body === void 0 ? void 0 : JSON.stringify(body)
     };
   }
@@ -6946,6 +7103,29 @@ var Chat = class extends Store {
     const { room } = await api.put("/v1/direct/{user}", { path: { user } });
     return this.#openAs(api, room);
   }
+  /** Returns the room for the user's own notes, and creates it if necessary. */
+  async notes() {
+    const { api } = this.#view;
+    return this.#openAs(api, (await api.put("/v1/me/notes")).room);
+  }
+  /**
+   * Has the cluster send a message once, at `at` or else now. Returns the message's name, which is `client_id` if you
+   * give one. A later call with that `client_id` replaces the message, or fails with `conflict` if it was sent.
+   */
+  async schedule(room, draft, at) {
+    const { client_id: name = randomId(), text = "", files, ...rest } = draft;
+    const body = { room, send_at: at?.toISOString(), message: { ...rest, text, files: files && fileIds(files) } };
+    await this.#view.api.put("/v1/me/scheduled/{name}", { path: { name }, body });
+    return name;
+  }
+  /** Returns the messages that wait or have a `failure`. A `data` event for `scheduled-messages` reports changes. */
+  async scheduled() {
+    return (await this.#view.api.get("/v1/me/scheduled")).scheduled;
+  }
+  /** Fails with `not_found` if the message was already sent. */
+  async cancelScheduled(name) {
+    await this.#view.api.delete("/v1/me/scheduled/{name}", { path: { name } });
+  }
   /** The first call starts loading the favourites. Subscribers are notified when they arrive or change. */
   isFavourite(room) {
     return this.#view.favourites.has(room.summary.id);
@@ -6963,8 +7143,8 @@ var Chat = class extends Store {
   /** Declines an invitation. */
   async decline(room) {
     const { api, me } = this.#view;
-    const path2 = { room, user: me.user };
-    await api.delete("/v1/rooms/{room}/invitations/{user}", { path: path2 });
+    const path = { room, user: me.user };
+    await api.delete("/v1/rooms/{room}/invitations/{user}", { path });
   }
   /** Sets the users whose presence the feed reports, at most 500. */
   watchPresence(users) {
@@ -7380,15 +7560,15 @@ var Guard = class {
 
 // ../sdk/typescript/src/bus/state-stream.ts
 var SILENT_MS_MAX2 = 2e4;
-async function* streamStates(quorate, path2, event, signal = new AbortController().signal) {
+async function* streamStates(quorate, path, event, signal = new AbortController().signal) {
   for (let failures = 0; ; failures += 1) {
-    const stream = await withRetries(() => quorate.openStream(path2, signal), signal);
+    const stream = await withRetries(() => quorate.openStream(path, signal), signal);
     if (!stream) {
       return;
     }
     try {
       const [text, frames] = [new TextDecoder(), new SseDecoder()];
-      for (let chunk = await read2(stream); chunk; chunk = await read2(stream)) {
+      for (let chunk = await read(stream); chunk; chunk = await read(stream)) {
         const newest = frames.push(text.decode(chunk, { stream: true })).findLast((frame) => frame.event === event);
         if (newest) {
           failures = 0;
@@ -7408,7 +7588,7 @@ async function* streamStates(quorate, path2, event, signal = new AbortController
     await sleepUnlessAborted(backoffMs(failures + 5, Math.random()), signal);
   }
 }
-async function read2(stream) {
+async function read(stream) {
   const timer = setTimeout(() => {
     stream.close();
   }, SILENT_MS_MAX2);
@@ -7421,9 +7601,9 @@ async function read2(stream) {
 var CANDIDATE = "/v1/elections/{election}/candidates/{id}";
 async function campaign(quorate, election, options) {
   const { id = randomId(), ttlMs = TTL_MS, data, signal } = options;
-  const path2 = { election, id };
-  const putCandidate = (call) => quorate.put(CANDIDATE, { ...call, path: path2, body: { ttl_ms: ttlMs, data } });
-  const withdraw = (call) => quorate.delete(CANDIDATE, { ...call, path: path2 });
+  const path = { election, id };
+  const putCandidate = (call) => quorate.put(CANDIDATE, { ...call, path, body: { ttl_ms: ttlMs, data } });
+  const withdraw = (call) => quorate.delete(CANDIDATE, { ...call, path });
   signal?.throwIfAborted();
   let pause = new AbortController();
   const wake = () => {
@@ -7649,9 +7829,9 @@ var Consumer = class {
     if (!Number.isInteger(max) || max < 1 || max > DELIVERIES_MAX) {
       throw new RangeError(`max: ${max} is not a whole number from 1 to ${DELIVERIES_MAX}`);
     }
-    const path2 = this.#path;
+    const path = this.#path;
     const group = await withRetries(
-      () => this.#quorate.get("/v1/consumers/{group}", { path: path2, signal }),
+      () => this.#quorate.get("/v1/consumers/{group}", { path, signal }),
       signal,
       this.#report
     );
@@ -7663,7 +7843,7 @@ var Consumer = class {
           continue;
         }
         const headers = { "idempotency-key": randomId() };
-        const input = { path: path2, body: { max: free, wait_ms: POLL_MS }, headers, signal };
+        const input = { path, body: { max: free, wait_ms: POLL_MS }, headers, signal };
         const response = await withRetries(
           () => this.#quorate.post("/v1/consumers/{group}/next", input),
           signal,
@@ -7672,7 +7852,7 @@ var Consumer = class {
         if (response?.lost) {
           this.#reportLost(response.lost);
         }
-        const terms = { ...path2, quorate: this.#quorate, visibilityMs: group.visibility_ms, extendMaxMs };
+        const terms = { ...path, quorate: this.#quorate, visibilityMs: group.visibility_ms, extendMaxMs };
         this.#dispatch(response?.deliveries ?? [], { ...terms, onError: this.#report });
       }
     } finally {
@@ -7917,15 +8097,15 @@ var RETRY_PAUSE_MS = 100;
 var RENEWALS_MAX2 = 3;
 async function acquire(quorate, lock, options) {
   const { owner = "javascript", ttlMs = TTL_MS, waitMs = 0, mode, data, signal } = options;
-  const path2 = { lock };
+  const path = { lock };
   const endsAt = performance.now() + waitMs;
   const leftMs = () => Math.min(Math.max(Math.ceil(endsAt - performance.now()), 0), WAIT_MS_MAX);
   const tryAcquire = async () => {
     let sentAt = performance.now();
     const body = { owner, ttl_ms: ttlMs, wait_ms: leftMs(), mode, data };
-    const { token, expires_in_ms } = await quorate.put("/v1/locks/{lock}", { path: path2, body, signal });
-    const renew = async (call) => (await quorate.post("/v1/locks/{lock}/renew", { ...call, path: path2, body: { token } }).catch(throwAsLockLost)).expires_in_ms;
-    const release = (call) => quorate.delete("/v1/locks/{lock}", { ...call, path: path2, query: { token } }).catch(throwAsLockLost);
+    const { token, expires_in_ms } = await quorate.put("/v1/locks/{lock}", { path, body, signal });
+    const renew = async (call) => (await quorate.post("/v1/locks/{lock}/renew", { ...call, path, body: { token } }).catch(throwAsLockLost)).expires_in_ms;
+    const release = (call) => quorate.delete("/v1/locks/{lock}", { ...call, path, query: { token } }).catch(throwAsLockLost);
     sentAt -= ttlMs - expires_in_ms;
     try {
       for (let renewals = 0; performance.now() - sentAt > ttlMs / 2 && renewals < RENEWALS_MAX2; renewals += 1) {
@@ -7964,9 +8144,9 @@ init_time();
 
 // ../sdk/typescript/src/bus/txn.ts
 init_path();
-function operation(method, path2, input) {
+function operation(method, path, input) {
   const { path: names, query, body } = input;
-  return { method: method.toUpperCase(), path: pathOf(path2, names, query), body };
+  return { method: method.toUpperCase(), path: pathOf(path, names, query), body };
 }
 
 // ../sdk/typescript/src/bus/records.ts
@@ -8020,16 +8200,16 @@ var Records = class {
   }
   /** Lists the records in key order. Each page of up to 500 records is read from one consistent state. */
   list({ prefix, ...options } = {}) {
-    const path2 = { collection: this.#collection };
+    const path = { collection: this.#collection };
     return paginate(
-      (page) => this.#quorate.get("/v1/records/{collection}", { ...options, path: path2, query: { ...page, prefix } }),
+      (page) => this.#quorate.get("/v1/records/{collection}", { ...options, path, query: { ...page, prefix } }),
       ({ records }) => records
     );
   }
   /** Returns a transaction condition: the record is still as `get` returned it, or is absent if given `undefined`. */
   unchanged(key, record) {
-    const path2 = pathOf(RECORD, this.#path(key));
-    return record ? { path: path2, rev: record.rev } : { path: path2, absent: true };
+    const path = pathOf(RECORD, this.#path(key));
+    return record ? { path, rev: record.rev } : { path, absent: true };
   }
   /** Returns a transaction operation that writes the record. */
   toPut(key, value, { ttlMs } = {}) {
@@ -8062,15 +8242,15 @@ var Registration = class _Registration {
   /** Every heartbeat fails after a change of user, but `onError` is called only for the first. */
   #hasReportedUserChange = false;
   /** @internal */
-  static async create(quorate, path2, state, options) {
+  static async create(quorate, path, state, options) {
     const body = { ...state, ttl_ms: options.ttlMs ?? TTL_MS };
     const sentAt = performance.now();
-    await quorate.put(INSTANCE, { path: path2, body, withoutKey: true });
-    return new _Registration(quorate, path2, body, sentAt, options);
+    await quorate.put(INSTANCE, { path, body, withoutKey: true });
+    return new _Registration(quorate, path, body, sentAt, options);
   }
-  constructor(quorate, path2, body, sentAt, { onError = logError }) {
+  constructor(quorate, path, body, sentAt, { onError = logError }) {
     this.#quorate = quorate;
-    this.#path = path2;
+    this.#path = path;
     this.#body = body;
     const failed = (error) => {
       const isRepeated = this.#hasReportedUserChange && isUserChange(error);
@@ -8115,7 +8295,7 @@ var Registration = class _Registration {
   }
 };
 async function* watchService(quorate, service, signal) {
-  const read3 = (position2) => {
+  const read2 = (position2) => {
     const query = { healthy: "true", position: position2, wait_ms: position2 === void 0 ? 0 : POLL_MS };
     return quorate.get("/v1/services/{service}", { path: { service }, query, signal });
   };
@@ -8123,12 +8303,12 @@ async function* watchService(quorate, service, signal) {
     if (!hasCode(error, "position_expired")) {
       throw error;
     }
-    return read3();
+    return read2();
   };
   let position;
   let lastYielded;
   for (; ; ) {
-    const response = await withRetries(() => read3(position).catch(restartIfExpired), signal);
+    const response = await withRetries(() => read2(position).catch(restartIfExpired), signal);
     if (!response) {
       return;
     }
@@ -8411,6 +8591,7 @@ export {
   CircuitOpenError,
   Deadline,
   DeviceError,
+  InviteLinks,
   Quorate,
   QuorateError,
   WebhookError,
