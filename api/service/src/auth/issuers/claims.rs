@@ -202,7 +202,7 @@ impl KnownIssuer {
         command.earlier = earlier;
         command.push_ttl_ms = self.options.push_ttl_ms;
         let results = person.rooms.map(|rooms| rooms.results).unwrap_or_default();
-        let told = self
+        let known = self
             .options
             .rooms
             .iter()
@@ -211,7 +211,7 @@ impl KnownIssuer {
         SignInWithLogin {
             sign_in: Box::new(command),
             address: person.address,
-            rooms: told.map(|((room, _), result)| (room.clone(), result == 'y')).collect(),
+            rooms: known.map(|((room, _), result)| (room.clone(), result == 'y')).collect(),
             logins: match self.options.client {
                 Some(_) => self.logins(person.sub.as_deref(), person.sid.as_deref()),
                 None => Vec::new(),
