@@ -167,6 +167,7 @@ pub(super) async fn unread(call: Call) -> Result<Response, Problem> {
         mentions,
         thread_unread,
         thread_mentions,
+        edit_mentions,
     } = read.answer;
     let all = wire::AllUnread {
         rooms,
@@ -174,6 +175,7 @@ pub(super) async fn unread(call: Call) -> Result<Response, Problem> {
         mentions,
         thread_unread,
         thread_mentions,
+        edit_mentions: (edit_mentions > 0).then_some(edit_mentions),
     };
     Ok(reply::json(StatusCode::OK, &all)?.with_position(read.position))
 }

@@ -96,3 +96,26 @@ async fn names_mean_members_groups_and_those_who_are_online() {
         json!(["ann", "bob"])
     );
 }
+
+#[tokio::test]
+async fn an_edit_that_mentions_the_room_counts_until_it_is_read_or_removed() {
+    let node = notifying_node().await;
+    for (seq, user, method, path, body) in [
+        (1, "ann", "PUT", "receipts", json!({"read": 1})),
+        (2, "root", "PATCH", "messages/2", json!({"text": "c", "mentions": []})),
+    ] {
+        node.post("/v1/rooms/tea/messages", json!({"text": "a"}))
+            .await
+            .expect(201);
+        ask(&node, "ann", "PUT", "/v1/rooms/tea/receipts", json!({"read": seq}))
+            .await
+            .expect(204);
+        let edit = json!({"text": "b", "mentions": "room"});
+        ask(&node, "root", "PATCH", &format!("/v1/rooms/tea/messages/{seq}"), edit)
+            .await
+            .expect(200);
+        assert_eq!(get(&node, "/v1/unread").await["edit_mentions"], 1);
+        ask(&node, user, method, &format!("/v1/rooms/tea/{path}"), body).await;
+        assert_eq!(get(&node, "/v1/unread").await["edit_mentions"], Value::Null);
+    }
+}

@@ -489,6 +489,8 @@ pub struct UnreadTotals {
     pub thread_unread: u64,
     /// The number of unread mentions in threads of all rooms, including muted ones.
     pub thread_mentions: u64,
+    #[doc(hidden)]
+    pub edit_mentions: u64,
 }
 
 impl TypedQuery for GetUnread {
@@ -511,6 +513,7 @@ impl TypedQuery for GetUnread {
                 continue;
             };
             all.mentions += unread.mentions;
+            all.edit_mentions += unread.edit_mentions;
             all.thread_mentions += unread.thread_mentions;
             if !member.muted.0 {
                 all.thread_unread += unread.thread_unread;

@@ -763,7 +763,9 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
                     _ => audience.in_room(room),
                 };
                 let is_affected = |member: &Membership| match touched {
-                    Touched::Unread { seq, .. } => ReadState::of(&member.tail, &member.row).read < seq,
+                    Touched::Unread { seq, .. } => {
+                        member.row.has_edit_mentions.0 || ReadState::of(&member.tail, &member.row).read < seq
+                    }
                     _ => true,
                 };
                 for user in users {

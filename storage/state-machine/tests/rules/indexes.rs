@@ -70,7 +70,7 @@ pub(crate) fn check(world: &World) {
             Key::Message(at::Message { room: id, .. }) | Key::LastSent(at::LastSent { room: id, .. }) => has(room(id)),
             Key::MessageRevision(it) => has(message(it.room, it.seq)),
             Key::EverMentioned(it) => has(message(it.room, it.seq)),
-            Key::EditMention(at::EditMention { room, user, seq }) => has(Key::Mention(at::Mention { room, user, seq })),
+            Key::EditMention(it) => has(room(it.room)),
             Key::Pin(it) => has(message(it.room, it.seq)),
             Key::Reacted(at::Reacted { room, seq, .. }) => has(Key::Reactions(at::Reactions { room, seq })),
             Key::Reactions(it) => any!(Key::Reacted(own) if (own.room, own.seq) == (it.room, it.seq)),

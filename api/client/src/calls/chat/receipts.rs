@@ -75,6 +75,9 @@ pub struct AllUnread {
     /// The number of replies that mention the caller and are unread in their thread, including those in muted rooms.
     #[serde(default)]
     pub thread_mentions: u64,
+    /// The number of read messages in which an edit has since mentioned the caller. Absent if there are none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub edit_mentions: Option<u64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -8,6 +8,9 @@ use crate::chat::receipts::{ReadState, is_counted};
 use crate::engine::prelude::*;
 use crate::engine::streaming::Streaming;
 
+/// In a larger room, an edit that mentions the whole room is not counted for those who have read the message.
+const ROOM_MEMBERS_MAX: usize = 2000;
+
 /// All whom an edited message has ever mentioned. The limits of edits and of mentions bound its size.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub(crate) struct EverMentionedRow {
@@ -73,9 +76,18 @@ pub(crate) fn unread<V: View + ?Sized>(
         return Ok(Vec::new());
     }
     let group = KeyGroup::of::<at::EditMention>((room, member.user));
-    read.map_group(&group, MENTIONS_COUNTED_MAX, |key, _: EditMentionRow| {
+    let keys = read.map_group(&group, MENTIONS_COUNTED_MAX, |key, _: EditMentionRow| {
         Ok(at::EditMention::decode(key)?.seq)
-    })
+    })?;
+    let mut seqs = Vec::new();
+    for seq in keys {
+        // Removing a mention of the whole room leaves the members' rows until their next receipts.
+        let [own, all] = [member.user, UserId::ROOT].map(|user| at::Mention { room, user, seq });
+        if read.row(own)?.is_some() || read.row(all)?.is_some() {
+            seqs.push(seq);
+        }
+    }
+    Ok(seqs)
 }
 
 /// Records whom the message now mentions. Returns those of them who have not seen their mention by an edit.
@@ -101,6 +113,11 @@ fn record<V: View>(
         {
             unaware.push(user);
         }
+    }
+    if row.added_rev(UserId::ROOT) == now && read.tail(room)?.members <= ROOM_MEMBERS_MAX as u64 {
+        let group = KeyGroup::of::<at::Member>(room);
+        unaware = read.map_group(&group, ROOM_MEMBERS_MAX, |_, member: MemberRow| Ok(member.user))?;
+        unaware.retain(|user| *user != message.sender && row.added_rev(*user) == now);
     }
     context.put(at::EverMentioned { room, seq }, &row);
     Ok(unaware)

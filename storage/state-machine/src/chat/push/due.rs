@@ -489,7 +489,7 @@ fn notice(read: &Read<'_>, room: &Room, said: &LiveMessage, due: Due) -> Result<
         return Ok(None);
     }
     let (seq, id) = (said.seq, room.id);
-    // A mention of the whole room has no row for each member.
+    // In a large room, a mention of the whole room has no row for each member.
     let is_unseen_edit =
         edit.is_some() && (said.mentions_room() || read.row(at::EditMention { room: id, user, seq })?.is_some());
     let is_read_in_thread = follows || (edit.is_some() && said.row.thread.0.is_some());
