@@ -194,6 +194,16 @@ def test_muted_rooms_and_ignored_senders_are_silent(nodes, gateway, ada, bob):
     assert [joined[room.id]["unread_notifications"]["notification_count"] for room in (muted, mentions_only)] == [0, 1]
 
 
+def test_pushers_follow_the_level_of_a_room(gateway, ada, bob):
+    loud, quiet, phone = room_of(ada, bob), room_of(ada, bob), Phone(bob, gateway)
+    ok(bob.request("PUT", f"{RULES}/room/{loud.id}", {"actions": []}))
+    for level, room in [("all", loud), ("mentions", quiet)]:
+        ok(bob.request("PUT", f"{room.v1}/notifications", {"level": level}))
+        send(ada, room, text(level))
+    last = send(ada, quiet, text("you") | {"m.mentions": {"user_ids": [bob.id]}})
+    assert phone.tweaks_through(last) == {"all": SOUND, "you": SOUND | HIGHLIGHT}
+
+
 def test_a_join_notifies_no_other_member_whatever_their_rules(nodes, gateway, ada, bob):
     room, phone = room_of(ada, bob), Phone(bob, gateway)
     ok(bob.request("PUT", f"{RULES}/override/everything", {"conditions": [], "actions": ["notify"]}))

@@ -21,6 +21,9 @@ const TEXT_MENTIONS: [&str; 3] = [
     ".m.rule.roomnotif",
 ];
 
+static LEVEL_ACTIONS: LazyLock<Value> =
+    LazyLock::new(|| json!(["notify", { "set_tweak": "sound", "value": "default" }]));
+
 static DEFAULT_RULES: LazyLock<Value> = LazyLock::new(|| {
     let is = |key: &str, pattern: &str| json!({ "kind": "event_match", "key": key, "pattern": pattern });
     let has = |key: &str, value: Value| json!({ "kind": "event_property_is", "key": key, "value": value });
@@ -131,11 +134,20 @@ impl PushRules {
     }
 
     /// Returns the actions of the first rule that matches, if they notify.
-    pub(crate) fn actions(&self, subject: &Subject<'_>) -> Option<&Value> {
+    ///
+    /// `level_wants` comes from the room's level in `/v1`. For messages, it replaces the rules that are not about their
+    /// content or sender.
+    pub(crate) fn actions(&self, subject: &Subject<'_>, level_wants: Option<bool>) -> Option<&Value> {
+        let is_message = matches!(
+            subject.event["type"].as_str(),
+            Some("m.room.message" | "m.room.encrypted")
+        );
+        let level_wants = level_wants.filter(|_| is_message);
         let has_mentions = subject.event["content"].get("m.mentions").is_some();
         let matches = |kind: &str, rule: &Value| match kind {
             _ if self.field(rule, "enabled") != true => false,
             _ if has_mentions && TEXT_MENTIONS.iter().any(|id| rule["rule_id"] == *id) => false,
+            "room" | "underride" if level_wants.is_some() => false,
             "content" => subject.matches("content.body", &rule["pattern"]),
             "room" => rule["rule_id"] == subject.event["room_id"],
             "sender" => rule["rule_id"] == subject.event["sender"],
@@ -144,7 +156,10 @@ impl PushRules {
         let first = KINDS
             .iter()
             .find_map(|kind| self.of_kind(kind).find(|rule| matches(kind, rule)));
-        first.map(|rule| self.field(rule, "actions")).filter(|it| notifies(it))
+        match first {
+            Some(rule) => Some(self.field(rule, "actions")).filter(|it| notifies(it)),
+            None => (level_wants == Some(true)).then_some(&*LEVEL_ACTIONS),
+        }
     }
 
     /// Lowers a count of a room that the user has muted, or has set to mentions only.

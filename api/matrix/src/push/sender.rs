@@ -161,13 +161,17 @@ pub(crate) fn actions_for(
     facts: &RoomFacts,
 ) -> Result<Option<Value>, Fatal> {
     let (room, point) = (event.id.room, event.id.point);
+    let mut level_wants = None;
     let concerns_user = match state.membership(room)? {
         Some(own) if own.membership == Membership::Invite => own.event == point,
         _ if is_member_event(event) => false,
         Some(own) if own.membership == Membership::Join && own.member_since < Some(point) => {
             match state.find_room(room)? {
-                // The room may hide an edit of an earlier message.
-                Some(room) => room.may_notify(event)? && room.event(point)?.is_some(),
+                Some(room) => {
+                    level_wants = room.level_wants(event)?;
+                    // The room may hide an edit of an earlier message.
+                    room.may_notify(event)? && room.event(point)?.is_some()
+                }
                 None => false,
             }
         }
@@ -177,5 +181,5 @@ pub(crate) fn actions_for(
         return Ok(None);
     }
     let subject = Subject::new(state, event, room_id, facts)?;
-    Ok(PushRules::read(state)?.actions(&subject).cloned())
+    Ok(PushRules::read(state)?.actions(&subject, level_wants).cloned())
 }

@@ -22,7 +22,8 @@ use quorate_state_machine::chat::files::File;
 use quorate_state_machine::chat::invite_links::ListInviteLinks;
 use quorate_state_machine::chat::mentions::groups::ListUserGroups;
 use quorate_state_machine::chat::messages::scheduled::ListScheduled;
-use quorate_state_machine::chat::push::{GetNotifications, ListDevices};
+use quorate_state_machine::chat::push::levels::ListRoomLevels;
+use quorate_state_machine::chat::push::{GetNotifications, ListDevices, NotifyLevel};
 use quorate_state_machine::feeds::audit::{AuditAction, AuditDetail};
 use quorate_state_machine::matrix::{GetMatrix, ListMatrixData, MatrixData};
 use quorate_state_machine::{
@@ -240,6 +241,11 @@ impl Export {
             .filter(|it| it.members.contains(&name))
             .map(|it| it.group)
             .collect();
+        let levels = self.ask(ListRoomLevels)?.into_iter().map(|(room, level)| match level {
+            NotifyLevel::All => (room, "all"),
+            NotifyLevel::Mentions => (room, "mentions"),
+            NotifyLevel::Nothing => (room, "nothing"),
+        });
         let devices: Vec<_> = self
             .ask(ListDevices)?
             .into_iter()
@@ -261,6 +267,7 @@ impl Export {
                 "notifications",
                 &notifications::render_settings(self.ask(GetNotifications)?.0),
             )
+            .field("room_levels", &levels.collect::<Value>())
             .list("scheduled", self.ask(ListScheduled)?.into_iter().map(scheduled::render))
             .list("data", data.into_iter()))
     }

@@ -64,6 +64,12 @@ async fn make_things(node: &Node, user: &str, mark: &str) -> String {
         json!({"display_name": text("profile")}),
     )
     .await;
+    send(
+        "PUT",
+        &format!("rooms/{mark}-room/notifications"),
+        json!({"level": "all"}),
+    )
+    .await;
     send("PUT", "me/data/theme", json!({"value": text("data")})).await;
     send(
         "PUT",
@@ -120,7 +126,10 @@ async fn an_export_has_all_of_the_users_things_and_nothing_of_others() {
     assert_eq!(reply.header("content-type"), "application/zip");
     let (files, content) = (unzip(&reply.body), format!("files/{file}.txt"));
     let expected = BTreeMap::from([
-        ("user.json", &["profile", "data", "device", "identity", "session"][..]),
+        (
+            "user.json",
+            &["profile", "data", "device", "identity", "session", "room"][..],
+        ),
         ("rooms.jsonl", &["room"]),
         ("messages.jsonl", &["message", "left"]),
         ("earlier-texts.jsonl", &["earlier"]),

@@ -72,6 +72,32 @@ impl Rules for PutRoomLevel {
     }
 }
 
+/// Lists the caller's rooms that have their own level, except hidden ones.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ListRoomLevels;
+
+impl TypedQuery for ListRoomLevels {
+    type Answer = Vec<(String, NotifyLevel)>;
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        let mut levels = Vec::new();
+        for room in read.listed_rooms(who.id)? {
+            if let Some(level) = read.member(room, who.id, &who.name)?.as_ref().and_then(of_room) {
+                levels.extend(read.row(at::Room { room })?.map(|row| (row.name, level)));
+            }
+        }
+        Ok(levels)
+    }
+}
+
 /// Returns the level that the member has chosen for the room.
 pub(crate) fn of_room(member: &MemberRow) -> Option<NotifyLevel> {
     match member.wants_all.0 {

@@ -9,7 +9,7 @@ use crate::access::event_kinds::MEMBER;
 use crate::access::room_state::{self, RoomStateRow, state_name};
 use crate::access::stays::History;
 use crate::accounts::blocks;
-use crate::chat::push;
+use crate::chat::{push, threads};
 use crate::engine::prelude::*;
 use crate::feeds::journal;
 use crate::ids::Position;
@@ -173,6 +173,27 @@ impl RoomView<'_> {
                 None => return Ok(false),
             }
         }
+    }
+
+    /// Returns whether the caller's level for the room wants this event even without a mention. `None` without a level.
+    #[doc(hidden)]
+    pub fn level_wants(&self, event: &Event) -> Result<Option<bool>, Fatal> {
+        let (read, room, who) = (&self.snapshot.read, self.id, &self.snapshot.who);
+        let wants_all = read
+            .member(room, who.id, &who.name)?
+            .and_then(|member| member.wants_all.0);
+        if wants_all != Some(false) {
+            return Ok(wants_all);
+        }
+        // As on native devices, the level `mentions` includes followed threads and direct rooms.
+        if let Some(seq) = event.id.point.seq()
+            && let Some(message) = read.within(&self.history).row(at::Message { room, seq })?
+            && let Some(thread) = message.thread.0
+            && threads::followed_at(read, (room, thread), who.id, seq)?
+        {
+            return Ok(Some(true));
+        }
+        Ok(Some(read.room(room)?.kind == RoomKind::Direct))
     }
 
     /// Returns whether the native rules let this event notify the caller: it is no import and no system message, its
