@@ -402,3 +402,16 @@ def test_an_edit_that_matrix_clients_ignore_changes_nothing_in_v1(ada, bob):
         ok(bob.matrix.edit(message, "Coffee?"))
         assert "m.relations" not in ada.event(message)["unsigned"]
     assert ada.messages(room) == before
+
+
+def test_the_levels_show_that_a_matrix_room_is_archived(ada):
+    room = ada.matrix.create_room()
+    path = f"{room.matrix}/state/m.room.power_levels/"
+    ok(ada.request("PUT", path, ada.get(path) | {"events_default": 7}))
+    message = ada.say(room, "tea")
+    ok(ada.request("PUT", f"{room.v1}/archive"))
+    assert ada.get(path)["events_default"] == 101
+    assert "archived" in ada.v1.send(room, "more").text
+    ok(ada.matrix.redact(message))
+    ok(ada.request("DELETE", f"{room.v1}/archive"))
+    assert ada.get(path)["events_default"] == 7

@@ -26,6 +26,8 @@ pub(crate) struct MatrixRoomRow {
     pub(crate) deleted: Option<Deletion>,
     /// When the history of a room that has come back was last extended. Clients that have read it earlier lack events.
     pub(crate) backfilled: Since<6, Option<Revision>>,
+    /// The `events_default` that an archived Matrix room gets back, in two's complement.
+    pub(crate) unarchived_level: Since<6, u64>,
 }
 
 impl MatrixRoomRow {

@@ -272,6 +272,16 @@ pub(crate) fn set_read_only(levels: &mut Value, wanted: bool) {
     levels["events_default"] = if wanted { MODERATOR } else { 0 }.into();
 }
 
+/// Makes a Matrix room's levels show that nobody sends. Redactions keep their level. Returns the earlier default level.
+pub(crate) fn set_archived(levels: &mut Value) -> i64 {
+    let before = levels["events_default"].as_i64().unwrap_or(0);
+    if levels["events"][REDACTION].is_null() {
+        levels["events"][REDACTION] = before.into();
+    }
+    levels["events_default"] = NOBODY.max(before).into();
+    before
+}
+
 /// Returns the role that the room's power levels give a user, if they have changed after the revision.
 pub(crate) fn role_set_since<V: View>(
     read: &Reader<'_, V>,

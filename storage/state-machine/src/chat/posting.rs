@@ -92,6 +92,8 @@ pub(crate) fn check_sender<V: View + ?Sized>(
     who: &AuthenticatedCaller,
     room: &RoomNameRow,
 ) -> Result<(), Stop> {
+    // The levels of an archived room would also refuse, but without naming the reason.
+    check_not_archived(room)?;
     levels::check_send(read, who, room, event_kinds::MESSAGE)?;
     check_read_only(read, who, room)
 }

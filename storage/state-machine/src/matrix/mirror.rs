@@ -128,7 +128,20 @@ pub(super) fn room_changed<V: View>(
         timeline.put_state(POWER_LEVELS, "", &levels::of_native_room(after, &users))?;
     }
     let [was_read_only, is_read_only] = [before, after].map(|row| row.posting.0.send == Senders::Moderators);
-    if was_read_only != is_read_only {
+    if !is_native && (before.is_archived.0 || after.is_archived.0) {
+        let mut content = state_content(&timeline.context.read(), room, POWER_LEVELS)?;
+        if before.is_archived.0 {
+            content["events_default"] = timeline.row.unarchived_level.0.cast_signed().into();
+        }
+        if was_read_only != is_read_only {
+            levels::set_read_only(&mut content, is_read_only);
+        }
+        if after.is_archived.0 {
+            timeline.row.unarchived_level.0 = levels::set_archived(&mut content).cast_unsigned();
+            timeline.context.put_invisible(at::MatrixRoom { room }, &timeline.row);
+        }
+        timeline.put_state(POWER_LEVELS, "", &content)?;
+    } else if was_read_only != is_read_only {
         timeline.mirror_read_only(is_read_only)?;
     }
     Ok(())
