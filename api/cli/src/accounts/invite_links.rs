@@ -31,7 +31,7 @@ pub enum Invite {
         /// E-mail addresses
         #[arg(required_unless_present = "imported")]
         addresses: Vec<String>,
-        /// Invite up to 500 imported people who cannot sign in yet
+        /// Invite up to 4000 imported people who cannot sign in yet
         #[arg(long)]
         imported: bool,
         #[command(flatten)]
@@ -78,7 +78,11 @@ impl Invite {
                 let mut new = NewInviteLink::default();
                 (new.role, new.rooms) = (terms.role, terms.rooms);
                 (new.ttl_ms, new.uses_max) = (Some(terms.days * DAY_MS), uses);
-                let page = client.endpoints().into_iter().next().unwrap_or_default();
+                // Others may be unable to reach the endpoint, which is often on loopback.
+                let public_url = client.sign_in_methods().await?.public_url;
+                let page = public_url
+                    .or_else(|| client.endpoints().into_iter().next())
+                    .unwrap_or_default();
                 let link = client.create_invite_link(&new).await?;
                 output.value(&link, || {
                     format!("{}/#invite={}", page.trim_end_matches('/'), link.token)

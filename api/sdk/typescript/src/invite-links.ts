@@ -33,7 +33,7 @@ export class InviteLinks {
     await this.#quorate.delete("/v1/invite-links/{id}", { ...options, path: { id } });
   }
 
-  /** Returns up to 500 imported people who cannot sign in yet and have no open invitation. Admins only. */
+  /** Returns up to 4000 imported people who cannot sign in yet and have no open invitation. Admins only. */
   async waiting(options: CallOptions = {}): Promise<ResponseOf<"get", "/v1/invite-links/waiting">["users"]> {
     return (await this.#quorate.get("/v1/invite-links/waiting", options)).users;
   }

@@ -991,7 +991,7 @@ export interface paths {
         };
         /**
          * List imported people who cannot sign in
-         * @description For admins and root. It returns up to 500 who have no open invitation.
+         * @description For admins and root. It returns up to 4000 who have no open invitation.
          */
         get: operations["listWaitingPeople"];
         put?: never;

@@ -38,9 +38,9 @@ pub struct Typed {
 pub async fn split_code(service: &Service, context: &Context<'_>, user: String, typed: String) -> Result<Typed, Error> {
     // If this node has not learnt of a new factor yet, the sign-in is refused.
     let credentials = service
-        .query_as_root(context, FindCredentials(user.clone()), Level::Present)
+        .query_as_root(context, find(service, &user), Level::Present)
         .await?;
-    let (password, code) = codes::split(&typed, credentials.as_ref());
+    let (password, code) = codes::split(&typed, credentials.first());
     let (password, code) = (password.to_owned(), code.map(str::to_owned));
     Ok(Typed { user, password, code })
 }
@@ -95,23 +95,39 @@ pub(super) async fn check_password(
     let from = service.sign_ins.check(context.request.address(), counted);
     let from = from.inspect_err(|error| refused(None, error))?;
 
-    let asked = FindCredentials(user.to_owned());
-    let credentials = service.query_as_root(context, asked, Level::Linearizable).await?;
-    let credentials =
-        credentials.filter(|found| !context.is_anonymous || service.sign_ins.allows_guess(from, found.id));
-    let hash = credentials.as_ref().and_then(|found| found.password_hash.clone());
-    let hasher = &service.hasher;
-    let verified = hasher.verify(password, hash.clone(), from, context.deadline).await?;
-    let known = credentials
-        .as_ref()
-        .filter(|_| hash.is_some())
-        .map(|found| found.user.clone());
-    credentials.zip(hash).filter(|_| verified).ok_or_else(|| {
-        let error = Error::unauthenticated("the user or the password is wrong");
-        // Users sometimes type their password into the name field, so audit the name only if it is a known user's.
-        refused(known.map(AuditDetail::User), &error);
-        error
-    })
+    let asked = find(service, user);
+    let mut accounts = service.query_as_root(context, asked, Level::Linearizable).await?;
+    // A session confirms only with its own user's password.
+    accounts.retain(|found| match context.is_anonymous {
+        true => service.sign_ins.allows_guess(from, found.id),
+        false => found.user == user,
+    });
+    accounts.retain(|found| found.password_hash.is_some());
+    // An address can fit two accounts. The time of a refusal must not tell how many it fits.
+    let tries: usize = if user.contains('@') { 2 } else { 1 };
+    for index in 0..tries {
+        let credentials = accounts.get(index);
+        let hash = credentials.and_then(|found| found.password_hash.clone());
+        let hasher = &service.hasher;
+        let verified = hasher
+            .verify(password.clone(), hash.clone(), from, context.deadline)
+            .await?;
+        if let Some(found) = credentials.cloned().zip(hash).filter(|_| verified) {
+            return Ok(found);
+        }
+    }
+    let error = Error::unauthenticated("the user or the password is wrong");
+    // Users sometimes type their password into the name field, so audit the name only if it is a known user's.
+    refused(accounts.pop().map(|found| AuditDetail::User(found.user)), &error);
+    Err(error)
+}
+
+fn find(service: &Service, typed: &str) -> FindCredentials {
+    FindCredentials {
+        typed: typed.to_owned(),
+        // A stranger could sign up with another person's address, and so detect and block that person's sign-in.
+        only_confirmed: service.accounts.sign_up_open,
+    }
 }
 
 /// Starts a session and returns its token. If `session` is given, extends that session instead and returns no token.

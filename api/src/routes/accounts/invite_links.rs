@@ -60,7 +60,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::LIST_WAITING_PEOPLE, "List imported people who cannot sign in")
-                .description("For admins and root. It returns up to 500 who have no open invitation."),
+                .description("For admins and root. It returns up to 4000 who have no open invitation."),
             waiting,
         )
         .add(

@@ -1,5 +1,6 @@
 //! Tests invite links, default rooms, and the spellings that a sign-in accepts.
 
+use quorate_api::ApiConfig;
 use serde_json::{Value, json};
 
 use crate::harness::{Node, Reply, ask};
@@ -160,4 +161,52 @@ async fn a_sign_in_forgives_what_is_unambiguous() {
         let answer = reply.expect(if user.is_some() { 201 } else { 401 }).json();
         assert_eq!(answer["user"].as_str(), user, "{typed}");
     }
+}
+
+#[tokio::test]
+async fn a_link_gives_no_default_room_that_is_closed_to_its_maker() {
+    let node = Node::with_fixtures().await;
+    set_policy(&node, &["ann", "bob"], &["den", "hall"]).await;
+    for (maker, user) in [("ann", "cy"), ("bob", "dee")] {
+        let link = create(&node, maker, json!({})).await;
+        sign_up(&node, &link, user).await.expect(204);
+    }
+    assert_eq!(members(&node, "den").await, ["ann", "cy"]);
+    assert_eq!(members(&node, "hall").await, ["cy", "dee"]);
+}
+
+#[tokio::test]
+async fn a_link_does_not_come_back_with_its_maker() {
+    let node = Node::with_fixtures().await;
+    ask(&node, "root", "PUT", "/v1/undo", json!({"within_ms": 60000}))
+        .await
+        .expect(204);
+    set_policy(&node, &["bob"], &[]).await;
+    let link = create(&node, "bob", json!({})).await;
+    node.send_empty("DELETE", "/v1/users/bob", &[]).await.expect(204);
+    let deletion = &node.get("/v1/deletions").await.json()["deletions"][0]["deletion"];
+    let undelete = format!("/v1/deletions/{deletion}/undelete");
+    node.post(&undelete, json!({})).await.expect(204);
+    preview(&node, &link).await.problem(404, "not_found");
+}
+
+#[tokio::test]
+async fn a_name_neither_blocks_nor_reveals_an_address() {
+    let node = Node::with_fixtures().await;
+    patch(&node, "ann", json!({"password": "tea", "email": "ann@a.test"})).await;
+    patch(&node, "bob", json!({"password": "rum", "user": "ann@a.test"})).await;
+    for (typed, password, user) in [("ann@a.test", "tea", "ann"), ("ANN@a.test", "rum", "ann@a.test")] {
+        let body = json!({"user": typed, "password": password});
+        assert_eq!(node.post("/v1/sessions", body).await.expect(201).json()["user"], user);
+    }
+}
+
+#[tokio::test]
+async fn with_open_sign_up_an_unconfirmed_address_does_not_sign_in() {
+    let mut config = ApiConfig::default();
+    config.accounts.sign_up_open = true;
+    let node = Node::with_fixtures_and(config).await;
+    patch(&node, "ann", json!({"password": "tea", "email": "ann@a.test"})).await;
+    let body = json!({"user": "ann@a.test", "password": "tea"});
+    node.post("/v1/sessions", body).await.expect(401);
 }

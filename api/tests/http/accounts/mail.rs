@@ -300,3 +300,29 @@ async fn a_revoked_invitation_is_not_sent() {
     world.ok(&revoke, Value::Null).await;
     world.next("kim@a.test").await;
 }
+
+#[tokio::test]
+async fn an_invitation_gives_an_imported_person_no_more_than_its_last_role() {
+    let world = World::new().await;
+    for (user, email) in [("ann", "änn@a.test"), ("bob", "bob@a.test")] {
+        let body = json!({ "email": email });
+        world.ok(&format!("root PATCH /v1/users/{user}"), body.clone()).await;
+        world.ok(&format!("root PUT /v1/users/{user}/imported"), body).await;
+    }
+    let waiting = world.node.get("/v1/invite-links/waiting").await.json();
+    assert_eq!(waiting["users"][0]["user"], "bob", "no mail reaches ann");
+    world
+        .ok("root PATCH /v1/policy", json!({"guests": {"passwords": true}}))
+        .await;
+    for (email, role, status) in [
+        ("bob@a.test", "guest", 409),
+        ("Bob@a.test", "admin", 204),
+        ("bob@a.test", "user", 204),
+    ] {
+        let body = json!({"email": email, "role": role});
+        world.node.post("/v1/invite-links/mail", body).await.expect(status);
+    }
+    let listed = world.node.get("/v1/invite-links").await.json();
+    assert_eq!(listed["links"].as_array().unwrap().len(), 1);
+    assert_eq!(listed["links"][0]["role"], "user");
+}

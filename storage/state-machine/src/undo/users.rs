@@ -53,6 +53,7 @@ pub(crate) fn retain_rows<V: View>(context: &mut Context<'_, V>, user: UserId) -
     context.put(at::RetainedUser { user }, &row);
     context.delete(at::Admin { user });
     context.delete(at::PasswordToken { user });
+    context.delete_if_any(&KeyGroup::of::<at::InviteLink>(user))?;
     context.delete_if_any(&KeyGroup::of::<at::Own>(user))?;
     Ok(true)
 }

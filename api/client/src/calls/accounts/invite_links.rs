@@ -192,7 +192,7 @@ impl Client {
         self.call(REVOKE_INVITE_LINK, [&id])?.await
     }
 
-    /// Lists up to 500 imported people who cannot sign in yet and have no open invitation. Admins only.
+    /// Lists up to 4000 imported people who cannot sign in yet and have no open invitation. Admins only.
     pub async fn waiting_people(&self) -> Result<WaitingPeople, Error> {
         self.call(LIST_WAITING_PEOPLE, [])?.await
     }

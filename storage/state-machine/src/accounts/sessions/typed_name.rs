@@ -10,13 +10,17 @@ use crate::policy::look_alikes;
 /// The number of similar names that are compared. With more, only the exact name signs in.
 const COMPARED_MAX: usize = 64;
 
-/// Like [`GetCredentials`], for what a user has typed. It tries the exact name, then an e-mail address, then the name in
-/// any letter case. The last two count only if they fit one account.
+/// Like [`GetCredentials`], for what a user has typed. It returns the account with that name, and then the one with that
+/// address. They can differ, because anybody may take another person's address as a name.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FindCredentials(pub String);
+pub struct FindCredentials {
+    pub typed: String,
+    /// Whether only a confirmed address counts.
+    pub only_confirmed: bool,
+}
 
 impl TypedQuery for FindCredentials {
-    type Answer = Option<Credentials>;
+    type Answer = Vec<Credentials>;
 
     fn may_take_long(&self) -> bool {
         false
@@ -29,19 +33,23 @@ impl TypedQuery for FindCredentials {
     fn answer(&mut self, context: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
         let QueryContext { read, who, .. } = context;
         PrivilegedAction::ReadCredentials.only_if(who.is_root())?;
-        match find(read, &self.0)? {
-            Some(user) => GetCredentials::Id(user).answer(context),
-            None => Ok(None),
+        let named = by_name(read, &self.typed)?;
+        let addressed = match self.only_confirmed {
+            true => addresses::confirmed_by(read, addresses::hash(&self.typed))?,
+            false => addresses::user_of(read, &self.typed)?,
+        };
+        let mut found = Vec::new();
+        for user in named.into_iter().chain(addressed.filter(|_| addressed != named)) {
+            found.extend(GetCredentials::Id(user).answer(context)?);
         }
+        Ok(found)
     }
 }
 
-fn find<V: View + ?Sized>(read: &Reader<'_, V>, typed: &str) -> Result<Option<UserId>, Fatal> {
+/// Returns the user with exactly this name, or else the only one who has it in another letter case.
+fn by_name<V: View + ?Sized>(read: &Reader<'_, V>, typed: &str) -> Result<Option<UserId>, Fatal> {
     if let Some(user) = read.user_named(typed)? {
         return Ok(Some(user.id));
-    }
-    if let Some(user) = addresses::user_of(read, typed)? {
-        return Ok(Some(user));
     }
     // The index ignores only the case of Latin letters, so the usual spellings of other scripts are looked up too.
     let lower = typed.to_lowercase();

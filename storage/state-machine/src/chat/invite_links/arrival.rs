@@ -9,18 +9,23 @@ use crate::policy::invites::{self, INVITE_LINKS};
 /// Adds a new account to the default rooms when it gets its first way to sign in. Its creation would be too early,
 /// because bots, guests and imported people are marked afterwards.
 pub(crate) fn join_default_rooms<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    let rooms = take_default_rooms(context, user)?;
+    rooms.into_iter().try_for_each(|room| join(context, room, user))
+}
+
+/// Returns the default rooms that the account is to join. A second call returns none.
+pub(super) fn take_default_rooms<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<Vec<String>, Fatal> {
     if context.version < INVITE_LINKS || context.read().row(at::Newcomer { user })?.is_none() {
-        return Ok(());
+        return Ok(Vec::new());
     }
     context.delete_invisible(at::Newcomer { user });
     let read = context.read();
     let account = read.user(user)?;
     let is_program = account.is_bot.0 || account.role.0 == UserRole::Service;
     if is_program || account.is_guest.0 || read.row(at::Imported { user })?.is_some() {
-        return Ok(());
+        return Ok(Vec::new());
     }
-    let rooms = invites::room_names(&read, &invites::current(&read)?.default_rooms)?;
-    rooms.into_iter().try_for_each(|room| join(context, room, user))
+    invites::room_names(&read, &invites::current(&read)?.default_rooms)
 }
 
 /// Makes the user a member in a revision of its own, with root's rights. Does nothing if the room has banned the user.

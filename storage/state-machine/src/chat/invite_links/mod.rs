@@ -18,8 +18,10 @@ use crate::policy::invites::{self, INVITE_LINKS, ROOMS_MAX};
 use crate::policy::quota::{self, Quota};
 use crate::{fields, policy};
 
-/// The maximum number of open links. More are refused. The second half is kept for admins.
-const LINKS_MAX: usize = 2000;
+/// The maximum number of open links. More are refused.
+const LINKS_MAX: usize = 5000;
+/// The number of open links from which only admins make more.
+const SHARED_LINKS_MAX: usize = 4000;
 /// The maximum number of open links of a user who is no admin.
 const OWN_LINKS_MAX: usize = 50;
 
@@ -57,6 +59,10 @@ impl InviteLinkRow {
             Recipient::Address(address) => Some(address.as_str()),
             Recipient::Token(_) => None,
         }
+    }
+
+    fn is_for(&self, address: &str) -> bool {
+        self.address().is_some_and(|own| own.eq_ignore_ascii_case(address))
     }
 }
 
@@ -107,16 +113,18 @@ impl Rules for CreateInviteLink {
             created_at_ms: context.wall_ms,
         };
         // Only admins may learn who has an account.
-        if who.is_admin() && waiting::addressee(&read, &who, row.address())? == Addressee::Taken {
+        if who.is_admin() && waiting::addressee(&read, &who, row.address(), row.role)? == Addressee::Taken {
             return Err(AccountRefusal::InviteeHasAccount.into());
         }
         let (open, expired): (Vec<_>, Vec<_>) = all(&read)?.into_iter().partition(|(_, it)| it.expires_ms > now_ms);
         let own: Vec<_> = open.iter().filter(|(key, _)| key.maker == who.id).collect();
         let has_space = match who.is_admin() {
             true => open.len() < LINKS_MAX,
-            false => open.len() < LINKS_MAX / 2 && own.len() < OWN_LINKS_MAX,
+            false => open.len() < SHARED_LINKS_MAX && own.len() < OWN_LINKS_MAX,
         };
-        let link = match own.iter().find(|(_, it)| it.recipient == row.recipient) {
+        let is_renewed =
+            |old: &InviteLinkRow| old.recipient == row.recipient || row.address().is_some_and(|to| old.is_for(to));
+        let link = match own.iter().find(|(_, it)| is_renewed(it)) {
             Some((key, _)) => key.link,
             None if has_space => context.rev,
             None => return Err(AccountRefusal::TooManyInviteLinks.into()),
@@ -242,7 +250,7 @@ pub(crate) fn delete_for<V: View>(context: &mut Context<'_, V>, user: &UserRow) 
         return Ok(());
     };
     for (key, row) in all(&context.read())? {
-        if row.address().is_some_and(|address| address.eq_ignore_ascii_case(email)) {
+        if row.is_for(email) {
             context.delete_invisible(key);
         }
     }

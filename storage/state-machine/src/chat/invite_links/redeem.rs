@@ -50,7 +50,7 @@ impl TypedQuery for PreviewInviteLink {
     fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<InvitePreview, Stop> {
         PrivilegedAction::ReadCredentials.only_if(who.is_root())?;
         let link = ValidLink::find(read, self.token, system.elapsed_ms.max(self.now_ms))?;
-        let addressee = waiting::addressee(read, &link.maker, link.row.address())?;
+        let addressee = waiting::addressee(read, &link.maker, link.row.address(), link.row.role)?;
         Ok(InvitePreview {
             by: read
                 .row(at::User { user: link.maker.id })?
@@ -130,14 +130,21 @@ impl Rules for SignUpWithLink {
         context.check_conditions(None)?;
         context.drop_conditions();
         let makes_guest = link.row.role == InviteRole::Guest;
-        let addressee = waiting::addressee(&context.read(), &link.maker, link.row.address())?;
+        let addressee = waiting::addressee(&context.read(), &link.maker, link.row.address(), link.row.role)?;
         let user = match addressee {
             Addressee::New => self.create(context, makes_guest)?,
             Addressee::Waiting(user) if context.read().user(user)?.name == self.user => user,
             Addressee::Waiting(_) | Addressee::Taken => return Err(AccountRefusal::InviteeHasAccount.into()),
         };
-        // An imported account does not become a guest, and does not stop being one.
-        let is_guest = context.read().user(user)?.is_guest.0 || (makes_guest && addressee == Addressee::New);
+        // An imported guest stays a guest.
+        let is_guest = context.read().user(user)?.is_guest.0 || makes_guest;
+        // Take the default rooms first, because setting the password would join all of them.
+        let mut rooms = Vec::new();
+        for name in arrival::take_default_rooms(context, user)? {
+            if !is_guest && link.maker_has_access(&context.read(), &name)? {
+                rooms.push(name);
+            }
+        }
         let password = UpdateUser {
             user: self.user.clone(),
             password_hash: Patch::Set(self.password_hash),
@@ -156,7 +163,7 @@ impl Rules for SignUpWithLink {
             // The role counts as the maker's grant, which `strict_grants` ends with the maker's own role.
             arrival::apply_as(context, link.maker.clone(), promotion)?;
         }
-        let rooms = link.rooms(&context.read(), is_guest)?;
+        rooms.extend(link.rooms(&context.read(), is_guest)?);
         link.spend(context, user, rooms)
     }
 }
@@ -263,6 +270,16 @@ impl ValidLink {
             }
         }
         Ok(rooms)
+    }
+
+    /// Returns whether the maker is in a room or may give it. A maker must not get into other default rooms by inviting a
+    /// second account.
+    fn maker_has_access<V: View + ?Sized>(&self, read: &Reader<'_, V>, name: &str) -> Result<bool, Fatal> {
+        let Some(found) = read.room_named(name)? else {
+            return Ok(false);
+        };
+        Ok(read.member(found.room, self.maker.id, &self.maker.name)?.is_some()
+            || split_fatal(super::check_room(read, &self.maker, name, false))?.is_ok())
     }
 
     /// Adds the user to the rooms, and counts one use.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::InviteRole;
 use crate::accounts::issuers::imported;
 use crate::accounts::mail::addresses;
 use crate::engine::prelude::*;
@@ -9,7 +10,7 @@ use crate::entity::User;
 use crate::policy::enforce;
 
 /// The maximum number of people in one answer. The next ones follow when these have been invited.
-const LISTED_MAX: usize = 500;
+const LISTED_MAX: usize = 4000;
 /// The number of accounts that are searched for them.
 const SEARCHED_MAX: usize = 100_000;
 
@@ -26,6 +27,7 @@ pub(super) fn addressee<V: View + ?Sized>(
     read: &Reader<'_, V>,
     maker: &AuthenticatedCaller,
     address: Option<&str>,
+    role: InviteRole,
 ) -> Result<Addressee, Fatal> {
     let Some(address) = address else {
         return Ok(Addressee::New);
@@ -34,7 +36,9 @@ pub(super) fn addressee<V: View + ?Sized>(
         return Ok(Addressee::Taken);
     }
     if let Some((user, _)) = imported::waiting_for(read, address)? {
-        let opens = maker.is_admin() && split_fatal(enforce::check_password(read, &read.user(user)?))?.is_ok();
+        let account = read.user(user)?;
+        let fits_role = role != InviteRole::Guest || account.is_guest.0;
+        let opens = maker.is_admin() && fits_role && split_fatal(enforce::check_password(read, &account))?.is_ok();
         return Ok(if opens {
             Addressee::Waiting(user)
         } else {
@@ -50,7 +54,7 @@ pub(super) fn addressee<V: View + ?Sized>(
     Ok(Addressee::New)
 }
 
-/// Lists the imported people who cannot sign in yet and have no open invitation. Admins only.
+/// Lists the imported people who cannot sign in yet, can get mail, and have no open invitation. Admins only.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListWaitingPeople;
 
@@ -74,15 +78,15 @@ impl TypedQuery for ListWaitingPeople {
             }
         }
         let candidates = read.map_group(&KeyGroup::all::<at::User>(), SEARCHED_MAX, |key, row: UserRow| {
-            let is_uninvited = row
-                .email
-                .is_some_and(|address| !invited.contains(&address.to_lowercase()));
+            let is_uninvited = row.email.is_some_and(|address| {
+                addresses::check(&address).is_ok() && !invited.contains(&address.to_lowercase())
+            });
             Ok((is_uninvited && row.password_hash.is_none()).then_some(at::User::decode(key)?.user))
         })?;
         let mut people = Vec::new();
         for user in candidates.into_iter().flatten() {
             let account = read.user(user)?;
-            if addressee(read, who, account.email.as_deref())? == Addressee::Waiting(user) {
+            if addressee(read, who, account.email.as_deref(), InviteRole::User)? == Addressee::Waiting(user) {
                 people.push(account.entity(user));
             }
             if people.len() == LISTED_MAX {
