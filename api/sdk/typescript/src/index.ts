@@ -63,3 +63,4 @@ export type { StreamOptions, Tokens } from "./client/writer.js";
 export type * from "./types.js";
 export * from "./bus/index.js";
 export * from "./call/index.js";
+export { mentionsUser } from "./chat/message.js";

@@ -4978,6 +4978,10 @@ export interface components {
         MentionLookup: {
             /** @description The members of the groups who are not in the room. */
             absent: string[];
+            /** @description Whether a mention that an edit adds notifies. That needs cluster version 6. */
+            edits_notify: boolean;
+            /** @description Up to 500 members, for the message's attribute `mention_ids`. Empty if the caller cannot use it. */
+            mention_ids: number[];
             /** @description Up to 50 members, for the `mentions` of a message. */
             mentions: string[];
             /** @description The number of further members who are meant. */

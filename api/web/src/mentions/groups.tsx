@@ -8,7 +8,8 @@ import { useList } from "../admin/load.js";
 import { t } from "../admin/texts.js";
 import { chat, open, ui } from "../chat.js";
 
-const MEMBERS_MAX = 50;
+const MEMBERS_MAX = 500;
+const NAMES_PER_REQUEST = 50;
 /** The names that the composer recognizes after `@`. */
 const NAME = /^(?!here$|room$)\p{L}(?:[.-]?[\p{L}\p{M}\p{N}_])*$/u;
 
@@ -73,7 +74,11 @@ async function save(form: HTMLFormElement, isNew: boolean): Promise<string | und
   if (names.length === 0 || names.length > MEMBERS_MAX) {
     return t.groupSize(MEMBERS_MAX);
   }
-  const { users } = await quorate.get("/v1/users", { query: { name: names } });
+  const users: { user: string }[] = [];
+  for (let from = 0; from < names.length; from += NAMES_PER_REQUEST) {
+    const query = { name: names.slice(from, from + NAMES_PER_REQUEST) };
+    users.push(...(await quorate.get("/v1/users", { query })).users);
+  }
   const unknown = names.filter((one) => !users.some(({ user }) => user === one));
   if (unknown.length > 0) {
     return t.unknownMembers(unknown.join(", "));

@@ -7,6 +7,7 @@ import {
   type Message,
   type NotificationRules,
   type Room,
+  mentionsUser,
 } from "@quorate/client";
 import { Observable } from "@quorate/react/internal";
 import { chat, nameOf, summaryOf, titleOf } from "../chat.js";
@@ -92,12 +93,12 @@ async function isRinging({ kind, room, seq }: Message): Promise<boolean> {
 }
 
 async function notify(message: Message, at = message.sent_at): Promise<void> {
-  const { room: name, seq, thread, sender, sender_id, mentions } = message;
+  const { room: name, seq, thread, sender, sender_id } = message;
   const [room, { me }, text] = [chat.room(name), chat, summaryOf(message)];
   if (!isNotifyEnabled.value || document.hasFocus() || !room || !me || text === "" || sender_id === me.id) {
     return;
   }
-  const isMentioned = mentions === "room" || mentions?.includes(me.user) === true;
+  const isMentioned = mentionsUser(message, me);
   const isDirect = room.summary.kind === "direct";
   if (
     room.summary.muted === true
@@ -118,8 +119,8 @@ async function notify(message: Message, at = message.sent_at): Promise<void> {
 }
 
 /** Asks a node, because only the first edit that mentions the user notifies. */
-async function notifyOfEdit({ rev, mentions }: FeedEvents["edit"]): Promise<void> {
-  const isMentioned = mentions === "room" || mentions?.includes(chat.me?.user ?? "");
+async function notifyOfEdit({ rev, mentions, attributes }: FeedEvents["edit"]): Promise<void> {
+  const isMentioned = mentionsUser({ mentions, attributes }, chat.me);
   if (isMentioned && isNotifyEnabled.value && !document.hasFocus()) {
     const page = await chat.quorate.mentions.list({ unread: mentions !== "room" }).catch(() => undefined);
     const message = page?.mentions.find((one) => one.rev === rev)?.message;

@@ -200,7 +200,7 @@ test("a paragraph with thousands of open marks is shown as plain text", () => {
 test("a group mentions its members once, and the writer learns whom it missed", () => {
   const audience = (mentions, absent = [], omitted = 0) => ({
     members: ["ben", "kim"],
-    groups: new Map([["ops", { mentions, absent, omitted }]]),
+    groups: new Map([["ops", { mentions, absent, omitted, mention_ids: [] }]]),
   });
   assert.deepEqual(resolveMentions("@Ops @kim", audience(["ben", "kim"], ["cy"])), {
     mentions: ["kim", "ben"],
@@ -211,4 +211,14 @@ test("a group mentions its members once, and the writer learns whom it missed", 
   assert.equal(resolveMentions("@ops", audience(["ben"], [], 1)).problem, "tooMany");
   assert.deepEqual(resolveEdit("@ops", { text: "ops" }, audience(["ben"])).mentions, ["ben"]);
   assert.equal(resolveEdit("@ops!", { text: "@ops", mentions: ["ben"] }, audience(["ben", "kim"])).mentions, undefined);
+});
+
+test("a large group is mentioned by id, and an edit keeps the earlier ids", () => {
+  const ids = [...Array(300).keys()];
+  const members = ids.map((id) => `u${id}`);
+  const mentions = members.slice(0, 50);
+  const audience = { members, groups: new Map([["ops", { mentions, absent: [], omitted: 0, mention_ids: ids }]]) };
+  assert.deepEqual(resolveMentions("@ops", audience), { mentions, unknown: [], problem: undefined, ids });
+  assert.deepEqual(resolveEdit("@ops", { text: "", ids: [999] }, audience).ids, [999, ...ids]);
+  assert.equal(resolveEdit("@ops!", { text: "@ops", mentions, ids: [1] }, audience).ids, undefined);
 });

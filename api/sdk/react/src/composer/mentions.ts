@@ -7,6 +7,8 @@ import { mentionsIn, unknownMentionsIn } from "../messages/parse-text.js";
 export const EVERYBODY = "room";
 /** Nodes refuse a message that mentions more users. */
 export const MENTIONS_MAX = 50;
+/** Nodes ignore further ids. */
+const IDS_MAX = 500;
 
 type Mentions = string[] | typeof EVERYBODY;
 
@@ -21,7 +23,9 @@ export interface Resolved {
   readonly mentions: Mentions | undefined;
   /** The words after `@` that are not the name of exactly one member, and the absent members of groups. */
   readonly unknown: readonly string[];
-  readonly problem: "everybody" | "tooMany" | "nobody" | undefined;
+  readonly problem: "everybody" | "tooMany" | "nobody" | "edit" | undefined;
+  /** The attribute `mention_ids`, if `mentions` has no room for the members of the groups. */
+  readonly ids?: readonly number[];
 }
 
 export function resolveMentions(text: string, { members, mayMentionAll, groups }: Audience): Resolved {
@@ -34,19 +38,31 @@ export function resolveMentions(text: string, { members, mayMentionAll, groups }
   }
   const named = found.filter((name) => members.includes(name));
   const users = [...new Set([...named, ...meant.flatMap(({ mentions }) => mentions)])];
+  const ids = [...new Set(meant.flatMap(({ mention_ids }) => mention_ids))];
+  const needsIds = ids.length > 0 && Math.max(ids.length, users.length) > MENTIONS_MAX;
+  const isOverLimit = (needsIds ? named : users).length > MENTIONS_MAX || ids.length > IDS_MAX;
   let problem: Resolved["problem"];
   if (found.includes(EVERYBODY) && !named.includes(EVERYBODY)) {
     problem = "everybody";
-  } else if (users.length > MENTIONS_MAX || meant.some(({ omitted }) => omitted > 0)) {
+  } else if (isOverLimit || meant.some(({ omitted }) => omitted > 0)) {
     problem = "tooMany";
   } else if (meant.some(({ mentions, absent }) => mentions.length + absent.length === 0)) {
     problem = "nobody";
   }
-  return { mentions: users.length > 0 ? users.slice(0, MENTIONS_MAX) : undefined, unknown, problem };
+  return {
+    mentions: users.length > 0 ? users.slice(0, MENTIONS_MAX) : undefined,
+    unknown,
+    problem,
+    ...(needsIds && { ids: ids.slice(0, IDS_MAX) }),
+  };
 }
 
 /** The same for an edit. Mentions that the earlier text did not spell out stay, because other apps write them so. */
-export function resolveEdit(text: string, before: { text: string; mentions?: Mentions }, audience: Audience): Resolved {
+export function resolveEdit(
+  text: string,
+  before: { text: string; mentions?: Mentions; ids?: unknown },
+  audience: Audience,
+): Resolved {
   const { mentions: had = [] } = before;
   const { mentions = [], unknown, problem } = resolveMentions(text, audience);
   const names = had === EVERYBODY ? [EVERYBODY] : had;
@@ -63,9 +79,17 @@ export function resolveEdit(text: string, before: { text: string; mentions?: Men
   const { mentions: wanted = [] } = resolveMentions(text, { ...audience, groups });
   const added = mentions.filter((name) => !kept.includes(name) && (wanted.includes(name) || names.includes(name)));
   const all = [...kept.filter((name) => audience.members.includes(name)), ...added].slice(0, MENTIONS_MAX);
+  const dropped = added.filter((name) => !all.includes(name));
+  const fresh = [...groups.values()].filter(({ mention_ids }) => mention_ids.length > 0);
+  if (fresh.some((one) => one.mention_ids.length > MENTIONS_MAX || one.mentions.some((name) => !all.includes(name)))) {
+    const earlier = Array.isArray(before.ids) ? before.ids.filter((id) => typeof id === "number") : [];
+    const ids = [...new Set([...earlier, ...fresh.flatMap(({ mention_ids }) => mention_ids)])];
+    const isCut = ids.length > IDS_MAX || dropped.some((name) => !fresh.some((one) => one.mentions.includes(name)));
+    return { mentions: all, unknown, problem: isCut ? "tooMany" : problem, ids: ids.slice(0, IDS_MAX) };
+  }
   return {
     mentions: added.length > 0 || kept.length < names.length ? all : undefined,
     unknown,
-    problem: problem ?? (added.some((name) => !all.includes(name)) ? "tooMany" : undefined),
+    problem: problem ?? (dropped.length > 0 ? "tooMany" : undefined),
   };
 }

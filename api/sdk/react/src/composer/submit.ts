@@ -1,6 +1,6 @@
 // Turns what the user has typed into a message or an edit, with its emoji, format and mentions.
 
-import type { Draft, Room, StoredMessage } from "@quorate/client";
+import { type Draft, QuorateError, type Room, type StoredMessage } from "@quorate/client";
 import type { Ui } from "../context/ui.js";
 import { hasCodes, loadCodes, replaceCodes } from "../emoji/codes.js";
 import { htmlOf } from "../markdown/html.js";
@@ -65,7 +65,7 @@ export async function sendTyped(
     ...draft,
     text,
     ...(mentions && { mentions }),
-    ...attributesOf(isFormatted, groups, draft.attributes),
+    ...attributesOf(isFormatted, resolved, groups, draft.attributes),
   };
   await (deliver ? deliver(message) : source.send(message));
 }
@@ -84,20 +84,42 @@ export async function editTyped(ui: Ui, room: Room, message: StoredMessage, type
   const { text, groups } = await prepare(ui, room, typed, isMarkdown);
   const dialect = dialectOf(message);
   const getsFormat = isMarkdown && !dialect && hasFormatting(text);
-  const before = { text: proseOf(message.text ?? "", dialect), mentions: message.mentions };
+  const before = {
+    text: proseOf(message.text ?? "", dialect),
+    mentions: message.mentions,
+    ids: message.attributes?.mention_ids,
+  };
   const resolved = resolveEdit(proseOf(text, getsFormat ? "typed" : dialect), before, audienceOf(ui, target, groups));
-  await room.edit(message.seq, { text, mentions: resolved.mentions, ...attributesOf(getsFormat, groups) });
+  await room.edit(message.seq, { text, mentions: resolved.mentions, ...attributesOf(getsFormat, resolved, groups) });
   showUnreached(ui, target, resolved);
+  const had = [message.mentions ?? []].flat();
+  if ([resolved.mentions ?? []].flat().some((name) => !had.includes(name)) && (await isEditSilent(ui, room))) {
+    showUnreached(ui, target, { ...resolved, problem: "edit" });
+  }
+}
+
+/** Below cluster version 6 an edit notifies nobody. An older node does not have the route. */
+function isEditSilent({ chat }: Ui, room: Room): Promise<boolean | undefined> {
+  return inTime(
+    chat.quorate.mentions.lookUp(room.name, []).then(
+      ({ edits_notify }) => !edits_notify,
+      (error: unknown) => error instanceof QuorateError && error.status === 404,
+    ),
+  );
 }
 
 /** `mention_groups` lets readers mark the names that `mentions` does not have. */
-function attributesOf(isFormatted: boolean, groups?: Groups, others?: Draft["attributes"]) {
-  const added = { ...(isFormatted && TYPED), ...(groups?.size ? { mention_groups: [...groups.keys()] } : {}) };
+function attributesOf(isFormatted: boolean, { ids }: Resolved, groups?: Groups, others?: Draft["attributes"]) {
+  const added = {
+    ...(isFormatted && TYPED),
+    ...(ids && { mention_ids: ids }),
+    ...(groups?.size ? { mention_groups: [...groups.keys()] } : {}),
+  };
   return Object.keys(added).length > 0 && { attributes: { ...others, ...added } };
 }
 
-function showUnreached({ state }: Ui, target: Target, { unknown, problem }: Resolved): void {
-  state.unreached.value = unknown.length > 0 || problem ? { ...target, unknown, problem } : undefined;
+function showUnreached({ state }: Ui, target: Target, { unknown, problem, ids }: Resolved): void {
+  state.unreached.value = unknown.length > 0 || problem ? { ...target, unknown, problem, ids } : undefined;
 }
 
 /** Loads what the text needs, and returns it with emoji for its codes. It never rejects. */

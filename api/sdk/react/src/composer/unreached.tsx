@@ -11,7 +11,7 @@ import type { Target } from "./submit.js";
 /** Each name takes up to two requests. Further names are only counted. */
 const NAMES_MAX = 5;
 
-export type Unreached = Target & Pick<Resolved, "unknown" | "problem">;
+export type Unreached = Target & Pick<Resolved, "unknown" | "problem" | "ids">;
 
 /** Tells the writer whom the last message or edit in this place did not notify. */
 export function UnreachedNote({ room, thread, onClose }: Target & { onClose: () => void }): ReactNode {
@@ -21,10 +21,11 @@ export function UnreachedNote({ room, thread, onClose }: Target & { onClose: () 
   if (value?.room !== room || value.thread !== thread) {
     return null;
   }
-  const { unknown, problem } = value;
+  const { unknown, problem, ids = [] } = value;
   const problems = {
     everybody: thread === undefined ? t.mayNotMentionAll : t.noMentionOfAllInThread,
-    tooMany: t.tooManyMentions(MENTIONS_MAX),
+    tooMany: t.tooManyMentions(Math.max(MENTIONS_MAX, ids.length)),
+    edit: t.mentionInEdit,
     nobody: t.groupReachedNobody,
   };
   return (

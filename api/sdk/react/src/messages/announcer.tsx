@@ -1,7 +1,6 @@
-import type { Message } from "@quorate/client";
+import { type Message, mentionsUser } from "@quorate/client";
 import { type ReactNode, useEffect, useState } from "react";
 import { useUi } from "../context/ui.js";
-import { mentionsUser } from "./parse-text.js";
 
 /** The number of announced messages that stay in the page, because a screen reader may still be reading them. */
 const ANNOUNCEMENTS_MAX = 10;
@@ -25,7 +24,7 @@ export function Announcer({ open, withMentions = false }: Properties): ReactNode
       const { room: name, seq, sender, sender_id } = message;
       const text = summaryOf(message, ANNOUNCED_MAX);
       const room = chat.room(name);
-      const isWanted = name === open || (withMentions && mentionsUser(message, chat.me?.user));
+      const isWanted = name === open || (withMentions && mentionsUser(message, chat.me));
       if (text === "" || sender_id === chat.me?.id || !room || !isWanted) {
         return;
       }

@@ -1,4 +1,4 @@
-import type { Message, RoomMessage } from "@quorate/client";
+import { type Message, type RoomMessage, mentionsUser } from "@quorate/client";
 import { type ReactNode, useMemo, useState } from "react";
 import { useUi } from "../context/ui.js";
 import { Html } from "../markdown/html-view.js";
@@ -6,7 +6,7 @@ import { extentOf, htmlOf } from "../markdown/html.js";
 import { Markdown } from "../markdown/markdown.js";
 import { dialectOf } from "../markdown/parse.js";
 import { excerptOf } from "./excerpt.js";
-import { isOnlyEmoji, mentionsUser } from "./parse-text.js";
+import { isOnlyEmoji } from "./parse-text.js";
 import { PlainText } from "./plain-text.js";
 
 /** A text with more characters or lines than this is folded until the user expands it. */
@@ -41,7 +41,7 @@ export function MessageText({ message }: MessageTextProps): ReactNode {
     "qr-text",
     isOnlyEmoji(extent) && "is-large",
     isFolded && "is-folded",
-    mentionsUser(message, chat.me?.user) && "mentions-me",
+    mentionsUser(message, chat.me) && "mentions-me",
   ];
   const editedAt = "edited_at" in message ? message.edited_at : undefined;
   return (

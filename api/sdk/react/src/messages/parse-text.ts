@@ -127,8 +127,3 @@ export function partialMentionAt(text: string, caret: number): { start: number; 
 export function isOnlyEmoji(text: string): boolean {
   return text.length <= 24 && /^(?:\p{Extended_Pictographic}|\p{Emoji_Modifier}|\uFE0F|\u200D|\s)+$/u.test(text);
 }
-
-/** Returns whether the message mentions this user, by name or as part of the room. */
-export function mentionsUser({ mentions }: { mentions?: readonly string[] | "room" }, user = ""): boolean {
-  return mentions === "room" || (mentions?.includes(user) ?? false);
-}

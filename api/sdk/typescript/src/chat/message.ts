@@ -163,3 +163,15 @@ export function applyReply(message: StoredMessage, reply: Message): StoredMessag
   const isNew = reply.seq > (message.last_reply ?? 0);
   return isNew ? { ...message, replies: message.replies + 1, last_reply: reply.seq } : message;
 }
+
+/** Returns whether a message mentions the user: by name, by id or with the whole room. */
+export function mentionsUser(
+  { mentions, attributes }: { mentions?: readonly string[] | "room"; attributes?: Record<string, unknown> | null },
+  me: { id: number; user: string } | undefined,
+): boolean {
+  const ids = attributes?.mention_ids;
+  return (
+    mentions === "room"
+    || (!!mentions && !!me && (mentions.includes(me.user) || (Array.isArray(ids) && ids.includes(me.id))))
+  );
+}

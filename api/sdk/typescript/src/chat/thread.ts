@@ -2,7 +2,15 @@ import { type StreamOptions, type Tokens, streamMessage } from "../client/writer
 import { coalesce } from "../util/coalesce.js";
 import { hasCode } from "../error.js";
 import type { FeedEvent } from "../events.js";
-import { type Draft, type RoomMessage, applyDelta, applyEdit, applyRedaction, keepLongerText } from "./message.js";
+import {
+  type Draft,
+  type RoomMessage,
+  applyDelta,
+  applyEdit,
+  applyRedaction,
+  keepLongerText,
+  mentionsUser,
+} from "./message.js";
 import type { Outbox } from "./outbox.js";
 import { Replies } from "./replies.js";
 import type { RoomContext } from "./room.js";
@@ -228,8 +236,8 @@ export class Thread extends Store {
     return seq > this.#read && kind !== "system" && redacted_at === undefined;
   }
 
-  #mentionsUser({ mentions }: Message): boolean {
-    return mentions !== "room" && (mentions?.includes(this.#context.me().user) ?? false);
+  #mentionsUser(reply: Message): boolean {
+    return reply.mentions !== "room" && mentionsUser(reply, this.#context.me());
   }
 
   #countReply(reply: Message): void {
