@@ -42,6 +42,14 @@ def test_the_daily_things(ada):
     room.unmark_unread()
 
 
+def test_a_group_of_users_is_listed_until_it_is_deleted(root, ada):
+    name, members = unique("team"), [ada.me()["user"]]
+    root.set_user_group(name, members)
+    assert [one["members"] for one in ada.user_groups() if one["group"] == name] == [members]
+    root.delete_user_group(name)
+    assert name not in [one["group"] for one in ada.user_groups()]
+
+
 def test_a_search_needs_no_words(ada):
     room = ada.room(unique("room"))
     room.create("group")

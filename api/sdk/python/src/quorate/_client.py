@@ -133,6 +133,10 @@ class AsyncQuorate:
     async def mail_invite_link(self, mail: models.InviteMail) -> None:
         await self._api.call("POST", "/v1/invite-links/mail", mail)
 
+    async def accept_invite_link(self, token: str) -> None:
+        """Joins the link's rooms with the present account."""
+        await self._api.call("POST", "/v1/invite-links/accept", {"token": token})
+
     async def invite_links(self) -> models.InviteLinkList:
         return cast(models.InviteLinkList, await self._api.call("GET", "/v1/invite-links"))
 
@@ -145,6 +149,10 @@ class AsyncQuorate:
 
     async def confirm_email(self, token: str) -> None:
         await self._api.call("POST", "/v1/me/email/confirm", {"token": token})
+
+    async def set_digests(self, wanted: bool) -> None:
+        """Turns the mails about missed messages on or off."""
+        await self._api.call("PUT" if wanted else "DELETE", "/v1/me/email/digests")
 
     async def request_password_reset(self, email: str) -> None:
         """Mails a link that sets a password, if an account has confirmed the address. Needs no sign-in."""
@@ -165,6 +173,17 @@ class AsyncQuorate:
     def threads(self, *, unread: bool = False) -> AsyncGenerator[models.Thread, None]:
         """Lists the threads that the user follows in all rooms, newest first."""
         return self._api.pages("/v1/me/threads", "threads", {"unread": "true" if unread else None})
+
+    async def user_groups(self) -> list[models.UserGroup]:
+        answer: models.UserGroupList = await self._api.call("GET", "/v1/user-groups")
+        return answer["groups"]
+
+    async def set_user_group(self, name: str, members: list[str]) -> None:
+        """Creates a group that one name mentions, or replaces its members. For admins."""
+        await self._api.call("PUT", f"/v1/user-groups/{segment(name)}", {"members": members})
+
+    async def delete_user_group(self, name: str) -> None:
+        await self._api.call("DELETE", f"/v1/user-groups/{segment(name)}")
 
     async def notes(self) -> AsyncRoom:
         """Returns the room for the caller's notes, and creates it if there is none."""
