@@ -47,8 +47,9 @@ impl Later {
                 notify,
             } => {
                 let name = name.unwrap_or_else(|| uuid::Uuid::new_v4().to_string());
-                let users = mentions::resolve(&client, &room, &text, &notify, output).await?;
+                let (users, attributes) = mentions::resolve(&client, &room, &text, &notify, output).await?;
                 let mut post = Post::new(text);
+                post.attributes = attributes;
                 post.mentions = (!users.is_empty()).then_some(Mentions::Users(users));
                 client.schedule(&name, &room, Some(&at), post).await?;
                 output.value(&json!({ "name": name }), || format!("{name} is scheduled for {at}"))

@@ -1,7 +1,7 @@
 //! `quorate mentions` and `quorate group`: lists the caller's mentions and threads, and manages groups of users.
 
 use quorate_client::Client;
-use quorate_client::wire::Message;
+use quorate_client::wire::{Attributes, Message};
 use serde_json::json;
 
 use crate::pagination;
@@ -55,14 +55,14 @@ impl Mentions {
     }
 }
 
-/// Returns the members whom the names of `--notify` mean. Warns of those whom the message does not reach.
+/// Returns the mentions and attributes for the names of `--notify`. Warns of those whom the message does not reach.
 pub(super) async fn resolve(
     client: &Client,
     room: &str,
     text: &str,
     names: &[String],
     output: &Output,
-) -> Result<Vec<String>, Failure> {
+) -> Result<(Vec<String>, Option<Attributes>), Failure> {
     if names.is_empty() {
         if let Some(name) = first_name_in(text) {
             output.warn(
@@ -70,7 +70,7 @@ pub(super) async fn resolve(
                 &format!("@{name} in the text is no mention: see --notify in the help"),
             );
         }
-        return Ok(Vec::new());
+        return Ok((Vec::new(), None));
     }
     let found = client.look_up_mentions(room, names).await?;
     let mut missed = [found.unknown, found.absent].concat();
@@ -80,7 +80,9 @@ pub(super) async fn resolve(
     } else if found.mentions.is_empty() {
         output.warn("not_notified", "the names mean nobody else in the room");
     }
-    Ok(found.mentions)
+    let attributes = (found.mention_ids.len() > found.mentions.len())
+        .then(|| Attributes::from_iter([("mention_ids".to_owned(), json!(found.mention_ids))]));
+    Ok((found.mentions, attributes))
 }
 
 fn first_name_in(text: &str) -> Option<&str> {
@@ -109,7 +111,7 @@ pub enum Group {
     Put {
         /// Name of the group
         group: String,
-        /// Up to 50 users
+        /// Up to 500 users
         #[arg(required = true)]
         members: Vec<String>,
     },

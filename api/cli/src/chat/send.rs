@@ -63,6 +63,8 @@ pub struct Send {
     /// whom it does not reach
     #[arg(long, value_name = "NAME", conflicts_with_all = ["mention", "mention_room"])]
     notify: Vec<String>,
+    #[arg(skip)]
+    attributes: Option<quorate_client::wire::Attributes>,
     /// Kind of message, such as text, action or notice [default: text]
     #[arg(long)]
     kind: Option<String>,
@@ -72,7 +74,8 @@ impl Send {
     pub async fn run(mut self, client: Client, key: Option<String>, output: &Output) -> Result<(), Failure> {
         let text = self.text.clone().unwrap_or_default();
         if self.mention.is_empty() && !self.mention_room {
-            self.mention = mentions::resolve(&client, &self.room, &text, &self.notify, output).await?;
+            (self.mention, self.attributes) =
+                mentions::resolve(&client, &self.room, &text, &self.notify, output).await?;
         }
         if !self.file.is_empty() || !self.file_id.is_empty() {
             return show(&self.with_files(&client, text, key).await?, output);
@@ -163,6 +166,7 @@ impl Send {
         let mut post = Post::new(text);
         post.client_id = client_id;
         post.kind.clone_from(&self.kind);
+        post.attributes.clone_from(&self.attributes);
         post.reply_to = self.reply_to;
         post.thread = self.thread;
         post.mentions = match (self.mention_room, self.mention.is_empty()) {

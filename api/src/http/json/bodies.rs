@@ -8,7 +8,7 @@ use quorate_state_machine::accounts::user_data::VALUE_BYTES_MAX;
 use quorate_state_machine::bus::consumers::DELIVERIES_MAX;
 use quorate_state_machine::bus::txn::{CONDITIONS_MAX, OPERATIONS_MAX};
 use quorate_state_machine::chat::files::MESSAGE_FILES_MAX;
-use quorate_state_machine::chat::mentions::MENTIONS_MAX;
+use quorate_state_machine::chat::mentions::MENTION_IDS_MAX;
 use quorate_state_machine::chat::signals;
 use quorate_state_machine::limits::{
     ATTRIBUTES_BYTES_MAX, BATCH_MESSAGES_MAX, LOCK_DATA_BYTES_MAX, MESSAGE_ATTRIBUTES_BYTES_MAX, NEW_ROOM_MEMBERS_MAX,
@@ -132,7 +132,7 @@ pub(crate) struct NewRoom {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct NewUserGroup {
-    pub(crate) members: List<String, MENTIONS_MAX>,
+    pub(crate) members: List<String, MENTION_IDS_MAX>,
 }
 
 #[derive(Deserialize)]

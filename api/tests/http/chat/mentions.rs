@@ -80,9 +80,11 @@ async fn names_mean_members_groups_and_those_who_are_online() {
     ask(&node, "root", "PUT", "/v1/user-groups/Design", group)
         .await
         .expect(204);
+    let bob = get(&node, "/v1/users/bob").await;
     assert_eq!(
         get(&node, "/v1/rooms/tea/mentions?name=DESIGN&name=Bob&name=x").await,
-        json!({"mentions": ["bob"], "omitted": 0, "absent": ["zoe"], "unknown": ["x"]})
+        json!({"mentions": ["bob"], "omitted": 0, "absent": ["zoe"], "unknown": ["x"],
+               "mention_ids": [bob["id"]], "edits_notify": true})
     );
     let here = async || get(&node, "/v1/rooms/tea/mentions?name=here").await["mentions"].clone();
     assert_eq!(here().await, json!([]));
@@ -118,4 +120,52 @@ async fn an_edit_that_mentions_the_room_counts_until_it_is_read_or_removed() {
         ask(&node, user, method, &format!("/v1/rooms/tea/{path}"), body).await;
         assert_eq!(get(&node, "/v1/unread").await["edit_mentions"], Value::Null);
     }
+}
+
+#[tokio::test]
+async fn a_large_group_is_mentioned_by_id_until_the_message_is_redacted() {
+    let node = Node::with_fixtures().await;
+    let mut members: Vec<String> = (0..50).map(|number| format!("a{number}x")).collect();
+    for user in &members {
+        node.post("/v1/users", json!({"user": user})).await.expect(201);
+    }
+    members.push("ann".to_owned());
+    let room = json!({"room": "tea", "kind": "group", "members": members});
+    node.post("/v1/rooms", room).await.expect(201);
+    ask(
+        &node,
+        "root",
+        "PUT",
+        "/v1/user-groups/staff",
+        json!({"members": members}),
+    )
+    .await
+    .expect(204);
+    let found = node
+        .send_empty("GET", "/v1/rooms/tea/mentions?name=staff", &[])
+        .await
+        .json();
+    assert_eq!(found["omitted"], 0);
+    let attributes = json!({"mention_ids": found["mention_ids"]});
+    let message = json!({"text": "a", "mentions": found["mentions"], "attributes": attributes});
+    node.post("/v1/rooms/tea/messages", message).await.expect(201);
+    assert_eq!(
+        get(&node, "/v1/rooms/tea/messages/1").await["mentions"],
+        found["mentions"]
+    );
+    assert_eq!(get(&node, "/v1/unread").await["mentions"], 1);
+    ask(
+        &node,
+        "root",
+        "PATCH",
+        "/v1/rooms/tea/messages/1",
+        json!({"text": "b", "mentions": ["a0x"]}),
+    )
+    .await
+    .expect(200);
+    assert_eq!(texts(&node, "mentions", true).await, ["b"]);
+    node.send_empty("DELETE", "/v1/rooms/tea/messages/1", &[])
+        .await
+        .expect(204);
+    assert_eq!(get(&node, "/v1/unread").await["mentions"], 0);
 }

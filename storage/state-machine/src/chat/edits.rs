@@ -272,13 +272,16 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: UpdateMessage) -> Result
         }
         unchanged => unchanged,
     };
-    let called = match mentions {
+    let mut called = match mentions {
         Some(Mentions::Room) if row.thread.0.is_some() => return Err(Refusal::RoomMentionInThread.into()),
         Some(mentions) => Some(mentions::resolve(context, &room_name, &found, mentions, false)?),
         None => None,
     };
-    let called = called.filter(|called| called.text != row.mentions.0);
     users::patch_attributes_within(&mut row.attributes, attributes, MESSAGE_ATTRIBUTES_BYTES_MAX)?;
+    if let Some(called) = &mut called {
+        mentions::by_id::add(context, room, row.attributes.as_deref(), called)?;
+    }
+    let called = called.filter(|called| called.text != row.mentions.0);
     if row.text != before.text || html_in(row.attributes.as_deref()) != html_in(before.attributes.as_deref()) {
         row.attributes = without_forged_html(context, row.attributes.take())?;
     }

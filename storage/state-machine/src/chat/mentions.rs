@@ -1,6 +1,7 @@
 //! Mentions of users in messages. Each mention has a row, so unread mentions can be counted without reading the
 //! messages. A mention of the whole room is a single row.
 
+pub(crate) mod by_id;
 pub(crate) mod edited;
 #[doc(hidden)]
 pub mod groups;
@@ -15,8 +16,11 @@ use crate::engine::prelude::*;
 use crate::engine::version::THREAD_MENTIONS;
 use crate::names;
 
-/// The maximum number of users that one message may mention.
+/// The maximum number of users that one message may mention by name.
 pub const MENTIONS_MAX: usize = 50;
+/// The maximum number that it may mention by id, and the maximum size of a group. Further ids are ignored.
+#[doc(hidden)]
+pub const MENTION_IDS_MAX: usize = 500;
 /// A user's unread mentions in a room are counted up to this limit.
 pub const MENTIONS_COUNTED_MAX: usize = 100;
 
@@ -42,7 +46,10 @@ impl Mentions {
         match text {
             None => Mentions::Nobody,
             Some(WHOLE_ROOM) => Mentions::Room,
-            Some(names) => Mentions::Users(names.split(' ').map(str::to_owned).collect()),
+            Some(words) => {
+                let names = words.split(' ').filter(|word| by_id::parse(word).is_none());
+                Mentions::Users(names.map(str::to_owned).collect())
+            }
         }
     }
 
@@ -287,6 +294,11 @@ pub(crate) fn delete_retained<V: View>(
     site: MessageLocation,
     kept: Option<&str>,
 ) -> Result<(), Fatal> {
+    for user in by_id::stored(kept) {
+        if context.read().name_of(user)?.is_none() {
+            delete(context, site, user);
+        }
+    }
     if let Mentions::Users(names) = Mentions::of_text(kept) {
         for name in &names {
             for holder in accounts::retained::holders(&context.read(), name)? {
@@ -342,7 +354,8 @@ pub(crate) fn mentioned_users<V: View + ?Sized>(
             let ids = users
                 .iter()
                 .map(|name| Ok(read.user_named(name)?.map(|named| named.id)));
-            ids.filter_map(Result::transpose).collect()
+            let further = by_id::stored(kept).map(|user| read.name_of(user).map(|name| name.map(|_| user)));
+            ids.chain(further).filter_map(Result::transpose).collect()
         }
     }
 }

@@ -388,7 +388,7 @@ fn send_one<V: View>(
             &ClientIdRow { seq },
         );
     }
-    let called = mentions::resolve(
+    let mut called = mentions::resolve(
         context,
         room_name,
         found,
@@ -397,6 +397,15 @@ fn send_one<V: View>(
     )?;
     let is_import = message.sent_at_ms.is_some();
     if counts || (message.thread.0.is_some() && !is_import) {
+        // Only the first message of a batch mentions by id, which bounds the work of one command.
+        if *sent_bytes == 0 {
+            recounted.extend(mentions::by_id::add(
+                context,
+                room,
+                message.attributes.as_deref(),
+                &mut called,
+            )?);
+        }
         let thread = message.thread.0;
         mentions::put(context, MessageLocation { room, thread, seq }, sender.id, &called);
     } else if message.thread.0.is_some() {

@@ -4,6 +4,7 @@
 use crate::access::content::RowOf;
 use crate::access::event_ids::is_user_id_byte;
 use crate::accounts::erased::ERASED_NAME;
+use crate::chat::mentions::by_id;
 use crate::chat::removed_reactions::may_be_personal;
 use crate::engine::owner_index::Owner;
 use crate::engine::prelude::*;
@@ -14,6 +15,7 @@ use crate::names::ROOT;
 
 pub(super) fn message(_: &at::Message, row: &RowOf<at::Message>) -> Vec<Owner> {
     let mentioned = row.mentions.0.iter().flat_map(|names| names.split(' '));
+    let mentioned = mentioned.filter(|word| by_id::parse(word).is_none());
     [Owner::user(row.sender)].into_iter().chain(named(mentioned)).collect()
 }
 

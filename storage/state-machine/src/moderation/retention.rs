@@ -22,6 +22,8 @@ use crate::lists::keys;
 
 /// The maximum number of messages that one command removes.
 const TRIMMED_MAX: u64 = 1000;
+/// A step also ends after this many mentions by id.
+const MENTION_IDS_REMOVED_MAX: usize = 10_000;
 /// The maximum number of feed events that one command checks for removal. Further events about removed messages stay
 /// stored, but are not delivered.
 const EVENTS_REMOVED_MAX: usize = 10_000;
@@ -191,7 +193,7 @@ impl TrimRoom {
         }
         // `to` is always after `first`, because no batch of messages is longer than `TRIMMED_MAX`.
         let to = batch_start(&read, room, &tail, end.min(Seq(first.0 + TRIMMED_MAX)))?;
-        let (last, has_replies) = remove_messages(context, room, first, to)?;
+        let (to, last, has_replies) = remove_messages(context, room, first, to)?;
         Uncounted::in_room(room).trim(context, last.count.0)?;
         tail.first_seq = to;
         tail.removed_count = last.count;
@@ -219,21 +221,29 @@ impl TrimRoom {
     }
 }
 
-/// Removes the messages from `first` up to but excluding `to`, with all their related rows. Returns the last of them,
-/// and whether any of them was a reply in a thread.
+/// Removes the messages from `first` up to but excluding `to`, with all their related rows. It may stop earlier.
+/// Returns where it stopped, the last removed message, and whether any of them was a reply in a thread.
 fn remove_messages<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
     first: Seq,
-    to: Seq,
-) -> Result<(MessageRow, bool), Fatal> {
+    mut to: Seq,
+) -> Result<(Seq, MessageRow, bool), Fatal> {
     let key_of = |seq| at::Message { room, seq }.encode(context.space);
     let rows = context.state.scan(&key_of(first), &key_of(to), false, usize::MAX)?;
-    let (mut last, mut first_rev) = (None, None);
+    let (mut last, mut first_rev, mut ids) = (None::<MessageRow>, None, 0);
     let mut replies: BTreeMap<Seq, Vec<Seq>> = BTreeMap::new();
     for (key, value) in rows {
         let seq = at::Message::decode(&key)?.seq;
         let row = decode_unrestricted::<MessageRow>(&value)?;
+        let begins_batch = last
+            .as_ref()
+            .is_some_and(|last| last.head.created_rev < row.head.created_rev);
+        if begins_batch && ids >= MENTION_IDS_REMOVED_MAX {
+            to = seq;
+            break;
+        }
+        ids += mentions::by_id::stored(row.mentions.0.as_deref()).count();
         if let Some(client_id) = &row.client_id {
             let sender = row.sender;
             context.delete(at::ClientId {
@@ -271,7 +281,7 @@ fn remove_messages<V: View>(
     let next_rev = next.map_or(context.rev, |next| next.head.created_rev);
     remove_events(context, room, first_rev, next_rev)?;
     context.announce(Change::Trimmed(room, next_rev))?;
-    Ok((last, !replies.is_empty()))
+    Ok((to, last, !replies.is_empty()))
 }
 
 /// Removes the room's stored events about messages, within the revisions `from..to`. These events are older than the

@@ -33,6 +33,10 @@ pub struct MentionList {
 pub struct MentionLookup {
     /// Up to 50 members, for the `mentions` of a message.
     pub mentions: Vec<String>,
+    /// Up to 500 members, for the message's attribute `mention_ids`. Empty if the caller cannot use it.
+    pub mention_ids: Vec<u64>,
+    /// Whether a mention that an edit adds notifies. That needs cluster version 6.
+    pub edits_notify: bool,
     /// The number of further members who are meant.
     pub omitted: u64,
     /// The members of the groups who are not in the room.
@@ -61,7 +65,7 @@ pub struct UserGroupList {
 #[non_exhaustive]
 #[serde(deny_unknown_fields)]
 pub struct NewUserGroup {
-    #[schemars(with = "Vec<schema::Name>", length(max = 50))]
+    #[schemars(with = "Vec<schema::Name>", length(max = 500))]
     pub members: Vec<String>,
 }
 

@@ -5,9 +5,9 @@ mod groups;
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire::{self, NotificationLevel, PresenceState};
-use quorate_state_machine::chat::mentions::MENTIONS_MAX;
 use quorate_state_machine::chat::mentions::inbox::{Cursor, ListFollowed, ListMentions, Mention, Selection};
 use quorate_state_machine::chat::mentions::lookup::LookUpMentions;
+use quorate_state_machine::chat::mentions::{MENTION_IDS_MAX, MENTIONS_MAX};
 use quorate_state_machine::chat::push::levels::PutRoomLevel;
 use quorate_state_machine::{Code, ListPage, MuteRoom, Revision, Seq, TypedQuery};
 use serde_json::json;
@@ -117,12 +117,15 @@ async fn look_up(call: Call) -> Result<Response, Problem> {
     meant
         .if_online
         .retain(|(_, user)| call.app.presence.get(*user).0 == PresenceState::Online);
-    let online = meant.if_online.into_iter().map(|(name, _)| name);
-    let mut all = meant.members.into_iter().chain(online);
+    let all: Vec<_> = meant.members.into_iter().chain(meant.if_online).collect();
     let mut found = wire::MentionLookup::default();
     (found.absent, found.unknown) = (Vec::from_iter(meant.absent), meant.unknown);
-    found.mentions = all.by_ref().take(MENTIONS_MAX).collect();
-    found.omitted = all.count() as u64;
+    found.mentions = all.iter().take(MENTIONS_MAX).map(|(name, _)| name.clone()).collect();
+    if meant.may_use_ids {
+        found.mention_ids = all.iter().take(MENTION_IDS_MAX).map(|(_, id)| id.0).collect();
+    }
+    found.omitted = (all.len() - found.mentions.len().max(found.mention_ids.len())) as u64;
+    found.edits_notify = meant.edits_notify;
     Ok(reply::json(StatusCode::OK, &found)?.with_position(read.position))
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{INBOX, MENTIONS_MAX};
+use super::{INBOX, MENTION_IDS_MAX};
 use crate::engine::prelude::*;
 use crate::lists::refusals::moderation::ModerationRefusal;
 use crate::names;
@@ -89,8 +89,8 @@ impl Rules for PutUserGroup {
             return Err(Rejection::new(Code::BadRequest, detail));
         }
         let members = self.members.as_deref().unwrap_or_default();
-        if members.len() > MENTIONS_MAX {
-            let detail = format!("members: a group may have at most {MENTIONS_MAX}");
+        if members.len() > MENTION_IDS_MAX {
+            let detail = format!("members: a group may have at most {MENTION_IDS_MAX}");
             return Err(Rejection::new(Code::BadRequest, detail));
         }
         members.iter().try_for_each(|name| names::check("members", name))

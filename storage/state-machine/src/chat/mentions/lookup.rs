@@ -1,9 +1,9 @@
-//! Finds whom the names after `@` mean in a room. A client asks before it sends, so that the send has only user names.
+//! Finds whom the names after `@` mean in a room. A client asks before it sends, so that the send has only users.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::MENTIONS_MAX;
 use super::groups::{self, HERE};
+use super::{INBOX, MENTIONS_MAX, by_id};
 use crate::accounts::blocks;
 use crate::engine::prelude::*;
 use crate::names;
@@ -20,12 +20,14 @@ pub struct LookUpMentions {
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Meant {
-    pub members: BTreeSet<String>,
+    pub members: BTreeMap<String, UserId>,
     /// The members whom `here` means if they are online.
     pub if_online: Vec<(String, UserId)>,
     /// The members of the groups who are not in the room, if the caller may list users.
     pub absent: BTreeSet<String>,
     pub unknown: Vec<String>,
+    pub may_use_ids: bool,
+    pub edits_notify: bool,
 }
 
 impl TypedQuery for LookUpMentions {
@@ -57,11 +59,11 @@ impl TypedQuery for LookUpMentions {
             let lower = name.to_lowercase();
             let mut alike = members.iter().filter(|member| member.0 == lower);
             let member = match read.row(at::Member { room, user: name })? {
-                Some(_) => Some(name.clone()),
+                Some(row) => Some((name.clone(), row.user)),
                 None => alike
                     .next()
                     .filter(|_| alike.next().is_none())
-                    .map(|member| member.1.clone()),
+                    .map(|member| (member.1.clone(), member.2)),
             };
             let group = all_groups
                 .iter()
@@ -69,7 +71,7 @@ impl TypedQuery for LookUpMentions {
             if let Some((_, row)) = group {
                 for (user, id) in row.users(read)?.into_iter().filter(|(_, id)| *id != who.id) {
                     if read.member(room, id, &user)?.is_some() {
-                        meant.members.insert(user);
+                        meant.members.insert(user, id);
                     } else if groups::lists_users(who) {
                         meant.absent.insert(user);
                     }
@@ -84,11 +86,13 @@ impl TypedQuery for LookUpMentions {
         // Only a member shares a room with all of them, which the policy may require for seeing their presence.
         if has_here && (groups::lists_users(who) || read.member(room, who.id, &who.name)?.is_some()) {
             for (_, name, id) in members {
-                if id != who.id && !meant.members.contains(&name) && !blocks::is_blocked(read, who.id, id)? {
+                if id != who.id && !meant.members.contains_key(&name) && !blocks::is_blocked(read, who.id, id)? {
                     meant.if_online.push((name, id));
                 }
             }
         }
+        let version = read.version()?;
+        (meant.may_use_ids, meant.edits_notify) = (by_id::is_allowed(who, version), version >= INBOX);
         Ok(meant)
     }
 }
