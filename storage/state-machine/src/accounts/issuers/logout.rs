@@ -73,6 +73,9 @@ pub(super) fn set<V: View>(
     logins: Vec<TokenHash>,
 ) -> Result<(), Fatal> {
     let mut session = context.read().require(at::Session { token })?;
+    if session.logins.0 == logins {
+        return Ok(());
+    }
     let began = session.began;
     for login in std::mem::replace(&mut session.logins.0, logins) {
         context.delete_invisible(at::LoginSession { login, began });
@@ -80,6 +83,7 @@ pub(super) fn set<V: View>(
     for &login in &session.logins.0 {
         context.put_invisible(at::LoginSession { login, began }, &LoginSessionRow(session.user));
     }
-    context.put_invisible(at::Session { token }, &session);
+    context.put(at::Session { token }, &session);
+    context.touch(Touched::Session { user: session.user });
     Ok(())
 }
