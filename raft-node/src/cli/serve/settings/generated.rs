@@ -53,7 +53,7 @@ const EXAMPLE_MARK: &str = "  # example";
 
 #[test]
 fn the_table_of_settings_is_up_to_date() {
-    assert_committed("docs/cli/settings.md", &table());
+    assert_committed("docs/reference/settings.md", &table());
 }
 
 #[test]
